@@ -8,37 +8,37 @@ use jiff::Timestamp;
 
 use crate::api::{ClusterNode, ClusterStatus, Finding, FindingLevel, IntegrationProblem, NodeRole, NodeStatus, to_ms};
 
-/// Entries of the log that a node may be behind before it is mentioned.
+/// The number of log entries by which a node may lag before it triggers an alert.
 const LAG_ENTRIES_MAX: u64 = 10_000;
-/// Free bytes below which a disk is mentioned, and those below which its node refuses uploads.
+/// The free space below which a disk triggers a warning. The next constant is the level at which its node refuses uploads.
 const FREE_WARNING_BYTES: u64 = 2 << 30;
 const FREE_FAILED_BYTES: u64 = 192 << 20;
 
-/// Text of the alert that is worse than all others.
+/// The text of the most severe alert.
 pub const NO_MAJORITY: &str = "The cluster has no majority.";
 
 /// One thing that needs attention.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alert {
     pub level: FindingLevel,
-    /// Problem, as a sentence.
+    /// The problem, as a sentence.
     pub text: String,
-    /// Consequence for partners, or the next event. Empty if there is nothing to add.
+    /// The consequence for partners, or what happens next. Empty if there is nothing to add.
     pub effect: String,
-    /// The page of the console that says more, below `/console/`.
+    /// The console page with more detail, relative to `/console/`.
     pub page: String,
 }
 
 fn alert(level: FindingLevel, text: impl Into<String>, effect: impl Into<String>, page: impl Into<String>) -> Alert {
     let text = text.into();
-    // The name of a host stays as it is.
+    // Capitalise only "node"; a host name must keep its case.
     let text = text.strip_prefix("node ").map_or_else(|| text.clone(), |rest| format!("Node {rest}"));
     Alert { level, text, effect: effect.into(), page: page.into() }
 }
 
 use FindingLevel::{Failed, Warning};
 
-/// The worst first. `nodes`: the full status of those nodes that have answered for themselves.
+/// All alerts, the most severe first. `nodes` holds the full status of each node that responded.
 pub fn of(cluster: &ClusterStatus, nodes: &[&NodeStatus], now: Timestamp) -> Vec<Alert> {
     let mut alerts = of_quorum(cluster, nodes);
     let has_quorum = alerts.is_empty();
@@ -58,7 +58,7 @@ fn of_quorum(cluster: &ClusterStatus, nodes: &[&NodeStatus]) -> Vec<Alert> {
     if cluster.primary.is_some() && !is_cut_off {
         return Vec::new();
     }
-    let effect = "Nothing can be changed and uploads are refused until a majority of the nodes runs.";
+    let effect = "Nothing can be changed and uploads are refused until a majority of the nodes is running.";
     vec![alert(Failed, NO_MAJORITY, effect, "cluster")]
 }
 
@@ -77,13 +77,13 @@ fn of_node(cluster: &ClusterStatus, node: &ClusterNode, has_quorum: bool, now: T
     if node.version.is_empty() {
         return Some(alert(
             Warning,
-            format!("{name} has joined and was never started."),
+            format!("{name} has joined but was never started."),
             "It serves no partners yet.",
             page,
         ));
     }
     if is_down(node) {
-        // Without a majority the log declares nobody lost, and its time is that of the last start.
+        // Without a majority, the log cannot mark a node as lost, so its time is that of the node's last start.
         let since = node.changed_at.filter(|_| !node.is_up);
         let text = match since {
             Some(since) => format!("{name} has been down for {}.", span(since, now)),
@@ -98,24 +98,24 @@ fn of_node(cluster: &ClusterStatus, node: &ClusterNode, has_quorum: bool, now: T
         return Some(alert(
             Failed,
             format!("{name} cannot be reached from {seer}{why}."),
-            "New files get their copies on other nodes.",
+            "New files are copied to other nodes instead.",
             page,
         ));
     }
     if let Some(index) = node.differs_at_index {
-        let text = format!("The data of {name} differs from that of the other nodes since log index {index}.");
-        return Some(alert(Failed, text, "Repair it on the page Synchronisation.", "cluster/sync"));
+        let text = format!("The data of {name} has differed from that of the other nodes since log index {index}.");
+        return Some(alert(Failed, text, "Repair it on the Synchronisation page.", "cluster/sync"));
     }
     let lag = node.lag_entries.filter(|lag| *lag > LAG_ENTRIES_MAX)?;
     Some(alert(
         Warning,
         format!("{name} is {lag} log entries behind."),
-        "Partners who use it may wait for their answers.",
+        "Partners who use it may get slow responses.",
         page,
     ))
 }
 
-/// Nodes that serve partners while others are down.
+/// Describes the nodes that still serve partners while others are down.
 fn serving(cluster: &ClusterStatus) -> String {
     let serves = |node: &&ClusterNode| !is_down(node) && node.role != NodeRole::Witness;
     let serving: Vec<_> = cluster.nodes.iter().filter(serves).collect();
@@ -162,12 +162,12 @@ fn of_status(cluster: &ClusterStatus, status: &NodeStatus, now: Timestamp) -> Ve
         alerts.push(alert(level, text, effect, &page));
     }
     if let Some(reason) = &status.consensus.snapshot_failure {
-        let effect = "It keeps its former snapshot and tries again. Its log grows meanwhile.";
+        let effect = "It keeps its previous snapshot and tries again. Meanwhile, its log grows.";
         alerts.push(alert(Failed, format!("{name} has no new snapshot: {reason}."), effect, &page));
     }
     let memory = status.process.and_then(|process| process.memory_use());
     if let Some((level, used)) = memory.filter(|(level, _)| *level != FindingLevel::Ok) {
-        let effect = "At the limit the system kills it. Add memory, or delete files.";
+        let effect = "The system will kill it if it reaches the limit. Add memory, or delete files.";
         alerts.push(alert(level, format!("{name} uses {used}."), effect, page));
     }
     for warning in &status.certificate.warnings {
@@ -178,24 +178,25 @@ fn of_status(cluster: &ClusterStatus, status: &NodeStatus, now: Timestamp) -> Ve
         } else {
             format!("The certificate {certificate} of {name} expires in {}.", span(now, warning.expires_at))
         };
-        let effect = if warning.is_renewable { "Flotilla renews it." } else { "Renew it, or clients refuse it." };
+        let effect =
+            if warning.is_renewable { "Flotilla will renew it." } else { "Renew it, or clients will refuse it." };
         alerts.push(alert(if has_ended { Failed } else { Warning }, text, effect, "certificates"));
     }
     alerts
 }
 
-/// One alert for each integration, whichever nodes report it.
+/// One alert per integration, however many nodes report it.
 fn of_integrations(nodes: &[&NodeStatus]) -> Vec<Alert> {
     let problems: BTreeMap<_, _> =
         nodes.iter().flat_map(|node| &node.integration_problems).map(|row| (&row.name, row)).collect();
     let of_problem = |row: &IntegrationProblem| {
         let effect = match row.kind.as_str() {
-            Integration::SCANNER => "Files are not scanned until it answers.",
+            Integration::SCANNER => "Files are not scanned until it responds.",
             Integration::SITE | Integration::MAIL => "Steps that use it fail.",
             Integration::TRACKING => "Transfers continue; their records are sent later.",
-            Integration::STORE => "Files that have moved there cannot be downloaded.",
-            Integration::PGP_KEY => "An expired key neither encrypts nor signs.",
-            "directory" | "sign-on" => "Its people cannot log in. Local accounts and open sessions keep working.",
+            Integration::STORE => "Files that were moved there cannot be downloaded.",
+            Integration::PGP_KEY => "An expired key cannot encrypt or sign.",
+            "directory" | "sign-on" => "Its users cannot log in. Local accounts and open sessions keep working.",
             "edge" => "Partners may be unable to connect through it.",
             _ => "",
         };
@@ -205,11 +206,16 @@ fn of_integrations(nodes: &[&NodeStatus]) -> Vec<Alert> {
     problems.into_values().map(of_problem).collect()
 }
 
-/// Every node counts them in the same state: the highest number is the newest.
+/// All nodes count from the same replicated state, so use the highest number.
 fn of_copies(nodes: &[&NodeStatus]) -> Option<Alert> {
     let count = nodes.iter().map(|node| node.files.under_replicated).max().filter(|count| *count > 0)?;
     let text = counted(count, "file has", "files have");
-    Some(alert(Warning, format!("{text} too few copies."), "Copies are made as soon as enough nodes run.", "cluster"))
+    Some(alert(
+        Warning,
+        format!("{text} too few copies."),
+        "Copies will be made as soon as enough nodes are running.",
+        "cluster",
+    ))
 }
 
 fn of_queue(cluster: &ClusterStatus) -> Vec<Alert> {
@@ -245,8 +251,8 @@ fn of_public_certificates(cluster: &ClusterStatus) -> impl Iterator<Item = Alert
     let refused = cluster.refused_certificates.iter();
     refused.map(|row| {
         let reason = row.failure.as_ref().map_or("no reason given", |failure| failure.reason.as_str());
-        let text = format!("The public CA does not issue the certificate {}: {reason}.", row.alias);
-        alert(Warning, text, "Flotilla tries again.", "certificates")
+        let text = format!("The public CA did not issue the certificate {}: {reason}.", row.alias);
+        alert(Warning, text, "Flotilla will try again.", "certificates")
     })
 }
 
@@ -327,7 +333,7 @@ mod tests {
     }
 
     #[test]
-    fn an_alert_says_what_it_means_for_partners() {
+    fn an_alert_explains_the_effect_on_partners() {
         let mut found = cluster();
         found.nodes[2].is_up = false;
         assert_eq!(told(&found), ["ft3 has been down for 4 min. Partners are served by the other 2 nodes."]);
@@ -338,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn the_worst_is_first_and_nodes_of_one_host_have_numbers() {
+    fn the_worst_alert_comes_first_and_nodes_on_one_host_are_numbered() {
         let mut found = cluster();
         found.nodes.iter_mut().for_each(|node| node.name = "127.0.0.1".to_owned());
         found.queue.dead = 1;
@@ -355,7 +361,7 @@ mod tests {
     }
 
     #[test]
-    fn times_are_told_in_one_unit() {
+    fn time_spans_use_a_single_unit() {
         for (seconds, text) in [(5, "5 s"), (240, "4 min"), (10_800, "3 h"), (432_000, "5 days")] {
             assert_eq!(span(from_ms(0), from_ms(seconds * 1000)), text);
         }

@@ -1,9 +1,9 @@
-//! JSON in lines, as it was written: neither the digits of a number nor the order of keys change, and no depth is too deep.
+//! Pretty-prints JSON text at any nesting depth, without changing the digits of numbers or the order of keys.
 
 /// Deeper levels are indented no further.
 const INDENTED_LEVELS_MAX: usize = 40;
 
-/// Lays valid JSON out, up to so many lines and bytes; the flag says whether that was all of it.
+/// Formats valid JSON, up to the given numbers of lines and bytes. The flag is true if the output is complete.
 pub fn lay_out(json: &str, lines_max: usize, bytes_max: usize) -> (String, bool) {
     let (mut text, mut lines, mut level) = (String::new(), 1, 0usize);
     let (mut in_string, mut is_escaped) = (false, false);
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_laid_out_and_stays_what_it_was() {
+    fn formatting_preserves_the_content() {
         for (json, text) in [
             ("5", "5"),
             ("[]", "[]"),
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_bounded() {
+    fn the_output_size_is_bounded() {
         let deep = format!("{}{}", "[".repeat(30_000), "]".repeat(30_000));
         let (text, is_whole) = lay_out(&deep, 100, 16_384);
         assert!(!is_whole && text.lines().count() <= 101 && text.len() <= 16_384);

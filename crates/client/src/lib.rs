@@ -1,17 +1,17 @@
-//! The REST interface for administrators from the outside: its JSON types ([`api`]) and a typed client ([`Client`]).
+//! The client side of the admin REST API: its JSON types ([`api`]) and a typed client ([`Client`]).
 //!
 //! The server (`flotilla-admin`), the command line, the load harness and the tests use this crate, so it must stay small: no web server,
 //! no consensus.
 //!
 //! | module | holds |
 //! |---|---|
-//! | `alerts` | what needs attention in a cluster, worked out of its status: the console and `flotilla top` show the same |
+//! | `alerts` | alerts derived from a cluster's status, shared by the console and `flotilla top` |
 //! | `api` | the JSON types of all resources |
-//! | `client` | [`Client`]: a method for each request, and the choice of the node that answers |
+//! | `client` | [`Client`]: a method for each request, and failover between nodes |
 //! | `local_token` | [`LocalToken`]: the login of programs that can read a node's folder |
-//! | `member_login` | [`MemberLogin`]: the same at the other nodes, while that node is down |
+//! | `member_login` | [`MemberLogin`]: the equivalent login for other nodes, while that node is down |
 //! | `parameter_file` | parameters as a file: export, comparison, import |
-//! | `settings` | settings of steps and services as people type them |
+//! | `settings` | settings of steps and services as users type them |
 //! | `stored_times` | times in stored settings, which release 0.8 reads differently |
 //! | `json_text` | indented JSON with the original digits and order of keys |
 

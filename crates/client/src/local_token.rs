@@ -1,6 +1,6 @@
-//! The bearer token of one node: whoever can read its data folder may administer through it.
+//! A node's bearer token. Anyone who can read the node's data folder may administer the cluster through that node.
 //!
-//! It lets the command line work on the node's own host without a password, and is what the demo uses.
+//! The token lets the command line work on the node's own host without a password. The demo uses it too.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -22,9 +22,9 @@ const LENGTH_MAX: usize = 256;
 
 #[derive(Debug, Error)]
 pub enum LocalTokenError {
-    #[error("the admin token {path} cannot be read or written: {source}; the node makes it when it starts", path = .path.display())]
+    #[error("the admin token {path} cannot be read or written: {source}; the node creates it when it starts", path = .path.display())]
     File { path: PathBuf, source: io::Error },
-    #[error("the admin token {path} may be read by others (mode {mode:o}); run chmod 600 on it", path = .path.display())]
+    #[error("the admin token {path} is readable by other users (mode {mode:o}); run chmod 600 on it", path = .path.display())]
     Permissions { path: PathBuf, mode: u32 },
     #[error("the admin token {path} is damaged; remove it and start the node again", path = .path.display())]
     Damaged { path: PathBuf },
@@ -38,7 +38,7 @@ pub struct LocalToken(Zeroizing<String>);
 impl LocalToken {
     pub const FILE_NAME: &str = "admin.token";
 
-    /// Where it lies in a data folder.
+    /// The token's path within a data folder.
     pub fn path(data_dir: &Path) -> PathBuf {
         data_dir.join(Self::FILE_NAME)
     }
@@ -61,7 +61,7 @@ impl LocalToken {
         Ok(Self(token))
     }
 
-    /// Reads the token of a data folder, or makes one.
+    /// Reads the token of a data folder, creating it if necessary.
     pub fn load_or_create(data_dir: &Path) -> Result<Self, LocalTokenError> {
         match Self::load(data_dir) {
             Err(LocalTokenError::File { source, .. }) if source.kind() == io::ErrorKind::NotFound => {
@@ -81,7 +81,7 @@ impl LocalToken {
         Ok(token)
     }
 
-    /// The text behind `Authorization: Bearer`.
+    /// The text that follows `Authorization: Bearer`.
     pub fn expose(&self) -> &str {
         &self.0
     }
@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_made_once_and_kept() {
+    fn a_token_is_created_once_and_reused() {
         let folder = tempfile::tempdir().unwrap();
         assert!(matches!(LocalToken::load(folder.path()), Err(LocalTokenError::File { .. })));
         let made = LocalToken::load_or_create(folder.path()).unwrap();
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn open_and_damaged_files_are_refused() {
+    fn exposed_and_damaged_token_files_are_refused() {
         let folder = tempfile::tempdir().unwrap();
         LocalToken::load_or_create(folder.path()).unwrap();
         let path = LocalToken::path(folder.path());

@@ -1,11 +1,11 @@
-//! Administration through one member with what lies in the folder of another, for commands on a host whose own node is down.
+//! Logs in to one member with the credentials in another member's folder. Commands use this on a host whose own node is down.
 //!
-//! Who can read a member's folder may administer through that member anyway: see [`crate::LocalToken`]. To the others they show a
-//! statement, good for some minutes, that only somebody with the member's CA key and the cluster secret can make. So a copy of a folder
-//! is worth nothing once the member is removed or the secret was changed.
+//! Anyone who can read a member's folder may already administer through that member; see [`crate::LocalToken`]. To other members they
+//! present a statement that is valid for a few minutes, and that requires both the member's CA key and the cluster secret to create. A copy
+//! of the folder is therefore useless once the member is removed or the secret is rotated.
 //!
-//! The text is `flotilla-member1_` and base64 (URL alphabet, no padding) of node id (8 bytes), time (8, milliseconds since 1970), MAC
-//! under the cluster secret (32), signature of the CA.
+//! The text is `flotilla-member1_` followed by base64 (URL alphabet, no padding) of the node id (8 bytes), the time (8, milliseconds since
+//! 1970), a MAC under the cluster secret (32) and the CA's signature.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -18,7 +18,7 @@ const PREFIX: &str = "flotilla-member1_";
 /// Node id and time.
 const STATEMENT_LENGTH: usize = 16;
 const MAC_LENGTH: usize = 32;
-/// For clocks that differ; the text is made for each request.
+/// The tolerance for clock skew. A new text is created for each request.
 const VALID_MS: u64 = 5 * 60_000;
 
 #[derive(Debug, Error)]
@@ -45,7 +45,7 @@ impl MemberLogin {
         Ok(Self { node, authority, key })
     }
 
-    /// The text behind `Authorization: Bearer`, for a request that is made now.
+    /// The text that follows `Authorization: Bearer`, for a request sent now.
     pub(crate) fn to_text(&self, now_ms: u64) -> Option<Zeroizing<String>> {
         let statement = [self.node.0.to_be_bytes(), now_ms.to_be_bytes()].concat();
         let signature = self.authority.sign_statement(&statement).ok()?;
@@ -60,7 +60,7 @@ impl std::fmt::Debug for MemberLogin {
     }
 }
 
-/// The member in whose folder a text was made, if that is true now.
+/// Verifies a login text, and returns the member whose folder it came from.
 pub fn member_of(text: &str, state: &State, secrets: &SecretSet, now_ms: u64) -> Option<NodeId> {
     let bytes = URL_SAFE_NO_PAD.decode(text.strip_prefix(PREFIX)?).ok()?;
     let (statement, rest) = bytes.split_at_checked(STATEMENT_LENGTH)?;
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_member_with_its_key_and_the_secret_is_let_in() {
+    fn only_a_member_with_its_key_and_the_secret_can_log_in() {
         let (own, secret) = (authority(), ClusterSecret::generate().unwrap());
         let mut state = State::default();
         state

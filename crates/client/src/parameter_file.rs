@@ -1,4 +1,4 @@
-//! Parameters as a file: written, compared, set together.
+//! Parameter files: export, comparison and atomic import.
 //!
 //! ```toml
 //! [cluster]
@@ -8,7 +8,7 @@
 //! "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads" = "16"
 //! ```
 //!
-//! Names and values without quotes mean the same: `EventQueue.maxRetryCount = 7`.
+//! Quotes around names and values are optional: `EventQueue.maxRetryCount = 7`.
 
 use std::collections::BTreeMap;
 
@@ -23,7 +23,7 @@ use crate::api::{BulkParameterChange, ParameterView};
 /// Values by name.
 type Values = BTreeMap<String, String>;
 
-/// Values of the cluster and of single nodes.
+/// The values for the cluster and for individual nodes.
 #[derive(Debug, Default, PartialEq, Eq, Serialize)]
 pub struct ParameterFile {
     cluster: Values,
@@ -36,7 +36,7 @@ pub struct ParameterFile {
 pub struct PlannedParameter {
     pub name: String,
     pub node: Option<NodeId>,
-    /// Empty for a node that has no value of its own.
+    /// Empty if the node has no value of its own.
     pub before: String,
     pub after: String,
     /// The current version of the row to change; 0 if the row does not exist.
@@ -45,7 +45,7 @@ pub struct PlannedParameter {
 }
 
 impl PlannedParameter {
-    /// Refused if somebody else has changed it since.
+    /// The change to send. It is refused if someone else has changed the parameter since.
     pub fn change(&self) -> BulkParameterChange {
         BulkParameterChange {
             name: self.name.clone(),
@@ -73,7 +73,7 @@ impl ParameterFile {
 
     pub fn parse(text: &str) -> Result<Self, TomlProblem> {
         if text.trim().is_empty() {
-            return Err(problem("the file is empty", "choose one that 'flotilla param export' wrote"));
+            return Err(problem("the file is empty", "choose a file written by 'flotilla param export'"));
         }
         let mut file = Self::default();
         for (section, value) in parse_toml(text)? {
@@ -83,16 +83,16 @@ impl ParameterFile {
                     for (node, value) in nodes {
                         let Value::Table(table) = value else {
                             return Err(problem(
-                                &format!("node.{node} is one value"),
-                                "write parameters below [node.ID]",
+                                &format!("node.{node} is a value, not a section"),
+                                "put parameters under [node.ID]",
                             ));
                         };
                         file.node.insert(node, values(table)?);
                     }
                 }
                 (other, _) => {
-                    let mend = "write parameters of the cluster below [cluster], those of one node below [node.ID]";
-                    return Err(problem(&format!("{other:?} stands outside of [cluster] and [node.ID]"), mend));
+                    let mend = "put cluster parameters under [cluster], and those of one node under [node.ID]";
+                    return Err(problem(&format!("{other:?} is outside [cluster] and [node.ID]"), mend));
                 }
             }
         }
@@ -103,7 +103,7 @@ impl ParameterFile {
         toml::to_string(self)
     }
 
-    /// How many values it has.
+    /// The number of values in the file.
     pub fn count(&self) -> usize {
         self.cluster.len() + self.node.values().map(BTreeMap::len).sum::<usize>()
     }
@@ -123,7 +123,7 @@ impl ParameterFile {
     }
 }
 
-/// The values of a section. A name without quotes is a table in a table to TOML.
+/// The values of a section. TOML parses an unquoted dotted name as nested tables.
 fn values(table: toml::Table) -> Result<Values, TomlProblem> {
     let mut values = Values::new();
     for (name, value) in table {
@@ -135,12 +135,12 @@ fn values(table: toml::Table) -> Result<Values, TomlProblem> {
             Value::String(text) => vec![(name, text)],
             Value::Integer(_) | Value::Float(_) | Value::Boolean(_) => vec![(name, value.to_string())],
             Value::Array(_) | Value::Datetime(_) => {
-                return Err(problem(&format!("{name} has a value of a wrong kind"), "write a text or a number"));
+                return Err(problem(&format!("{name} has a value of the wrong type"), "use a string or a number"));
             }
         };
         for (name, value) in found {
             if values.insert(name.clone(), value).is_some() {
-                return Err(problem(&format!("{name} stands there twice"), "write it once, with quotes or without"));
+                return Err(problem(&format!("{name} appears twice"), "give it once, with or without quotes"));
             }
         }
     }
@@ -160,15 +160,15 @@ fn planned(
     let after = parameters::validate(name, value).map_err(|error| error.to_string())?.to_string();
     let node = match node {
         Some(node) => {
-            Some(NodeId(node.parse().map_err(|_| format!("[node.{node}]: {node:?} is not the id of a node"))?))
+            Some(NodeId(node.parse().map_err(|_| format!("[node.{node}]: {node:?} is not a valid node id"))?))
         }
         None => None,
     };
     if node.is_some() && parameters::find(name).is_none_or(|parameter| parameter.scope != Scope::ClusterOrNode) {
-        return Err(format!("{name}: it has one value for the whole cluster (write it below [cluster])"));
+        return Err(format!("{name}: it has one value for the whole cluster (put it under [cluster])"));
     }
     let row = rows.iter().find(|row| row.name == name);
-    let row = row.ok_or_else(|| format!("{name}: the cluster runs a version that does not know it"))?;
+    let row = row.ok_or_else(|| format!("{name}: the cluster's version does not have this parameter"))?;
     let own = node.and_then(|node| row.nodes.iter().find(|own| own.node == node));
     let (before, version) = match (node, own) {
         (None, _) => (row.value.clone(), row.version),
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn names_and_values_may_stand_without_quotes() {
+    fn quotes_around_names_and_values_are_optional() {
         let written = "[cluster]\n\"EventQueue.maxRetryCount\" = \"7\"\n\"Files.maxSize\" = \"5GB\"\n[node.2]\n\"A.b.c\" = \"true\"\n";
         let expected = ParameterFile::parse(written).unwrap();
         assert_eq!((expected.count(), expected.cluster["EventQueue.maxRetryCount"].as_str()), (3, "7"));
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plan_names_changes_and_every_problem() {
+    fn a_plan_lists_the_changes_and_every_problem() {
         let file = ParameterFile::parse(&format!(
             "[cluster]\n\"EventQueue.maxRetryCount\" = \"7\"\n\"{THREADS}\" = \"4\"\n\"EventQueue.maxRetryCont\" = \"1\"\n\
              \"EventQueue.leaseTimeout\" = \"1\"\n[node.2]\n\"{THREADS}\" = \"16\"\n[node.x]\n\"{THREADS}\" = \"16\"\n\

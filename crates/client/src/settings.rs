@@ -1,6 +1,6 @@
-//! Settings of steps and services as people type them: `KEY=VALUE` on the command line, or the fields of a form.
+//! Settings of steps and services as users enter them: `KEY=VALUE` on the command line, or the fields of a form.
 //!
-//! Both are derived from the schemas of REST, so that a new setting appears everywhere.
+//! Both are derived from the REST schemas, so a new setting appears everywhere automatically.
 
 use flotilla_config::{DirectorySettings, Mismatch, PartnerMapping, RoleMapping, SignOnSettings};
 use serde::Serialize;
@@ -14,7 +14,7 @@ use crate::api::{Action, Service};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Settings {
     pub help: String,
-    /// Required ones first.
+    /// Required fields come first.
     pub fields: Vec<Field>,
 }
 
@@ -35,7 +35,7 @@ pub enum FieldKind {
     Choice(Vec<String>),
 }
 
-/// A setting that cannot be used.
+/// An invalid setting.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{field}: {message}")]
 pub struct SettingError {
@@ -49,7 +49,7 @@ impl SettingError {
     }
 }
 
-/// A keyword of a schema, or of one of its alternatives.
+/// Looks up a keyword in a schema, or in one of its alternatives.
 fn keyword<'a>(schema: &'a Value, name: &str) -> Option<&'a Value> {
     let alternatives = ["oneOf", "anyOf", "allOf"].into_iter().filter_map(|key| schema[key].as_array()).flatten();
     schema.get(name).or_else(|| alternatives.filter_map(|one| keyword(one, name)).next_back())
@@ -95,7 +95,7 @@ impl Field {
 }
 
 impl Settings {
-    /// The settings of a kind of [`Action`] or of [`Service`]; their names differ.
+    /// The settings of a kind of [`Action`] or [`Service`]. The two never share a kind name.
     pub fn of(kind: &str) -> Option<Self> {
         Action::schema(kind).or_else(|| Service::settings_schema(kind)).map(|schema| Self::described_by(&schema))
     }
@@ -118,7 +118,7 @@ impl Settings {
         Self { help: help_of(&schema), fields }
     }
 
-    /// Returns the merge patch that sets the pairs, and gives the settings in `unset` their defaults.
+    /// Returns the merge patch that sets the pairs and resets the settings in `unset` to their defaults.
     pub fn patch(&self, pairs: &[(String, String)], unset: &[String]) -> Result<Map<String, Value>, SettingError> {
         let mut values = Map::new();
         for name in unset {
@@ -127,7 +127,7 @@ impl Settings {
         for (name, text) in pairs {
             let field = self.field(name)?;
             let wrong = |error: Mismatch| SettingError::new(name, error);
-            // A mapping contains commas, so each one is a pair of its own.
+            // A mapping contains commas, so each one must be given as a separate pair.
             let value = match field.name.as_str() {
                 "partners" => json!([text.parse::<PartnerMapping>().map_err(wrong)?]),
                 "roles" => json!([text.parse::<RoleMapping>().map_err(wrong)?]),
@@ -142,10 +142,10 @@ impl Settings {
         Ok(values)
     }
 
-    /// Words such as `site=bank`, or the name of a switch alone, as pairs.
+    /// Converts words such as `site=bank`, or the bare name of a switch, into pairs.
     pub fn pairs(&self, words: &[String]) -> Result<Vec<(String, String)>, SettingError> {
         let pair = |word: &String| match word.split_once('=') {
-            // An unset variable of a shell must not turn `folder=$DIR` into the top folder.
+            // An unset shell variable must not turn `folder=$DIR` into the top folder.
             Some((name, text)) if text.trim().is_empty() => Err(SettingError::new(name, "the value is empty")),
             Some((name, text)) => Ok((name.to_owned(), text.to_owned())),
             None if self.field(word)?.kind == FieldKind::Switch => Ok((word.clone(), "true".to_owned())),
@@ -214,7 +214,7 @@ impl Action {
         })
     }
 
-    /// The settings that are not the default.
+    /// The settings that differ from their defaults.
     pub fn pairs(&self) -> Vec<(String, String)> {
         pairs_of(&without_defaults(self))
     }
@@ -233,7 +233,7 @@ impl Service {
         Settings::read(kind, pairs, |values| serde_json::from_value(json!({ kind: values })))
     }
 
-    /// The settings that are not the default.
+    /// The settings that differ from their defaults.
     pub fn pairs(&self) -> Vec<(String, String)> {
         pairs_of(&without_defaults(self)[self.kind()])
     }
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn settings_are_read_as_they_are_shown() {
+    fn settings_round_trip_through_text() {
         let action = read("fetch site=bank names=*.csv names=*.xml stable-for=2m deletes").unwrap();
         let expected =
             json!({"type": "fetch", "site": "bank", "names": ["*.csv", "*.xml"], "stable_for": "2m", "deletes": true});
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn a_mistake_is_reported_at_its_setting() {
+    fn an_error_names_its_setting() {
         for (line, field) in [
             ("select older_than=soon", "older_than"),
             ("select folder", "folder"),

@@ -1,4 +1,4 @@
-//! Times in the stored settings of steps and services. Release 0.8 reads `3M` as three minutes, and cannot read months or years.
+//! Durations in the stored settings of steps and services. Release 0.8 reads `3M` as three minutes, and cannot read months or years.
 
 use flotilla_config::has_months;
 use flotilla_model::{Feature, Release};
@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::settings::SettingError;
 
-/// All settings of release 0.8 that are times.
+/// All duration settings of release 0.8.
 const TIMES: [&str; 6] = ["every", "fetched_before", "keep_local", "older_than", "stable_for", "timeout"];
 
 /// Reads settings from the state. A stored `3M` becomes `3m`, so it keeps its meaning and can be saved again.
@@ -31,7 +31,7 @@ pub fn read_stored<T: DeserializeOwned>(json: &str) -> Option<T> {
 pub fn check_months(pairs: &[(String, String)], formats: Release) -> Result<(), SettingError> {
     match pairs.iter().find(|(name, text)| TIMES.contains(&name.as_str()) && has_months(text)) {
         Some((name, _)) if !formats.has(Feature::ServiceSettings) => {
-            Err(SettingError::new(name, "months and years are new in 0.9; write days, or finish the upgrade first"))
+            Err(SettingError::new(name, "months and years are new in 0.9; use days, or finish the upgrade first"))
         }
         _ => Ok(()),
     }

@@ -1,4 +1,4 @@
-//! Accounts of partners, their logins in browsers and their unfinished uploads.
+//! Partner accounts, their browser sessions and their unfinished uploads.
 
 use flotilla_model::Protocol;
 use jiff::Timestamp;
@@ -18,46 +18,46 @@ pub struct AccountView {
     pub created_at: Timestamp,
     /// For `If-Match`.
     pub version: u64,
-    /// The person to ask about the partner.
+    /// The contact person for the partner.
     #[serde(default)]
     pub contact: String,
     #[serde(default)]
     pub notes: String,
-    /// Groups whose settings apply where the account has none of its own. The first one with a value counts.
+    /// Groups whose settings apply where the account has none of its own. The first group with a value wins.
     #[serde(default)]
     pub groups: Vec<String>,
-    /// Its own, as are the following ones. `in_force` has those of its groups, too.
+    /// The account's own setting, as are the following fields. `in_force` also includes the settings of its groups.
     #[serde(default)]
     pub expires_at: Option<Timestamp>,
-    /// Addresses and networks from which the partner logs in; empty: all.
+    /// Addresses and networks from which the partner may log in. Empty allows all.
     #[serde(default)]
     pub networks: Vec<String>,
-    /// Empty: all.
+    /// The allowed protocols. Empty allows all.
     #[serde(default)]
     #[schema(value_type = Vec<super::schemas::Protocol>)]
     pub protocols: Vec<Protocol>,
-    /// Empty: all rights everywhere.
+    /// Rights by folder. Empty grants all rights everywhere.
     #[serde(default)]
     pub rights: Vec<FolderRightsView>,
-    /// Most SFTP connections and HTTPS transfers together at a time, on each node.
+    /// The maximum combined number of concurrent SFTP connections and HTTPS transfers, per node.
     #[serde(default)]
     pub sessions_max: Option<u32>,
-    /// The scanner that must release each upload before anybody gets it.
+    /// The scanner that must release each upload before anyone can access it.
     #[serde(default)]
     pub hold_until_scanned: Option<String>,
-    /// Most bytes per second in each direction, on each node.
+    /// The maximum number of bytes per second in each direction, per node.
     #[serde(default)]
     pub bytes_per_second: Option<u64>,
-    /// Protocols that ask for a one-time code. Empty: SFTP, if the account has a second factor.
+    /// Protocols that require a one-time code. Empty means SFTP, if the account has a second factor.
     #[serde(default)]
     #[schema(value_type = Vec<super::schemas::Protocol>)]
     pub code_protocols: Vec<Protocol>,
-    /// Only SSH keys log in; no protocol accepts a password.
+    /// Only SSH keys can log in; no protocol accepts a password.
     #[serde(default)]
     pub is_keys_only: bool,
     #[serde(default)]
     pub in_force: AccessView,
-    /// Absent from nodes before release 0.9, as is `state`.
+    /// Nodes before release 0.9 omit this field and `state`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<LoginSource>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -75,80 +75,80 @@ impl AccountView {
     }
 }
 
-/// Query of `GET accounts`, by name.
+/// Query of `GET accounts`, which sorts by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub struct AccountsQuery {
-    /// A part of the name.
+    /// Only accounts whose name contains this text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contains: Option<String>,
-    /// Only those behind this name: with the last of a page, the next one. There is no cursor; the page after the last is empty.
+    /// Only accounts after this name. Pass the last name of a page to get the next page. There is no cursor; an empty page marks the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
-    /// Absent: all of them.
+    /// The maximum number of accounts. Default: all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<usize>,
 }
 
-/// Body of `PUT accounts/NAME`. What is absent stays as it is; a new account needs a password, unless it is limited to keys.
+/// Body of `PUT accounts/NAME`. Omitted fields stay unchanged. A new account needs a password, unless it is limited to keys.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AccountChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
-    /// In the place of `password`: the Argon2 hash that another server keeps of it, in PHC text form (`$argon2id$v=19$m=…`).
+    /// An alternative to `password`: its Argon2 hash from another server, in PHC string format (`$argon2id$v=19$m=…`).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_hash: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_enabled: Option<bool>,
-    /// `null` lifts the quota.
+    /// `null` removes the quota.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
     #[schema(value_type = Option<u64>)]
     pub quota_bytes: Option<Option<u64>>,
-    /// `null` lifts the quota.
+    /// `null` removes the quota.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
     #[schema(value_type = Option<u64>)]
     pub quota_files: Option<Option<u64>>,
-    /// The person to ask about the partner.
+    /// The contact person for the partner.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contact: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub notes: Option<String>,
-    /// Groups whose settings hold where the account has none of its own.
+    /// Groups whose settings apply where the account has none of its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups: Option<Vec<String>>,
-    /// From then on nobody logs in. `null`: it does not expire.
+    /// The time from which logins are refused. `null` removes the expiry.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
     #[schema(value_type = Option<Timestamp>)]
     pub expires_at: Option<Option<Timestamp>>,
-    /// Addresses and networks from which the partner logs in; empty: all.
+    /// Addresses and networks from which the partner may log in. Empty allows all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub networks: Option<Vec<String>>,
-    /// Empty: all.
+    /// The allowed protocols. Empty allows all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<super::schemas::Protocol>>)]
     pub protocols: Option<Vec<Protocol>>,
-    /// Empty: all rights everywhere.
+    /// Rights by folder. Empty grants all rights everywhere.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rights: Option<Vec<FolderRightsView>>,
-    /// Most SFTP connections and HTTPS transfers together at a time, on each node. `null` lifts the limit.
+    /// The maximum combined number of concurrent SFTP connections and HTTPS transfers, per node. `null` removes the limit.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
     #[schema(value_type = Option<u32>)]
     pub sessions_max: Option<Option<u32>>,
-    /// The scanner that must release each upload before anybody gets it. `null`: none.
+    /// The scanner that must release each upload before anyone can access it. `null` removes it.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
     #[schema(value_type = Option<String>)]
     pub hold_until_scanned: Option<Option<String>>,
-    /// Most bytes per second in each direction, on each node. `null` lifts the limit.
+    /// The maximum number of bytes per second in each direction, per node. `null` removes the limit.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
     #[schema(value_type = Option<u64>)]
     pub bytes_per_second: Option<Option<u64>>,
-    /// Protocols that ask for a one-time code. Empty: SFTP, if the account has a second factor.
+    /// Protocols that require a one-time code. Empty means SFTP, if the account has a second factor.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<Vec<super::schemas::Protocol>>)]
     pub code_protocols: Option<Vec<Protocol>>,
-    /// Only SSH keys log in; no protocol accepts a password. It holds if the account or one of its groups has it.
+    /// Only SSH keys can log in; no protocol accepts a password. This applies if it is set on the account or on any of its groups.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_keys_only: Option<bool>,
 }
@@ -170,14 +170,14 @@ impl std::fmt::Debug for AccountChange {
 pub struct PartnerSessionView {
     pub id: String,
     pub created_at: Timestamp,
-    /// Its end however much it is used.
+    /// The time at which the session ends, regardless of activity.
     pub expires_at: Timestamp,
-    /// Address from which they logged in.
+    /// The address from which the partner logged in.
     pub remote: String,
     pub user_agent: String,
 }
 
-/// An upload in parts.
+/// A resumable upload.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UploadView {
     pub id: String,
@@ -186,7 +186,7 @@ pub struct UploadView {
     pub size_bytes: u64,
     /// Bytes received so far.
     pub received_bytes: u64,
-    /// Pieces that lie here until the file is whole.
+    /// The number of parts stored until the file is complete.
     pub parts: u64,
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
@@ -200,7 +200,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn null_absent_and_unknown_are_three_things() {
+    fn null_absent_and_unknown_fields_are_distinguished() {
         let lifted: AccountChange = serde_json::from_str(r#"{"quota_bytes": null, "quota_files": 5}"#).unwrap();
         assert_eq!((lifted.quota_bytes, lifted.quota_files), (Some(None), Some(Some(5))));
         assert_eq!(serde_json::from_str::<AccountChange>("{}").unwrap(), AccountChange::default());
@@ -209,7 +209,7 @@ mod tests {
     }
 
     #[test]
-    fn passwords_stay_out_of_debug() {
+    fn debug_output_hides_passwords() {
         let change = AccountChange { password: Some("correct horse".to_owned()), ..AccountChange::default() };
         assert!(!format!("{change:?}").contains("horse"));
         let change = AccountChange { password_hash: Some("$argon2id$".to_owned()), ..AccountChange::default() };

@@ -1,4 +1,4 @@
-//! Many accounts in one request.
+//! Importing many accounts in one request.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -10,7 +10,7 @@ use super::{AccessView, AccountChange, LoginState};
 #[serde(deny_unknown_fields)]
 pub struct AccountImport {
     pub accounts: Vec<AccountToImport>,
-    /// Makes all checks and gives the same answer, but creates nothing.
+    /// Runs all checks and returns the same response, but creates nothing.
     #[serde(default)]
     pub dry_run: bool,
 }
@@ -21,7 +21,7 @@ pub struct AccountToImport {
     pub name: String,
     #[serde(default)]
     pub settings: AccountChange,
-    /// Lines of an `authorized_keys`.
+    /// Lines of an `authorized_keys` file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub public_keys: Vec<String>,
 }
@@ -31,18 +31,18 @@ pub struct AccountToImport {
 pub enum ImportResult {
     Created,
     WouldBeCreated,
-    /// The account was there before, and stays as it is.
+    /// The account already existed, and was left unchanged.
     Exists,
 }
 
-/// An account as it is after the import.
+/// An account's state after the import.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ImportedAccount {
     pub name: String,
     pub result: ImportResult,
     pub state: LoginState,
     pub groups: Vec<String>,
-    /// Its limits, those of its groups included.
+    /// The effective limits, including those from its groups.
     pub in_force: AccessView,
     /// The number of its SSH keys.
     pub ssh_keys: u64,

@@ -7,43 +7,43 @@ use utoipa::ToSchema;
 
 use super::certificate::Password;
 
-/// How the CA is shown that the names are the cluster's.
+/// The method of proving to the CA that the cluster controls the names.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub enum AcmeChallengeName {
-    /// On the partners' port, which the CA reaches as port 443.
+    /// Uses the partner port, which the CA must reach as port 443.
     #[default]
     #[serde(rename = "tls-alpn-01")]
     TlsAlpn01,
-    /// On `gateway.acme_listen` of the nodes, which the CA reaches as port 80.
+    /// Uses the nodes' `gateway.acme_listen`, which the CA must reach as port 80.
     #[serde(rename = "http-01")]
     Http01,
 }
 
-/// An account with the CA's operator, for CAs that ask for one.
+/// An account with the CA's operator, for CAs that require one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AcmeExternalAccountRequest {
     pub key_id: String,
-    /// The HMAC key, in base64url as CAs give it. It is kept sealed, and never shown.
+    /// The HMAC key in base64url, as CAs provide it. It is stored encrypted and never shown.
     pub key: Password,
 }
 
-/// Body of `PUT acmeCertificates/{alias}`. Whoever orders agrees to the CA's terms of service.
+/// Body of `PUT acmeCertificates/{alias}`. By ordering, you agree to the CA's terms of service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AcmeCertificateRequest {
     /// The CA's directory, such as `https://acme-v02.api.letsencrypt.org/directory`.
     pub directory_url: String,
-    /// DNS names and addresses that partners call.
+    /// The DNS names and IP addresses that partners connect to.
     pub names: Vec<String>,
-    /// Addresses of mail that the CA may write to.
+    /// Email addresses that the CA may write to.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub contacts: Vec<String>,
     #[serde(default)]
     pub challenge: AcmeChallengeName,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_account: Option<AcmeExternalAccountRequest>,
-    /// A profile of the CA, such as `shortlived`. Default: the CA's own; with an IP address, `shortlived` if the CA has it.
+    /// A profile of the CA, such as `shortlived`. Default: the CA's default, or `shortlived` for an IP address if the CA offers it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<String>,
 }
@@ -56,7 +56,7 @@ pub struct AcmeCertificateView {
     pub names: Vec<String>,
     pub contacts: Vec<String>,
     pub challenge: AcmeChallengeName,
-    /// The profile of the CA, if one was asked for.
+    /// The CA's profile, if one was requested.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<String>,
     /// Key id of the external account, if there is one.
@@ -67,22 +67,22 @@ pub struct AcmeCertificateView {
     pub fingerprint: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_after: Option<Timestamp>,
-    /// When the next one is ordered.
+    /// The time at which the next certificate will be ordered.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub renewal_at: Option<Timestamp>,
-    /// Nodes that have it in their stores.
+    /// The nodes that have the certificate in their stores.
     #[schema(value_type = Vec<u64>)]
     pub nodes: Vec<NodeId>,
-    /// Present while the CA refuses.
+    /// Present while orders are failing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<AcmeFailureView>,
 }
 
-/// Orders that came to nothing since the last one that did not.
+/// The orders that have failed since the last successful one.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AcmeFailureView {
     pub count: u64,
-    /// Why the last one, in the CA's words.
+    /// The CA's reason for the last failure.
     pub reason: String,
     pub failed_at: Timestamp,
     pub next_try_at: Timestamp,

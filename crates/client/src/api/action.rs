@@ -1,4 +1,4 @@
-//! Steps that select, change and move files. Their comments are the help in the console, on the command line and in the manual.
+//! Steps that select, change and move files. Their doc comments serve as help text in the console, on the command line and in the manual.
 
 use flotilla_config::{Size, TimeSpan};
 use serde::{Deserialize, Serialize};
@@ -7,7 +7,7 @@ use utoipa::{PartialSchema, ToSchema};
 
 macro_rules! actions {
     ($($name:literal $variant:ident $settings:ident;)*) => {
-        /// One of these steps. In JSON it stands among the others of a route, with its name as `type`.
+        /// A step that works on files. In JSON it appears among a route's other steps, with its name as `type`.
         #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(tag = "type")]
         pub enum Action {
@@ -23,7 +23,7 @@ macro_rules! actions {
                 }
             }
 
-            /// The settings of a kind.
+            /// The schema for the settings of one step kind.
             pub fn schema(kind: &str) -> Option<RefOr<Schema>> {
                 match kind {
                     $($name => Some($settings::schema()),)*
@@ -56,7 +56,7 @@ actions! {
     "on-failure" OnFailure OnFailureStep;
 }
 
-/// As the first step: the files that take this route. All conditions must hold.
+/// As the first step: selects the files that take this route. All conditions must match.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct WhenStep {
@@ -64,9 +64,9 @@ pub struct WhenStep {
     pub folder: Option<String>,
     /// Patterns with `*` and `?`, one of which must match the name.
     pub names: Vec<String>,
-    /// Smallest size.
+    /// Minimum size.
     pub min_size: Option<Size>,
-    /// Largest size.
+    /// Maximum size.
     pub max_size: Option<Size>,
     /// Conditions `KEY=PATTERN`. Keys are `protocol`, `source` (address or site), and names of WebDAV properties.
     pub metadata: Vec<String>,
@@ -74,30 +74,30 @@ pub struct WhenStep {
     pub days: Vec<String>,
     /// Time of arrival, such as `08:00-17:30`.
     pub hours: Option<String>,
-    /// For days and hours, such as `Europe/Berlin`. Default: UTC.
+    /// Time zone for days and hours, such as `Europe/Berlin`. Default: UTC.
     pub time_zone: Option<String>,
 }
 
-/// As the first step of a schedule: the times at which it runs.
+/// As the first step of a schedule: sets the times at which it runs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ScheduleStep {
     /// A cron expression, such as `30 6 * * mon-fri`.
     pub cron: Option<String>,
-    /// An interval instead, such as `5m`.
+    /// An interval instead of a cron expression, such as `5m`.
     pub every: Option<TimeSpan>,
     /// Such as `Europe/Berlin`. Default: UTC.
     pub time_zone: Option<String>,
-    /// A calendar of holidays on which it does not run.
+    /// A calendar of holidays on which the schedule does not run.
     pub calendar: Option<String>,
     /// For runs that could not start in time: catch up `once`, run them `all`, or `skip` them. Default: once.
     #[schema(inline)]
     pub missed: Option<MissedRuns>,
-    /// Run only when an operator asks for it.
+    /// Run only when an operator starts it.
     pub paused: bool,
 }
 
-/// Takes files of the account for the next steps. Without any, the steps up to the next select or fetch are skipped.
+/// Selects files of the account for the following steps. If there are none, the steps up to the next select or fetch are skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct SelectStep {
@@ -115,7 +115,7 @@ pub struct SelectStep {
     pub required: bool,
 }
 
-/// Waits until a trigger file or a set of files is there.
+/// Waits until a trigger file or a set of files exists.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct WaitForStep {
@@ -125,11 +125,11 @@ pub struct WaitForStep {
     pub folder: Option<String>,
     /// Counted from the start of the run. Default: 1d.
     pub timeout: Option<TimeSpan>,
-    /// The next steps work on these files too.
+    /// The following steps also process these files.
     pub include: bool,
 }
 
-/// Lets a virus scanner read the files. Infected ones go to the quarantine.
+/// Checks the files with a virus scanner. Infected files go to the quarantine.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ScanStep {
@@ -137,17 +137,17 @@ pub struct ScanStep {
     pub scanner: String,
 }
 
-/// Copies, moves or renames each file. A copy takes no further space on the disks.
+/// Copies, moves or renames each file. A copy uses no additional disk space.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PlaceStep {
-    /// Default: the account that has the file.
+    /// Default: the account that owns the file.
     pub account: Option<String>,
-    /// With placeholders; `/` is the top. Default: the folder of the file.
+    /// Supports placeholders; `/` is the top folder. Default: the folder of the file.
     pub folder: Option<String>,
-    /// With placeholders. Default: the name of the file.
+    /// Supports placeholders. Default: the name of the file.
     pub name: Option<String>,
-    /// Replace a file of the same name. Otherwise the new one gets a number.
+    /// Replace a file of the same name. Otherwise a number is added to the new file's name.
     pub replaces: bool,
 }
 
@@ -163,9 +163,9 @@ pub struct CompressStep {
     /// Default: zip.
     #[schema(inline)]
     pub format: Option<CompressionFormat>,
-    /// Name of the result, with placeholders. Default: the name with a further extension.
+    /// Name of the result, with placeholders. Default: the name with an added extension.
     pub name: Option<String>,
-    /// Delete the original when the results appear.
+    /// Delete the original once the results are stored.
     pub deletes_original: bool,
 }
 
@@ -173,18 +173,18 @@ pub struct CompressStep {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DecompressStep {
-    /// With placeholders. Default: the folder of the archive.
+    /// Supports placeholders. Default: the folder of the archive.
     pub folder: Option<String>,
     /// Default and maximum: 10000.
     pub max_files: Option<u32>,
-    /// Largest size of all files of an archive together. Default: 10GB.
+    /// Maximum total size of the files in an archive. Default: 10GB.
     pub max_size: Option<Size>,
-    /// How many times larger than the archive its files may be. Default: 1000.
+    /// Maximum ratio of unpacked size to archive size. Default: 1000.
     pub max_ratio: Option<u32>,
     /// For names in ZIP files that are not UTF-8, such as 850 (Western Europe), 866 (Cyrillic) or 932 (Japanese). Default: 437.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code_page: Option<u32>,
-    /// Delete the original when the results appear.
+    /// Delete the original once the results are stored.
     pub deletes_original: bool,
 }
 
@@ -200,7 +200,7 @@ pub struct EncryptStep {
     pub armor: bool,
     /// Name of the result, with placeholders. Default: the name with `.pgp` or `.asc`.
     pub name: Option<String>,
-    /// Delete the original when the results appear.
+    /// Delete the original once the results are stored.
     pub deletes_original: bool,
 }
 
@@ -208,19 +208,19 @@ pub struct EncryptStep {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct DecryptStep {
-    /// Required. Names of your private keys, one of which must fit.
+    /// Required. Names of your private keys, one of which must match.
     pub keys: Vec<String>,
     /// Require a signature by one of these keys.
     pub signed_by: Vec<String>,
     /// Name of the result, with placeholders. Default: the name without `.pgp`, `.gpg` or `.asc`.
     pub name: Option<String>,
-    /// Accept messages of old programs that have no integrity protection (MDC). Without `signed_by`, an altered message is not noticed.
+    /// Accept messages from old programs without integrity protection (MDC). Without `signed_by`, an altered message goes unnoticed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub accepts_unprotected: bool,
     /// Write LF instead of CRLF if the sender has marked the contents as text, as GnuPG does on Linux.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub unix_line_ends: bool,
-    /// Delete the original when the results appear.
+    /// Delete the original once the results are stored.
     pub deletes_original: bool,
 }
 
@@ -230,11 +230,11 @@ pub struct DecryptStep {
 pub struct SignStep {
     /// Required. Name of one of your private keys.
     pub key: String,
-    /// Write the signature to a file of its own. The next steps work on both files.
+    /// Write the signature to a separate file. The following steps process both files.
     pub detached: bool,
     /// Write ASCII instead of binary data.
     pub armor: bool,
-    /// Delete the original when the results appear.
+    /// Delete the original once the results are stored.
     pub deletes_original: bool,
 }
 
@@ -242,14 +242,14 @@ pub struct SignStep {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct VerifyStep {
-    /// Required. Names of the keys, one of which must have signed.
+    /// Required. Names of the keys, one of which must have signed the file.
     pub signed_by: Vec<String>,
     /// Name of a detached signature in the same folder, such as `{name}.sig`.
     pub signature: Option<String>,
     /// Write LF instead of CRLF if the sender has marked the contents as text, as GnuPG does on Linux.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub unix_line_ends: bool,
-    /// Delete the original when the results appear.
+    /// Delete the original once the results are stored.
     pub deletes_original: bool,
 }
 
@@ -259,21 +259,22 @@ pub struct VerifyStep {
 pub struct SendStep {
     /// Required. Name of the site.
     pub site: String,
-    /// With placeholders. Default: the site's own folder.
+    /// Supports placeholders. Default: the site's own folder.
     pub folder: Option<String>,
-    /// With placeholders. Default: the name of the file.
+    /// Supports placeholders. Default: the name of the file.
     pub name: Option<String>,
     /// Replace a file of the same name. Otherwise the step fails.
     pub replaces: bool,
 }
 
-/// Fetches each new, complete file of a site's folder once. The files take the account's routes like uploads. Without any, the steps up to the next select or fetch are skipped.
+/// Fetches each new, complete file in a site's folder once. The files take the account's routes like uploads. If there are none, the steps
+/// up to the next select or fetch are skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct FetchStep {
     /// Required. Name of the site.
     pub site: String,
-    /// With placeholders. Default: the site's own folder.
+    /// Supports placeholders. Default: the site's own folder.
     pub folder: Option<String>,
     /// Patterns with `*` and `?`. Default: all but temporary names.
     pub names: Vec<String>,
@@ -281,33 +282,34 @@ pub struct FetchStep {
     pub recursive: bool,
     /// Folder of the account, with placeholders. Default: the top folder.
     pub into: Option<String>,
-    /// A file is complete when it has not changed for so long. Default: 5s.
+    /// A file counts as complete when it has not changed for this long. Default: 5s.
     pub stable_for: Option<TimeSpan>,
-    /// Delete each file at the site when the cluster has it.
+    /// Delete each file from the site once the cluster has stored it.
     pub deletes: bool,
     /// Move each file to this folder of the site instead, with placeholders.
     pub move_to: Option<String>,
-    /// Fetch a file only when its marker lies beside it, such as `{name}.done`, `{stem}.ok` or `READY`. Markers are not fetched, but deleted or moved with their files.
+    /// Fetch a file only when its marker exists next to it, such as `{name}.done`, `{stem}.ok` or `READY`. Markers are not fetched, but are
+    /// deleted or moved with their files.
     pub marker: Option<String>,
     /// Fail if there is no new file.
     pub required: bool,
 }
 
-/// Sends a mail.
+/// Sends an email.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct NotifyStep {
     /// Required. Name of the mail server.
     pub mail: String,
-    /// Required. Addresses.
+    /// Required. The recipients' addresses.
     pub to: Vec<String>,
-    /// With placeholders. The default names the account and no file.
+    /// Supports placeholders. The default mentions the account but no file.
     pub subject: Option<String>,
-    /// With placeholders. The default lists the files, and the reason of a failure.
+    /// Supports placeholders. The default lists the files, and the reason for any failure.
     pub body: Option<String>,
 }
 
-/// Ends the route. The steps below it run when a step above it has failed for good.
+/// Ends the route. The steps below it run when a step above it has failed permanently.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct OnFailureStep {}

@@ -4,12 +4,12 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// A login, a download, a change of names, or a refusal. Uploads are in the transfer log.
+/// A login, a download, a change to file names, or a refusal. Uploads are in the transfer log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ActivityView {
     pub id: u64,
     pub at: Timestamp,
-    /// A refusal may have an unknown name here, an invalid name in quotes, or `administrator NAME`.
+    /// For a refusal, this may be an unknown name, an invalid name in quotes, or `administrator NAME`.
     pub account: String,
     /// `login`, `download`, `delete`, `rename`, `copy`, `make-folder`, `upload` or `refused-change`.
     pub kind: String,
@@ -18,16 +18,16 @@ pub struct ActivityView {
     pub remote: String,
     /// Empty for a login.
     pub path: String,
-    /// The new name, or that of the copy. Of a login, the key, token or certificate; of a refused change, the request.
+    /// The new name, or the name of the copy. For a login, the key, token or certificate; for a refused change, the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
-    /// Bytes that the client got.
+    /// The number of bytes that the client received.
     pub size_bytes: u64,
     pub succeeded: bool,
-    /// Why it did not succeed.
+    /// The reason for the failure.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// The number of refusals that the row stands for, if more than one.
+    /// The number of refusals that the row represents, if more than one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub attempts: Option<u64>,
 }
@@ -39,18 +39,18 @@ pub struct ActivityView {
 pub struct ActivityQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<usize>,
-    /// Where the page before ended: the list goes on with older rows, the export with newer ones.
+    /// The end of the previous page. The list continues with older rows, and the export with newer ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cursor: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<String>,
-    /// As `kind` of a row.
+    /// Only rows with this `kind`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
-    /// Only rows that succeeded, or only the others.
+    /// Only successful rows, or only failed ones.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub succeeded: Option<bool>,
-    /// Part of a path, old or new, without regard to case.
+    /// Part of the old or new path, ignoring case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contains: Option<String>,
     /// Part of the client's address.

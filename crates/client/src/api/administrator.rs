@@ -18,16 +18,16 @@ pub struct AdministratorView {
     pub is_enabled: bool,
     pub created_at: Timestamp,
     pub version: u64,
-    /// Until then nobody logs in under this name, unless an administrator unlocks it.
+    /// Logins under this name are refused until this time, unless an administrator unlocks it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub locked_until: Option<Timestamp>,
     /// The accounts that a delegate manages; delegates only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accounts: Option<Vec<String>>,
-    /// Whether a login needs a code beside the password.
+    /// Whether a login needs a code in addition to the password.
     #[serde(default)]
     pub has_second_factor: bool,
-    /// Absent from nodes before release 0.9, as is `state`.
+    /// Nodes before release 0.9 omit this field and `state`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<LoginSource>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -45,7 +45,7 @@ impl AdministratorView {
     }
 }
 
-/// Body of `PUT administrators/NAME`. A new one needs a password and is an auditor unless a role is given.
+/// Body of `PUT administrators/NAME`. A new administrator needs a password, and is an auditor unless a role is given.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AdministratorChange {
@@ -54,7 +54,7 @@ pub struct AdministratorChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<super::schemas::AdministratorRole>)]
     pub role: Option<AdministratorRole>,
-    /// The password is good for one thing only: for setting another one.
+    /// The password is temporary, and can only be used to set a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub must_change_password: Option<bool>,
     /// The only accounts that a delegate may manage; delegates only. If absent, the current list is kept.
@@ -81,7 +81,7 @@ impl std::fmt::Debug for AdministratorChange {
 pub struct AdministratorCertificateView {
     /// SHA-256 of the certificate, in hexadecimal.
     pub fingerprint: String,
-    /// As the certificate says it; nothing follows from it.
+    /// The certificate's subject, for information only.
     pub subject: String,
     /// The purpose of the certificate.
     pub description: String,
@@ -95,21 +95,21 @@ pub struct AdministratorCertificateView {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct AdministratorCertificateRequest {
-    /// The certificate in PEM, without its key; of a chain the first.
+    /// The certificate in PEM, without its key. If a chain is given, its first certificate is used.
     pub certificate_pem: String,
     /// The purpose of the certificate, in one line.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
 }
 
-/// Everything in it is shown this once.
+/// A new second factor. All of these values are shown only once.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SecondFactorEnrolment {
-    /// `otpauth://totp/…`: what authenticators read as a QR code.
+    /// The `otpauth://totp/…` URI that authenticators scan as a QR code.
     pub uri: String,
-    /// The same secret in base32, to type in.
+    /// The same secret in base32, for manual entry.
     pub secret: String,
-    /// Each is good once in place of a code.
+    /// Each recovery code can be used once instead of a code.
     pub recovery_codes: Vec<String>,
 }
 

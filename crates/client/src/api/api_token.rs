@@ -10,10 +10,10 @@ use utoipa::ToSchema;
 #[serde(deny_unknown_fields)]
 pub struct ApiTokenRequest {
     pub name: String,
-    /// No higher than the owner's.
+    /// Must not exceed the owner's role.
     #[schema(value_type = super::schemas::AdministratorRole)]
     pub role: AdministratorRole,
-    /// Seconds from now; absent: until it is revoked.
+    /// The lifetime in seconds. If absent, the token is valid until it is revoked.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lifetime_s: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -24,7 +24,7 @@ pub struct ApiTokenRequest {
     pub owner: Option<String>,
 }
 
-/// The token is shown this once; the cluster keeps its hash.
+/// A new token, which is shown only once. The cluster stores only its hash.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ApiTokenAnswer {
     pub token: String,
@@ -50,7 +50,7 @@ pub struct ApiTokenView {
     pub created_at: Timestamp,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
-    /// As far as the answering node has seen since it started.
+    /// The last use that the responding node has seen since it started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<Timestamp>,
 }

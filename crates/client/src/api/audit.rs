@@ -13,22 +13,22 @@ use super::to_ms;
 pub struct AuditView {
     pub id: u64,
     pub at: Timestamp,
-    /// The administrator; `local` for who has access to a node's own folder; `join token …` for a node that joined.
+    /// The administrator's name, `local` for a caller with access to a node's own folder, or `join token …` for a joining node.
     pub who: String,
     /// Address from which the request came.
     pub remote: String,
     /// `noun.verb`, such as `parameter.set`.
     pub operation: String,
     pub subject: String,
-    /// How the subject stood; absent when it was not there.
+    /// The subject's previous state; absent if it did not exist.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
-    /// How they showed who they are: `password`, `local token`, `token backup`; absent in rows of before this was kept.
+    /// The authentication method, such as `password`, `local token` or `token backup`. Absent in rows from before this was recorded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credential: Option<String>,
-    /// The hash of the row before, in hexadecimal; absent in rows of before they were chained, and in the first of all.
+    /// The hash of the previous row, in hexadecimal. Absent in the very first row, and in rows from before chaining was introduced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<String>,
     /// The hash of this row.
@@ -36,14 +36,14 @@ pub struct AuditView {
     pub hash: String,
 }
 
-/// Where an audit log is not what it was.
+/// An integrity violation in an audit log.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum AuditError {
     #[error(transparent)]
     Chain(#[from] ChainError),
-    #[error("row {id} does not have the hash that stands in it: it was altered")]
+    #[error("row {id} does not match its hash: it was altered")]
     Hash { id: u64 },
-    #[error("row {id}: the hash of its predecessor is none")]
+    #[error("row {id}: the hash of its predecessor is invalid")]
     Previous { id: u64 },
 }
 
@@ -64,7 +64,7 @@ impl AuditView {
         })
     }
 
-    /// Checks the row for itself and against the one before it.
+    /// Verifies the row's own hash and its link to the previous row.
     pub fn follow(&self, check: &mut ChainCheck) -> Result<(), AuditError> {
         let record = self.record()?;
         check.follow(&record)?;
@@ -98,7 +98,7 @@ pub struct AuditQuery {
     pub cursor: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub who: Option<String>,
-    /// The operation, or its noun: `parameter` is `parameter.set` and `parameter.import`.
+    /// An operation, or just its noun: `parameter` matches `parameter.set` and `parameter.import`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub operation: Option<String>,
     /// Part of the subject.

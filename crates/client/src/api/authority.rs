@@ -11,9 +11,9 @@ use super::certificate::Hidden;
 /// A CA that the cluster trusts for traffic between its nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AuthorityView {
-    /// `ca`, `ca-old-<serial>` for a former one of a node, or `imported`.
+    /// `ca`, `ca-old-<serial>` for a node's former CA, or `imported`.
     pub name: String,
-    /// The node whose it is, or was.
+    /// The node that the CA belongs or belonged to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub node: Option<NodeId>,
@@ -24,9 +24,9 @@ pub struct AuthorityView {
     pub not_before: Timestamp,
     pub not_after: Timestamp,
     pub key: String,
-    /// Its node issues with it.
+    /// Whether its node currently issues certificates with this CA.
     pub is_current: bool,
-    /// Certificates of members that it has issued and that have not ended.
+    /// The number of unexpired member certificates that this CA has issued.
     pub live_certificates: u64,
     pub certificate_pem: String,
 }
@@ -38,18 +38,18 @@ pub struct GenerateAuthority {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub node: Option<NodeId>,
-    /// Without it made of the node's name.
+    /// Default: derived from the node's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub common_name: Option<String>,
     #[serde(default)]
     #[schema(value_type = super::schemas::KeyAlgorithm)]
     pub algorithm: KeyAlgorithm,
-    /// Without it ten years.
+    /// Default: ten years.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lifetime_s: Option<u64>,
 }
 
-/// Body of `POST certificateAuthorities/renew`. What is left out is as it was.
+/// Body of `POST certificateAuthorities/renew`. Omitted fields keep their previous values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RenewAuthority {
@@ -70,7 +70,7 @@ pub struct ImportAuthorities {
     /// One or more CA certificates in PEM.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub certificates_pem: String,
-    /// A file with CA certificates as a CA hands it out, in base64: PEM, DER, or PKCS#7 (`.p7b`).
+    /// A file of CA certificates as a CA supplies it (PEM, DER or PKCS#7 `.p7b`), encoded in base64.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<Hidden>,
 }
@@ -80,7 +80,7 @@ pub struct ImportAuthorities {
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub struct RemoveAuthorityQuery {
-    /// Although certificates of it have not ended.
+    /// Remove the CA even if it has issued certificates that have not expired.
     #[serde(default)]
     pub force: bool,
 }

@@ -11,20 +11,20 @@ use super::{Deletions, StepView};
 pub struct ScheduleView {
     pub account: String,
     pub name: String,
-    /// The first one has the times.
+    /// The first step defines the times.
     pub steps: Vec<StepView>,
     /// Absent while the schedule is paused.
     pub next_run_at: Option<Timestamp>,
-    /// Why the schedule cannot run.
+    /// The reason why the schedule cannot run.
     pub problem: Option<String>,
-    /// Schedulers read its cron line in different ways, so it may not run when its author expects.
+    /// Present if the cron line is ambiguous, so that the schedule may not run when its author expects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cron_warning: Option<String>,
-    /// No step moves or deletes the selected files, so each run takes them again.
+    /// No step moves or deletes the selected files, so every run selects them again.
     pub repeats_files: bool,
     pub runs_total: u64,
     pub last_run: Option<ScheduleRunView>,
-    /// Only in the answer that starts a run of a schedule that deletes files. A dry run gives the number beforehand.
+    /// Present only in the response to starting a schedule that deletes files. A dry run gives the number beforehand.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletes: Option<Deletions>,
 }
@@ -33,7 +33,7 @@ pub struct ScheduleView {
 pub struct ScheduleRunView {
     pub event: u64,
     pub due_at: Timestamp,
-    /// The state of its event, or how it has ended: `completed`, `discarded` or `cancelled`.
+    /// The state of the run's event, or its outcome: `completed`, `discarded` or `cancelled`.
     pub state: String,
     /// The result of each step.
     pub results: Vec<String>,
@@ -48,7 +48,7 @@ pub struct SchedulesQuery {
     pub account: Option<String>,
 }
 
-/// A file that a scanner has refused.
+/// A file that a scanner has rejected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct QuarantineView {
     pub id: String,
@@ -66,20 +66,20 @@ pub struct QuarantineView {
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub struct FeedQuery {
-    /// The last position that the reader has. Absent: from the oldest entry that is kept.
+    /// The last position that the reader has received. If absent, reading starts at the oldest retained entry.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<usize>,
 }
 
-/// A part of the tracking feed.
+/// A page of the tracking feed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FeedPage {
-    /// CloudEvents, oldest first. Entries that have left the feed are reported by one event for the gap.
+    /// CloudEvents, oldest first. Entries that were dropped from the feed are reported as a single gap event.
     #[schema(value_type = Vec<Object>)]
     pub events: Vec<serde_json::Value>,
-    /// `after` of the next request.
+    /// The value of `after` for the next request.
     pub position: u64,
     /// Position of the newest entry on this node.
     pub last_position: u64,

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// Answer of `POST cluster/backup`.
+/// Response of `POST cluster/backup`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BackupPermission {
     /// Lets its owner read the state and all contents, through any node.
@@ -13,9 +13,9 @@ pub struct BackupPermission {
     pub expires_at: Timestamp,
     pub cluster_id: String,
     pub cluster_name: String,
-    /// Software version of the answering node.
+    /// Software version of the responding node.
     pub version: String,
-    /// Texts of secret files, the current one first: without them the sealed values of the state do not open.
+    /// The texts of the secret files, the current one first. They are needed to decrypt the sealed values in the state.
     pub secrets: Vec<String>,
 }
 
@@ -37,21 +37,21 @@ pub struct BackupStateRequest {
 #[serde(deny_unknown_fields)]
 pub struct BackupContentsRequest {
     pub permission: String,
-    /// 1000 at most.
+    /// At most 1000 contents.
     pub contents: Vec<BackupContent>,
 }
 
-/// A content as the state has it. It may have been deleted since: then its nodes still have it for ten minutes.
+/// A content that the state refers to. If it has been deleted since, its nodes still keep it for ten minutes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BackupContent {
     pub id: String,
     pub sha256: String,
     pub size_bytes: u64,
-    /// Bytes that are there already.
+    /// The number of bytes that the client already has.
     #[serde(default)]
     pub from: u64,
-    /// That hold it.
+    /// The nodes that hold the content.
     #[schema(value_type = Vec<u64>)]
     pub nodes: Vec<NodeId>,
 }

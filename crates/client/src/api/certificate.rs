@@ -1,4 +1,4 @@
-//! Local certificates: `certificates`. A node is named in the path; its certificates lie on it alone.
+//! Local certificates: `certificates`. The path names a node, because each node stores its own certificates.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -14,7 +14,7 @@ use utoipa::openapi::{RefOr, Schema};
 use utoipa::{IntoParams, PartialSchema, ToSchema};
 use zeroize::Zeroizing;
 
-/// Something that is never shown: a password, or a file with a private key. In JSON it is text, a file in base64.
+/// A value that is never displayed: a password, or a file with a private key. In JSON it is a string, with files in base64.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct Hidden(Zeroizing<Vec<u8>>);
 
@@ -29,7 +29,7 @@ impl Hidden {
 }
 
 impl From<&Hidden> for Password {
-    /// Writes the file in base64.
+    /// Encodes the file in base64.
     fn from(file: &Hidden) -> Self {
         Self(STANDARD.encode(file.bytes()))
     }
@@ -67,7 +67,7 @@ impl<'de> Deserialize<'de> for Hidden {
     }
 }
 
-/// A password: in JSON as it is, in `Debug` not at all.
+/// A password, which is plain text in JSON and hidden in `Debug` output.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[schema(value_type = String, format = Password)]
 #[serde(transparent)]
@@ -95,28 +95,28 @@ impl fmt::Debug for Password {
     }
 }
 
-/// One certificate of a node, as the node has reported it.
+/// One certificate of a node, as reported by that node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CertificateView {
-    /// Absent for the folder of a node that does not run.
+    /// Absent if the certificate was read from the folder of a node that is not running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub node: Option<NodeId>,
     pub alias: String,
     pub subject: String,
     pub issuer: String,
-    /// Hexadecimal.
+    /// The serial number, in hexadecimal.
     pub serial: String,
     /// SHA-256, hexadecimal.
     pub fingerprint: String,
-    /// Fingerprint of the trusted CA that has signed it.
+    /// Fingerprint of the trusted CA that signed the certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub authority: Option<String>,
     pub not_before: Timestamp,
     pub not_after: Timestamp,
     /// DNS names and addresses.
     pub names: Vec<String>,
-    /// The node that it belongs to; absent for one that nodes share.
+    /// The node that the certificate is bound to; absent for a shared certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub bound_to: Option<NodeId>,
@@ -124,12 +124,12 @@ pub struct CertificateView {
     pub key: String,
     /// `server`, `client`
     pub usages: Vec<String>,
-    /// Its node shows it, on one port at least.
+    /// Whether its node presents the certificate on at least one port.
     pub is_in_use: bool,
-    /// The ports on which its node shows it: `cluster`, `administration`, `partners`.
+    /// The ports on which its node presents the certificate: `cluster`, `administration`, `partners`.
     #[serde(default)]
     pub ports: Vec<String>,
-    /// The ports on which its node could show it.
+    /// The ports on which its node could present the certificate.
     #[serde(default)]
     pub good_for: Vec<String>,
     pub is_revoked: bool,
@@ -137,7 +137,7 @@ pub struct CertificateView {
     /// is no such reason.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<String>,
-    /// Where one certificate is shown: the chain, its own first, in PEM.
+    /// The chain in PEM, starting with this certificate. Returned only for a single certificate, not in lists.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chain_pem: Option<String>,
 }
@@ -149,7 +149,7 @@ impl CertificateView {
         if self.is_in_use || self.good_for.is_empty() {
             return Some(refusal);
         }
-        Some(format!("good for {} only: {refusal}", self.good_for.join(" and ")))
+        Some(format!("usable for {} only: {refusal}", self.good_for.join(" and ")))
     }
 }
 
@@ -163,31 +163,31 @@ pub struct CertificateQuery {
     pub node: Option<NodeId>,
 }
 
-/// Body of `POST certificates`: the node's internal CA issues one.
+/// Body of `POST certificates`, which issues a certificate from the node's internal CA.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct GenerateCertificate {
     pub alias: String,
-    /// Without it the one that answers.
+    /// Default: the responding node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub node: Option<NodeId>,
-    /// For all nodes, which get it by export and import: it names no node.
+    /// Issue a certificate that is bound to no node, so that it can be exported and imported on all nodes.
     #[serde(default)]
     pub is_shared: bool,
-    /// Without it the node's name.
+    /// Default: the node's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub common_name: Option<String>,
-    /// DNS names and addresses. Without any: those of the node, or of all members for a shared one.
+    /// DNS names and addresses. Default: those of the node, or those of all members for a shared certificate.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub names: Vec<String>,
     #[serde(default)]
     #[schema(value_type = super::schemas::KeyAlgorithm)]
     pub algorithm: KeyAlgorithm,
-    /// Without it 397 days.
+    /// Default: 397 days.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lifetime_s: Option<u64>,
-    /// Takes the place of one with this alias.
+    /// Replace an existing certificate with this alias.
     #[serde(default)]
     pub replace: bool,
 }
@@ -196,7 +196,7 @@ pub struct GenerateCertificate {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ImportCertificate {
-    /// Without it the name in the file.
+    /// Default: the name in the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub alias: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -210,16 +210,16 @@ pub struct ImportCertificate {
     pub replace: bool,
 }
 
-/// How a certificate leaves its node.
+/// The file format of an exported certificate.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum ExportFormat {
-    /// With AES-256 and SHA-256.
+    /// PKCS#12 with AES-256 and SHA-256.
     #[default]
     Pkcs12,
-    /// With 3DES and SHA-1, for old programs.
+    /// PKCS#12 with 3DES and SHA-1, for old programs.
     Pkcs12Legacy,
-    /// Key and chain; the key encrypted if there is a password.
+    /// The key and the chain. The key is encrypted if a password is given.
     Pem,
 }
 
@@ -229,21 +229,21 @@ pub enum ExportFormat {
 pub struct ExportCertificate {
     #[serde(default)]
     pub format: ExportFormat,
-    /// PKCS#12 needs one.
+    /// Required for PKCS#12.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Password>,
 }
 
-/// Answer to an export.
+/// The response to an export.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ExportedCertificate {
     pub alias: String,
     pub fingerprint: String,
-    /// In base64.
+    /// The file, in base64.
     pub file: Hidden,
 }
 
-/// Body of `POST certificates/requests`: the node makes a key, and a request (PKCS#10) for a CA of someone else.
+/// Body of `POST certificates/requests`. The node generates a key and a request (PKCS#10) for an external CA.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RequestCertificate {
@@ -260,7 +260,7 @@ pub struct RequestCertificate {
     pub algorithm: KeyAlgorithm,
 }
 
-/// A request that waits for its reply.
+/// A certificate request that is waiting for the CA's reply.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RequestView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -268,7 +268,7 @@ pub struct RequestView {
     pub node: Option<NodeId>,
     pub alias: String,
     pub request_pem: String,
-    /// DNS names and addresses that it asks for.
+    /// The requested DNS names and addresses.
     #[serde(default)]
     pub names: Vec<String>,
     /// A warning about the uses for which a certificate with these names will be unfit.
@@ -292,7 +292,7 @@ pub struct ImportReply {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RevokeCertificate {
-    /// Serial number in hexadecimal; or node and alias.
+    /// The serial number in hexadecimal. Alternatively, give a node and an alias.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub serial: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -302,18 +302,18 @@ pub struct RevokeCertificate {
     pub alias: Option<String>,
     #[serde(default)]
     pub reason: String,
-    /// Although a node shows it: that node is cut off until it has another one.
+    /// Revoke the certificate even if a node presents it. That node is cut off until it has a new one.
     #[serde(default)]
     pub force: bool,
 }
 
-/// A certificate that is refused.
+/// A revoked certificate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RevocationView {
     pub serial: String,
     pub subject: String,
     pub reason: String,
     pub revoked_at: Timestamp,
-    /// After that it is refused for its age.
+    /// The certificate's expiry, after which it is refused anyway.
     pub not_after: Timestamp,
 }

@@ -49,30 +49,30 @@ impl ChangeKind {
     ];
 }
 
-/// The data of an event of the stream `changes`, whose id is `log_index`.
+/// The data of an event in the `changes` stream. The event's id is `log_index`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Change {
-    /// The state of the answering node at this index is what was compared.
+    /// The log index of the state that the responding node compared.
     pub log_index: u64,
     /// The kinds of resource to read again. In a `present` event they may differ from the client's copy; in a `change` event they have
     /// changed since the previous event.
     pub kinds: Vec<ChangeKind>,
-    /// With the kind `queue`.
+    /// Present with the kind `queue`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue: Option<QueueStatus>,
-    /// With the kind `nodes`.
+    /// Present with the kind `nodes`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nodes: Option<Vec<NodeStanding>>,
 }
 
-/// How a node stands, as the answering one sees it.
+/// A node's status, as seen by the responding node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NodeStanding {
     #[schema(value_type = u64)]
     pub node: NodeId,
     pub role: NodeRole,
     pub is_up: bool,
-    /// Absent for the node that answers.
+    /// Absent for the responding node.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_connected: Option<bool>,
 }

@@ -1,4 +1,4 @@
-//! The cluster as one node sees it, its primary, and how far an upgrade is.
+//! The cluster as one node sees it, its primary, and the progress of an upgrade.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
@@ -11,17 +11,17 @@ use super::{AcmeCertificateView, QueueStatus, RoomStatus};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum NodeRole {
-    /// Leads: orders all changes.
+    /// The leader, which orders all changes.
     Primary,
     /// Votes and follows.
     Secondary,
-    /// Stands for election.
+    /// A candidate in an election.
     Candidate,
     /// Follows without a vote.
     Learner,
     /// Votes only, holds no files.
     Witness,
-    /// Declared lost, or never started; also out of reach, while there is no majority that could declare it lost.
+    /// Declared lost or never started. Also used for an unreachable node while there is no majority to declare it lost.
     Down,
 }
 
@@ -38,7 +38,7 @@ impl NodeRole {
     }
 }
 
-/// `GET cluster`.
+/// Response of `GET cluster`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ClusterStatus {
     pub id: String,
@@ -50,7 +50,7 @@ pub struct ClusterStatus {
     /// started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub isolated_since: Option<Timestamp>,
-    /// The node that answers; lags and links are as it sees them.
+    /// The responding node. Lags and links are reported from its point of view.
     #[schema(value_type = u64)]
     pub answered_by: NodeId,
     pub term: u64,
@@ -65,13 +65,13 @@ pub struct ClusterStatus {
     pub room: RoomStatus,
     #[serde(default)]
     pub lanes_paused: u64,
-    /// The first of them.
+    /// The names of the first few paused lanes.
     #[serde(default)]
     pub paused_lanes: Vec<String>,
     pub accounts: u64,
     pub files: u64,
     pub transfers: u64,
-    /// Certificates that a public CA refuses to issue now, with its reasons.
+    /// Certificates that a public CA currently refuses to issue, with its reasons.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub refused_certificates: Vec<AcmeCertificateView>,
 }
@@ -82,40 +82,40 @@ pub struct ClusterNode {
     pub node: NodeId,
     pub name: String,
     pub role: NodeRole,
-    /// Whether its process runs, as far as the log knows.
+    /// Whether the node's process is running, according to the log.
     pub is_up: bool,
     pub version: String,
     pub mesh_address: String,
     pub admin_url: String,
     pub transfer_url: String,
     pub joined_at: Timestamp,
-    /// When its process started, or when it was declared lost.
+    /// The time at which the node's process started or was declared lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed_at: Option<Timestamp>,
-    /// When its Transaction Manager was stopped; absent while it is not.
+    /// The time at which the node's Transaction Manager was stopped; absent while it is running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub manager_stopped_at: Option<Timestamp>,
-    /// Absent when nothing was heard of it.
+    /// Absent if no status has been received from the node.
     pub term: Option<u64>,
     pub applied_index: Option<u64>,
-    /// Entries that it is behind the committed index.
+    /// The number of entries by which the node lags behind the committed index.
     pub lag_entries: Option<u64>,
-    /// The index of the log at which its state was seen to differ from that of the answering node.
+    /// The log index at which the node's state was found to differ from the responding node's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub differs_at_index: Option<u64>,
-    /// Absent for the node that answers.
+    /// Absent for the responding node.
     pub link: Option<LinkStatus>,
 }
 
 impl ClusterStatus {
-    /// Name of a node for people: its host, or its number where several nodes share a host.
+    /// A node's display name: its host, or its number if several nodes share a host.
     pub fn label(&self, node: NodeId) -> String {
         let names = self.nodes.iter().map(|one| (one.node, one.name.as_str()));
         label(node, names)
     }
 }
 
-/// As [`ClusterStatus::label`], where only numbers and names are known.
+/// Like [`ClusterStatus::label`], for callers that have only ids and names.
 pub fn label<'a>(node: NodeId, names: impl Iterator<Item = (NodeId, &'a str)> + Clone) -> String {
     let own = names.clone().find(|(id, _)| *id == node).map(|(_, name)| name);
     match own {
@@ -124,7 +124,7 @@ pub fn label<'a>(node: NodeId, names: impl Iterator<Item = (NodeId, &'a str)> + 
     }
 }
 
-/// The connection from the answering node to another one.
+/// The connection from the responding node to another node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct LinkStatus {
     pub is_connected: bool,
@@ -134,22 +134,22 @@ pub struct LinkStatus {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub heard_ms_ago: Option<u64>,
     pub reconnects: u64,
-    /// Why it is down.
+    /// The reason why the link is down.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
 }
 
-/// The primary, and the nodes that would follow it.
+/// The primary, and the nodes that could succeed it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PrimaryView {
-    /// Absent while the answering node knows no primary.
+    /// Absent while the responding node has no primary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub node: Option<NodeId>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name: Option<String>,
     pub term: u64,
-    /// `manual` or `automatic`: `Cluster.failback`.
+    /// The value of `Cluster.failback`: `manual` or `automatic`.
     pub failback: String,
     /// In the order of the `servers` list.
     pub order: Vec<PromotionView>,
@@ -161,9 +161,9 @@ pub struct PromotionView {
     #[schema(value_type = u64)]
     pub node: NodeId,
     pub name: String,
-    /// Whether it could become the primary now.
+    /// Whether the node could become the primary now.
     pub is_able: bool,
-    /// Why it could not.
+    /// The reason why the node could not become the primary.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -172,13 +172,13 @@ pub struct PromotionView {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct HandOverRequest {
-    /// Absent: the first of the `servers` list that has caught up.
+    /// Default: the first node in the `servers` list that has caught up.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub to: Option<NodeId>,
 }
 
-/// The primary role was handed over.
+/// The result of a handover of the primary role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct HandOverAnswer {
     #[schema(value_type = u64)]
@@ -188,25 +188,25 @@ pub struct HandOverAnswer {
     pub took_ms: u64,
 }
 
-/// During an upgrade, the nodes store and send only what the former release can read.
+/// The progress of an upgrade. During an upgrade, the nodes store and send only what the previous release can read.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct UpgradeView {
     /// The release whose formats the cluster uses, such as `0.1`. Nodes of that release can be part of the cluster.
     pub formats: String,
-    /// The latest release whose formats the answering node knows.
+    /// The latest release whose formats the responding node supports.
     pub newest_formats: String,
-    /// Whether both are the same, so that all features can be used and earlier releases cannot come back.
+    /// Whether the cluster uses the newest formats. If so, all features are available, and earlier releases can no longer run.
     pub is_finished: bool,
     /// Features that are unavailable until the upgrade is finished.
     pub waiting_features: Vec<String>,
     /// Nodes that have to be upgraded first.
     pub older_nodes: Vec<OlderNode>,
-    /// When the upgrade finishes by itself, if all nodes go on running.
+    /// The time at which the upgrade will finish automatically, if all nodes keep running.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub finishes_at: Option<Timestamp>,
 }
 
-/// A node whose program does not know the newest formats.
+/// A node whose program does not support the newest formats.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct OlderNode {
     #[schema(value_type = u64)]

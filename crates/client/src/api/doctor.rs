@@ -4,7 +4,7 @@ use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// How bad a finding is.
+/// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum FindingLevel {
@@ -25,22 +25,22 @@ impl FindingLevel {
     }
 }
 
-/// One thing that was looked at.
+/// The result of one check.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Finding {
-    /// Seen from this node.
+    /// The node that performed the check.
     #[schema(value_type = u64)]
     pub node: NodeId,
     /// `names`, `ports`, `clock`, `disk`, `memory`, `snapshot`, `contents`, `certificates`, `agreement`, `versions`, `reach`.
     pub check: String,
     pub level: FindingLevel,
     pub detail: String,
-    /// The command or the step that mends it.
+    /// The command or action that fixes the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub mend: Option<String>,
 }
 
-/// Answer of `GET doctor`.
+/// Response of `GET doctor`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Diagnosis {
     pub failed: u64,
@@ -53,7 +53,7 @@ pub struct Diagnosis {
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub struct DoctorQuery {
-    /// Only seen from this node.
+    /// Run the checks on this node only.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(value_type = Option<u64>)]
     pub node: Option<NodeId>,

@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 
 use super::StepChange;
 
-/// Body of `POST routes/ACCOUNT/operations/dry-run`: on what, a transfer or an event of the account, or a file that does not exist.
+/// Body of `POST routes/ACCOUNT/operations/dry-run`. The subject is a transfer or an event of the account, or a hypothetical file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DryRunRequest {
@@ -18,45 +18,45 @@ pub struct DryRunRequest {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub event: Option<EventId>,
-    /// Name of a made-up file, with its folder.
+    /// The path of a hypothetical file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
-    /// Size of the invented file; 1 kB if absent.
+    /// The size of the hypothetical file. Default: 1 kB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub size_bytes: Option<u64>,
-    /// Name of a schedule: shows the files that a run would take now.
+    /// The name of a schedule, to show the files that a run would select now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
-    /// Instead of those of the route that is set.
+    /// Steps to use instead of those of the saved route.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<Vec<StepChange>>,
 }
 
-/// Answer to it. Nothing was run, and nothing was called.
+/// The result of a dry run. Nothing was run, and no other system was contacted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DryRun {
     pub account: String,
     pub kind: String,
-    /// The file, if it is about one.
+    /// The path of the file, if the subject has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
     pub size_bytes: u64,
-    /// Where it would queue.
+    /// The lane in which the event would be queued.
     pub lane: String,
-    /// In order. A real run ends at the first that fails.
+    /// The steps, in order. A real run ends at the first step that fails.
     pub steps: Vec<DryStep>,
-    /// Only for a schedule that deletes files.
+    /// Present only for a schedule that deletes files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletes: Option<Deletions>,
 }
 
-/// The files that a run of a schedule would delete now, by `delete` or `deletes_original`.
+/// The files that a run of a schedule would delete now, through `delete` or `deletes_original`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Deletions {
     pub files: u64,
-    /// Further files that are selected but do not fit into one run. The following runs delete them.
+    /// Additional files that are selected but do not fit into one run. Later runs delete them.
     pub files_later: u64,
-    /// All files of the account.
+    /// The total number of files in the account.
     pub files_total: u64,
 }
 
@@ -74,17 +74,17 @@ impl fmt::Display for Deletions {
 /// The action that one step would perform.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DryStep {
-    /// Counted from 0.
+    /// The step's index, starting at 0.
     pub step: u32,
     pub kind: String,
-    /// In words.
+    /// A description of the action.
     pub does: String,
-    /// The text that its receiver would get, or the files that it would work on.
+    /// The text that the receiver would get, or the files that the step would process.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sends: Option<String>,
     /// If true, a run with an unknown outcome is repeated automatically; otherwise an operator decides.
     pub is_repeatable: bool,
-    /// Why it would fail, as far as that can be told beforehand.
+    /// The reason why the step would fail, as far as that can be predicted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub problem: Option<String>,
 }

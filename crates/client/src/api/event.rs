@@ -1,4 +1,4 @@
-//! Events of the queue, and what people do with them.
+//! Events in the queue, and operations on them.
 
 use flotilla_model::{EventId, NodeId, TransferId};
 use jiff::Timestamp;
@@ -8,7 +8,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::{StepChange, StepRunView, StepView};
 
-/// An event that has not ended.
+/// An unfinished event.
 #[derive(Debug, Clone, Serialize, Deserialize, ToSchema)]
 pub struct EventView {
     #[schema(value_type = u64)]
@@ -17,10 +17,10 @@ pub struct EventView {
     pub account: String,
     #[serde(default)]
     pub lane: String,
-    /// 0 to 9, 9 goes first.
+    /// From 0 to 9; 9 goes first.
     #[serde(default)]
     pub priority: u8,
-    /// Path of the file, if the event is about one.
+    /// The path of the file, if the event has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,
     /// Size of the file, or of the event's data.
@@ -28,44 +28,44 @@ pub struct EventView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub transfer: Option<TransferId>,
-    /// Events of one account and key run in order, one at a time.
+    /// Events with the same account and key run in order, one at a time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ordering_key: Option<String>,
     /// The event expires at this time unless a worker is processing it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
-    /// W3C trace id that its publisher gave: 32 hexadecimal digits.
+    /// The W3C trace id from the publisher: 32 hexadecimal digits.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub trace: Option<String>,
-    /// The node that took it.
+    /// The node that accepted the event.
     #[schema(value_type = u64)]
     pub origin: NodeId,
     pub created_at: Timestamp,
     /// `ready`, `waiting`, `blocked`, `leased`, `dead` or `outcome-unknown`.
     pub state: String,
-    /// Since when, or until when it waits.
+    /// The time at which the event entered this state or, for a waiting event, the time at which it is due.
     pub state_at: Timestamp,
-    /// Why it is dead or its outcome is unknown, why its last try failed, or what it waits for.
+    /// The reason for the event's state: the cause of its last failure or unknown outcome, or what it is waiting for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
-    /// The step, counted from 0, that may or may not have happened.
+    /// The index of the step whose outcome is unknown, starting at 0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub doubtful_step: Option<u32>,
-    /// The node that works on it.
+    /// The node that is processing the event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub leased_to: Option<NodeId>,
-    /// Its lease ends then unless it is renewed.
+    /// The time at which the lease ends unless it is renewed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lease_expires_at: Option<Timestamp>,
-    /// Leases given so far.
+    /// The number of leases granted so far.
     pub attempt: u32,
-    /// Tries that failed.
+    /// The number of failed attempts.
     pub failures: u32,
-    /// Leases whose process died.
+    /// The number of leases whose process died.
     #[serde(default)]
     pub lost_leases: u32,
-    /// The first step, counted from 0, that has not succeeded.
+    /// The index of the first step that has not succeeded, starting at 0.
     pub next_step: u32,
     pub steps: Vec<StepView>,
     /// The step runs so far; returned for a single event only, not in lists.
@@ -75,24 +75,24 @@ pub struct EventView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<serde_json::Value>)]
     pub data: Option<Box<RawValue>>,
-    /// The same when it is no JSON.
+    /// The application's data in base64, if it is not JSON.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub data_base64: Option<String>,
 }
 
-/// Events that wait for an operator and have one cause. Item of `GET events/causes`.
+/// Events that are waiting for an operator and share a cause. Item of `GET events/causes`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CauseView {
     pub account: String,
     /// `dead` or `outcome-unknown`.
     pub state: String,
-    /// That of the latest event.
+    /// The reason of the latest event.
     pub reason: String,
     /// The step that failed: its kind, and the object that it works on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<String>,
     pub count: u64,
-    /// When the first of them failed.
+    /// The time at which the first of these events failed.
     pub since: Timestamp,
     pub latest: Timestamp,
     /// The latest event.
@@ -100,7 +100,7 @@ pub struct CauseView {
     pub example: EventId,
 }
 
-/// Which events are meant: query of `GET events` and `GET events/ids`, oldest first.
+/// Query of `GET events` and `GET events/ids`, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
@@ -109,27 +109,27 @@ pub struct EventQuery {
     pub limit: Option<usize>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cursor: Option<u64>,
-    /// As `state` of an event; `dead` lists the dead letters.
+    /// Only events with this `state`; `dead` lists the dead letters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lane: Option<String>,
-    /// One kind, or those with a beginning: `order.*`.
+    /// A single kind, or a prefix such as `order.*`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
-    /// A part of `reason` of an event, in any case.
+    /// Part of an event's `reason`, ignoring case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub created_before: Option<Timestamp>,
 }
 
-/// Most events of one request.
+/// The maximum number of events in one request.
 pub const CHANGED_EVENTS_MAX: usize = 1024;
 
-/// A person's word on a step that may or may not have happened.
+/// An operator's decision about a step whose outcome is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Resolution {
@@ -158,11 +158,11 @@ pub struct EventSelection {
 pub struct RetryManyRequest {
     #[schema(value_type = Vec<u64>)]
     pub ids: Vec<EventId>,
-    /// Another route, run from its beginning; absent: go on at the failed step.
+    /// Other steps to run from the beginning. If absent, each event continues at its failed step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<Vec<StepChange>>,
-    /// Use each event's route as it is now: from the failed step if the steps before it are unchanged, otherwise from the beginning. An
-    /// event that would repeat a delivery is refused. Not together with `steps`.
+    /// Use the current version of each event's route. The event continues at the failed step if the steps before it are unchanged, and
+    /// otherwise starts again. An event that would repeat a delivery is refused. Cannot be combined with `steps`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub current_route: bool,
 }
@@ -180,18 +180,18 @@ pub struct ResolveManyRequest {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EventsChanged {
     pub changed: u64,
-    /// The others, each with the reason.
+    /// The events that were not changed, each with the reason.
     pub refused: Vec<RefusedEvent>,
-    /// The log index that a node must have applied to show it.
+    /// The log index that a node must have applied for the change to be visible.
     pub log_index: u64,
 }
 
-/// An event that stayed as it was.
+/// An event that was not changed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RefusedEvent {
     #[schema(value_type = u64)]
     pub id: EventId,
-    /// As of a problem.
+    /// The same code as in a problem document.
     pub code: String,
     pub detail: String,
 }

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// A file that an account has.
+/// A file in an account.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FileView {
     pub account: String,
@@ -16,49 +16,49 @@ pub struct FileView {
     /// Nodes that have a copy.
     #[schema(value_type = Vec<u64>)]
     pub nodes: Vec<NodeId>,
-    /// A node with a copy runs, or an object store has one.
+    /// Whether a running node or an object store has a copy.
     pub is_available: bool,
 }
 
-/// A page of them, by account and path.
+/// A page of files, sorted by account and path.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FileList {
     pub items: Vec<FileView>,
-    /// Give it as `cursor` to get what follows; absent at the end. A page may be short, or empty, before that.
+    /// Pass this as `cursor` to get the next page; absent on the last page. Earlier pages may be short or empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
 }
 
-/// Which files.
+/// The filter for a list of files.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub struct FileQuery {
-    /// Only those of this account.
+    /// Only files of this account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<String>,
-    /// A part of the path.
+    /// Only files whose path contains this text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contains: Option<String>,
-    /// Only those of which no running node has a copy.
+    /// Only files of which no running node has a copy.
     #[serde(default)]
     pub unavailable: bool,
-    /// Rows of a page, up to 1000; 50 without it.
+    /// The number of rows per page, up to 1000. Default: 50.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<usize>,
-    /// The `next_cursor` of the page before.
+    /// The `next_cursor` of the previous page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cursor: Option<String>,
 }
 
-/// Which file to delete.
+/// The file to delete.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub struct FileName {
     pub account: String,
     pub path: String,
-    /// Only if its contents have this SHA-256.
+    /// Delete the file only if its contents have this SHA-256.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sha256: Option<String>,
 }

@@ -1,4 +1,4 @@
-//! How the nodes fared: each ten seconds of the last hour, and means of the last 30 days.
+//! Node performance: a sample every ten seconds for the last hour, and averages for the last 30 days.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
@@ -7,33 +7,33 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::QueueStatus;
 
-/// Between two samples.
+/// The interval between samples.
 pub const SAMPLE_EVERY_MS: u64 = 10_000;
 
 /// A node's measurements at one point in time. Rates per second are averages since the previous sample.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Sample {
     pub at: Timestamp,
-    /// The cluster's queue, as far as the node had applied the log.
+    /// The cluster's queue, as of the last log entry that the node had applied.
     pub queue: QueueStatus,
-    /// In the cluster.
+    /// For the whole cluster.
     pub published_per_s: f64,
-    /// In the cluster.
+    /// For the whole cluster.
     pub completed_per_s: f64,
-    /// Through this node.
+    /// Uploads through this node.
     pub uploads_per_s: f64,
-    /// Through this node.
+    /// Downloads through this node.
     pub downloads_per_s: f64,
-    /// From partners of this node.
+    /// Bytes that this node received from partners.
     pub bytes_in_per_s: f64,
-    /// To partners of this node.
+    /// Bytes that this node sent to partners.
     pub bytes_out_per_s: f64,
     pub workers: u64,
     pub workers_busy: u64,
     /// Resources that the process uses. Absent if the kernel does not report them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<ProcessSample>,
-    /// Absent in answers of earlier versions.
+    /// Absent in responses from earlier versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub machine: Option<MachineSample>,
 }
@@ -41,9 +41,9 @@ pub struct Sample {
 /// Resources of a node's machine.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MachineSample {
-    /// That the process may use.
+    /// The number of processors that the process may use.
     pub processors: u64,
-    /// Size of the file system with the node's data.
+    /// Free space on the file system that holds the node's data.
     pub disk_free_bytes: u64,
     pub disk_size_bytes: u64,
 }
@@ -51,7 +51,7 @@ pub struct MachineSample {
 /// Resources that a node's process used.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct ProcessSample {
-    /// Processors that it kept busy: 1.5 is one and a half.
+    /// The average number of processors in use, such as 1.5.
     pub processors: f64,
     pub resident_bytes: u64,
 }
@@ -62,17 +62,17 @@ pub struct NodeHistory {
     #[schema(value_type = u64)]
     pub node: NodeId,
     pub name: String,
-    /// Oldest first; none from before the start of its process.
+    /// Oldest first. There are no samples from before the process started.
     pub samples: Vec<Sample>,
-    /// Why it has not told of itself.
+    /// The reason why the node returned no samples.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
 }
 
-/// Answer of `GET statistics/history`.
+/// Response of `GET statistics/history`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct History {
-    /// Between two samples.
+    /// The interval between samples.
     pub every_ms: u64,
     /// In the order of promotion.
     pub nodes: Vec<NodeHistory>,
@@ -87,10 +87,10 @@ pub struct HistoryQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(value_type = Option<u64>)]
     pub node: Option<NodeId>,
-    /// Only samples behind this time; those of the last hour, if it is absent.
+    /// Only samples after this time. Default: the last hour.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
-    /// Means over so many seconds, from 600 on. With them `since` reaches 30 days back.
+    /// Return averages over this many seconds, at least 600. `since` can then reach back 30 days.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub every_s: Option<u64>,
 }

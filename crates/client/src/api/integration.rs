@@ -1,4 +1,4 @@
-//! Services of the company that the cluster works with.
+//! External services that the cluster works with.
 
 use flotilla_config::{
     CalendarSettings, DirectorySettings, EdgeSettings, MailSettings, PgpKeySettings, ScannerSettings, SignOnSettings,
@@ -11,15 +11,15 @@ use utoipa::{PartialSchema, ToSchema};
 
 use super::{Password, SecretChanges};
 
-/// A service, as every node reaches it.
+/// An external service, with the settings that all nodes use to reach it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct IntegrationView {
     pub name: String,
     /// `directory`, `sign-on`, `edge`, or the key of `service`.
     pub kind: String,
-    /// In the order in which they are tried.
+    /// The URLs, in the order in which they are tried.
     pub urls: Vec<String>,
-    /// CAs of its certificates in PEM, besides those that the nodes trust anyway.
+    /// CA certificates for the service in PEM, in addition to those that the nodes already trust.
     pub authorities_pem: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySettings>,
@@ -38,10 +38,10 @@ pub struct IntegrationView {
     /// Subject and expiry of the stored client certificate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_certificate: Option<String>,
-    /// Further facts: fingerprint and expiry of a key, the backlog of a reader, the contents of a store.
+    /// Additional details: a key's fingerprint and expiry, a reader's backlog, or a store's contents.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<String>,
-    /// Why the node that was asked had no answer from it last; absent if it answered.
+    /// The error from the responding node's last attempt to reach the service; absent if that attempt succeeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
     /// For `If-Match`.
@@ -49,37 +49,37 @@ pub struct IntegrationView {
 }
 
 impl IntegrationView {
-    /// In a few words. A site is contacted only when a step or a test needs it.
+    /// A short status text. A site is contacted only when a step or a test needs it.
     pub fn state(&self) -> &str {
         let usual = if self.kind == Integration::SITE { "no recent failure" } else { "answers" };
         self.failure.as_deref().or(self.detail.as_deref()).unwrap_or(usual)
     }
 }
 
-/// Body of `PUT integrations/NAME`: all settings. The password may be left out to keep the one that is there.
+/// Body of `PUT integrations/NAME`, with all settings. Omit the password to keep the stored one.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct IntegrationRequest {
-    /// Such as `ldaps://dc1.example.org`, in the order in which they are tried; of an OpenID provider, its issuer; of an Edge,
-    /// `edge://` with its host and port.
+    /// The URLs in the order in which they are tried, such as `ldaps://dc1.example.org`. For an OpenID provider, give its issuer; for an
+    /// Edge, `edge://` with its host and port.
     #[serde(default)]
     pub urls: Vec<String>,
-    /// CAs of its certificates in PEM, besides those that the nodes trust anyway.
+    /// CA certificates for the service in PEM, in addition to those that the nodes already trust.
     #[serde(default)]
     pub authorities_pem: String,
-    /// The password of the account with which the cluster logs in, the client secret of a provider, the code of a new Edge, or the secret of a
-    /// service: a password, a token, or a private key. At a site that has both a password and a key, the other one stays.
+    /// The password of the account with which the cluster logs in, the client secret of a provider, the code of a new Edge, or the secret
+    /// of a service: a password, a token, or a private key. If a site has both a password and a key, the other one is kept.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Password>,
-    /// Parts of the secret by name: `password`, `private_key`, `proxy_password`, `session_token`, and `client_certificate` with
-    /// its key, as PEM or as PKCS#12 in base64. `null` removes a part, and parts that are left out stay.
+    /// Parts of the secret by name: `password`, `private_key`, `proxy_password`, `session_token`, and `client_certificate` with its key, as
+    /// PEM or as PKCS#12 in base64. `null` removes a part, and omitted parts stay unchanged.
     #[schema(value_type = Object)]
     #[serde(default, skip_serializing_if = "SecretChanges::is_empty")]
     pub secrets: SecretChanges,
-    /// Opens a new SSH key or client certificate. The passphrase is not stored.
+    /// The passphrase that decrypts a new SSH key or client certificate. It is not stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub passphrase: Option<Password>,
-    /// One of `directory`, `sign_on`, `edge` and `service` is needed.
+    /// One of `directory`, `sign_on`, `edge` and `service` is required.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub directory: Option<DirectorySettings>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -90,15 +90,15 @@ pub struct IntegrationRequest {
     pub service: Option<Service>,
 }
 
-/// A real login of one node at one server of an integration.
+/// The result of a test login from one node to one server of an integration.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct IntegrationCheck {
     #[schema(value_type = u64)]
     pub node: NodeId,
-    /// Empty if the node gave no answer.
+    /// Empty if the node did not respond.
     pub server: String,
     pub succeeded: bool,
-    /// The result, or the reason of the failure.
+    /// The result, or the reason for the failure.
     pub detail: String,
     pub took_ms: u64,
 }
@@ -111,21 +111,21 @@ pub struct SiteProbe {
     pub folder: String,
 }
 
-/// The habits of a site's server, as a probe file has shown them.
+/// The behaviour of a site's server, as observed with a probe file.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SiteHabits {
-    /// Sentences for people.
+    /// Human-readable observations.
     pub observations: Vec<String>,
-    /// Settings that the site needs and lacks, each as `NAME=VALUE`.
+    /// Settings that the site needs but does not have, each as `NAME=VALUE`.
     pub settings: Vec<String>,
 }
 
 impl IntegrationCheck {
-    /// The test of a scanner sends files of the largest size.
+    /// The deadline is long because testing a scanner sends files of the maximum size.
     pub const DEADLINE: std::time::Duration = std::time::Duration::from_secs(600);
 }
 
-/// An integration that has not answered a node, or a key that expires.
+/// An integration that did not respond to a node, or a key that is about to expire.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct IntegrationProblem {
     pub name: String,
@@ -133,7 +133,7 @@ pub struct IntegrationProblem {
     pub problem: String,
 }
 
-/// The settings of an integration that routes or the tracking feed work with.
+/// The settings of an integration that routes or the tracking feed use.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Service {

@@ -1,4 +1,4 @@
-//! Changes of single settings of an integration, and of single parts of its secret.
+//! Changes to individual settings of an integration, and to individual parts of its secret.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -38,7 +38,7 @@ impl SecretPart {
         }
     }
 
-    /// Tells whether the value is the contents of a file, and not one line.
+    /// Whether the value is the contents of a file rather than a single line.
     pub fn is_file(self) -> bool {
         matches!(self, Self::PrivateKey | Self::ClientCertificate)
     }
@@ -55,15 +55,15 @@ impl FromStr for SecretPart {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let found = Self::ALL.into_iter().find(|part| part.name() == text.replace('-', "_"));
-        found.ok_or_else(|| format!("the parts are {}", Self::ALL.map(Self::name).join(", ")))
+        found.ok_or_else(|| format!("the valid parts are {}", Self::ALL.map(Self::name).join(", ")))
     }
 }
 
-/// Body of `PATCH integrations/NAME`. Settings and parts of the secret that are left out keep their values.
+/// Body of `PATCH integrations/NAME`. Omitted settings and parts of the secret keep their values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct IntegrationPatch {
-    /// All addresses, in place of the stored ones.
+    /// Replaces all stored addresses.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub urls: Option<Vec<String>>,
     /// `null` removes the CAs.
@@ -80,7 +80,7 @@ pub struct IntegrationPatch {
     /// As in `PUT`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub passphrase: Option<Password>,
-    /// Settings of a directory. `null` gives a setting its default.
+    /// Settings of a directory. `null` resets a setting to its default.
     #[schema(value_type = Object)]
     #[serde(skip_serializing_if = "Map::is_empty")]
     pub directory: Map<String, Value>,
@@ -92,13 +92,13 @@ pub struct IntegrationPatch {
     #[schema(value_type = Object)]
     #[serde(skip_serializing_if = "Map::is_empty")]
     pub edge: Map<String, Value>,
-    /// Settings of a service below its kind, such as `{"site": {"skip_checksum": true}}`.
+    /// Settings of a service, nested under its kind, such as `{"site": {"skip_checksum": true}}`.
     #[schema(value_type = Object)]
     #[serde(skip_serializing_if = "Map::is_empty")]
     pub service: Map<String, Value>,
 }
 
-/// The request that leaves an integration as it is.
+/// Builds a request that leaves the integration unchanged.
 impl From<IntegrationView> for IntegrationRequest {
     fn from(view: IntegrationView) -> Self {
         let IntegrationView { urls, authorities_pem, directory, sign_on, edge, service, .. } = view;

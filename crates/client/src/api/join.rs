@@ -1,4 +1,4 @@
-//! How a node becomes a member.
+//! The documents with which a node joins the cluster.
 
 use flotilla_model::{MemberRole, NodeId};
 use jiff::Timestamp;
@@ -9,19 +9,19 @@ use utoipa::ToSchema;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct JoinTokenRequest {
-    /// An hour when absent.
+    /// Default: one hour.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lifetime_s: Option<u64>,
 }
 
-/// The token is shown this once; the cluster keeps its hash.
+/// A new token, which is shown only once. The cluster stores only its hash.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct JoinTokenAnswer {
     pub token: String,
-    /// Names the token in logs without giving it away.
+    /// Identifies the token in logs without revealing it.
     pub id: String,
     pub expires_at: Timestamp,
-    /// The `--primary` URL that goes with it: the token pins the CA of this node.
+    /// The `--primary` URL to use with the token, which pins this node's CA.
     pub url: String,
 }
 
@@ -61,23 +61,23 @@ impl std::fmt::Debug for JoinRequest {
     }
 }
 
-/// The answer to a join request, with the details that the new member needs.
+/// The response to a join request, with the details that the new member needs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct JoinAnswer {
     #[schema(value_type = u64)]
     pub node: NodeId,
-    /// The same join was asked for before and is answered alike.
+    /// Whether this is a repeat of an earlier join request, which gets the same response.
     pub again: bool,
     /// 32 hexadecimal digits.
     pub cluster_id: String,
     pub cluster_name: String,
-    /// The cluster secret, sealed under a key of the token, in base64.
+    /// The cluster secret, sealed under a key derived from the token, in base64.
     pub sealed_secret: String,
     /// The value of `Cluster.Crypto.Alias`.
     pub certificate_alias: String,
     /// Every CA that the cluster trusts, in PEM.
     pub authorities_pem: Vec<String>,
-    /// In the order of the `servers` list, the new one included.
+    /// All members in the order of the `servers` list, including the new one.
     pub members: Vec<JoinMember>,
 }
 

@@ -1,4 +1,4 @@
-//! Where an account or administrator comes from, and whether they can log in.
+//! The source of an account or administrator, and whether they can log in.
 
 use std::fmt;
 
@@ -9,7 +9,7 @@ use utoipa::ToSchema;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LoginSource {
     pub kind: SourceKind,
-    /// Its name among the integrations; absent for `local`.
+    /// The name of the integration; absent for `local`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub integration: Option<String>,
 }
@@ -26,22 +26,22 @@ pub enum SourceKind {
     Removed,
 }
 
-/// Whether somebody can log in now, or else the most lasting reason against it.
+/// Whether a user can log in now and, if not, the most permanent reason.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum LoginState {
     Enabled,
     Disabled,
-    /// By the account's own expiry or that of a group.
+    /// The account or one of its groups has expired.
     Expired,
     /// The directory or provider no longer admits the person.
     Gone,
-    /// Passwords are not checked for a while, after too many wrong ones.
+    /// Logins are suspended for a while after too many wrong passwords.
     Locked,
 }
 
 impl LoginState {
-    /// Nodes before release 0.9 report only whether somebody is enabled.
+    /// Nodes before release 0.9 report only whether a user is enabled.
     pub(super) fn or_by_switch(state: Option<Self>, is_enabled: bool) -> Self {
         state.unwrap_or(if is_enabled { Self::Enabled } else { Self::Disabled })
     }

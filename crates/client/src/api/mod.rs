@@ -1,12 +1,12 @@
-//! The documents of the REST interface, shared by the server and the client.
+//! The documents of the REST API, shared by the server and the client.
 //!
-//! Everything here is JSON below `/api/v2.0/`. Times are RFC 3339 in UTC. What a caller sends is strict (an unknown field is
-//! refused); what a caller receives may gain fields, so readers ignore those that they don't know.
+//! Everything here is JSON below `/api/v2.0/`. Times are RFC 3339 in UTC. Requests are parsed strictly (an unknown field is
+//! refused). Responses may gain fields, so clients must ignore unknown ones.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
-//! | `route`, `action`, `dry_run`, `automation`, `integration`, `integration_change` | what is done with files |
+//! | `route`, `action`, `dry_run`, `automation`, `integration`, `integration_change` | file processing |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
 //! | `administrator`, `session`, `api_token` | administrators |
@@ -134,26 +134,26 @@ pub use transfer::{DeliveryView, NameView, Resubmitted, StepRunView, TransferQue
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
-/// Where all resources live.
+/// The path prefix of all resources.
 pub const BASE_PATH: &str = "/api/v2.0";
 /// Content type of a merge patch (RFC 7396).
 pub const MERGE_PATCH: &str = "application/merge-patch+json";
-/// Header of a request with the credentials of a node's folder: the user of the host's system, for the audit log.
+/// The header that names the operating system user for the audit log, in requests with a node folder's credentials.
 pub const SYSTEM_USER_HEADER: &str = "x-flotilla-user";
-/// Header of a backup's state: the index of the log at which the state was taken.
+/// The header that gives the log index at which a backup's state was captured.
 pub const LOG_INDEX_HEADER: &str = "flotilla-log-index";
 
-/// Tells `null` from absent.
+/// Distinguishes `null` from an absent field.
 fn present<'de, T: Deserialize<'de>, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<T>>, D::Error> {
     Option::deserialize(deserializer).map(Some)
 }
 
-/// A change was made.
+/// The response to a successful change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Done {
-    /// The version of the row after it, for `If-Match`.
+    /// The row's version after the change, for `If-Match`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<u64>,
-    /// The log index that a node must have applied to show it.
+    /// The log index that a node must have applied for the change to be visible.
     pub log_index: u64,
 }

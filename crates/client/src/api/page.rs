@@ -7,23 +7,23 @@ use utoipa::openapi::schema::{ArrayBuilder, KnownFormat, ObjectBuilder, SchemaFo
 use utoipa::openapi::{Ref, RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-/// One page of a list, newest first or in the order of names.
+/// One page of a list, either newest first or sorted by name.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Page<T> {
     pub items: Vec<T>,
-    /// Give it as `cursor` to get what follows; absent at the end.
+    /// Pass this as `cursor` to get the next page; absent on the last page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<u64>,
 }
 
-/// Each kind of page has a name of its own, which a derived schema would not have.
+/// Written by hand so that each kind of page gets its own name, which a derived schema would not provide.
 impl<T: ToSchema> PartialSchema for Page<T> {
     fn schema() -> RefOr<Schema> {
         let cursor = ObjectBuilder::new()
             .schema_type(Type::Integer)
             .format(Some(SchemaFormat::KnownFormat(KnownFormat::Int64)))
             .minimum(Some(0))
-            .description(Some("Give it as `cursor` to get what follows; absent at the end."));
+            .description(Some("Pass this as `cursor` to get the next page; absent on the last page."));
         ObjectBuilder::new()
             .description(Some("One page of a list."))
             .property("items", ArrayBuilder::new().items(item::<T>()))
@@ -48,7 +48,7 @@ impl<T: ToSchema> ToSchema for Page<T> {
     }
 }
 
-/// Numbers and texts stand where they are used; documents have a name.
+/// Numbers and strings are inlined; documents are referenced by name.
 fn item<T: ToSchema>() -> RefOr<Schema> {
     match T::schema() {
         RefOr::T(Schema::Object(object)) if object.properties.is_empty() => RefOr::T(Schema::Object(object)),

@@ -8,29 +8,29 @@ use utoipa::{IntoParams, ToSchema};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ParameterView {
     pub name: String,
-    /// The value in force.
+    /// The effective value.
     pub value: String,
     pub default: String,
     pub is_default: bool,
-    /// Behind the number; empty for none.
+    /// The unit that follows the number; empty if there is none.
     pub unit: String,
     /// A description of the accepted values.
     pub range: String,
     /// `cluster`, `cluster or node`, or `local`.
     pub scope: String,
     pub help: String,
-    /// For `If-Match`; 0 while it was never set.
+    /// For `If-Match`; 0 if the parameter was never set.
     pub version: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed_by: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed_at: Option<Timestamp>,
-    /// Nodes with a value of their own.
+    /// The nodes that have their own value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<NodeParameterView>,
 }
 
-/// The value that one node has for itself.
+/// One node's own value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NodeParameterView {
     #[schema(value_type = u64)]
@@ -54,21 +54,21 @@ pub struct ParameterQuery {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ParameterChange {
-    /// `null` goes back to the default.
+    /// `null` restores the default.
     pub value: Option<String>,
 }
 
-/// Body of `PATCH configurations/options`: all of it or nothing.
+/// Body of `PATCH configurations/options`. The changes are applied atomically.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ParametersChange {
     pub changes: Vec<BulkParameterChange>,
-    /// Only says whether it would be refused.
+    /// Only validate the changes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub dry_run: bool,
 }
 
-/// One of many.
+/// One change within a bulk request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BulkParameterChange {
@@ -77,9 +77,9 @@ pub struct BulkParameterChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub node: Option<NodeId>,
-    /// `null` goes back to the default.
+    /// `null` restores the default.
     pub value: Option<String>,
-    /// Only if it has this version.
+    /// Apply only if the parameter has this version.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected_version: Option<u64>,
 }
@@ -88,7 +88,7 @@ pub struct BulkParameterChange {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ParameterVersionView {
     pub version: u64,
-    /// Absent: it went back to the default.
+    /// Absent if the parameter was reset to its default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<String>,
     pub changed_by: String,

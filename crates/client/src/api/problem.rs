@@ -6,18 +6,18 @@ use utoipa::ToSchema;
 /// `application/problem+json`: what is wrong, where, and how to fix it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Problem {
-    /// A link to the page of the code, on the server that answers: `/api/v2.0/problems/<code>`.
+    /// A link to the code's page on the responding server: `/api/v2.0/problems/<code>`.
     #[serde(rename = "type")]
     pub kind: String,
     /// The same for every occurrence of a code.
     pub title: String,
     /// The HTTP status.
     pub status: u16,
-    /// Stable; made for programs.
+    /// A stable, machine-readable code.
     pub code: String,
-    /// This occurrence in words.
+    /// A description of this occurrence.
     pub detail: String,
-    /// The field of the body, the query or the path at fault.
+    /// The field of the body, query or path that caused the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub field: Option<String>,
     /// Advice on how to fix the problem.

@@ -1,15 +1,15 @@
-//! The event queue and its lanes in numbers.
+//! Statistics of the event queue and its lanes.
 
 use flotilla_model::QueueStatistics;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// Events by state; the same on all nodes.
+/// Event counts by state, which are the same on all nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct QueueStatus {
     pub ready: u64,
     pub waiting: u64,
-    /// Behind others of their ordering key.
+    /// Events blocked by earlier events with the same ordering key.
     #[serde(default)]
     pub blocked: u64,
     pub leased: u64,
@@ -32,10 +32,10 @@ impl From<QueueStatistics> for QueueStatus {
     }
 }
 
-/// How full the queue is.
+/// The fill level of the queue.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RoomStatus {
-    /// `ample`; `tight` from nine tenths on, when publishers are slowed; `full`, when they are refused.
+    /// `ample`, `tight` (from 90 % full; publishers are slowed down) or `full` (publishers are refused).
     pub level: String,
     pub events: u64,
     /// `EventQueue.maxEvents`.
@@ -46,7 +46,7 @@ pub struct RoomStatus {
     pub data_bytes_max: u64,
 }
 
-/// `GET events/statistics`. Totals count from the day that the cluster was made.
+/// Response of `GET events/statistics`. Totals count from the creation of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EventStatistics {
     pub queue: QueueStatus,
@@ -57,14 +57,14 @@ pub struct EventStatistics {
     #[serde(default)]
     pub lanes_paused: u64,
     pub published_total: u64,
-    /// Published again under their idempotency key.
+    /// Events published again with the same idempotency key.
     #[serde(default)]
     pub repeated_total: u64,
     pub completed_total: u64,
-    /// Tries that failed and were put off.
+    /// Failed attempts that were scheduled for a retry.
     #[serde(default)]
     pub retried_total: u64,
-    /// Became dead letters.
+    /// Events that became dead letters.
     pub failed_total: u64,
     pub discarded_total: u64,
     #[serde(default)]
@@ -76,13 +76,13 @@ pub struct EventStatistics {
     pub results_stale_total: u64,
 }
 
-/// One lane: events in it wait for each other, lanes share the workers by weight.
+/// One lane. Events within a lane queue behind each other, and lanes share the workers by weight.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LaneView {
     pub name: String,
-    /// 1 to 1000: its share against the other lanes that have something to do.
+    /// From 1 to 1000: the lane's share relative to the other lanes that have work.
     pub weight: u32,
-    /// Nothing of it is given to workers; what they have goes on.
+    /// A paused lane gives no new events to workers; events in progress continue.
     pub is_paused: bool,
     pub ready: u64,
     pub waiting: u64,
@@ -93,16 +93,16 @@ pub struct LaneView {
     pub oldest_ready_age_ms: u64,
     pub published_total: u64,
     pub completed_total: u64,
-    /// Tries that failed and were put off.
+    /// Failed attempts that were scheduled for a retry.
     pub retried_total: u64,
-    /// Became dead letters.
+    /// Events that became dead letters.
     pub failed_total: u64,
     pub discarded_total: u64,
     pub expired_total: u64,
     pub cancelled_total: u64,
 }
 
-/// Query of `GET lanes`, in the order in which the lanes were made.
+/// Query of `GET lanes`, in order of creation.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
@@ -113,12 +113,12 @@ pub struct LaneQuery {
     pub cursor: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub is_paused: Option<bool>,
-    /// Whether something is in it.
+    /// Only lanes that have events, or only those that have none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub has_events: Option<bool>,
 }
 
-/// Body of `PATCH lanes/NAME`. What is absent stays as it is.
+/// Body of `PATCH lanes/NAME`. Omitted fields stay unchanged.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct LaneChange {

@@ -1,4 +1,4 @@
-//! Routes: what is done with each file that an account sends, and with its applications' events.
+//! Routes: the processing steps for an account's files and application events.
 
 use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -11,13 +11,14 @@ use crate::settings::without_defaults;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct RouteView {
     pub account: String,
-    /// `file.received`, a further route `file.received.NAME`, a schedule `file.scheduled.NAME`, a kind of the applications' own, or a beginning of kinds: `order.*`.
+    /// `file.received`, an additional route `file.received.NAME`, a schedule `file.scheduled.NAME`, an application's own kind, or a prefix
+    /// such as `order.*`.
     #[serde(default)]
     pub kind: String,
-    /// Where its events queue; absent: in the account's lane.
+    /// The lane for the route's events. Default: the account's lane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lane: Option<String>,
-    /// Priority of events that have none of their own: 0 to 9, 9 goes first.
+    /// The priority of events that do not set their own, from 0 to 9; 9 goes first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub priority: Option<u8>,
     pub steps: Vec<StepView>,
@@ -36,7 +37,7 @@ pub enum StepView {
     Publish {
         account: String,
         folder: String,
-        /// Whether a file of the same name is replaced that its receiver has not fetched. Otherwise both are kept.
+        /// Whether a file of the same name is replaced if its receiver has not fetched it. Otherwise both are kept.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         replaces: bool,
     },
@@ -46,7 +47,7 @@ pub enum StepView {
         has_key: bool,
         timeout_ms: u64,
         idempotent: bool,
-        /// Certificates that are trusted for this receiver besides those of the cluster and of the nodes' systems, in PEM.
+        /// Certificates in PEM that are trusted for this receiver, in addition to the CAs of the cluster and of the nodes' systems.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         ca_pem: Option<String>,
     },
@@ -87,20 +88,21 @@ impl StepView {
 pub struct RoutesQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<String>,
-    /// Only those of accounts behind this name: with the last of a page, the next one. There is no cursor; the page after the last is empty.
+    /// Only routes of accounts after this name. Pass the last name of a page to get the next page. There is no cursor; an empty page marks
+    /// the end.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
-    /// Absent: all of them. All routes of the last account come with it.
+    /// The page size; unlimited if absent. A page always includes all routes of its last account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<usize>,
 }
 
-/// Query of `routes/ACCOUNT`: which of its routes.
+/// Query of `routes/ACCOUNT`, which selects one of the account's routes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub struct RouteQuery {
-    /// As `kind` of a route; absent: `file.received`.
+    /// The route's `kind`. Default: `file.received`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
 }
@@ -116,18 +118,18 @@ pub struct RouteChange {
     pub priority: Option<u8>,
 }
 
-/// Body of `PATCH routes/ACCOUNT`. What is absent stays.
+/// Body of `PATCH routes/ACCOUNT`. Omitted fields stay unchanged.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoutePatch {
-    /// All of them, in place of those that there are.
+    /// Replaces all existing steps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<Vec<StepChange>>,
-    /// `null`: the account's own.
+    /// `null` selects the account's own lane.
     #[schema(value_type = Option<String>)]
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
     pub lane: Option<Option<String>>,
-    /// `null`: the usual one.
+    /// `null` selects the default priority.
     #[schema(value_type = Option<u8>)]
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "super::present")]
     pub priority: Option<Option<u8>>,
@@ -138,7 +140,7 @@ pub struct RoutePatch {
 pub enum StepChange {
     /// Reports the SHA-256 that was computed during the upload.
     Checksum {
-        /// Read the file again, and compare its SHA-256 with that.
+        /// Read the file again, and compare its SHA-256 with the one from the upload.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         reads_file: bool,
     },
@@ -148,7 +150,7 @@ pub enum StepChange {
         /// Empty for the account's top folder.
         #[serde(default)]
         folder: String,
-        /// Replace a file of the same name that its receiver has not fetched. Otherwise the new one gets a number.
+        /// Replace a file of the same name that its receiver has not fetched. Otherwise a number is added to the new file's name.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         replaces: bool,
     },
@@ -158,20 +160,20 @@ pub enum StepChange {
         /// Key of the HMAC signature.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         key: Option<String>,
-        /// Instead of `key`: the one that the webhook with this URL has in the route that is set.
+        /// Instead of sending `key`, keep the key that the saved route has for this URL.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         keep_key: bool,
         #[serde(default = "default_timeout_ms")]
         timeout_ms: u64,
-        /// The receiver honours the idempotency key, so that an unclear delivery may be repeated.
+        /// The receiver honours the idempotency key, so a delivery with an unknown outcome may be repeated.
         #[serde(default)]
         idempotent: bool,
-        /// CA certificates in PEM, or the receiver's own one: trusted for this step besides the CAs of the cluster and of the nodes'
-        /// systems. For HTTPS only.
+        /// CA certificates in PEM, or the receiver's own certificate. This step trusts them in addition to the CAs of the cluster and of
+        /// the nodes' systems. For HTTPS only.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         ca_pem: Option<String>,
     },
-    /// Runs a program of the folder for commands of the node.
+    /// Runs a program from the node's folder for commands.
     Command {
         /// The name of a file in that folder.
         program: String,
@@ -179,7 +181,7 @@ pub enum StepChange {
         arguments: Vec<String>,
         #[serde(default = "default_command_timeout_ms")]
         timeout_ms: u64,
-        /// A second run does no harm, so that an unclear one may be repeated.
+        /// Running the program twice is harmless, so a run with an unknown outcome may be repeated.
         #[serde(default)]
         idempotent: bool,
         /// The files that the program writes to the folder `$FLOTILLA_OUTPUT` are the step's results. Implies `idempotent`.
@@ -192,7 +194,7 @@ pub enum StepChange {
     Action(Box<Action>),
 }
 
-/// The `type` of a step. It is checked while it is read, so that an error names this field.
+/// The `type` of a step. It is validated during parsing, so that an error names this field.
 struct KnownKind(String);
 
 impl<'de> Deserialize<'de> for KnownKind {
@@ -227,7 +229,7 @@ impl<'de> Visitor<'de> for StepFields {
     }
 }
 
-/// Actions are variants like the others in JSON. An untagged variant would lose the reasons of errors.
+/// Makes actions appear in JSON like the other variants. An untagged variant would lose the details of parse errors.
 macro_rules! with_actions {
     ($($name:ident),*) => {$(
         impl Serialize for $name {
@@ -255,11 +257,11 @@ macro_rules! with_actions {
 with_actions!(StepView, StepChange);
 
 impl StepChange {
-    /// The kinds that are no [`Action`].
+    /// The kinds that are not an [`Action`].
     pub const BASIC_KINDS: [&str; 5] = ["checksum", "publish", "webhook", "command", "log"];
 }
 
-/// The change that sets a step again as it is.
+/// Builds the change that saves a step unmodified.
 impl From<StepView> for StepChange {
     fn from(view: StepView) -> Self {
         match view {

@@ -1,6 +1,6 @@
-//! Rules on folders and shared folders as people write them: `in=upload-only, out=list,read`.
+//! The text syntax for folder rules and shared folders: `in=upload-only, out=list,read`.
 //!
-//! A rule for a misread folder limits nothing, so text with two possible meanings is refused. Double quotes make any name of a folder exact.
+//! A rule for a misread folder would limit nothing, so ambiguous text is refused. Double quotes make any folder name unambiguous.
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,7 +9,7 @@ use flotilla_model::Right;
 
 use super::{FolderRightsView, SharedFolderView};
 
-/// Names for the rights of many partners.
+/// Names for common sets of rights.
 const SETS: [(&str, &[Right]); 4] = [
     ("all", &Right::ALL),
     ("none", &[]),
@@ -37,7 +37,7 @@ fn contains_rule(name: &str) -> bool {
     })
 }
 
-/// Refuses names that were meant as something else than one folder, however the rule was entered.
+/// Refuses folder names that were evidently meant as something other than a single folder, however the rule was entered.
 pub fn check_rule_folder(folder: &str) -> Result<(), String> {
     if contains_rule(folder) {
         Err(format!("the folder {folder:?} contains another rule: give each folder its own rule"))
@@ -50,7 +50,7 @@ pub fn check_rule_folder(folder: &str) -> Result<(), String> {
     }
 }
 
-/// Where these characters stand outside double quotes.
+/// The positions of the `wanted` characters outside double quotes.
 fn unquoted<'a>(text: &'a str, wanted: &'a [char]) -> impl Iterator<Item = usize> + 'a {
     let mut is_quoted = false;
     text.char_indices().filter_map(move |(at, character)| {
@@ -59,16 +59,16 @@ fn unquoted<'a>(text: &'a str, wanted: &'a [char]) -> impl Iterator<Item = usize
     })
 }
 
-/// One rule: the text before its last `=`, and the words behind it.
+/// One rule: the text before its last `=`, and the words after it.
 struct Statement<'a> {
     subject: &'a str,
     words: Vec<&'a str>,
 }
 
-/// Splits at line breaks, semicolons and commas. After a comma, a piece without `=` is a further right of the rule before it.
+/// Splits at line breaks, semicolons and commas. After a comma, a piece without `=` adds a right to the previous rule.
 fn statements<'a>(text: &'a str, example: &str) -> Result<Vec<Statement<'a>>, String> {
     if text.matches('"').count() % 2 == 1 {
-        return Err(format!("the quotes in {text:?} do not end"));
+        return Err(format!("a closing quote is missing in {text:?}"));
     }
     let (mut found, mut start): (Vec<Statement<'a>>, usize) = (Vec::new(), 0);
     for end in unquoted(text, &[',', ';', '\n']).chain([text.len()]) {
@@ -105,13 +105,15 @@ fn rights(words: &[&str]) -> Result<Vec<Right>, String> {
     }
     let all = Right::ALL.map(Right::name).join(", ");
     let wrong = |word: &str| match words.iter().find(|word| set_named(word).is_some()) {
-        Some(set) => format!("{set} stands alone, but the rights are {:?}: {ADVICE}", words.join(",")),
-        None => format!("{word:?} is not a right: there are {all}, or upload-only, download-only, all and none"),
+        Some(set) => {
+            format!("{set} cannot be combined with other rights, but the rights are {:?}: {ADVICE}", words.join(","))
+        }
+        None => format!("{word:?} is not a right: use {all}, or one of upload-only, download-only, all and none"),
     };
     words.iter().map(|word| right_named(word).ok_or_else(|| wrong(word))).collect()
 }
 
-/// A path, bare or in double quotes, without slashes at its ends.
+/// Parses a path, bare or in double quotes, and strips leading and trailing slashes.
 fn path(text: &str) -> Result<String, String> {
     let text = text.trim().trim_matches('/');
     if let Some(quoted) = text.strip_prefix('"').and_then(|rest| rest.strip_suffix('"'))
@@ -119,7 +121,7 @@ fn path(text: &str) -> Result<String, String> {
     {
         return Ok(quoted.replace("\"\"", "\"").trim_matches('/').to_owned());
     }
-    // As in `year=2026`.
+    // Allows names like `year=2026`.
     let is_value = |part: &str| !part.is_empty() && part.chars().all(|c| c.is_alphanumeric() || "._-".contains(c));
     let is_doubtful = contains_rule(text)
         || !text.split('=').skip(1).all(is_value)
@@ -127,14 +129,10 @@ fn path(text: &str) -> Result<String, String> {
         || text.starts_with(['\'', '‘', '“', '„', '«'])
         || text.split('/').next() == Some("~")
         || text.split('/').any(|name| name != name.trim());
-    if is_doubtful {
-        Err(format!("{text:?} is ambiguous as the name of a folder: {ADVICE}"))
-    } else {
-        Ok(text.to_owned())
-    }
+    if is_doubtful { Err(format!("{text:?} is ambiguous as a folder name: {ADVICE}")) } else { Ok(text.to_owned()) }
 }
 
-/// The text that [`path`] reads as `name`, with `prefix` before it.
+/// Formats `name`, preceded by `prefix`, so that [`path`] parses it back unchanged.
 fn written(prefix: &str, name: &str) -> String {
     if !name.contains([',', ';']) && path(name).is_ok_and(|read| read == name) {
         format!("{prefix}{name}")
@@ -155,7 +153,7 @@ fn only<T>(text: &str, mut all: Vec<T>) -> Result<T, String> {
 }
 
 impl FolderRightsView {
-    /// At least one rule, separated by line breaks, semicolons or commas.
+    /// Parses one or more rules, separated by line breaks, semicolons or commas.
     pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
         let read = |rule: &Statement<'_>| Ok(Self { folder: path(rule.subject)?, rights: rights(&rule.words)? });
         statements(text, RULE_EXAMPLE)?.iter().map(read).collect()
@@ -177,7 +175,7 @@ impl fmt::Display for FolderRightsView {
 }
 
 impl SharedFolderView {
-    /// At least one, separated like rules.
+    /// Parses one or more shared folders, with the same separators as rules.
     pub fn parse_list(text: &str) -> Result<Vec<Self>, String> {
         let read = |rule: &Statement<'_>| {
             let subject = rule.subject;
@@ -221,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_are_read_as_people_mean_them_and_as_they_are_shown() {
+    fn rules_are_parsed_as_intended_and_round_trip() {
         for (text, expected) in [
             ("/in/=upload-only", "/in=upload-only"),
             ("out = read, list ,delete", "/out=read,list,delete"),
@@ -240,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_unclear_is_refused_and_named() {
+    fn ambiguous_text_is_refused_and_quoted_in_the_error() {
         for (text, named) in [
             ("out", "\"out\" names no rights"),
             ("out=fly", "\"fly\" is not a right"),
@@ -269,7 +267,7 @@ mod tests {
     }
 
     #[test]
-    fn shared_folders_are_read_as_they_are_shown() {
+    fn shared_folders_round_trip_through_text() {
         let text = r#"/prices=bank/out/prices = read, list, "a=b"=bank/"x, y"=all"#;
         let shares = SharedFolderView::parse_list(text).unwrap();
         assert_eq!(shown(&shares), r#"prices=bank/out/prices=read,list | "a=b"=bank/"x, y"=all"#);

@@ -1,4 +1,4 @@
-//! How types of other crates look in the description of the interface: those crates know nothing of it.
+//! OpenAPI schemas for types from other crates, which do not depend on the API description.
 
 use std::borrow::Cow;
 
@@ -7,7 +7,7 @@ use utoipa::openapi::schema::{ObjectBuilder, Type};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-/// Text, one of what the values become as JSON.
+/// A string schema that allows the JSON forms of the given values.
 fn one_of<T: Serialize>(values: &[T], description: &str) -> RefOr<Schema> {
     let names = values.iter().filter_map(|value| serde_json::to_value(value).ok());
     ObjectBuilder::new().schema_type(Type::String).enum_values(Some(names)).description(Some(description)).into()
@@ -15,7 +15,7 @@ fn one_of<T: Serialize>(values: &[T], description: &str) -> RefOr<Schema> {
 
 macro_rules! names {
     ($($name:ident: $description:literal, $values:expr;)*) => {$(
-        /// Stands for the type of this name.
+        /// A stand-in for the type of the same name.
         pub(crate) struct $name;
 
         impl PartialSchema for $name {
@@ -33,18 +33,18 @@ macro_rules! names {
 }
 
 names! {
-    AdministratorRole: "What an administrator may do: read; read and steer work; all; see and steer what belongs to named accounts.", {
+    AdministratorRole: "An administrator's permissions: read; read and control processing; everything; or read and control specific accounts.", {
         use flotilla_model::AdministratorRole as Role;
         [Role::Auditor, Role::Operator, Role::Administrator, Role::Delegate]
     };
-    MemberRole: "What a member does: `full` serves partners, holds files and runs workers; a `witness` votes only.", {
+    MemberRole: "A member's duties: `full` serves partners, holds files and runs workers; a `witness` only votes.", {
         use flotilla_model::MemberRole as Role;
         [Role::Full, Role::Witness]
     };
-    Protocol: "How partners connect: `https` includes WebDAV, `ftp` has no TLS.", {
+    Protocol: "A protocol for partners: `https` includes WebDAV, and `ftp` has no TLS.", {
         use flotilla_model::Protocol;
         [Protocol::Https, Protocol::Sftp, Protocol::Ftps, Protocol::Ftp]
     };
-    Right: "`list`: see names; `read`: download; `write`: upload, also in place of a file, and create folders; `delete`; `rename`, also to other folders.", flotilla_model::Right::ALL;
-    KeyAlgorithm: "A kind of key.", flotilla_pki::KeyAlgorithm::ALL;
+    Right: "`list`: see names; `read`: download; `write`: upload, overwrite and create folders; `delete`; `rename`, including moves to other folders.", flotilla_model::Right::ALL;
+    KeyAlgorithm: "A key type.", flotilla_pki::KeyAlgorithm::ALL;
 }

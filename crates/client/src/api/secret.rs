@@ -1,11 +1,11 @@
-//! The cluster secret: `cluster/secret`. The secret itself is shown by `export` alone.
+//! The cluster secret: `cluster/secret`. Only `export` reveals the secret itself.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// How the cluster secret stands, seen from the node that answers.
+/// The status of the cluster secret, as seen by the responding node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SecretView {
     /// Fingerprint of the current secret, which is used for everything new: 16 hexadecimal digits.
@@ -13,7 +13,7 @@ pub struct SecretView {
     /// Fingerprint of the previous secret, while it is still accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<String>,
-    /// The change that is under way, or the last one.
+    /// The rotation in progress, or the last one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rotation: Option<RotationView>,
 }
@@ -25,13 +25,13 @@ pub struct RotationView {
     /// Fingerprint of the secret that it replaces.
     pub previous: String,
     pub started_at: Timestamp,
-    /// Since then the former one is refused.
+    /// The time since which the previous secret is refused.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub finished_at: Option<Timestamp>,
-    /// Members that have the new one.
+    /// The members that have the new secret.
     #[schema(value_type = Vec<u64>)]
     pub adopted: Vec<NodeId>,
-    /// Members that do not have it yet.
+    /// The members that do not have the new secret yet.
     #[schema(value_type = Vec<u64>)]
     pub missing: Vec<NodeId>,
 }
@@ -40,7 +40,7 @@ pub struct RotationView {
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RotationRequest {
-    /// The text of a secret file; without it a secret is drawn.
+    /// The text of a secret file. If absent, a random secret is generated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,
 }
@@ -55,12 +55,12 @@ impl std::fmt::Debug for RotationRequest {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RotationFinish {
-    /// Although members do not have the new secret: they are cut off until it is imported there by hand.
+    /// Finish even if some members do not have the new secret. They are cut off until it is imported on them manually.
     #[serde(default)]
     pub force: bool,
 }
 
-/// Answer of `POST cluster/secret/export`.
+/// Response of `POST cluster/secret/export`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SecretExport {
     pub fingerprint: String,

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// How severe a line is.
+/// The severity of a log line.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum LogLevel {
@@ -42,10 +42,10 @@ impl LogLevel {
 pub struct LogLineView {
     #[schema(value_type = u64)]
     pub node: NodeId,
-    /// By the node's own clock, to the microsecond.
+    /// The time according to the node's own clock, to the microsecond.
     pub at: Timestamp,
     pub level: LogLevel,
-    /// The part that says it, such as `flotilla_mesh::link`.
+    /// The component that logged the line, such as `flotilla_mesh::link`.
     pub target: String,
     pub message: String,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -58,31 +58,31 @@ pub struct LogSourceView {
     #[schema(value_type = u64)]
     pub node: NodeId,
     pub name: String,
-    /// Lines that its process keeps.
+    /// The number of lines that the process holds in memory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kept: Option<u64>,
-    /// Lines that had to make room since its process began.
+    /// The number of lines evicted since the process started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lost: Option<u64>,
     /// Time of the oldest line kept. Earlier lines exist only in the log output of the process.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oldest_at: Option<Timestamp>,
-    /// Why it gave no answer: its lines are missing.
+    /// The reason why the node did not respond. Its lines are missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
 }
 
-/// Answer of `GET serverLog`.
+/// Response of `GET serverLog`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServerLog {
-    /// Newest first; with `after` oldest first.
+    /// Newest first, or oldest first with `after`.
     pub items: Vec<LogLineView>,
-    /// Give it as `cursor` to get what was before; absent at the end.
+    /// Pass this as `cursor` to get older lines; absent on the last page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
-    /// Give it as `after` to get what has been said since.
+    /// Pass this as `after` to get the lines logged since.
     pub position: String,
-    /// Every node that was asked.
+    /// Every node that was queried.
     pub nodes: Vec<LogSourceView>,
 }
 
@@ -95,20 +95,21 @@ pub struct ServerLogQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(value_type = Option<u64>)]
     pub node: Option<NodeId>,
-    /// Only lines that are at least as severe: `error`, `warn`, `info`, `debug`, `trace`.
+    /// The minimum severity: `error`, `warn`, `info`, `debug` or `trace`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
-    /// Only lines with this text, in any case, in `target: message name=value …`: `event=17` finds what was said of that event.
+    /// Only lines that contain this text, ignoring case, in the form `target: message name=value …`. For example, `event=17` finds the
+    /// lines about that event.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contains: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<usize>,
-    /// The `next_cursor` of the page before.
+    /// The `next_cursor` of the previous page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cursor: Option<String>,
-    /// The `position` of an earlier answer: only what was said since, oldest first.
+    /// The `position` from an earlier response. Returns only the lines logged since, oldest first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
 }
@@ -121,7 +122,7 @@ pub struct ServerLogStreamQuery {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(value_type = Option<u64>)]
     pub node: Option<NodeId>,
-    /// As of `GET serverLog`.
+    /// As in `GET serverLog`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub level: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]

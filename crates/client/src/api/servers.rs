@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// One line of it: the primary by preference first, then the order of promotion.
+/// One entry of the `servers` list, which starts with the preferred primary and continues in order of promotion.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServerView {
     pub position: u64,
@@ -22,24 +22,24 @@ pub struct ServerView {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LeavingView {
     pub since: Timestamp,
-    /// Contents that would have too few copies without it.
+    /// The number of contents that would have too few copies without the member.
     pub contents: u64,
-    /// Events that it works on.
+    /// The number of events that the member is processing.
     pub events: u64,
 }
 
-/// Body of `POST servers`: a server that joins by hand.
+/// Body of `POST servers`, which invites a server to join by hand.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServerInvitation {
-    /// Its name, as `join --name` will have it.
+    /// The server's name, as it will be passed to `join --name`.
     pub host: String,
-    /// How long it may take until it joins.
+    /// The time within which the server must join.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lifetime_s: Option<u64>,
 }
 
-/// A server may join by hand.
+/// An invitation for a server to join by hand.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServerInvited {
     pub host: String,
@@ -52,7 +52,7 @@ pub struct ServerInvited {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServerMove {
-    /// From 0: first to be promoted.
+    /// The new position; 0 is the first to be promoted.
     pub position: u32,
 }
 
@@ -62,10 +62,10 @@ pub struct ServerMove {
 pub struct ServersImport {
     /// The text of a `servers` file.
     pub text: String,
-    /// Remove members that the file leaves out; else it is refused.
+    /// Remove the members that the file omits. Otherwise such a file is refused.
     #[serde(default)]
     pub remove_missing: bool,
-    /// Only say what would be done.
+    /// Only report what would be done.
     #[serde(default)]
     pub dry_run: bool,
 }
@@ -73,10 +73,10 @@ pub struct ServersImport {
 /// The changes that an import makes to the servers list.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServersPlan {
-    /// The order after it.
+    /// The order after the import.
     #[schema(value_type = Vec<u64>)]
     pub order: Vec<NodeId>,
-    /// Members that change their place.
+    /// The members whose position changes.
     #[schema(value_type = Vec<u64>)]
     pub moved: Vec<NodeId>,
     #[schema(value_type = Vec<u64>)]

@@ -27,13 +27,13 @@ pub struct SessionView {
     pub id: String,
     pub administrator: String,
     pub created_at: Timestamp,
-    /// Its end however much it is used.
+    /// The time at which the session ends, regardless of activity.
     pub expires_at: Timestamp,
-    /// Address from which they logged in.
+    /// The address from which the administrator logged in.
     pub remote: String,
     pub user_agent: String,
     pub has_second_factor: bool,
-    /// Whether it is the one that asks.
+    /// Whether this is the caller's own session.
     pub is_current: bool,
 }
 
@@ -46,7 +46,7 @@ pub struct CurrentSession {
     pub role: AdministratorRole,
     /// The token that modifying requests must send in the `X-CSRF-Token` header.
     pub csrf_token: String,
-    /// So long may it lie idle.
+    /// The time after which an idle session ends.
     pub idle_timeout_s: u64,
     pub must_change_password: bool,
 }

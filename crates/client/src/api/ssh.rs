@@ -9,16 +9,16 @@ use super::Password;
 /// A public key with which a partner logs in.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SshKeyView {
-    /// Names the key in paths: the fingerprint without what URLs take for their own.
+    /// Identifies the key in paths: the fingerprint in a URL-safe form.
     pub id: String,
-    /// As OpenSSH shows it, `SHA256:…`.
+    /// The fingerprint as OpenSSH shows it: `SHA256:…`.
     pub fingerprint: String,
     pub label: String,
     /// Algorithm and Base64, as in `authorized_keys`.
     pub public_key: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
-    /// Addresses and networks from which it is accepted; empty: all.
+    /// Addresses and networks from which the key is accepted. Empty allows all.
     pub networks: Vec<String>,
     pub added_by: String,
     pub added_at: Timestamp,
@@ -30,9 +30,9 @@ pub struct SshKeyView {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SshKeysRequest {
-    /// One key, or all lines of an `authorized_keys`. All are added, or none.
+    /// One key, or all lines of an `authorized_keys` file. Either all keys are added or none.
     pub public_keys: String,
-    /// In place of the comment behind the key.
+    /// Overrides the comment that follows the key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -41,12 +41,12 @@ pub struct SshKeysRequest {
     pub networks: Vec<String>,
 }
 
-/// The new second factor of a partner. Everything in it is shown this once.
+/// A partner's new second factor. All of these values are shown only once.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PartnerFactorEnrolment {
-    /// `otpauth://totp/…`: what authenticators read as a QR code.
+    /// The `otpauth://totp/…` URI that authenticators scan as a QR code.
     pub uri: String,
-    /// The same secret in base32, to type in.
+    /// The same secret in base32, for manual entry.
     pub secret: String,
 }
 
@@ -62,7 +62,7 @@ pub struct SshHostKeyView {
     /// Such as `ssh-ed25519`.
     pub algorithm: String,
     pub fingerprint: String,
-    /// The part of a line of `known_hosts` behind the address.
+    /// The part of a `known_hosts` line that follows the address.
     pub public_key: String,
     pub added_by: String,
     pub added_at: Timestamp,

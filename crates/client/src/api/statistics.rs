@@ -8,27 +8,27 @@ use utoipa::{IntoParams, ToSchema};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct StatisticsView {
     pub account: String,
-    /// Begin of the hour or day, in UTC; of the whole period with `per=period`.
+    /// The start of the hour or day in UTC, or of the whole period with `per=period`.
     pub begins_at: Timestamp,
     pub transfers: TransferStatistics,
     pub events: EventCounts,
 }
 
-/// Files that were stored in that time, by what has become of them up to now.
+/// The files stored during the interval, by their current state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TransferStatistics {
     pub count: u64,
-    /// Their sizes together.
+    /// The total size of the files.
     pub bytes: u64,
     pub processed: u64,
-    /// In the state `Failed`, `Failed subtransmission` or `Paused`. A run of a schedule that failed without a file counts as one
+    /// Transfers in the state `Failed`, `Failed subtransmission` or `Paused`. A run of a schedule that failed without a file counts as one
     /// transfer until a retry succeeds.
     pub failed: u64,
-    /// In progress.
+    /// Transfers in progress.
     pub open: u64,
 }
 
-/// Applications' events that were published in that time, by what has become of them up to now.
+/// The application events published during the interval, by their current state.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EventCounts {
     pub published: u64,
@@ -38,24 +38,25 @@ pub struct EventCounts {
     pub discarded: u64,
     pub expired: u64,
     pub cancelled: u64,
-    /// Events that have not ended and need no person.
+    /// Unfinished events that need no operator.
     pub open: u64,
 }
 
-/// Answer of `GET statistics`.
+/// Response of `GET statistics`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Statistics {
     pub since: Timestamp,
     pub until: Timestamp,
     /// `hour`, `day` or `period`.
     pub per: String,
-    /// Before this time transfers are missing: the oldest went when there were more than `TransferLog.maxRecords`. Absent: none ever went.
+    /// Transfers before this time are missing, because the oldest were dropped at `TransferLog.maxRecords`. Absent if none were ever
+    /// dropped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transfers_complete_since: Option<Timestamp>,
-    /// The same of events, which go at `EventQueue.maxHistory`.
+    /// The same for events, which are dropped at `EventQueue.maxHistory`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub events_complete_since: Option<Timestamp>,
-    /// By time, then by account; those with nothing are left out.
+    /// Sorted by time, then by account. Empty rows are omitted.
     pub items: Vec<StatisticsView>,
     /// Transfer totals across all items.
     pub transfers: TransferStatistics,
@@ -67,15 +68,15 @@ pub struct Statistics {
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub struct StatisticsQuery {
-    /// Seven days before `until`, if it is absent.
+    /// Default: seven days before `until`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub since: Option<Timestamp>,
-    /// Before this time; now, if it is absent.
+    /// The exclusive end of the period. Default: now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<String>,
-    /// `hour`, `day` (in UTC) or `period`; `day`, if it is absent.
+    /// `hour`, `day` (in UTC) or `period`. Default: `day`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub per: Option<String>,
 }

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 
 use super::{FindingLevel, NodeRole, QueueStatus};
 
-/// `GET status`: everything about the node that answers.
+/// Response of `GET status`: the full status of the responding node.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct NodeStatus {
     #[schema(value_type = u64)]
@@ -28,7 +28,7 @@ pub struct NodeStatus {
     pub actors: Vec<ActorStatus>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub integration_problems: Vec<super::IntegrationProblem>,
-    /// Absent where the kernel does not tell.
+    /// Absent if the kernel does not report these figures.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub process: Option<ProcessStatus>,
 }
@@ -36,7 +36,7 @@ pub struct NodeStatus {
 /// The processor time and memory that the node's process uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ProcessStatus {
-    /// Time on processors since it started, of all threads together.
+    /// The processor time of all threads since the process started.
     pub cpu_ms_total: u64,
     pub resident_bytes: u64,
     /// The memory that the process may use: the limit of its control group, or else the machine's memory.
@@ -44,12 +44,12 @@ pub struct ProcessStatus {
     pub memory_limit_bytes: Option<u64>,
 }
 
-/// Per cent of the memory limit. The first leaves time to add memory; the rules in `alerts.yml` use the same numbers.
+/// Thresholds in per cent of the memory limit. The first leaves time to add memory; the rules in `alerts.yml` use the same numbers.
 const MEMORY_WARNING_PERCENT: u64 = 70;
 const MEMORY_FAILED_PERCENT: u64 = 90;
 
 impl ProcessStatus {
-    /// How near the process is to its memory limit, and the figures in words. `None` if the limit is unknown.
+    /// The severity of the process's memory use, and a description of it. `None` if the limit is unknown.
     pub fn memory_use(&self) -> Option<(FindingLevel, String)> {
         let limit = self.memory_limit_bytes?;
         let percent = self.resident_bytes.saturating_mul(100).checked_div(limit)?;
@@ -62,7 +62,7 @@ impl ProcessStatus {
     }
 }
 
-/// Where the node stands in the replicated log.
+/// The node's position in the replicated log.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ConsensusStatus {
     pub role: NodeRole,
@@ -70,17 +70,17 @@ pub struct ConsensusStatus {
     /// The primary that this node follows; absent while there is none.
     #[schema(value_type = Option<u64>)]
     pub primary: Option<NodeId>,
-    /// On the primary: how long ago the newest message was sent that a majority has acknowledged.
+    /// On the primary: the age of the newest message that a majority has acknowledged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum_heard_ms_ago: Option<u64>,
     pub last_log_index: u64,
     pub committed_index: u64,
     pub applied_index: u64,
     pub snapshot_index: u64,
-    /// Why the node's last snapshot failed. The node keeps the former snapshot and the log, and tries again.
+    /// The reason why the node's last snapshot failed. The node keeps the previous snapshot and the log, and tries again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub snapshot_failure: Option<String>,
-    /// Data of events that this node reads from files, since it is not in memory (`EventQueue.memoryBytes`).
+    /// Event data that this node reads from files because it does not fit in memory (`EventQueue.memoryBytes`).
     #[serde(default)]
     pub stored_event_bytes: u64,
     /// Digest of the state at `applied_index`; equal on all nodes at the same index.
@@ -89,47 +89,47 @@ pub struct ConsensusStatus {
     pub voters: Vec<NodeId>,
     #[schema(value_type = Vec<u64>)]
     pub learners: Vec<NodeId>,
-    /// The node started from a copy of its data and has no vote before it has caught up with a primary.
+    /// The node started from a copy of its data, and has no vote until it has caught up with a primary.
     #[serde(default)]
     pub is_restored: bool,
 }
 
-/// A primary that no majority has answered for so long can promise nothing any more. Heartbeats go out each 100 ms, and others stand
-/// for election after 800 ms.
+/// A primary that has had no response from a majority for this long can no longer guarantee anything. Heartbeats are sent every 100 ms, and
+/// other nodes start an election after 800 ms.
 const QUORUM_SILENCE_MAX_MS: u64 = 2_000;
 
 impl ConsensusStatus {
-    /// Whether the node is the primary and a majority has answered it recently.
+    /// Whether the node is the primary and a majority has responded to it recently.
     pub fn leads(&self) -> bool {
         self.role == NodeRole::Primary && !self.has_lost_quorum()
     }
 
-    /// Whether the node still considers itself the primary although no majority answers.
+    /// Whether the node still considers itself the primary although no majority responds.
     pub fn has_lost_quorum(&self) -> bool {
         self.role == NodeRole::Primary && self.quorum_heard_ms_ago.is_none_or(|ago| ago > QUORUM_SILENCE_MAX_MS)
     }
 
-    /// Whether the node knows no primary, or is a primary that no majority answers. No change can be made through such a node.
+    /// Whether the node has no primary, or is a primary without a responding majority. No change can be made through such a node.
     pub fn is_without_quorum(&self) -> bool {
         self.primary.is_none() || self.has_lost_quorum()
     }
 }
 
-/// The pool of workers of one node.
+/// One node's worker pool.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GmpStatus {
-    /// How many workers there should be now.
+    /// The current target number of workers.
     pub threads_max: u64,
-    /// Workers that exist.
+    /// The actual number of workers.
     pub workers: u64,
     pub busy: u64,
-    /// Workers that wait for an event.
+    /// Workers waiting for an event.
     #[serde(default)]
     pub idle: u64,
-    /// Workers that leave after their event.
+    /// Workers that will exit after their current event.
     #[serde(default)]
     pub retiring: u64,
-    /// Claimed events that no worker has begun.
+    /// Claimed events that no worker has started.
     #[serde(default)]
     pub queued: u64,
     /// Results that are not recorded in the log yet.
@@ -140,18 +140,18 @@ pub struct GmpStatus {
     pub failed_total: u64,
     #[serde(default)]
     pub outcome_unknown_total: u64,
-    /// Events given back untouched.
+    /// Events returned to the queue unprocessed.
     #[serde(default)]
     pub returned_total: u64,
-    /// Results that came too late.
+    /// Results that arrived too late.
     pub stale_total: u64,
-    /// Workers that were replaced since a step panicked.
+    /// Workers replaced because a step panicked.
     #[serde(default)]
     pub panics_total: u64,
-    /// Workers that were replaced since a step ran longer than it may.
+    /// Workers replaced because a step exceeded its time limit.
     #[serde(default)]
     pub hung_total: u64,
-    /// Workers that were replaced since a step left processes running.
+    /// Workers replaced because a step left processes running.
     #[serde(default)]
     pub leaked_total: u64,
     /// Mean time of an event on a worker.
@@ -175,7 +175,7 @@ pub struct FilesStatus {
     pub damaged_total: u64,
 }
 
-/// The partners' side of one node.
+/// One node's traffic with partners.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct GatewayStatus {
     pub connections: u64,
@@ -185,11 +185,11 @@ pub struct GatewayStatus {
     pub downloads_total: u64,
     pub bytes_in_total: u64,
     pub bytes_out_total: u64,
-    /// Requests refused because a bound was reached.
+    /// Requests refused because a limit was reached.
     pub shed_total: u64,
 }
 
-/// The certificate that the node shows to the others.
+/// The certificate that the node presents to other nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CertificateStatus {
     pub alias: String,
@@ -198,15 +198,15 @@ pub struct CertificateStatus {
     /// The node uses the certificate and the trust settings that the replicated log specifies.
     #[serde(default)]
     pub is_current: bool,
-    /// Why it is not, as far as that is known.
+    /// The reason why the certificate or trust settings are not current, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// When this node issues its successor; absent if another CA has to.
+    /// The time at which this node will renew the certificate; absent if another CA must do so.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub renewal_at: Option<Timestamp>,
     #[serde(default)]
     pub renewed_total: u64,
-    /// Certificates in the store, and the node's CA, whose end comes near.
+    /// The certificates in the store, and the node's CA, if they expire soon.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<CertificateWarning>,
     /// The certificate that each port presents. Older versions do not report this.
@@ -214,7 +214,7 @@ pub struct CertificateStatus {
     pub ports: Vec<PortCertificate>,
 }
 
-/// The certificate that one port shows.
+/// The certificate that one port presents.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PortCertificate {
     /// `cluster`, `administration` or `partners`.
@@ -222,21 +222,21 @@ pub struct PortCertificate {
     pub alias: String,
     pub fingerprint: String,
     pub expires_at: Timestamp,
-    /// The alias that the parameters ask for; another one while its certificate cannot be used.
+    /// The alias that the parameters select. The port uses another one while this certificate is unusable.
     pub wanted_alias: String,
 }
 
-/// A certificate whose end comes near.
+/// A certificate that expires soon.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct CertificateWarning {
-    /// Its alias, or `internal CA`.
+    /// The certificate's alias, or `internal CA`.
     pub name: String,
     pub fingerprint: String,
     pub expires_at: Timestamp,
-    /// The limit that is passed: 30, 14, 7, 1 days before the end, or 0.
+    /// The threshold that has been crossed: 30, 14, 7, 1 or 0 days before expiry.
     pub within_days: u64,
     pub is_renewable: bool,
-    /// The ports that show it: `cluster`, `administration`, `partners`.
+    /// The ports that present the certificate: `cluster`, `administration`, `partners`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub ports: Vec<String>,
 }
@@ -248,13 +248,13 @@ pub struct ActorStatus {
     /// `running`, `restarting`, `stopped` or `failed`.
     pub state: String,
     pub restarts: u64,
-    /// Messages that wait.
+    /// The number of queued messages.
     pub waiting: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_failure: Option<String>,
 }
 
-/// `GET /readyz`.
+/// Response of `GET /readyz`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ReadyStatus {
     pub is_ready: bool,

@@ -1,37 +1,37 @@
-//! Whether all nodes have the same state: `sync`.
+//! Verification that all nodes have the same state: `sync`.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// How one node stands, as the answering one knows it.
+/// One node's synchronisation status, as seen by the responding node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SyncView {
     #[schema(value_type = u64)]
     pub node: NodeId,
     pub name: String,
     pub applied_index: Option<u64>,
-    /// Entries behind the committed index.
+    /// The number of entries by which the node lags behind the committed index.
     pub lag_entries: Option<u64>,
-    /// The last index at which its state was found equal to the answering node's while running, and when that was.
+    /// The last index at which the continuous comparison found the node's state equal to the responding node's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agreed_index: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agreed_at: Option<Timestamp>,
-    /// Since this index it has another state.
+    /// The index since which the node's state has differed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub differs_at_index: Option<u64>,
 }
 
-/// Answer of `GET sync`.
+/// Response of `GET sync`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SyncStatus {
     #[schema(value_type = u64)]
     pub answered_by: NodeId,
-    /// Log index up to which the answering node's parts run with the parameters.
+    /// The log index up to which parameter changes are in effect on the responding node.
     pub parameters_index: u64,
-    /// Parameters that are not in effect on it yet.
+    /// The parameters that are not yet in effect on the responding node.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub pending_parameters: Vec<String>,
     pub nodes: Vec<SyncView>,
@@ -46,16 +46,16 @@ pub struct DigestView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
     pub is_equal: bool,
-    /// Why there is no digest.
+    /// The reason why there is no digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
 }
 
-/// Answer of `POST sync/operations/verify`: the digests of all nodes at one index of the log.
+/// Response of `POST sync/operations/verify`: the digests of all nodes at one log index.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Verification {
     pub index: u64,
-    /// The one that most nodes have; of two equally common ones the primary's.
+    /// The digest that most nodes have. In a tie, the primary's digest wins.
     pub digest: String,
     pub is_equal: bool,
     pub nodes: Vec<DigestView>,
@@ -69,7 +69,7 @@ pub struct RepairRequest {
     pub node: NodeId,
 }
 
-/// A node has rebuilt its state.
+/// The result of rebuilding a node's state.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Repaired {
     #[schema(value_type = u64)]
@@ -77,7 +77,7 @@ pub struct Repaired {
     /// The node whose state was copied.
     #[schema(value_type = u64)]
     pub from: NodeId,
-    /// The index that it was brought to, and the digest there.
+    /// The log index of the rebuilt state.
     pub index: u64,
     pub digest: String,
 }

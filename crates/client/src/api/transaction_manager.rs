@@ -1,11 +1,11 @@
-//! The Transaction Managers: whether nodes work on events.
+//! The Transaction Managers, which control whether nodes process events.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// How a node's Transaction Manager stands.
+/// The state of a node's Transaction Manager.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ManagerState {
@@ -16,9 +16,9 @@ pub enum ManagerState {
     Stopped,
     /// The cluster is passive and another node is the primary.
     Standby,
-    /// The node is a witness: it has none.
+    /// The node is a witness, and has no Transaction Manager.
     None,
-    /// The node is down or not reached.
+    /// The node is down or unreachable.
     Unknown,
 }
 
@@ -51,18 +51,18 @@ pub struct ManagerView {
     pub node: NodeId,
     pub name: String,
     pub state: ManagerState,
-    /// Workers that run an event; absent when the node was not reached.
+    /// The number of workers running an event; absent if the node is unreachable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub busy: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workers: Option<u64>,
-    /// When it was stopped.
+    /// The time at which the Transaction Manager was stopped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped_at: Option<Timestamp>,
-    /// While it drains: what still runs then is given back.
+    /// The deadline for draining. Events that are still running then go back to the queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drains_until: Option<Timestamp>,
-    /// Why nothing is known.
+    /// The reason why the state is unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
 }
@@ -71,7 +71,7 @@ pub struct ManagerView {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ManagerOperation {
-    /// Absent: all nodes.
+    /// Default: all nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub node: Option<NodeId>,

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// One file that came in, with all that was done with it.
+/// One received file, with its processing history.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct TransferView {
     #[schema(value_type = u64)]
@@ -19,26 +19,26 @@ pub struct TransferView {
     pub size_bytes: u64,
     pub sha256: String,
     pub blob: String,
-    /// The id of the file's trace: the same 128 bits in hexadecimal digits.
+    /// The id of the file's trace: the same 128 bits in hexadecimal.
     #[serde(default)]
     pub trace: String,
-    /// In the words of the field: `In progress`, `Processed`, `Failed`, `Failed subtransmission`, `Paused`. It is the worst state of
-    /// the file's own route and of the runs that have selected the file.
+    /// `In progress`, `Processed`, `Failed`, `Failed subtransmission` or `Paused`. This is the worst state among the file's own route and
+    /// the runs that have selected the file.
     pub state: String,
-    /// The node that took the file.
+    /// The node that received the file.
     #[schema(value_type = u64)]
     pub node: NodeId,
-    /// Nodes that had it on disk when the upload was acknowledged.
+    /// The nodes that had the file on disk when the upload was acknowledged.
     #[schema(value_type = Vec<u64>)]
     pub replicas: Vec<NodeId>,
     pub started_at: Timestamp,
     pub stored_at: Timestamp,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_at: Option<Timestamp>,
-    /// The event that causes the state.
+    /// The event that determines the state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub event: Option<u64>,
-    /// Where it was processed.
+    /// The node that processed the file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub worker_node: Option<NodeId>,
@@ -50,12 +50,12 @@ pub struct TransferView {
     /// Complete downloads of the file, under any name. Returned for a single transfer only.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deliveries: Vec<DeliveryView>,
-    /// Further names of the file and of files that were made from it, oldest first. A list has only the first few that match `contains`.
+    /// Other names of the file and of files derived from it, oldest first. Lists include only the first few that match `contains`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub names: Vec<NameView>,
 }
 
-/// A name in an account, or at a site.
+/// A file name in an account or at a site.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NameView {
     pub path: String,
@@ -69,7 +69,7 @@ pub struct NameView {
 }
 
 impl NameView {
-    /// The place of the name, in words that follow the path.
+    /// Describes the name's location, as text to follow the path.
     pub fn place(&self) -> String {
         match (&self.site, self.sent_at) {
             (Some(site), Some(_)) => format!("sent to {site}"),
@@ -80,7 +80,7 @@ impl NameView {
 }
 
 impl TransferView {
-    /// Whether the row stands for a run of a schedule that failed without a file.
+    /// Whether the row represents a run of a schedule that failed without a file.
     pub fn is_run(&self) -> bool {
         self.protocol == "schedule"
     }
@@ -120,14 +120,14 @@ pub struct StepRunView {
     pub detail: String,
 }
 
-/// Answer of `POST logs/transfers/ID/operations/resubmit`.
+/// Response of `POST logs/transfers/ID/operations/resubmit`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Resubmitted {
     #[schema(value_type = u64)]
     pub transfer: TransferId,
-    /// The event that does its work.
+    /// The event that processes the transfer.
     pub event: u64,
-    /// The log index that a node must have applied to show it.
+    /// The log index that a node must have applied for the change to be visible.
     pub log_index: u64,
 }
 
@@ -142,17 +142,17 @@ pub struct TransferQuery {
     pub cursor: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub account: Option<String>,
-    /// As `state` of a transfer, without regard to case; `-` and `_` stand for a space. `failed` is everything that went wrong:
-    /// `Failed subtransmission` and `Paused` too.
+    /// Only transfers with this `state`, ignoring case; `-` and `_` match a space. `failed` covers every kind of failure, including `Failed
+    /// subtransmission` and `Paused`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
-    /// Part of the path, or of any name that the file has had or was delivered under, without regard to case.
+    /// Part of the path, or of any name that the file has had or was delivered under, ignoring case.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contains: Option<String>,
     /// Part of the sender's address.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remote: Option<String>,
-    /// The first digits of the file's SHA-256, or all.
+    /// The file's SHA-256, or a prefix of it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sha256: Option<String>,
     /// Stored at this time or later.

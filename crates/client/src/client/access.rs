@@ -16,7 +16,7 @@ impl Client {
         Ok(page.items)
     }
 
-    /// The answer holds the token, this once.
+    /// The token appears only in this response.
     pub async fn create_api_token(&self, request: &ApiTokenRequest) -> Result<ApiTokenAnswer, ClientError> {
         self.send(Method::POST, "api-tokens", request, None).await
     }
@@ -31,18 +31,18 @@ impl Client {
         self.read(self.request(Method::DELETE, &format!("sessions/{}", segment(id)))).await
     }
 
-    /// Lets an administrator in again who has failed too often.
+    /// Unlocks an administrator who was locked after too many failed logins.
     pub async fn unlock_administrator(&self, name: &str) -> Result<Done, ClientError> {
         self.read(self.request(Method::POST, &format!("administrators/{}/operations/unlock", segment(name)))).await
     }
 
-    /// Shuts somebody out, or lets them in again.
+    /// Disables or enables an administrator.
     pub async fn set_administrator_enabled(&self, name: &str, is_enabled: bool) -> Result<Done, ClientError> {
         let operation = if is_enabled { "enable" } else { "disable" };
         self.read(self.request(Method::POST, &format!("administrators/{}/operations/{operation}", segment(name)))).await
     }
 
-    /// Enrols the caller's own second factor. The secret is returned only this once; logins require a code after confirmation.
+    /// Enrols the caller's own second factor. The secret is returned only once; logins require a code after confirmation.
     pub async fn enrol_second_factor(&self, name: &str) -> Result<SecondFactorEnrolment, ClientError> {
         self.read(self.request(Method::POST, &format!("administrators/{}/second-factor", segment(name)))).await
     }
@@ -52,7 +52,7 @@ impl Client {
         self.send(Method::POST, &path, &SecondFactorConfirmation { code: code.to_owned() }, None).await
     }
 
-    /// Somebody else's.
+    /// Removes another administrator's second factor.
     pub async fn reset_second_factor(&self, name: &str) -> Result<Done, ClientError> {
         self.read(self.request(Method::DELETE, &format!("administrators/{}/second-factor", segment(name)))).await
     }
@@ -62,7 +62,7 @@ impl Client {
         Ok(page.items)
     }
 
-    /// All of them or none. Gives the keys that the account has then.
+    /// Adds all the keys or none. Returns the account's keys afterwards.
     pub async fn add_ssh_keys(&self, account: &str, request: &SshKeysRequest) -> Result<Vec<SshKeyView>, ClientError> {
         let path = format!("accounts/{}/ssh-keys", segment(account));
         let page: Page<SshKeyView> = self.send(Method::POST, &path, request, None).await?;
@@ -74,7 +74,7 @@ impl Client {
         self.read(self.request(Method::DELETE, &path)).await
     }
 
-    /// The answer holds the secret, this once; codes are asked for when one was confirmed.
+    /// The secret appears only in this response. Logins require a code after confirmation.
     pub async fn enrol_partner_factor(&self, account: &str) -> Result<PartnerFactorEnrolment, ClientError> {
         self.read(self.request(Method::POST, &format!("accounts/{}/second-factor", segment(account)))).await
     }

@@ -16,12 +16,12 @@ use tokio::time::timeout;
 use super::{Answer, Client, ClientError, collect, success};
 use crate::api::{BackupContentsRequest, BackupPermission, BackupStateRequest, LOG_INDEX_HEADER};
 
-/// For a whole answer: a content may be large, and the line slow.
+/// The timeout for a whole response. It is long because a content may be large and the link slow.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(7 * 86_400);
-/// For the next bytes of it.
+/// The timeout for the next bytes of a response.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// An answer as it comes, to be read on a thread that may block. It ends with an error if it breaks off.
+/// A streaming response, to be read on a thread that may block. Reading fails if the response is cut short.
 pub struct AnswerReader {
     stream: Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>,
     piece: Bytes,
@@ -43,24 +43,24 @@ impl io::Read for AnswerReader {
 }
 
 impl Client {
-    /// Leaves a row in the audit log.
+    /// Starts a backup, which is recorded in the audit log.
     pub async fn begin_backup(&self) -> Result<BackupPermission, ClientError> {
         self.read(self.request(Method::POST, "cluster/backup")).await
     }
 
-    /// The state, and the index of the log at which it was taken.
+    /// Returns the log index at which the state was captured, and the state.
     pub async fn back_up_state(&self, request: &BackupStateRequest) -> Result<(u64, AnswerReader), ClientError> {
         let response = self.open("cluster/backup/state", request).await?;
         let index = response.headers().get(LOG_INDEX_HEADER).and_then(|value| value.to_str().ok()?.parse().ok());
         Ok((index.unwrap_or_default(), reader(response)))
     }
 
-    /// Contents, as parts of an archive.
+    /// Streams contents as parts of an archive.
     pub async fn back_up_contents(&self, request: &BackupContentsRequest) -> Result<AnswerReader, ClientError> {
         Ok(reader(self.open("cluster/backup/contents", request).await?))
     }
 
-    /// The answer of the first node that takes the request, when its head is there.
+    /// Returns the response of the first node that accepts the request, as soon as its headers arrive.
     async fn open(&self, path: &str, body: &(impl Serialize + Sync)) -> Result<Response, ClientError> {
         let body = serde_json::to_vec(body).map_err(|source| ClientError::Encode { source })?;
         let request: RequestBuilder = self.request(Method::POST, path).header(CONTENT_TYPE, "application/json");
@@ -88,7 +88,7 @@ impl Client {
         let late = || unfound(io::ErrorKind::TimedOut.into());
         let found = timeout(self.patience, self.nodes.finder.find(request.url())).await;
         found.map_err(|_| late())?.map_err(unfound)?;
-        // Nothing is changed by it, so that another node may be asked whatever went wrong.
+        // The request changes nothing, so it can be retried on another node after any error.
         let failed = |source| ClientError::Unreachable { url: place.clone(), source };
         let response = timeout(self.patience, self.http.execute(request)).await;
         let response = response.map_err(|_| late())?.map_err(failed)?;

@@ -1,4 +1,4 @@
-//! One method for each thing that can be asked.
+//! One method per API operation.
 
 use std::time::Duration;
 
@@ -21,19 +21,19 @@ impl Client {
         self.get("cluster").await
     }
 
-    /// The node that is called.
+    /// The status of the responding node.
     pub async fn status(&self) -> Result<NodeStatus, ClientError> {
         self.get("status").await
     }
 
-    /// Also when the node is not ready; needs no login.
+    /// Succeeds even if the node is not ready, and needs no login.
     pub async fn ready(&self) -> Result<ReadyStatus, ClientError> {
         let request = self.request_absolute(Method::GET, "/readyz");
-        // A 503 is its way to say what is missing.
+        // A 503 is a regular response here, which lists the reasons.
         decode(self.execute_unless(request, None).await?)
     }
 
-    /// Metrics in the OpenMetrics text form.
+    /// Metrics in the OpenMetrics text format.
     pub async fn metrics(&self) -> Result<String, ClientError> {
         let body = self.fetch(self.request_absolute(Method::GET, "/metrics")).await?;
         Ok(String::from_utf8_lossy(&body).into_owned())
@@ -43,7 +43,7 @@ impl Client {
         self.send(Method::POST, "join-tokens", request, None).await
     }
 
-    /// Needs no login but the token's secret in the request.
+    /// Needs no login; the token's secret in the request is enough.
     pub async fn join(&self, request: &JoinRequest) -> Result<JoinAnswer, ClientError> {
         self.send(Method::POST, "cluster/join", request, None).await
     }
@@ -57,12 +57,12 @@ impl Client {
         self.parameter_of(None, name).await
     }
 
-    /// As it is in force on one node.
+    /// The parameter's effective value on one node.
     pub async fn parameter_of(&self, node: Option<NodeId>, name: &str) -> Result<ParameterView, ClientError> {
         self.get(&parameter_path(node, name)).await
     }
 
-    /// `None` as value goes back to the default; with `if_version` only if the parameter still has it.
+    /// A value of `None` restores the default. With `if_version`, the parameter is changed only if it still has that version.
     pub async fn set_parameter(
         &self,
         name: &str,
@@ -72,7 +72,7 @@ impl Client {
         self.set_parameter_of(None, name, value, if_version).await
     }
 
-    /// As [`Client::set_parameter`], for one node; `None` as value gives it the cluster's again.
+    /// Like [`Client::set_parameter`], but for one node. A value of `None` makes the node use the cluster's value again.
     pub async fn set_parameter_of(
         &self,
         node: Option<NodeId>,
@@ -84,13 +84,13 @@ impl Client {
         self.send(Method::PUT, &parameter_path(node, name), &change, if_version).await
     }
 
-    /// All of them or none.
+    /// Applies all the changes or none.
     pub async fn set_parameters(&self, changes: Vec<BulkParameterChange>) -> Result<Done, ClientError> {
         let request = ParametersChange { changes, dry_run: false };
         self.send(Method::PATCH, "configurations/options", &request, None).await
     }
 
-    /// Whether [`Client::set_parameters`] would be refused; nothing is changed.
+    /// Checks whether [`Client::set_parameters`] would be refused, without changing anything.
     pub async fn try_parameters(&self, changes: Vec<BulkParameterChange>) -> Result<Done, ClientError> {
         let request = ParametersChange { changes, dry_run: true };
         self.send(Method::PATCH, "configurations/options", &request, None).await
@@ -111,7 +111,7 @@ impl Client {
         self.query("logs/audit", query).await
     }
 
-    /// Up to 10,000 rows after one, oldest first, a JSON document a line.
+    /// Exports up to 10,000 rows after the given one, oldest first, as one JSON document per line.
     pub async fn export_audit_log(&self, after: Option<u64>) -> Result<Vec<u8>, ClientError> {
         let query = AuditExportQuery { after, limit: None };
         self.fetch(self.request(Method::GET, "logs/audit/export").query(&query)).await
@@ -141,7 +141,7 @@ impl Client {
 
     /// Creates all accounts that do not exist yet, or none.
     pub async fn import_accounts(&self, import: &AccountImport) -> Result<Vec<ImportedAccount>, ClientError> {
-        // Thousands of accounts take longer than one change.
+        // Importing thousands of accounts takes longer than a single change.
         let patience = self.patience.max(Duration::from_secs(300));
         let body = serde_json::to_vec(import).map_err(|source| ClientError::Encode { source })?;
         let request = self.request(Method::POST, "accounts/operations/import").timeout(patience);
@@ -199,7 +199,7 @@ impl Client {
         self.send(Method::PUT, &format!("integrations/{}", segment(name)), request, Some(version)).await
     }
 
-    /// Changes only the settings and secrets that the patch names.
+    /// Changes only the settings and secrets that the patch includes.
     pub async fn patch_integration(&self, name: &str, patch: &IntegrationPatch) -> Result<Done, ClientError> {
         self.patch(&format!("integrations/{}", segment(name)), patch).await
     }
@@ -208,7 +208,7 @@ impl Client {
         self.read(self.request(Method::DELETE, &format!("integrations/{}", segment(name)))).await
     }
 
-    /// One node sends a probe file to a site.
+    /// Asks one node to send a probe file to a site.
     pub async fn probe_site(
         &self,
         name: &str,
@@ -219,7 +219,7 @@ impl Client {
             .await
     }
 
-    /// Every node logs in at every server.
+    /// Asks every node to log in to every server of the integration.
     pub async fn test_integration(&self, name: &str) -> Result<Vec<IntegrationCheck>, ClientError> {
         let path = format!("integrations/{}/test", segment(name));
         let request = self.request(Method::POST, &path).timeout(IntegrationCheck::DEADLINE + self.patience);
@@ -246,9 +246,10 @@ impl Client {
         self.send(Method::PUT, &format!("administrators/{}", segment(name)), change, None).await
     }
 
-    /// Changes somebody who is there, and makes nobody.
+    /// Changes an existing administrator, and never creates one.
     pub async fn change_administrator(&self, name: &str, change: &AdministratorChange) -> Result<Done, ClientError> {
-        // An administrator who must change their password may do so only by `PUT`. The caller certainly exists, so `PUT` creates nobody.
+        // An administrator who must change their password may do so only with `PUT`. The caller certainly exists, so `PUT` cannot create
+        // anyone.
         if matches!(&self.login, Login::Password { name: own, .. } if own == name) {
             return self.put_administrator(name, change).await;
         }
@@ -266,7 +267,7 @@ impl Client {
         Ok(page.items)
     }
 
-    /// No kind: the route for files.
+    /// Without a kind, returns the route for files.
     pub async fn route(&self, account: &str, kind: Option<&str>) -> Result<RouteView, ClientError> {
         self.query(&format!("routes/{}", segment(account)), &route_query(kind)).await
     }
@@ -295,7 +296,7 @@ impl Client {
         self.query("logs/activity", query).await
     }
 
-    /// The same as CSV, oldest first.
+    /// Exports the activity of partners as CSV, oldest first.
     pub async fn export_activity(&self, query: &ActivityQuery) -> Result<Vec<u8>, ClientError> {
         self.fetch(self.request(Method::GET, "logs/activity/export").query(query)).await
     }
@@ -333,7 +334,7 @@ fn route_path(account: &str, kind: Option<&str>) -> String {
     format!("routes/{}{query}", segment(account))
 }
 
-/// A name as one segment of a path, or as a value of a query.
+/// Encodes a name as a path segment or a query value.
 pub(super) fn segment(name: &str) -> String {
     percent_encoding::utf8_percent_encode(name, percent_encoding::NON_ALPHANUMERIC).to_string()
 }

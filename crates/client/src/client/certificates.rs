@@ -21,7 +21,7 @@ impl Client {
         Ok(page.items)
     }
 
-    /// With its chain.
+    /// Returns one certificate with its chain.
     pub async fn certificate(&self, node: NodeId, alias: &str) -> Result<CertificateView, ClientError> {
         self.get(&path_of(node, alias)).await
     }
@@ -55,7 +55,7 @@ impl Client {
         self.send(Method::POST, "certificates/requests", request, None).await
     }
 
-    /// Requests of a node that wait for their reply.
+    /// Lists a node's pending certificate requests.
     pub async fn certificate_requests(&self, node: Option<NodeId>) -> Result<Vec<RequestView>, ClientError> {
         let page: Page<RequestView> = self.query("certificates/requests", &CertificateQuery { node }).await?;
         Ok(page.items)
@@ -84,7 +84,7 @@ impl Client {
         Ok(page.items)
     }
 
-    /// By fingerprint, or by the name of a former one.
+    /// Finds a CA by its fingerprint, or a former CA by its name.
     pub async fn authority(&self, name: &str) -> Result<AuthorityView, ClientError> {
         self.get(&format!("certificateAuthorities/{}", utf8_percent_encode(name, NON_ALPHANUMERIC))).await
     }
@@ -97,7 +97,7 @@ impl Client {
         self.send(Method::POST, "certificateAuthorities/renew", request, None).await
     }
 
-    /// Trusts the CAs of a PEM text.
+    /// Trusts the CAs in a PEM text.
     pub async fn import_authorities(&self, certificates_pem: &str) -> Result<Vec<AuthorityView>, ClientError> {
         let body = ImportAuthorities { certificates_pem: certificates_pem.to_owned(), file: None };
         let page: Page<AuthorityView> = self.send(Method::POST, "certificateAuthorities/import", &body, None).await?;

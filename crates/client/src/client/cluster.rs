@@ -1,4 +1,4 @@
-//! The primary, the members, their secret, states, logs and figures.
+//! Calls for the primary, the members, the cluster secret, synchronisation, logs and statistics.
 
 use flotilla_model::NodeId;
 use reqwest::Method;
@@ -16,7 +16,7 @@ impl Client {
         self.get("cluster/primary").await
     }
 
-    /// To this node, or to the first of the `servers` list that has caught up.
+    /// Hands the primary role to the given node, or to the first node in the `servers` list that has caught up.
     pub async fn hand_over(&self, to: Option<NodeId>) -> Result<HandOverAnswer, ClientError> {
         self.send(Method::POST, "cluster/primary/handover", &HandOverRequest { to }, None).await
     }
@@ -44,7 +44,7 @@ impl Client {
         self.send(Method::POST, "transactionManager/operations/start", &ManagerOperation { node }, None).await
     }
 
-    /// Lets a host join by hand.
+    /// Invites a host to join manually.
     pub async fn invite_server(&self, host: &str, lifetime_s: Option<u64>) -> Result<ServerInvited, ClientError> {
         let invitation = ServerInvitation { host: host.to_owned(), lifetime_s };
         self.send(Method::POST, "servers", &invitation, None).await
@@ -58,7 +58,7 @@ impl Client {
         self.read(self.request(Method::DELETE, &format!("servers/{node}"))).await
     }
 
-    /// Has others take over what the member has, before it is removed; or (`false`) it stays after all.
+    /// Starts moving the member's data and work to other nodes before its removal. `false` cancels this.
     pub async fn set_server_leaving(&self, node: NodeId, is_leaving: bool) -> Result<Done, ClientError> {
         let operation = if is_leaving { "leave" } else { "stay" };
         self.send(Method::POST, &format!("servers/{node}/operations/{operation}"), &(), None).await
@@ -68,7 +68,7 @@ impl Client {
         self.send(Method::PUT, "servers", import, None).await
     }
 
-    /// Has every node, or one, look at itself and around.
+    /// Runs diagnostics on one node or on all nodes.
     pub async fn examine(&self, node: Option<NodeId>) -> Result<Diagnosis, ClientError> {
         self.query("doctor", &DoctorQuery { node }).await
     }
@@ -83,7 +83,7 @@ impl Client {
         self.read(self.request(Method::POST, "cluster/secret/export")).await
     }
 
-    /// To the secret of this text, or to a new one.
+    /// Rotates to the given secret, or to a newly generated one.
     pub async fn rotate_secret(&self, secret: Option<String>) -> Result<Done, ClientError> {
         self.send(Method::POST, "cluster/secret/rotation", &RotationRequest { secret }, None).await
     }
@@ -108,7 +108,7 @@ impl Client {
 }
 
 impl Client {
-    /// Newest first; with `after` what was said since, oldest first.
+    /// Returns lines newest first or, with `after`, the lines logged since then, oldest first.
     pub async fn server_log(&self, query: &ServerLogQuery) -> Result<ServerLog, ClientError> {
         self.query("serverLog", query).await
     }
@@ -119,7 +119,7 @@ impl Client {
         self.query("statistics", query).await
     }
 
-    /// How the nodes fared in the last hour.
+    /// The performance history of the nodes.
     pub async fn history(&self, query: &HistoryQuery) -> Result<History, ClientError> {
         self.query("statistics/history", query).await
     }

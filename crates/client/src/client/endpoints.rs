@@ -1,4 +1,4 @@
-//! The nodes that a client may ask. Any of them answers for the cluster, so when one does not, the next is tried.
+//! The nodes that a client may use. Any node can serve any request, so if one does not respond, the next is tried.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -11,12 +11,12 @@ use reqwest::{Request, Url};
 use super::ClientError;
 use super::finder::Finder;
 
-/// For one address of a node, and for its TLS handshake. Looking up its name has a time of its own.
+/// The timeout for connecting to one address, including the TLS handshake. Name resolution has its own timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A change waits for the cluster; an election is far shorter than this.
+/// A change may have to wait for the cluster, but even an election is far shorter than this.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Where the nodes are, and how long one may take.
+/// The addresses of the nodes, and the timeout for each.
 #[derive(Debug, Clone)]
 pub struct Endpoints {
     urls: Vec<String>,
@@ -29,7 +29,7 @@ pub struct Endpoints {
 }
 
 impl Endpoints {
-    /// Admin URLs, the first one asked first.
+    /// Takes admin URLs in the order in which they are tried.
     pub fn new(urls: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
         let urls = urls.into_iter().map(|url| url.as_ref().trim_end_matches('/').to_owned()).collect();
         Self {
@@ -43,28 +43,28 @@ impl Endpoints {
         }
     }
 
-    /// The user of this host's system, for the audit log: it is named with the credentials of a node's folder.
+    /// Sets the operating system user, which is sent with a node folder's credentials for the audit log.
     #[must_use]
     pub fn for_user(mut self, user: Option<String>) -> Self {
         self.user = user;
         self
     }
 
-    /// Told the URLs of the first node and of another one that has answered in its place, once for each.
+    /// Sets a callback for when another node responds instead of the first. It gets both URLs, and is called once per node.
     #[must_use]
     pub fn telling(mut self, on_other: fn(&str, &str)) -> Self {
         self.on_other = Some(on_other);
         self
     }
 
-    /// How errors call them beside the URL: `profile prod`.
+    /// Sets the label that errors show next to the URL, such as `profile prod`.
     #[must_use]
     pub fn named(mut self, name: &str) -> Self {
         self.name = Some(name.to_owned());
         self
     }
 
-    /// A further node, asked after the others; whether it was not among them.
+    /// Adds a node to be tried after the others. Returns whether it is new.
     pub fn add(&mut self, url: &str) -> bool {
         let url = url.trim_end_matches('/');
         let is_new = !self.urls.iter().any(|known| known == url);
@@ -74,14 +74,14 @@ impl Endpoints {
         is_new
     }
 
-    /// Where a host is while no name server answers.
+    /// Sets a fallback address for a host, which is used while no name server responds.
     #[must_use]
     pub fn with_address(self, host: &str, address: IpAddr) -> Self {
         self.dialler.remember(host, address);
         self
     }
 
-    /// For a caller who would rather ask again than wait.
+    /// Sets the request timeout, for callers that prefer retrying to waiting.
     #[must_use]
     pub fn with_patience(mut self, patience: Duration) -> Self {
         self.connect_timeout = CONNECT_TIMEOUT.min(patience);
@@ -90,7 +90,7 @@ impl Endpoints {
     }
 }
 
-/// The nodes, and which one answered last.
+/// The nodes, and the one that responded last.
 pub(super) struct Nodes {
     urls: Vec<String>,
     bases: Vec<Url>,
@@ -107,24 +107,24 @@ impl Nodes {
             let base = Url::parse(url).map_err(|error| wrong(url, error.to_string()))?;
             match base.scheme() {
                 "https" => Ok(base),
-                _ => Err(wrong(url, "it has to begin with https://".to_owned())),
+                _ => Err(wrong(url, "it must begin with https://".to_owned())),
             }
         };
         let bases = endpoints.urls.iter().map(base).collect::<Result<Vec<_>, _>>()?;
         if bases.is_empty() {
-            return Err(wrong("", "no node is named".to_owned()));
+            return Err(wrong("", "no node was specified".to_owned()));
         }
         let (urls, name) = (endpoints.urls.clone(), endpoints.name.clone());
         let finder = Arc::new(Finder::new(endpoints.dialler.clone(), endpoints.connect_timeout));
         Ok(Self { urls, bases, name, on_other: endpoints.on_other, current: AtomicUsize::new(0), finder })
     }
 
-    /// The URL of the one that answered last, or of the first.
+    /// The URL of the node that responded last, or of the first node.
     pub(super) fn current(&self) -> &str {
         &self.urls[self.current.load(Ordering::Relaxed)]
     }
 
-    /// All of them, beginning with the one that answered last.
+    /// The indexes of all nodes, starting with the one that responded last.
     pub(super) fn in_turn(&self) -> impl Iterator<Item = usize> + use<> {
         let (first, count) = (self.current.load(Ordering::Relaxed), self.urls.len());
         (0..count).map(move |step| (first + step) % count)
@@ -145,12 +145,12 @@ impl Nodes {
         }
     }
 
-    /// The URL from which all requests are made.
+    /// The base URL from which all requests are built.
     pub(super) fn template(&self) -> &str {
         &self.urls[0]
     }
 
-    /// The request, made from [`Nodes::template`], for one node; none if its body can be sent only once.
+    /// Copies a request built from [`Nodes::template`] and addresses it to one node. Returns `None` if its body can be sent only once.
     pub(super) fn addressed(&self, request: &Request, index: usize) -> Option<Request> {
         let mut request = request.try_clone()?;
         let path = request.url().path();
@@ -163,7 +163,7 @@ impl Nodes {
     }
 }
 
-/// A path before all paths, as of a proxy.
+/// The base URL's path prefix, as used behind a proxy.
 fn prefix(base: &Url) -> &str {
     base.path().trim_end_matches('/')
 }
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_is_addressed_to_each_node_as_it_is() {
+    fn a_request_is_readdressed_to_each_node_without_other_changes() {
         let nodes = nodes(&["https://a.example:8444/", "https://B.example:443", "https://c.example/flotilla/"]);
         let url = format!("{}/api/v2.0/routes/a%2Fb?kind=order%2E%2A", nodes.template());
         let request = Request::new(Method::GET, url.parse().unwrap());
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn the_one_that_answered_is_asked_first() {
+    fn the_node_that_responded_last_is_tried_first() {
         let nodes = nodes(&["https://a", "https://b", "https://c"]);
         assert_eq!(nodes.in_turn().collect::<Vec<_>>(), [0, 1, 2]);
         nodes.answered(2);
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn addresses_are_checked_and_places_named() {
+    fn urls_are_validated_and_labelled_for_errors() {
         for wrong in [&[][..], &["ft1.example.org:8444"], &["http://ft1.example.org:8444"], &["https://"]] {
             assert!(matches!(Nodes::of(&Endpoints::new(wrong)), Err(ClientError::Address { .. })), "{wrong:?}");
         }

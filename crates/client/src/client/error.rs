@@ -1,47 +1,47 @@
-//! Why a call failed, split by what the caller can do about it.
+//! Client errors, grouped by what the caller can do about them.
 
 use thiserror::Error;
 
 use crate::api::Problem;
 
-/// With which partners without an account are refused. Administration has no such code.
+/// The code with which the partner port refuses unknown accounts. The admin API never uses it.
 const CODE_OF_PARTNERS_PORT: &str = "unauthorized";
 
 #[derive(Debug, Error)]
 pub enum ClientError {
-    #[error("the HTTPS client cannot be made: {source}")]
+    #[error("cannot create the HTTPS client: {source}")]
     Build { source: reqwest::Error },
-    #[error("the request cannot be made: {source}")]
+    #[error("cannot build the request: {source}")]
     Request { source: reqwest::Error },
     #[error("{url:?} is not an admin URL: {reason}")]
     Address { url: String, reason: String },
-    /// Nobody answers, not in time, or not with a certificate that is trusted. Nothing was changed.
+    /// The node is unreachable, timed out, or presented an untrusted certificate. Nothing was changed.
     #[error("{url} cannot be reached: {reason}", reason = root_cause(source))]
     Unreachable { url: String, source: reqwest::Error },
-    /// Its name does not resolve, or none of its addresses answers. Nothing was sent.
+    /// The node's name does not resolve, or none of its addresses responds. Nothing was sent.
     #[error("{url} cannot be reached: {source}")]
     Unfound { url: String, source: std::io::Error },
-    /// A change was sent, and its answer was lost.
-    #[error("{url} {failure}; the change may have been made: look before you repeat it", failure = lost_answer(source))]
+    /// A change was sent, but the response was lost.
+    #[error("{url} {failure}; the change may have been made: check before you repeat it", failure = lost_answer(source))]
     Unanswered { url: String, source: reqwest::Error },
     /// Several nodes were tried, and none accepted the request.
-    #[error("no node takes the request: {text}", text = listed(tried))]
+    #[error("no node accepted the request: {text}", text = listed(tried))]
     NoneAnswered { tried: Vec<ClientError> },
-    /// The node says no, and why.
+    /// The node refused the request and gave a reason.
     #[error("{url}: {text}", text = describe(problem))]
     Refused { url: String, problem: Box<Problem> },
     #[error("{url} answered with status {status} and no explanation; is it a Flotilla admin URL?")]
     Unexpected { url: String, status: u16 },
-    #[error("{url} answered with more than can be read")]
+    #[error("the response from {url} is too large")]
     TooLarge { url: String },
-    #[error("the request cannot be written: {source}")]
+    #[error("cannot encode the request: {source}")]
     Encode { source: serde_json::Error },
-    #[error("the answer of {url} is not understood: {source}")]
+    #[error("cannot parse the response from {url}: {source}")]
     Decode { url: String, source: serde_json::Error },
 }
 
 impl ClientError {
-    /// Whether the same call may succeed later, or at another node, without doing harm twice.
+    /// Whether the call can safely be retried, later or on another node.
     pub fn is_retryable(&self) -> bool {
         match self {
             Self::Unreachable { .. } | Self::Unfound { .. } => true,
@@ -51,7 +51,7 @@ impl ClientError {
         }
     }
 
-    /// The node's own words, when it said no.
+    /// The problem document, if the node refused the request.
     pub fn problem(&self) -> Option<&Problem> {
         match self {
             Self::Refused { problem, .. } => Some(problem),
@@ -95,12 +95,12 @@ fn describe(problem: &Problem) -> String {
 
 fn lost_answer(error: &reqwest::Error) -> String {
     if error.is_timeout() {
-        return "gave no answer in time".to_owned();
+        return "did not respond in time".to_owned();
     }
-    format!("gave no answer: {}", root_cause(error))
+    format!("did not respond: {}", root_cause(error))
 }
 
-/// reqwest's own text only says that a request failed.
+/// The root cause of an error, because reqwest's own message only says that a request failed.
 fn root_cause(error: &reqwest::Error) -> String {
     if error.is_timeout() {
         return "no answer in time".to_owned();

@@ -1,4 +1,4 @@
-//! The files of accounts, their logins in browsers and their unfinished uploads.
+//! Calls for the files, browser sessions and unfinished uploads of accounts.
 
 use reqwest::Method;
 
@@ -7,7 +7,7 @@ use super::{Client, ClientError};
 use crate::api::{Done, FileList, FileName, FileQuery, Page, PartnerSessionView, UploadView};
 
 impl Client {
-    /// One page, by account and path.
+    /// Returns one page, sorted by account and path.
     pub async fn files(&self, query: &FileQuery) -> Result<FileList, ClientError> {
         self.query("files", query).await
     }

@@ -1,5 +1,6 @@
-//! Where the nodes are. The HTTP client gives a connection one time for everything, from the lookup to the TLS handshake; a name server that
-//! is silent would take all of it. So the address is found before, with a time of its own, and the client only asks for it here.
+//! Resolves the addresses of nodes. The HTTP client has a single timeout for everything from the lookup to the TLS handshake, which a
+//! silent name server would use up. Addresses are therefore resolved beforehand with their own timeout, and the client reads them from
+//! here.
 
 use std::collections::HashMap;
 use std::io;
@@ -12,12 +13,12 @@ use parking_lot::Mutex;
 use reqwest::Url;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 
-/// After this a host is looked for again. Connections that work are kept meanwhile, so it is asked seldom.
+/// A host is resolved again after this time. Working connections stay open, so lookups are rare.
 const FOUND_FOR: Duration = Duration::from_secs(10);
 
 pub(super) struct Finder {
     dialler: Dialler,
-    /// For each address of a host.
+    /// The timeout for each address of a host.
     limit: Duration,
     found: Arc<Mutex<HashMap<String, Found>>>,
 }
@@ -32,10 +33,10 @@ impl Finder {
         Self { dialler, limit, found: Arc::default() }
     }
 
-    /// Finds the host of a URL, unless that was done just now.
+    /// Resolves the host of a URL, unless that was done recently.
     pub(super) async fn find(&self, url: &Url) -> io::Result<()> {
         let (Some(host), Some(port)) = (url.domain(), url.port_or_known_default()) else {
-            // An address needs no finding.
+            // An IP address needs no lookup.
             return Ok(());
         };
         let is_fresh = |found: &Found| found.at.elapsed() < FOUND_FOR;
@@ -52,8 +53,8 @@ impl Resolve for Finder {
     fn resolve(&self, name: Name) -> Resolving {
         let found = self.found.lock().get(name.as_str()).map(|found| found.addresses.clone());
         Box::pin(async move {
-            let addresses = found.ok_or("the host was not looked for")?;
-            // The client puts the port of the URL in.
+            let addresses = found.ok_or("the host has not been resolved")?;
+            // The client fills in the port from the URL.
             let addresses: Addrs = Box::new(addresses.into_iter().map(|address| SocketAddr::new(address, 0)));
             Ok(addresses)
         })

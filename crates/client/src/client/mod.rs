@@ -1,11 +1,11 @@
-//! The typed client of the REST interface: the command line, the demo, tests and joining nodes use it.
+//! The typed client for the REST API, used by the command line, the demo, tests and joining nodes.
 //!
-//! It keeps its connections and can be cloned cheaply. Whom it trusts is decided by the rustls configuration that it is
-//! given: the cluster's CAs ([`flotilla_pki::https_client_config`]) or the pinned CA of a join token.
+//! It reuses its connections and is cheap to clone. The rustls configuration passed to it determines which servers it trusts: the cluster's
+//! CAs ([`flotilla_pki::https_client_config`]) or the CA that a join token pins.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `endpoints`, `finder` | the nodes to ask, and their addresses |
+//! | `endpoints`, `finder` | the nodes to use, and their addresses |
 //! | `calls` | accounts, routes, parameters and other plain calls |
 //! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `files`, `queue` | calls about that subject |
 
@@ -40,16 +40,16 @@ use crate::api::{BASE_PATH, MERGE_PATCH, Problem, SYSTEM_USER_HEADER};
 use crate::{LocalToken, MemberLogin};
 use endpoints::Nodes;
 
-/// The largest answer is a page of 1000 transfers with all their steps.
+/// The largest response is a page of 1000 transfers with all their steps.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
 
 /// The caller's credentials.
 #[derive(Clone)]
 pub enum Login {
-    /// Only `cluster/join`, `/livez` and `/readyz` answer.
+    /// No credentials, which is enough only for `cluster/join`, `/livez` and `/readyz`.
     None,
     Local(LocalToken),
-    /// With what lies in the folder of the first node: its own token there, and at the others what they accept in its place.
+    /// Credentials from the first node's folder: its local token for that node, and its member login for the others.
     Folder {
         token: LocalToken,
         elsewhere: MemberLogin,
@@ -80,18 +80,18 @@ struct Answer {
 }
 
 impl Client {
-    /// `url` is a node's admin URL. Nothing is sent yet.
+    /// `url` is a node's admin URL. No request is sent yet.
     pub fn new(url: &str, tls: rustls::ClientConfig, login: Login) -> Result<Self, ClientError> {
         Self::through(&Endpoints::new([url]), tls, login)
     }
 
-    /// Asks the first of these nodes that answers.
+    /// Creates a client that uses the first of these nodes that responds.
     pub fn through(endpoints: &Endpoints, tls: rustls::ClientConfig, login: Login) -> Result<Self, ClientError> {
         let nodes = Nodes::of(endpoints)?;
         let http = reqwest::Client::builder()
             .tls_backend_preconfigured(tls)
             .https_only(true)
-            // A node is reached directly; a proxy of the environment is for other hosts.
+            // Nodes are reached directly; a proxy from the environment is meant for other hosts.
             .no_proxy()
             .redirect(reqwest::redirect::Policy::none())
             .dns_resolver(nodes.finder.clone())
@@ -103,12 +103,12 @@ impl Client {
         Ok(Self { http, nodes: Arc::new(nodes), login, user, patience: endpoints.request_timeout })
     }
 
-    /// The URL of the node that answered last.
+    /// The URL of the node that responded last.
     pub fn url(&self) -> &str {
         self.nodes.current()
     }
 
-    /// `path` is below [`BASE_PATH`].
+    /// `path` is relative to [`BASE_PATH`].
     fn request(&self, method: Method, path: &str) -> RequestBuilder {
         self.request_absolute(method, &format!("{BASE_PATH}/{path}"))
     }
@@ -150,7 +150,7 @@ impl Client {
         self.read(request).await
     }
 
-    /// A merge patch of what is there.
+    /// Sends a merge patch for an existing resource.
     async fn patch<B: Serialize + Sync, T: DeserializeOwned>(&self, path: &str, body: &B) -> Result<T, ClientError> {
         let body = serde_json::to_vec(body).map_err(|source| ClientError::Encode { source })?;
         self.read(self.request(Method::PATCH, path).header(CONTENT_TYPE, MERGE_PATCH).body(body)).await
@@ -160,17 +160,17 @@ impl Client {
         decode(success(self.execute(request).await?)?)
     }
 
-    /// The body of a success.
+    /// Returns the body of a successful response.
     async fn fetch(&self, request: RequestBuilder) -> Result<Vec<u8>, ClientError> {
         Ok(success(self.execute(request).await?)?.body)
     }
 
-    /// The answer of the first node that takes the request. The next one is tried only after one that has done nothing.
+    /// Returns the response of the first node that accepts the request. The next node is tried only if the request has had no effect.
     async fn execute(&self, request: RequestBuilder) -> Result<Answer, ClientError> {
         self.execute_unless(request, Some(StatusCode::SERVICE_UNAVAILABLE)).await
     }
 
-    /// `passed_on` is the status of an answer that sends the request on to the next node.
+    /// A response with the status `passed_on` causes the next node to be tried.
     async fn execute_unless(
         &self,
         request: RequestBuilder,
@@ -197,12 +197,12 @@ impl Client {
         Err(ClientError::of_all(failed))
     }
 
-    /// Whether this is the node whose folder was read: others are asked only while it does not answer at all.
+    /// Whether this is the node whose folder was read. Other nodes are tried only if it does not respond at all.
     fn is_own(&self, index: usize) -> bool {
         index == 0 && matches!(self.login, Login::Folder { .. })
     }
 
-    /// The token of a node's folder is good for that node, which is the first.
+    /// Switches credentials for other nodes, because a folder's token is valid only for its own node, which is the first.
     fn log_in_elsewhere(&self, request: &mut Request, index: usize) {
         let Login::Folder { elsewhere, .. } = &self.login else { return };
         if index == 0 {
@@ -238,7 +238,7 @@ impl Client {
     }
 }
 
-/// None: there is more than can be read.
+/// Returns `None` if the body exceeds the size limit.
 async fn collect(mut response: Response) -> Result<Option<Vec<u8>>, reqwest::Error> {
     let mut body = Vec::new();
     while let Some(chunk) = response.chunk().await? {
@@ -250,7 +250,7 @@ async fn collect(mut response: Response) -> Result<Option<Vec<u8>>, reqwest::Err
     Ok(Some(body))
 }
 
-/// A refusal, with the node's reason, is an error.
+/// Turns a refusal into an error with the node's reason.
 fn success(answer: Answer) -> Result<Answer, ClientError> {
     if answer.status.is_success() {
         return Ok(answer);

@@ -10,7 +10,7 @@ use crate::api::{
     LaneView, Page, Resolution, ResolveManyRequest, ResolveRequest, RetryManyRequest, StepChange,
 };
 
-/// The body of an operation that needs none; sent as JSON, as the server wants it of every change.
+/// An empty JSON body for operations without arguments, because the server requires JSON for every change.
 #[derive(serde::Serialize)]
 struct Empty {}
 
@@ -19,12 +19,12 @@ impl Client {
         self.query("events", query).await
     }
 
-    /// Their ids alone, up to 10,000 a page.
+    /// Lists event ids only, up to 10,000 per page.
     pub async fn event_ids(&self, query: &EventQuery) -> Result<Page<u64>, ClientError> {
         self.query("events/ids", query).await
     }
 
-    /// Events that wait for an operator, by account and cause.
+    /// Lists the events that are waiting for an operator, grouped by account and cause.
     pub async fn causes(&self) -> Result<Page<CauseView>, ClientError> {
         self.get("events/causes").await
     }
@@ -37,28 +37,28 @@ impl Client {
         self.get("events/statistics").await
     }
 
-    /// For tests: tries a dead or waiting event now, from its failed step. Commands change many at once.
+    /// For tests: retries a dead or waiting event now, from its failed step. The command line uses the bulk calls.
     pub async fn retry_event(&self, id: u64) -> Result<Done, ClientError> {
         self.send(Method::POST, &format!("events/{id}/operations/retry"), &Empty {}, None).await
     }
 
-    /// For tests: gives an event up.
+    /// For tests: discards an event.
     pub async fn discard_event(&self, id: u64) -> Result<Done, ClientError> {
         self.send(Method::POST, &format!("events/{id}/operations/discard"), &Empty {}, None).await
     }
 
-    /// For tests: ends an event that is not wanted any more.
+    /// For tests: cancels an event.
     pub async fn cancel_event(&self, id: u64) -> Result<Done, ClientError> {
         self.send(Method::POST, &format!("events/{id}/operations/cancel"), &Empty {}, None).await
     }
 
-    /// For tests: answers for a step that may or may not have happened.
+    /// For tests: resolves a step whose outcome is unknown.
     pub async fn resolve_event(&self, id: u64, request: &ResolveRequest) -> Result<Done, ClientError> {
         self.send(Method::POST, &format!("events/{id}/operations/resolve"), request, None).await
     }
 
-    /// The same for up to [`CHANGED_EVENTS_MAX`](crate::api::CHANGED_EVENTS_MAX) events; with steps, those are run from
-    /// the beginning instead of the events' own.
+    /// Retries up to [`CHANGED_EVENTS_MAX`](crate::api::CHANGED_EVENTS_MAX) events. If steps are given, they run from the beginning instead
+    /// of the events' own.
     pub async fn retry_events(
         &self,
         ids: &[u64],
@@ -68,7 +68,7 @@ impl Client {
         self.send(Method::POST, "events/operations/retry", &request, None).await
     }
 
-    /// Retries events with their routes as they are now.
+    /// Retries events with the current version of their routes.
     pub async fn retry_with_current_route(&self, ids: &[u64]) -> Result<EventsChanged, ClientError> {
         let request = RetryManyRequest { ids: event_ids(ids), steps: None, current_route: true };
         self.send(Method::POST, "events/operations/retry", &request, None).await
