@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_headers_are_no_credentials() {
+    fn malformed_headers_yield_no_credentials() {
         let long = header(&[b'a'; HEADER_BYTES_MAX]);
         let cases = [
             "",

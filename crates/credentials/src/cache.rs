@@ -1,8 +1,8 @@
-//! Remembers which passwords were right, without remembering passwords.
+//! Caches successful password checks without storing the passwords.
 //!
-//! An entry is an HMAC under a key that this process made up at start, over name, stored hash and password. The stored
-//! hash is part of it, so an account that changes its password (or goes) leaves entries that nothing asks for again. Only
-//! successes are kept: a guesser pays the full price each time and cannot push good entries out.
+//! An entry is an HMAC of the name, the stored hash and the password, under a key that the process generates at start-up. Because it covers
+//! the stored hash, an entry is never matched again once the password changes or the account is removed. Only successes are cached, so a
+//! guesser pays the full cost each time and cannot evict valid entries.
 
 use std::collections::HashSet;
 
@@ -17,7 +17,7 @@ type Fingerprint = [u8; 32];
 pub(crate) struct VerifiedCache {
     key: hmac::Key,
     generations: Mutex<Generations>,
-    /// When the young generation holds half of the capacity, the old one is forgotten.
+    /// When the young generation reaches half of the capacity, the old generation is dropped.
     generation_size_max: usize,
 }
 
@@ -34,7 +34,7 @@ impl VerifiedCache {
         Ok(Self { key, generations: Mutex::default(), generation_size_max: (entries_max / 2).max(1) })
     }
 
-    /// Lengths come first, so that no two triples share one message.
+    /// Each part is prefixed with its length, so that different triples never produce the same message.
     pub(crate) fn fingerprint(&self, name: &str, stored: &str, password: &str) -> Fingerprint {
         let mut context = hmac::Context::with_key(&self.key);
         for part in [name, stored, password] {
@@ -75,14 +75,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_do_not_run_together() {
+    fn part_boundaries_affect_the_fingerprint() {
         let cache = VerifiedCache::new(8).unwrap();
         assert_ne!(cache.fingerprint("ab", "c", "d"), cache.fingerprint("a", "bc", "d"));
         assert_ne!(cache.fingerprint("a", "hash-1", "d"), cache.fingerprint("a", "hash-2", "d"));
     }
 
     #[test]
-    fn size_stays_bounded_and_used_entries_stay() {
+    fn the_size_is_bounded_and_used_entries_are_kept() {
         let cache = VerifiedCache::new(8).unwrap();
         let used = cache.fingerprint("used", "h", "p");
         cache.insert(used);

@@ -1,22 +1,22 @@
-//! Limits for guesses at passwords and tokens: a burst may fail at once, then one more each period.
+//! Rate limits for guessing passwords and tokens: an initial burst of failures is allowed, then one more per period.
 //!
-//! Each key (a name, an address) has a leaky bucket. The keys come from outside and there is no end to them, so the table has two
-//! generations: when the young one is full, the old one is forgotten. Keys are kept as hashes under a key of the process, which makes them
-//! equally small. A guesser gains nothing by filling the table: each entry costs a check of a password. The limits are those of one node on
-//! purpose: they slow guesses down and lock nobody out.
+//! Each key (a name or an address) has a leaky bucket. Clients can supply unlimited keys, so the table has two generations, and the old one
+//! is dropped when the young one is full. Keys are stored as hashes under a per-process key, which gives them a fixed size. A guesser gains
+//! nothing by filling the table, because each entry costs a password check. The limits are deliberately per node: they slow guessing down
+//! without locking anyone out.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hash, RandomState};
 use std::time::{Duration, Instant};
 
-/// Some 50 bytes each.
+/// An entry takes about 50 bytes.
 const GENERATION_ENTRIES_MAX: usize = 8192;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Rate {
     /// The level of a full bucket.
     pub burst: u32,
-    /// The time in which the level falls by one.
+    /// The time that the level takes to fall by one.
     pub recover: Duration,
 }
 
@@ -38,13 +38,13 @@ impl LeakyBuckets {
         Self { rate, hasher: RandomState::new(), young: HashMap::new(), old: HashMap::new() }
     }
 
-    /// By how much one more would overfill the bucket of this key; zero or less if there is room for it. Failures that are counted only after
-    /// a slow check can overfill a bucket by more than one.
+    /// The amount by which one more failure would overfill this key's bucket; zero or less if there is room. Failures that are counted only
+    /// after a slow check can overfill a bucket by more than one.
     pub fn excess(&self, key: &impl Hash, now: Instant) -> f64 {
         self.level(self.hasher.hash_one(key), now) + 1.0 - f64::from(self.rate.burst.max(1))
     }
 
-    /// The time after which an excess is gone.
+    /// The time that an excess takes to drain.
     pub fn recovery(&self, excess: f64) -> Duration {
         self.rate.recover.mul_f64(excess.max(0.0))
     }
@@ -58,7 +58,7 @@ impl LeakyBuckets {
         self.young.insert(key, Bucket { level, at: now });
     }
 
-    /// Adds one if there is room for it.
+    /// Adds one to the bucket if there is room.
     pub fn try_add(&mut self, key: &impl Hash, now: Instant) -> bool {
         let has_room = self.excess(key, now) <= 0.0;
         if has_room {
@@ -71,7 +71,7 @@ impl LeakyBuckets {
         let Some(bucket) = self.young.get(&key).or_else(|| self.old.get(&key)) else { return 0.0 };
         let passed = now.saturating_duration_since(bucket.at);
         let level = bucket.level - passed.as_secs_f64() / self.rate.recover.as_secs_f64().max(1e-3);
-        // Whole numbers stay whole, whatever fraction the clock leaves over.
+        // Round the level, so that tiny fractions from the clock do not affect whole numbers.
         ((level * 1e6).round() / 1e6).max(0.0)
     }
 }
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_burst_one_passes_each_period() {
+    fn after_a_burst_one_attempt_passes_per_period() {
         let (mut buckets, start) = (buckets(3, 6), Instant::now());
         for (after_s, passed) in [(0, 3), (5, 0), (6, 1), (7, 0), (18, 2), (600, 3), (18, 0)] {
             let now = start + Duration::from_secs(after_s);

@@ -1,20 +1,19 @@
-//! Passwords of accounts, in the one place that the gateway and the admin server share.
+//! Password handling, shared by the gateway and the admin server.
 //!
-//! An Argon2id hash costs tens of milliseconds and 19 MiB on purpose, so three things stand around it here: a bound on
-//! how many run and wait at once, a cache that answers a repeated password at the price of one HMAC, and the same amount
-//! of work for a name that does not exist. This crate knows no accounts: the caller brings the stored hash.
-//! [`LeakyBuckets`] limit how many wrong guesses are checked at all.
+//! An Argon2id hash deliberately costs tens of milliseconds and 19 MiB, so this crate adds three things: a limit on the number of running
+//! and waiting hashes, a cache that verifies a repeated password with a single HMAC, and equal work for names that do not exist. The crate
+//! has no notion of accounts; the caller supplies the stored hash. [`LeakyBuckets`] limit how many wrong guesses are checked at all.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `basic` | name and password in a header of HTTP |
-//! | `cache` | passwords that were right a moment ago |
-//! | `leaky_buckets` | a limit on attempts |
-//! | `one_time_code` | codes of an authenticator |
-//! | `other_hashes` | hashes that other servers have made |
-//! | `passwords` | hashes, and how many are computed side by side |
-//! | `random` | secrets that people copy |
-//! | `waiting_room` | limits for connections before their login |
+//! | `basic` | the name and password in an HTTP header |
+//! | `cache` | recently verified passwords |
+//! | `leaky_buckets` | rate limits for attempts |
+//! | `one_time_code` | authenticator codes |
+//! | `other_hashes` | hashes from other servers |
+//! | `passwords` | hashing, and its concurrency limits |
+//! | `random` | generated secrets that people copy by hand |
+//! | `waiting_room` | limits on unauthenticated connections |
 
 mod basic;
 mod cache;

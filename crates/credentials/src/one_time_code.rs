@@ -1,5 +1,5 @@
-//! One-time codes from a secret that a person's device and the cluster share (TOTP, RFC 6238): six digits, SHA-1, 30 s, which is what every
-//! authenticator knows.
+//! One-time codes from a secret that a user's device and the cluster share (TOTP, RFC 6238). They use six digits, SHA-1 and 30 s steps,
+//! which every authenticator supports.
 
 use qrcode::QrCode;
 use qrcode::render::svg;
@@ -7,16 +7,16 @@ use totp_rs::{Algorithm, Builder, Totp};
 
 const DIGITS: u8 = 6;
 const STEP_S: u64 = 30;
-/// Steps before and after the current one whose codes are good: clocks differ, and people take time (RFC 6238, 5.2).
+/// The number of steps before and after the current one whose codes are accepted, to allow for clock skew and typing time (RFC 6238, 5.2).
 const SKEW_STEPS: u16 = 1;
-/// As long as the hash behind the codes (RFC 4226, 4).
+/// The output length of the hash function that the codes use (RFC 4226, 4).
 pub const CODE_SECRET_BYTES: usize = 20;
 
-/// A secret in the forms that authenticators take.
+/// A secret in the forms that authenticators accept.
 pub struct Authenticator {
-    /// The address that a QR code shows.
+    /// The URI to encode as a QR code.
     pub uri: String,
-    /// The same secret, to type in.
+    /// The same secret, for manual entry.
     pub secret: String,
 }
 
@@ -27,18 +27,18 @@ fn totp(secret: &[u8], name: &str, issuer: &str) -> Option<Totp> {
     builder.with_skew(SKEW_STEPS).with_secret(secret).with_account_name(name).with_issuer(Some(issuer)).build().ok()
 }
 
-/// The step of a code that the secret makes about this time.
+/// Returns the time step for which the secret produces this code, if it is close to `now_ms`.
 pub fn code_step(secret: &[u8], code: &str, now_ms: u64) -> Option<u64> {
     totp(secret, "any", "")?.check(code.trim(), now_ms / 1000)
 }
 
-/// `issuer`: what stands beside the name in the authenticator.
+/// `issuer` is the label that the authenticator shows next to the name.
 pub fn authenticator(secret: &[u8], name: &str, issuer: &str) -> Option<Authenticator> {
     let totp = totp(secret, name, issuer)?;
     Some(Authenticator { uri: totp.to_url().ok()?, secret: totp.secret().to_base32() })
 }
 
-/// A text for a camera, as SVG: black on white in the dark as well, since cameras want it so. Empty if the text is too long.
+/// Renders a QR code as SVG. It is black on white even in dark mode, because scanners need that. Empty if the text is too long.
 pub fn qr_picture(text: &str) -> String {
     let Ok(code) = QrCode::new(text) else { return String::new() };
     let (black, white) = (svg::Color("#000"), svg::Color("#fff"));

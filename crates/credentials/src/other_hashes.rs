@@ -1,6 +1,6 @@
-//! Password hashes that other servers have made: bcrypt, the `crypt` methods of Unix, and PBKDF2 as SFTPGo, Django, passlib and PHC write it.
+//! Password hashes from other servers: bcrypt, the Unix `crypt` methods, and PBKDF2 in the formats of SFTPGo, Django, passlib and PHC.
 //!
-//! They are verified until the next login, which puts Argon2id in their place.
+//! Such a hash is used only until the next login, which replaces it with Argon2id.
 
 use std::num::NonZeroU32;
 
@@ -11,13 +11,13 @@ use sha_crypt::PasswordVerifier as _;
 
 use crate::CredentialError;
 
-// Each wrong password costs a node the time of a check: these take up to about a second.
+// Every wrong password costs a node one check. At these limits, a check takes up to about a second.
 const BCRYPT_COST_MAX: u32 = 13;
 const SHA_CRYPT_ROUNDS_MAX: u32 = 500_000;
 const PBKDF2_ITERATIONS_MAX: u32 = 2_000_000;
 /// Parameters that `crypt_gensalt` writes for the costs 1 to 7, which take up to 64 MiB.
 const YESCRYPT_COSTS: [&str; 7] = ["j75", "j85", "j7T", "j8T", "j9T", "jAT", "jBT"];
-/// Characters of the hash behind the salt.
+/// The number of hash characters after the salt.
 const YESCRYPT_LENGTH: usize = 43;
 
 /// A hash that can be verified.
@@ -44,7 +44,7 @@ impl std::fmt::Debug for Pbkdf2 {
 }
 
 impl OtherHash {
-    /// `None`: a hash of another kind. An error: one of these kinds that cannot be used.
+    /// Returns `None` for a hash of another kind, and an error for an unusable hash of one of these kinds.
     pub(crate) fn read(hash: &str) -> Option<Result<Self, CredentialError>> {
         let fields: Vec<&str> = hash.trim_start_matches('$').split('$').collect();
         let read = match *fields.first()? {
@@ -79,7 +79,7 @@ fn is_right(verified: sha_crypt::password_hash::Result<()>) -> Result<bool, Cred
 }
 
 fn within(what: &str, number: u32, most: u32) -> Result<(), String> {
-    if number <= most { Ok(()) } else { Err(format!("{number} {what} are too much work, {most} are the most")) }
+    if number <= most { Ok(()) } else { Err(format!("{number} {what} are too much work; the maximum is {most}")) }
 }
 
 fn bcrypt_cost(hash: &str) -> Result<(), String> {
@@ -105,14 +105,17 @@ fn yescrypt(fields: &[&str]) -> Result<(), String> {
     match fields {
         [_, costs, _, hash] if hash.len() == YESCRYPT_LENGTH => {
             let is_known = YESCRYPT_COSTS.contains(costs);
-            if is_known { Ok(()) } else { Err(format!("the costs {costs:?} of yescrypt are not supported")) }
+            if is_known { Ok(()) } else { Err(format!("the yescrypt costs {costs:?} are not supported")) }
         }
         _ => Err("salt or hash is missing".to_owned()),
     }
 }
 
-/// `$pbkdf2-sha256$iterations$salt$key` of SFTPGo with a plain salt, of passlib with Base64 of its own; `$pbkdf2-b64salt-sha256$…`;
-/// `$pbkdf2-sha256$i=iterations,l=length$salt$key` (PHC); `pbkdf2_sha256$iterations$salt$key` of Django.
+/// Parses these formats:
+/// - `$pbkdf2-sha256$iterations$salt$key`, with a plain salt (SFTPGo) or in passlib's own Base64
+/// - `$pbkdf2-b64salt-sha256$…`
+/// - `$pbkdf2-sha256$i=iterations,l=length$salt$key` (PHC)
+/// - `pbkdf2_sha256$iterations$salt$key` (Django)
 fn pbkdf2(fields: &[&str]) -> Result<Pbkdf2, String> {
     let [method, costs, salt, key] = fields else { return Err("salt or hash is missing".to_owned()) };
     let (digest, length) = match method.rsplit(['-', '_']).next().unwrap_or_default() {
@@ -128,7 +131,7 @@ fn pbkdf2(fields: &[&str]) -> Result<Pbkdf2, String> {
         let decoded = STANDARD.decode(text).or_else(|_| STANDARD_NO_PAD.decode(text.replace('.', "+")));
         decoded.map_err(|_| "salt or hash is not Base64")
     };
-    // SFTPGo and Django keep the salt as it is, and both pad the key. The others encode both, without padding.
+    // SFTPGo and Django store the salt unencoded and pad the key. The others encode both, without padding.
     let has_plain_salt = key.ends_with('=') && !method.contains("b64salt");
     let salt = if has_plain_salt { salt.as_bytes().to_vec() } else { decode(salt)? };
     let key = decode(key)?;
@@ -142,7 +145,7 @@ fn pbkdf2(fields: &[&str]) -> Result<Pbkdf2, String> {
 mod tests {
     use super::*;
 
-    /// Made by libxcrypt and Python's hashlib, in the forms of the servers.
+    /// Generated with libxcrypt and Python's hashlib, in the formats that the servers use.
     const OF_CORRECT_HORSE: &[&str] = &[
         "$2y$04$abcdefghijklmnopqrstuujydOTSfIH/d5oUHpsygqV5X9xJLQc6e",
         "$6$saltsalt$hRM5XZ86KXEw9UOmjigeVqFgULtFB2sgpC9lXQDfMib3Zgw7mEiUvBJI2EplzfAqxL5Vvwp2scFtv/uamSo5z0",
@@ -159,7 +162,7 @@ mod tests {
     ];
 
     #[test]
-    fn hashes_of_other_servers_verify_their_password_only() {
+    fn hashes_from_other_servers_verify_only_their_password() {
         for hash in OF_CORRECT_HORSE {
             let read = OtherHash::read(hash).unwrap().unwrap();
             assert_eq!(read.matches(hash, "correct horse"), Ok(true), "{hash}");
@@ -169,9 +172,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_or_too_costly_is_refused() {
+    fn truncated_or_too_costly_hashes_are_refused() {
         for hash in OF_CORRECT_HORSE {
-            // Without its padding, a key is still whole.
+            // A key is still complete without its padding.
             for length in 0..hash.trim_end_matches('=').len() {
                 let read = OtherHash::read(&hash[..length]);
                 assert!(!matches!(read, Some(Ok(_))), "{}", &hash[..length]);

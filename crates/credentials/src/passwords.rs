@@ -1,4 +1,4 @@
-//! Hashing and verifying with Argon2id under a bound on memory, processors and waiting callers.
+//! Argon2id hashing and verification, with limits on memory, processors and waiting callers.
 
 use std::sync::Arc;
 
@@ -12,13 +12,13 @@ use crate::cache::VerifiedCache;
 use crate::other_hashes::OtherHash;
 use crate::{random_bytes, random_password};
 
-/// Longer passwords are refused: hashing them would be work that anybody can order.
+/// Longer passwords are refused, because any client could otherwise cause that hashing work.
 pub const PASSWORD_BYTES_MAX: usize = 1024;
 /// The shortest password that an account may be given (NIST SP 800-63B).
 pub const PASSWORD_CHARACTERS_MIN: usize = 8;
-/// Hashes that were made elsewhere may take this much memory: what SFTPGo, PHP and Bitwarden choose.
+/// The memory limit for imported hashes. It matches what SFTPGo, PHP and Bitwarden use.
 const BROUGHT_KIB_MAX: u32 = 64 << 10;
-/// And so much work: memory times passes over it.
+/// The work limit for imported hashes: memory multiplied by passes.
 const BROUGHT_KIB_PASSES_MAX: u32 = 4 * BROUGHT_KIB_MAX;
 
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
@@ -31,11 +31,11 @@ pub enum CredentialError {
     TooShort(usize),
     #[error("the password has fewer than {0} of these kinds: lower-case letters, capitals, digits, other characters")]
     TooUniform(usize),
-    #[error("the hash of a password is not taken: {0}")]
+    #[error("the password hash is not accepted: {0}")]
     HashNotTaken(String),
     #[error("the stored password hash is malformed: {0}")]
     MalformedHash(String),
-    #[error("the system gives no random bytes")]
+    #[error("the system's random number generator failed")]
     NoRandomness,
     #[error("the password check did not finish")]
     Interrupted,
@@ -50,11 +50,11 @@ impl CredentialError {
 
 #[derive(Debug, Clone, Copy)]
 pub struct Limits {
-    /// Argon2id computations at once; each takes a processor and 19 MiB.
+    /// The number of concurrent Argon2id computations. Each takes one processor and 19 MiB.
     pub running_max: usize,
-    /// Callers that wait for one; beyond it calls are shed with `Busy`. 32 of them wait about a second on one processor.
+    /// The number of callers that may wait; further calls fail with `Busy`. On one processor, 32 callers wait about a second.
     pub waiting_max: usize,
-    /// Passwords remembered as right; 32 bytes each.
+    /// The number of cached successful checks, at 32 bytes each.
     pub remembered_max: usize,
 }
 
@@ -65,7 +65,7 @@ impl Default for Limits {
     }
 }
 
-/// A cheap handle; clones share the bounds and the cache. One per process.
+/// A cheap handle, one per process. Clones share the limits and the cache.
 #[derive(Clone)]
 pub struct Passwords {
     shared: Arc<Shared>,
@@ -73,14 +73,14 @@ pub struct Passwords {
 
 struct Shared {
     cache: VerifiedCache,
-    /// Entry for those who run or wait; full means `Busy`.
+    /// One permit per running or waiting caller. Calls fail with `Busy` when none is left.
     admitted: Arc<Semaphore>,
     running: Arc<Semaphore>,
-    /// Verified for names without an account, so that the answer takes as long.
+    /// A hash to verify for names without an account, so that the response takes just as long.
     decoy: String,
 }
 
-/// Whether an account may be given this password.
+/// Checks that a password is acceptable for an account.
 pub fn check_password(password: &str) -> Result<(), CredentialError> {
     if password.len() > PASSWORD_BYTES_MAX {
         return Err(CredentialError::TooLong);
@@ -94,14 +94,14 @@ pub fn check_password(password: &str) -> Result<(), CredentialError> {
 /// A company's requirements for new passwords, beyond [`check_password`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PasswordRules {
-    /// The length of the shortest.
+    /// The minimum length.
     pub characters_min: usize,
-    /// How many of four kinds it has to have: lower-case letters, capitals, digits, others.
+    /// The minimum number of character classes, out of lower-case letters, capitals, digits and others.
     pub kinds_min: usize,
 }
 
 impl PasswordRules {
-    /// Whether somebody may choose it.
+    /// Checks a new password against the rules.
     pub fn check(&self, password: &str) -> Result<(), CredentialError> {
         check_password(password)?;
         if password.chars().count() < self.characters_min {
@@ -118,8 +118,8 @@ impl PasswordRules {
     }
 }
 
-/// Whether an account may be given this hash, which another server has made of its password: of a kind that can be verified, and not
-/// so costly that each wrong password would keep a node busy.
+/// Checks that a hash from another server is acceptable for an account. It must be of a supported kind, and not so costly that each wrong
+/// password would keep a node busy.
 pub fn check_hash(hash: &str) -> Result<(), CredentialError> {
     if let Some(read) = OtherHash::read(hash) {
         return read.map(drop);
@@ -136,7 +136,7 @@ pub fn check_hash(hash: &str) -> Result<(), CredentialError> {
     match Params::try_from(&hash) {
         Err(error) => refused(error.to_string()),
         Ok(costs) if costs.m_cost() > BROUGHT_KIB_MAX => {
-            refused(format!("it takes {} KiB of memory, {BROUGHT_KIB_MAX} are the most", costs.m_cost()))
+            refused(format!("it takes {} KiB of memory; the maximum is {BROUGHT_KIB_MAX}", costs.m_cost()))
         }
         Ok(costs) if costs.m_cost().saturating_mul(costs.t_cost()) > BROUGHT_KIB_PASSES_MAX => {
             refused(format!("{} passes over {} KiB are too much work", costs.t_cost(), costs.m_cost()))
@@ -159,7 +159,7 @@ impl Passwords {
         })
     }
 
-    /// The hash to store, in PHC text form (`$argon2id$v=19$…`), for a password that passes [`check_password`].
+    /// Returns the hash to store, in PHC string format (`$argon2id$v=19$…`). The password must pass [`check_password`].
     pub async fn hash(&self, password: &str) -> Result<String, CredentialError> {
         check_password(password)?;
         let password = Zeroizing::new(password.to_owned());
@@ -167,8 +167,8 @@ impl Passwords {
         blocking(permits, move || compute_hash(&password)).await
     }
 
-    /// Whether `password` belongs to `name`, whose account has the hash `stored`; pass `None` when there is no such account
-    /// (or it may not log in): the answer is `false` and takes as long as for one that exists.
+    /// Whether `password` matches `stored`, the hash of the account `name`. Pass `None` if the account does not exist or may not log in:
+    /// the result is then `false`, and takes as long as for an existing account.
     pub async fn verify(&self, name: &str, stored: Option<&str>, password: &str) -> Result<bool, CredentialError> {
         if password.len() > PASSWORD_BYTES_MAX {
             return Ok(false);
@@ -178,7 +178,7 @@ impl Passwords {
             return Ok(true);
         }
         let permits = self.admit().await?;
-        // While this caller waited, another may have proved the same password: a burst of one client costs one computation.
+        // Another caller may have verified the same password in the meantime, so a burst from one client costs only one computation.
         if self.remembers(fingerprint.as_ref()) {
             return Ok(true);
         }
@@ -205,7 +205,7 @@ impl Passwords {
     }
 }
 
-/// Runs on the blocking pool; the permits go with the work, so a caller that gives up does not loosen the bound.
+/// Runs the work on the blocking pool. The work holds the permits, so the limit applies even if the caller gives up.
 async fn blocking<T: Send + 'static>(
     permits: [OwnedSemaphorePermit; 2],
     work: impl FnOnce() -> Result<T, CredentialError> + Send + 'static,
@@ -226,7 +226,7 @@ fn compute_hash(password: &str) -> Result<String, CredentialError> {
     Ok(hash.to_string())
 }
 
-/// Whether the hash is to give way to one of ours at the next login.
+/// Whether the hash should be replaced with one of ours at the next login.
 pub fn is_of_other_kind(hash: &str) -> bool {
     OtherHash::read(hash).is_some()
 }
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_hash_verifies_its_password_only() {
+    async fn a_hash_verifies_only_its_password() {
         let passwords = passwords(2, 8);
         let hash = passwords.hash("correct horse").await.unwrap();
         assert!(hash.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{hash}");
@@ -267,7 +267,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_new_hash_forgets_the_old_password() {
+    async fn a_new_hash_invalidates_the_cached_old_password() {
         let passwords = passwords(2, 8);
         let old = passwords.hash("old password").await.unwrap();
         assert_eq!(passwords.verify("ann", Some(&old), "old password").await, Ok(true));
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_burst_beyond_the_bound_is_shed() {
+    async fn a_burst_beyond_the_limit_is_shed() {
         let passwords = passwords(1, 0);
         let _permits = passwords.admit().await.unwrap();
         assert_eq!(passwords.verify("ann", None, "any password").await, Err(CredentialError::Busy));
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_cache_answers_while_all_places_are_taken() {
+    async fn cached_passwords_verify_while_all_slots_are_taken() {
         let passwords = passwords(1, 0);
         let hash = passwords.hash("correct horse").await.unwrap();
         assert_eq!(passwords.verify("ann", Some(&hash), "correct horse").await, Ok(true));
@@ -293,8 +293,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_hash_of_another_server_verifies_its_password() {
-        // The reference implementation's: echo -n password | argon2 somesalt -t 2 -m 16 -p 4 -l 24
+    async fn a_hash_from_another_server_verifies_its_password() {
+        // From the reference implementation: echo -n password | argon2 somesalt -t 2 -m 16 -p 4 -l 24
         let brought = "$argon2i$v=19$m=65536,t=2,p=4$c29tZXNhbHQ$RdescudvJCsgt3ub+b+dWRWJTmaaJObG";
         check_hash(brought).unwrap();
         let passwords = passwords(1, 1);
@@ -304,7 +304,7 @@ mod tests {
     }
 
     #[test]
-    fn hashes_that_cannot_be_used_are_refused() {
+    fn unusable_hashes_are_refused() {
         let rest = "$c29tZXNhbHQ$RdescudvJCsgt3ub+b+dWRWJTmaaJObG";
         for (hash, reason) in [
             ("correct horse".to_owned(), ""),
@@ -322,7 +322,7 @@ mod tests {
     }
 
     #[test]
-    fn a_company_asks_for_longer_and_more_varied_passwords() {
+    fn rules_can_require_longer_and_more_varied_passwords() {
         let check =
             |characters_min, kinds_min, password: &str| PasswordRules { characters_min, kinds_min }.check(password);
         assert_eq!(check(8, 1, "aaaaaaaa"), Ok(()));
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn malformed_hashes_and_passwords_are_told_apart() {
+    async fn malformed_hashes_and_invalid_passwords_give_different_errors() {
         let passwords = passwords(1, 1);
         let result = passwords.verify("ann", Some("not a hash"), "any password").await;
         assert!(matches!(result, Err(CredentialError::MalformedHash(_))), "{result:?}");

@@ -1,4 +1,4 @@
-//! Random bytes, and passwords of them that a person may have to copy by hand: no look-alike characters, groups of five.
+//! Random bytes, and random passwords that are easy to copy by hand: groups of five, without look-alike characters.
 
 use ring::rand::{SecureRandom, SystemRandom};
 
@@ -7,21 +7,21 @@ use crate::{CredentialError, PasswordRules};
 /// 32 characters, so that five bits choose one without bias; i, l, o and u are left out.
 const ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 const PASSWORD_GROUPS: usize = 5;
-/// 100 bits: a plain hash of it stands against whoever reads the log.
+/// 100 bits, so that even an unsalted hash resists an attacker who can read the log.
 const RECOVERY_CODE_GROUPS: usize = 4;
 const GROUP_LENGTH: usize = 5;
-/// The upper ends of the parameters `Passwords.minLength` and `Passwords.minKinds`.
+/// The maximum values of the parameters `Passwords.minLength` and `Passwords.minKinds`.
 const STRICTEST: PasswordRules = PasswordRules { characters_min: 24, kinds_min: 3 };
 
-/// Bytes of the system's generator, good for secrets.
+/// Cryptographically secure bytes from the system's generator.
 pub fn random_bytes<const LENGTH: usize>() -> Result<[u8; LENGTH], CredentialError> {
     let mut bytes = [0; LENGTH];
     SystemRandom::new().fill(&mut bytes).map_err(|_| CredentialError::NoRandomness)?;
     Ok(bytes)
 }
 
-/// A random password of 125 bits, such as `7k2mq-0h4ya-…` (five groups of five characters). It passes the strictest
-/// [`PasswordRules`] that a company can set: one in some ten thousand has no digit, and is drawn again.
+/// A random password of 125 bits, such as `7k2mq-0h4ya-…` (five groups of five characters). It passes the strictest [`PasswordRules`] that
+/// a company can set: about one in ten thousand has no digit, and is generated again.
 pub fn random_password() -> Result<String, CredentialError> {
     loop {
         let password = random_groups::<{ PASSWORD_GROUPS * GROUP_LENGTH }>()?;

@@ -1,4 +1,5 @@
-//! Connections before their login: how many there may be at a time, together and from one address. Each may have cost a key exchange, and proves nothing.
+//! Limits the number of unauthenticated connections, in total and per address. Each may have cost a key exchange without the client proving
+//! anything.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -7,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
-/// Connections of one address that may wait for their login on any port, however busy it is.
+/// The number of unauthenticated connections that one address may have on any port, however busy it is.
 pub const WAITING_BY_ADDRESS_MAX: usize = 64;
 
 #[derive(Clone, Default)]
@@ -19,7 +20,7 @@ struct Waiting {
     by_address: HashMap<IpAddr, usize>,
 }
 
-/// A connection before its login. Dropping it frees the place.
+/// The slot of an unauthenticated connection, which is freed on drop.
 pub struct Place {
     room: WaitingRoom,
     address: IpAddr,
@@ -32,14 +33,14 @@ impl WaitingRoom {
         self.enter_if(address, |all, own| all < all_max && own < address_max)
     }
 
-    /// Admits a connection to an HTTPS port. Clients of HTTP open hundreds of connections at a time, and many clients can share an address. So an
-    /// address may exceed its limit while the waiting connections take less than half of the port.
+    /// Admits a connection to an HTTPS port. HTTP clients open hundreds of connections at a time, and many clients can share an address. An
+    /// address may therefore exceed its limit while unauthenticated connections use less than half of the port's capacity.
     pub fn enter_https(&self, address: IpAddr, connections_max: usize) -> Option<Place> {
         let address_max = (connections_max / 4).clamp(2, WAITING_BY_ADDRESS_MAX);
         self.enter_if(address, |all, own| own < address_max || all < connections_max / 2)
     }
 
-    /// `has_room` gets the number of all waiting connections, and that of the address.
+    /// `has_room` gets the total number of waiting connections, and the number from this address.
     fn enter_if(&self, address: IpAddr, has_room: impl FnOnce(usize, usize) -> bool) -> Option<Place> {
         let address = network(address);
         let mut waiting = self.0.lock();
@@ -63,7 +64,7 @@ fn network(address: IpAddr) -> IpAddr {
 }
 
 impl Place {
-    /// Frees the place of a connection that has logged in. Further calls do nothing.
+    /// Frees the slot of a connection that has logged in. Further calls do nothing.
     pub fn leave(&self) {
         if !self.is_taken.swap(false, Ordering::Relaxed) {
             return;
@@ -90,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_address_cannot_take_all_places() {
+    fn one_address_cannot_take_all_slots() {
         let room = WaitingRoom::default();
         let enter = |address: &str| room.enter(address.parse().unwrap(), 3, 2);
         let first = enter("2001:db8::1").unwrap();
