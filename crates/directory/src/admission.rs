@@ -1,4 +1,4 @@
-//! People of a directory become accounts and administrators: commands that make the state say what the directory says.
+//! Turns directory users into accounts and administrators, with commands that bring the state in line with the directory.
 
 use std::collections::BTreeSet;
 
@@ -14,16 +14,16 @@ use flotilla_ssh_keys::NewKeys;
 use crate::local_name;
 use crate::person::{Person, is_same_dn};
 
-/// Why the person does not get in, although the password may be right.
+/// The reason why a person is refused, even though the password may be right.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     #[error("{0}")]
     ShutOut(&'static str),
-    #[error("the person is in no group that the integration names")]
+    #[error("the person is in no group that the integration maps")]
     NoGroup,
-    #[error("{name:?} cannot be a name here: {reason}")]
+    #[error("{name:?} is not a valid name here: {reason}")]
     Name { name: String, reason: String },
-    #[error("{0} is a name that does not come from the directory")]
+    #[error("the name {0} is in use and does not come from the directory")]
     Taken(AccountName),
     #[error(
         "the integration puts the person into the group {0:?}, which does not exist: an administrator must create it"
@@ -31,17 +31,17 @@ pub enum Refusal {
     MissingGroup(String),
 }
 
-/// How often a person's row is read, when others change it at the same time.
+/// The number of attempts when a person's row is being changed concurrently.
 const TRIES: usize = 3;
 
-/// The kind of people who log in.
+/// Whether the person logs in as a partner or as an administrator.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Side {
     Partners,
     Administrators,
 }
 
-/// Why nobody was admitted.
+/// The reason why an admission failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum AdmissionError {
     #[error(transparent)]
@@ -50,9 +50,9 @@ pub enum AdmissionError {
     NotRecorded,
 }
 
-/// The directory as an author of changes.
+/// A directory, as the author of changes in the audit log.
 pub struct Source<'a> {
-    /// The integration.
+    /// The name of the integration.
     pub name: &'a AccountName,
     /// Such as `directory corp`.
     pub author: String,
@@ -61,8 +61,8 @@ pub struct Source<'a> {
 }
 
 impl Source<'_> {
-    /// Records what the directory says about the person, and returns their name here. After a conflict the newest state decides: by then
-    /// the name may be somebody else's.
+    /// Records the directory's data about a person, and returns their local name. After a conflict, the check is repeated on the latest
+    /// state, because the name may belong to someone else by then.
     pub async fn admit(
         &self,
         log: &dyn ReplicatedLog,
@@ -73,7 +73,8 @@ impl Source<'_> {
         for _ in 0..TRIES {
             let (name, commands) = match side {
                 Side::Partners => match self.partner(&state, person) {
-                    // An earlier release may have made an account without the group's limits, which SSH keys and sessions still open.
+                    // An earlier release may have created the account without the group's limits, and SSH keys and sessions would still
+                    // give access to it.
                     Err(refusal @ Refusal::MissingGroup(_)) => {
                         let row = state.accounts.values().find(|row| self.is_of(&row.password_hash, &person.id));
                         record(log, row.and_then(|row| self.without_partner(row)).into_iter().collect()).await?;
@@ -91,7 +92,7 @@ impl Source<'_> {
         Err(AdmissionError::NotRecorded)
     }
 
-    /// So that the audit log has it.
+    /// Wraps a command so that it appears in the audit log.
     fn attributed(&self, command: &Command) -> Command {
         let origin = Origin { who: self.author.clone(), remote: String::new() };
         let command = EncodedCommand::new(command);
@@ -107,7 +108,7 @@ impl Source<'_> {
         of.is_some_and(|of| of.directory == self.name.as_str() && of.id == id)
     }
 
-    /// Groups of partners that the person gets. A missing one refuses the person, who would have none of its limits.
+    /// The person's partner groups. If one does not exist, the person is refused, because its limits would not apply.
     fn groups(&self, state: &State, person: &Person) -> Result<Vec<AccountName>, Refusal> {
         let is_in = |dn: &str| person.groups.iter().any(|group| is_same_dn(group, dn));
         let mappings: Vec<_> = self.partners.iter().filter(|mapping| is_in(&mapping.members_of)).collect();
@@ -130,7 +131,7 @@ impl Source<'_> {
             .find(|role| role.name() == mapping.role)
     }
 
-    /// The partner's account, and what has to be changed for it.
+    /// Returns the partner's account name, and the commands that bring the account up to date.
     pub fn partner(&self, state: &State, person: &Person) -> Result<(AccountName, Vec<Command>), Refusal> {
         if let Some(reason) = person.refusal {
             return Err(Refusal::ShutOut(reason));
@@ -155,7 +156,7 @@ impl Source<'_> {
         Ok((name, commands))
     }
 
-    /// Adds keys that the directory has, with their present limits, and removes those that it had.
+    /// Adds the directory's keys with their current limits, and removes keys that the directory no longer has.
     fn keys(&self, state: &State, name: &AccountName, person: &Person) -> Vec<Command> {
         let author = &self.author;
         let mut wanted = Vec::new();
@@ -163,7 +164,7 @@ impl Source<'_> {
             let keys = NewKeys { text, added_by: author, now_ms: now_ms(), ..NewKeys::default() };
             match keys.read() {
                 Ok(keys) => wanted.extend(keys),
-                Err(error) => tracing::warn!(%name, %error, "an SSH key of the directory cannot be used"),
+                Err(error) => tracing::warn!(%name, %error, "an SSH key from the directory cannot be used"),
             }
         }
         let change = |change| {
@@ -179,14 +180,14 @@ impl Source<'_> {
             let stays = |old: &SshKey| old.added_by != *author || has_limits(old);
             state.ssh_keys_of(name).any(|old| old.fingerprint == new.fingerprint && stays(old))
         };
-        // The first entry counts if a key is listed twice.
+        // If a key is listed twice, the first entry wins.
         let mut seen = BTreeSet::new();
         let additions = wanted.iter().filter(|key| seen.insert(&key.fingerprint) && !is_there(key)).cloned();
         commands.extend(additions.map(|key| change(SshAccessChange::PutKey(key))));
         commands
     }
 
-    /// The administrator, and what has to be changed for them.
+    /// Returns the administrator's name, and the commands that bring their row up to date.
     pub fn administrator(&self, state: &State, person: &Person) -> Result<(AccountName, Vec<Command>), Refusal> {
         if let Some(reason) = person.refusal {
             return Err(Refusal::ShutOut(reason));
@@ -220,14 +221,14 @@ impl Source<'_> {
         taken(&name).map_or(Ok(name), |taken| Err(Refusal::Taken(taken)))
     }
 
-    /// The directory does not know them, or shuts them out.
+    /// Handles a partner whom the directory no longer has or no longer admits.
     pub(crate) fn without_partner(&self, row: &Account) -> Option<Command> {
         let mut person = DirectoryPerson::read(&row.password_hash).filter(|person| !person.is_gone)?;
         person.is_gone = true;
         Some(self.attributed(&put_account(&row.name, Some(row), person.to_hash())))
     }
 
-    /// Their sessions and API tokens end.
+    /// Disables an administrator, which ends their sessions and API tokens.
     pub(crate) fn without_administrator(&self, row: &Administrator) -> Vec<Command> {
         let Some(mut person) = DirectoryPerson::read(&row.password_hash).filter(|_| row.is_enabled()) else {
             return Vec::new();
@@ -237,14 +238,14 @@ impl Source<'_> {
         if person.is_gone {
             return vec![self.attributed(&unchanged(&name, Some(row), &disable))];
         }
-        // The mark says that the directory has disabled them, and may enable them again.
+        // The mark records that the directory disabled the administrator, and so may enable them again.
         person.is_gone = true;
         let mark = put_administrator(&name, person.to_hash(), None);
         vec![self.attributed(&unchanged(&name, Some(row), &mark)), self.attributed(&disable)]
     }
 }
 
-/// The command, if the administrator is still as in this row, or still does not exist.
+/// Makes the command conditional on the administrator still matching `row`, or still not existing.
 fn unchanged(name: &AccountName, row: Option<&Administrator>, command: &Command) -> Command {
     Command::IfVersion {
         row: VersionedRow::Administrator(name.clone()),
@@ -253,7 +254,7 @@ fn unchanged(name: &AccountName, row: Option<&Administrator>, command: &Command)
     }
 }
 
-/// Carries out the commands up to the first that fails. `false`: somebody else has changed the row.
+/// Runs the commands until one fails. Returns `false` if someone else has changed the row.
 pub(crate) async fn record(log: &dyn ReplicatedLog, commands: Vec<Command>) -> Result<bool, AdmissionError> {
     for command in commands {
         match log.propose(command).await {
@@ -261,14 +262,14 @@ pub(crate) async fn record(log: &dyn ReplicatedLog, commands: Vec<Command>) -> R
             Err(ProposalError::Rejected(Rejection::VersionConflict { .. })) => return Ok(false),
             // Keys come last, and one that cannot be stored must not keep the person from logging in.
             Err(ProposalError::Rejected(error @ Rejection::SshKeyTooLong { .. })) => {
-                tracing::warn!(%error, "an SSH key of the directory is left out");
+                tracing::warn!(%error, "an SSH key from the directory was skipped");
             }
             Err(ProposalError::Rejected(error @ Rejection::TooManySshKeys { .. })) => {
-                tracing::warn!(%error, "further SSH keys of a person in the directory are left out");
+                tracing::warn!(%error, "the remaining SSH keys of a directory user were skipped");
                 break;
             }
             Err(error) => {
-                tracing::warn!(%error, "what a directory or provider says was not recorded");
+                tracing::warn!(%error, "data from a directory or provider was not recorded");
                 return Err(AdmissionError::NotRecorded);
             }
         }
@@ -311,7 +312,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_name_that_was_given_away_a_moment_ago_is_refused() {
+    async fn a_name_that_was_just_taken_is_refused() {
         let name = AccountName::parse("corp").unwrap();
         let roles = [RoleMapping { members_of: "cn=ops".to_owned(), role: "operator".to_owned() }];
         let partners = [PartnerMapping { members_of: "cn=ops".to_owned(), group: None }];
@@ -338,7 +339,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_partner_has_the_limits_of_the_mapped_group_and_of_the_key_or_no_access() {
+    async fn a_partner_gets_the_limits_of_the_mapped_group_and_key_or_no_access() {
         const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
         let [corp, ann, banks] = ["corp", "ann", "banks"].map(|name| AccountName::parse(name).unwrap());
         let log = MemoryLog::new(View::default());

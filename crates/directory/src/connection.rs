@@ -1,4 +1,4 @@
-//! One connection to a directory. Nothing is said before TLS but the wish for it.
+//! One connection to a directory. Nothing except the StartTLS request is sent before TLS.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,27 +19,27 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_util::codec::Framed;
 
-/// An entry with a large photo or thousands of groups is longer; neither is asked for.
+/// An entry with a large photo or thousands of groups would be larger, but neither is requested.
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 const DIAL_TIMEOUT: Duration = Duration::from_secs(2);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Below the limits that servers usually have.
 const PAGE_ENTRIES: i64 = 200;
-/// Entries of one search, all pages together.
+/// The maximum number of entries in one search, across all pages.
 const ENTRIES_MAX: usize = 10_000;
 const START_TLS: &str = "1.3.6.1.4.1.1466.20037";
 pub(crate) const NO_SUCH_OBJECT: i64 = 32;
 
-/// Why a server gave no answer that counts.
+/// The reason why a server gave no usable response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ConnectionError {
     #[error("{server}: {reason}")]
     Unreachable { server: String, reason: String },
-    #[error("no answer within {ANSWER_TIMEOUT:?}")]
+    #[error("no response within {ANSWER_TIMEOUT:?}")]
     TimedOut,
-    #[error("the connection broke off: {0}")]
+    #[error("the connection was lost: {0}")]
     BrokenOff(String),
-    /// A clear "no".
+    /// The server explicitly refused the request.
     #[error("refused with code {code}{}", described(message))]
     Refused { code: i64, message: String },
 }
@@ -80,9 +80,9 @@ impl Connection {
                 _ => return Err(unexpected()),
             }
             let parts = plain.framed.into_parts();
-            // Bytes that came in the clear must not be taken for something that came under TLS.
+            // Bytes received in clear text must not be mistaken for data that TLS protected.
             if !parts.read_buf.is_empty() {
-                return Err(unreachable("it said more before TLS than it was asked for".to_owned()));
+                return Err(unreachable("the server sent unexpected data before TLS".to_owned()));
             }
             stream = parts.io;
         }
@@ -103,7 +103,7 @@ impl Connection {
     async fn next(&mut self, id: i32) -> Result<LdapMsg, ConnectionError> {
         loop {
             let next = timeout(ANSWER_TIMEOUT, self.framed.next()).await.map_err(|_| ConnectionError::TimedOut)?;
-            let message = next.ok_or_else(|| ConnectionError::BrokenOff("the server has closed it".to_owned()))?;
+            let message = next.ok_or_else(|| ConnectionError::BrokenOff("the server closed it".to_owned()))?;
             let message = message.map_err(|error| ConnectionError::BrokenOff(error.to_string()))?;
             if message.msgid == id {
                 return Ok(message);
@@ -116,7 +116,7 @@ impl Connection {
         Ok(self.next(id).await?.op)
     }
 
-    /// An empty password is none: many servers take it for a bind without a name, and say yes.
+    /// Refuses an empty password, because many servers treat it as an anonymous bind and report success.
     pub(crate) async fn bind(&mut self, dn: &str, password: &str) -> Result<(), ConnectionError> {
         if password.is_empty() || dn.is_empty() {
             return Err(ConnectionError::Refused { code: 49, message: "the name or the password is empty".to_owned() });
@@ -128,7 +128,7 @@ impl Connection {
         }
     }
 
-    /// All entries, page by page. Referrals are ignored.
+    /// Fetches all entries, page by page. Referrals are ignored.
     pub(crate) async fn search(
         &mut self,
         (base, scope): (&str, LdapSearchScope),
@@ -184,5 +184,5 @@ fn accepted(result: LdapResult) -> Result<(), ConnectionError> {
 }
 
 fn unexpected() -> ConnectionError {
-    ConnectionError::BrokenOff("the server answered something else than it was asked".to_owned())
+    ConnectionError::BrokenOff("unexpected response from the server".to_owned())
 }

@@ -1,4 +1,4 @@
-//! All directories of the cluster, as this node asks them.
+//! This node's clients for all of the cluster's directories.
 
 use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher, RandomState};
@@ -22,39 +22,39 @@ use crate::health::{Health, HealthOfAll};
 use crate::local_name;
 use crate::person::Person;
 
-/// The kind of such integrations.
+/// The integration kind of directories.
 const KIND: &str = "directory";
-/// Wrong passwords of one person that the directory hears of within a quarter of an hour: fewer than lock anybody there.
+/// The maximum number of wrong passwords per person that reach the directory in 15 minutes. It is too low to trigger a lockout there.
 pub const REFUSALS_MAX: u32 = 3;
-/// HTTP sends the password with each request.
+/// Successful logins are cached, because HTTP sends the password with each request.
 const REMEMBERED_FOR: Duration = Duration::from_secs(60);
 const REMEMBERED_MAX: usize = 10_000;
-/// Names whose questions wait for each other by chance cost little.
+/// The number of locks that serialise lookups by name. An occasional collision between names costs little.
 const TURNS: usize = 64;
 
-/// A directory's answer to a name and a password.
+/// The result of checking a name and password with a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// The name of the person here.
+    /// The password is right. Holds the person's local name.
     Right(AccountName),
     Wrong,
-    /// There were so many wrong passwords that the directory is not asked now.
+    /// The directory was not asked, because there have been too many wrong passwords.
     Limited,
     /// Nothing was checked.
     Unavailable(String),
-    /// No directory is for this name.
+    /// No directory is responsible for this name.
     NotAsked,
 }
 
 type Fingerprint = [u8; 32];
 
-/// One per process.
+/// The directory clients; one instance per process.
 pub struct Directories {
     log: Arc<dyn ReplicatedLog>,
     secrets: SecretHandle,
     trust: ReceiverTrust,
     dialler: Dialler,
-    /// By name, for one version of each.
+    /// The client for each directory, with the version of its settings.
     known: Mutex<BTreeMap<AccountName, (u64, Arc<Directory>)>>,
     key: hmac::Key,
     remembered: Mutex<HashMap<Fingerprint, Instant>>,
@@ -63,7 +63,7 @@ pub struct Directories {
     health: HealthOfAll,
 }
 
-/// The context under which the password of an integration is sealed.
+/// The context for sealing an integration's password.
 pub fn secret_context(name: &AccountName) -> Vec<u8> {
     format!("flotilla v1 integration {name}").into_bytes()
 }
@@ -89,7 +89,7 @@ impl Directories {
         })
     }
 
-    /// How each directory fares on this node.
+    /// The health of each directory, as seen from this node.
     pub fn health(&self) -> BTreeMap<AccountName, Health> {
         self.health.all()
     }
@@ -126,7 +126,7 @@ impl Directories {
         let sealed = row.secret.as_ref().ok_or("it has no password")?;
         let keys = self.secrets.current().keys(Purpose::SealedValues);
         let opened = keys.iter().find_map(|key| key.open(&secret_context(name), &sealed.0).ok());
-        let opened = opened.ok_or("its password cannot be opened: set it again")?;
+        let opened = opened.ok_or("its password cannot be decrypted: set it again")?;
         let password = Zeroizing::new(String::from_utf8(opened.to_vec()).map_err(|error| error.to_string())?);
         let authorities = if row.authorities_pem.is_empty() {
             ReceiverAuthorities::default()
@@ -138,15 +138,15 @@ impl Directories {
         Ok(Directory::new(settings, servers, password, Arc::new(tls), self.dialler.clone()))
     }
 
-    /// One of them, to be tested.
+    /// Returns one directory by name, for testing it.
     pub fn named(&self, name: &AccountName) -> Result<Arc<Directory>, String> {
         let state = self.log.view().state;
         let row = state.integrations.get(name).ok_or_else(|| format!("there is no integration {name}"))?;
         self.directory(name, row)
     }
 
-    /// Whether this is the password of a partner whom a directory knows. `typed` is the name as the person gave it, and `name` its
-    /// [`local_name()`]. `known`: what the account of that name has in the place of a hash.
+    /// Checks a partner's password with the directories. `typed` is the name as the person entered it, and `name` is its [`local_name()`].
+    /// `known` is the directory identity that the account of that name stores instead of a hash.
     pub async fn partner(
         &self,
         name: &AccountName,
@@ -157,7 +157,7 @@ impl Directories {
         self.check(Side::Partners, (name, typed), known, password).await
     }
 
-    /// The same for an administrator.
+    /// Checks an administrator's password with the directories.
     pub async fn administrator(
         &self,
         name: &AccountName,
@@ -177,7 +177,7 @@ impl Directories {
     ) -> Answer {
         let state = self.log.view().state;
         if let Err(error) = state.check_contact() {
-            // No answer is not a wrong password, which would count towards a lock.
+            // An unavailable directory must not count as a wrong password, which could lead to a lockout.
             return known.map_or(Answer::NotAsked, |_| Answer::Unavailable(error.to_string()));
         }
         let is_meant = |(directory, row): &(AccountName, Arc<Directory>)| match known {
@@ -196,7 +196,7 @@ impl Directories {
         if known.is_some_and(|person| !person.is_gone) && self.remembers(&fingerprint) {
             return Answer::Right(name.clone());
         }
-        // One question at a time for a name: many at the same time would lock the person out before any answer comes.
+        // Run one check at a time per name. Concurrent checks could lock the person out before the first result arrives.
         let turn = self.turn_of.hash_one(name) as usize % TURNS;
         let _turn = self.turns[turn].lock().await;
         let mut unavailable = None;
@@ -216,7 +216,7 @@ impl Directories {
                     return answer;
                 }
                 Err(error) => {
-                    tracing::warn!(integration = %directory_name, %error, "a directory gave no answer");
+                    tracing::warn!(integration = %directory_name, %error, "a directory did not respond");
                     unavailable = Some(error.to_string());
                 }
             }
@@ -231,13 +231,13 @@ impl Directories {
         known: Option<&DirectoryPerson>,
         password: &str,
     ) -> Result<Found, DirectoryError> {
-        // By the id, so that nobody who has the name now gets the account of whom had it before.
+        // Search by id, so that the current holder of a name does not get the account of a previous holder.
         let who = known.map_or(Who::Named(typed), |person| Who::Identified(&person.id));
         let Some(person) = directory.find(&who).await? else { return Ok(Found::Nobody) };
         if person.refusal.is_some() {
             return Ok(Found::Person(Box::new(person)));
         }
-        // By the directory's own name: people have several, and a lock there is for all of them.
+        // Count by the directory's own name, because a person may have several names and a lockout there affects all of them.
         let counted = local_name(&person.name).unwrap_or_else(|| name.clone());
         let refusals = self.log.view().state.directory_refusals(&counted, now_ms());
         if refusals >= REFUSALS_MAX {
@@ -251,19 +251,19 @@ impl Directories {
         Ok(if was_right { Found::Person(Box::new(person)) } else { Found::WrongPassword })
     }
 
-    /// Lets the state say what the directory says, and tells who it is here.
+    /// Brings the state in line with the directory, and returns the person's local name.
     async fn admit(&self, side: Side, source: &Source<'_>, person: &Person) -> Answer {
         match source.admit(self.log.as_ref(), side, person).await {
             Ok(name) => Answer::Right(name),
             Err(error @ AdmissionError::NotRecorded) => Answer::Unavailable(error.to_string()),
             Err(AdmissionError::Refused(refusal)) => {
-                tracing::info!(dn = person.dn, groups = person.groups_for_log(), %refusal, "a person of the directory is not let in");
+                tracing::info!(dn = person.dn, groups = person.groups_for_log(), %refusal, "a directory user was refused");
                 Answer::Wrong
             }
         }
     }
 
-    /// Asks the directories about a partner of whom no fitting key is known: they may have it. At most once a minute for each name.
+    /// Refreshes a partner for whom no matching key is known, in case a directory has one. Runs at most once a minute per name.
     pub async fn refresh_partner(&self, name: &AccountName, known: Option<&DirectoryPerson>) {
         let state = self.log.view().state;
         let fingerprint = self.fingerprint(Side::Partners, &state, name, "");
@@ -295,18 +295,19 @@ impl Directories {
         }
     }
 
-    /// Shuts out those whom their directory does not let in any more, and lets others in again. Stops where a directory does not answer.
+    /// Disables users whom their directory no longer admits, and enables those whom it admits again. Stops for a directory that does not
+    /// respond.
     pub async fn refresh_all(&self) {
         let state = self.log.view().state;
         self.health.keep(|name| state.integrations.contains(name));
         for (directory_name, directory) in self.all(&state) {
             if let Err(error) = self.refresh(&state, &directory_name, &directory).await {
-                tracing::warn!(integration = %directory_name, %error, "people of a directory were not compared");
+                tracing::warn!(integration = %directory_name, %error, "the users of a directory were not synchronised");
             }
         }
     }
 
-    /// Compares all people of a directory. The next comparison repeats changes that could not be recorded.
+    /// Synchronises all users of a directory. The next run retries changes that could not be recorded.
     async fn refresh(&self, state: &State, name: &AccountName, directory: &Directory) -> Result<(), DirectoryError> {
         let source = source(name, directory);
         let of_this = |password_hash: &str| {
@@ -340,7 +341,7 @@ impl Directories {
         Ok(())
     }
 
-    /// Asks each directory whether it is there.
+    /// Checks that each directory is reachable.
     pub async fn probe(&self) {
         let state = self.log.view().state;
         self.health.keep(|name| state.integrations.contains(name));
@@ -352,7 +353,7 @@ impl Directories {
         }
     }
 
-    /// Under a key of this process; a changed integration makes it another one.
+    /// The fingerprint uses a per-process key, and changes when the integration does.
     fn fingerprint(&self, side: Side, state: &State, name: &AccountName, password: &str) -> Fingerprint {
         let mut context = hmac::Context::with_key(&self.key);
         context.update(&state.integrations.digest().to_be_bytes());
@@ -389,7 +390,7 @@ fn source<'a>(name: &'a AccountName, directory: &'a Directory) -> Source<'a> {
 enum Found {
     Nobody,
     WrongPassword,
-    /// Not asked: there were too many wrong passwords.
+    /// The directory was not asked, because there have been too many wrong passwords.
     Limited,
     Person(Box<Person>),
 }

@@ -1,4 +1,4 @@
-//! A directory with its servers: finds people and checks passwords.
+//! The client for one directory and its servers, which finds people and checks passwords.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -18,21 +18,21 @@ use crate::connection::{Connection, ConnectionError, NO_SUCH_OBJECT};
 use crate::groups::{groups_of, problem_of_group};
 use crate::person::{Entry, Person, attributes};
 
-/// A login must not take longer, whichever servers are down.
+/// The overall timeout for a login, however many servers are down.
 const WHOLE_TIMEOUT: Duration = Duration::from_secs(10);
-/// A server that did not answer is asked last for so long.
+/// A server that did not respond is tried last for this long.
 const AVOIDED_FOR: Duration = Duration::from_secs(30);
 
-/// Codes that speak of the server and not of the question: another one may answer.
+/// Result codes that indicate a problem with the server rather than the request, so another server may succeed.
 const BUSY: [i64; 3] = [51, 52, 80];
 const INVALID_CREDENTIALS: i64 = 49;
 
-/// Nothing was found out.
+/// An error that prevented the directory from giving a result.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
     #[error("no server of the directory answered: {0}")]
     Unavailable(String),
-    #[error("the directory does not let this cluster in as {dn}: {reason}")]
+    #[error("the directory refused the cluster's login as {dn}: {reason}")]
     NotLetIn { dn: String, reason: String },
     #[error("the directory refused a search: {0}")]
     Refused(String),
@@ -43,7 +43,7 @@ pub enum DirectoryError {
 pub struct Check {
     pub server: String,
     pub took_ms: u64,
-    /// The result, or the reason of the failure.
+    /// The result, or the reason for the failure.
     pub result: Result<String, String>,
 }
 
@@ -95,7 +95,7 @@ impl Directory {
         self.settings.key_attribute.as_deref().unwrap_or("sshPublicKey")
     }
 
-    /// `None`: the directory has nobody of this name, or several.
+    /// Returns `None` if the directory has no matching person, or more than one.
     pub(crate) async fn find(&self, who: &Who<'_>) -> Result<Option<Person>, DirectoryError> {
         let ask = |server| {
             let asking = async move {
@@ -107,14 +107,14 @@ impl Directory {
         self.with_server(ask).await
     }
 
-    /// Whether the password is that of the person.
+    /// Whether this is the person's password.
     pub(crate) async fn check(&self, person: &Person, password: &str) -> Result<bool, DirectoryError> {
         let ask = |server| self.is_password_of(server, person, password).boxed();
         self.with_server(ask).await
     }
 
     async fn is_password_of(&self, server: &Server, person: &Person, password: &str) -> Result<bool, ConnectionError> {
-        // By itself: a connection has the rights of whom it was bound as last.
+        // Use a separate connection, because a connection has the rights of its last bind.
         let mut connection = Connection::open(&self.dialler, &server.address, Arc::clone(&self.tls)).await?;
         match connection.bind(&person.dn, password).await {
             Ok(()) => Ok(true),
@@ -126,7 +126,7 @@ impl Directory {
         }
     }
 
-    /// Asks one server after the other, those that failed a moment ago last.
+    /// Tries the servers in turn, leaving those that failed recently until last.
     async fn with_server<'a, T>(
         &'a self,
         ask: impl Fn(&'a Server) -> BoxFuture<'a, Result<T, ConnectionError>>,
@@ -158,11 +158,11 @@ impl Directory {
             }
             Err(DirectoryError::Unavailable(reasons.join("; ")))
         };
-        let late = || DirectoryError::Unavailable(format!("nothing within {WHOLE_TIMEOUT:?}"));
+        let late = || DirectoryError::Unavailable(format!("no response within {WHOLE_TIMEOUT:?}"));
         timeout(WHOLE_TIMEOUT, asking).await.map_err(|_| late())?
     }
 
-    /// A connection with the rights of the cluster's own account.
+    /// Opens a connection that is bound as the cluster's own account.
     async fn enter(&self, server: &Server) -> Result<Connection, ConnectionError> {
         let mut connection = Connection::open(&self.dialler, &server.address, Arc::clone(&self.tls)).await?;
         connection.bind(&self.settings.bind_dn, &self.password).await?;
@@ -200,13 +200,13 @@ impl Directory {
         };
         let [entry] = found.as_slice() else {
             if found.len() > 1 {
-                tracing::warn!(count = found.len(), "several people of the directory have the same name");
+                tracing::warn!(count = found.len(), "several directory users have the same name");
             }
             return Ok(None);
         };
         let read = Entry(entry);
         let (Some(id), Some(name)) = (read.id(kind), read.text(self.name_attribute())) else {
-            tracing::warn!(dn = entry.dn, "the directory does not show the id or the name of a person");
+            tracing::warn!(dn = entry.dn, "the directory does not return the id or the name of a person");
             return Ok(None);
         };
         let keys = read.values(self.key_attribute()).filter_map(|key| std::str::from_utf8(key).ok());
@@ -220,7 +220,7 @@ impl Directory {
         }))
     }
 
-    /// Asks each server what a login needs, and reports each mapped group that admits nobody.
+    /// Runs the requests that a login needs against each server, and reports each mapped group that admits nobody.
     pub async fn test(&self) -> Vec<Check> {
         let mut checks = self.test_servers().await;
         for (server, check) in self.servers.iter().zip(&mut checks) {
@@ -229,7 +229,7 @@ impl Directory {
             check.result = match timeout(WHOLE_TIMEOUT, self.own_groups(server)).await {
                 Ok(Ok(count)) => Ok(format!("{detail}; a search for this account's groups found {count}")),
                 Ok(Err(error)) => Err(format!("the search for groups failed: {error}")),
-                Err(_) => Err(format!("the search for groups did not end within {WHOLE_TIMEOUT:?}")),
+                Err(_) => Err(format!("the search for groups did not finish within {WHOLE_TIMEOUT:?}")),
             };
             check.took_ms += started.elapsed().as_millis() as u64;
         }
@@ -248,7 +248,7 @@ impl Directory {
         checks
     }
 
-    /// Counts the groups of the cluster's own account, by the searches of a login.
+    /// Counts the groups of the cluster's own account, using the same searches as a login.
     async fn own_groups(&self, server: &Server) -> Result<usize, ConnectionError> {
         let (mut connection, dn) = (self.enter(server).await?, &self.settings.bind_dn);
         let any = LdapFilter::Present("objectClass".to_owned());
@@ -285,7 +285,7 @@ impl Directory {
                 Ok(Ok(found)) if found.is_empty() => Err(format!("there is no {}", self.settings.base_dn)),
                 Ok(Ok(_)) => Ok(format!("logged in as {}, found {}", self.settings.bind_dn, self.settings.base_dn)),
                 Ok(Err(error)) => Err(error.to_string()),
-                Err(_) => Err(format!("nothing within {WHOLE_TIMEOUT:?}")),
+                Err(_) => Err(format!("no response within {WHOLE_TIMEOUT:?}")),
             };
             let took_ms = started.elapsed().as_millis() as u64;
             checks.push(Check { server: server.address.to_string(), took_ms, result });

@@ -1,8 +1,8 @@
-//! The groups of a person, groups in groups included.
+//! Finds the groups of a person, including nested groups.
 //!
-//! The search climbs from the person, one level at a time, so its cost does not grow with the directory. Active Directory has two
-//! shortcuts, and both were rejected. Its matching rule for chains examines the whole domain. `tokenGroups` leaves out distribution groups,
-//! and needs a right that hardened domains take away.
+//! The search works upwards from the person, one level at a time, so its cost does not grow with the directory. Active Directory has two
+//! shortcuts, but neither is suitable. Its matching rule for chains examines the whole domain. `tokenGroups` omits distribution groups, and
+//! needs a permission that hardened domains remove.
 
 use std::collections::BTreeSet;
 
@@ -12,13 +12,13 @@ use ldap3_proto::proto::{LdapFilter, LdapSearchScope};
 use crate::connection::{Connection, ConnectionError, NO_SUCH_OBJECT};
 use crate::person::{Entry, is_same_dn};
 
-/// Windows lets nobody log in who has more than about 1,000 security groups.
+/// Windows refuses logins for users with more than about 1,000 security groups.
 const GROUPS_MAX: usize = 5000;
-/// Members that one search asks about.
+/// The number of members that one search covers.
 const BATCH_MEMBERS: usize = 100;
-/// The code of LDAP for too many results.
+/// The LDAP result code for too many results.
 const SIZE_LIMIT_EXCEEDED: i64 = 4;
-/// Asks for no attributes.
+/// The special attribute list that requests no attributes.
 const NO_ATTRIBUTES: [&str; 1] = ["1.1"];
 
 fn present(attribute: &str) -> LdapFilter {
@@ -35,7 +35,7 @@ pub(crate) async fn groups_of(
         DirectoryKind::ActiveDirectory => &["member"],
         DirectoryKind::Ldap => &["member", "uniqueMember"],
     };
-    // Groups often lie beside the people and not below the same entry.
+    // Groups are often in a sibling subtree, not below the same entry as the people.
     let base = domain_of(&settings.base_dn);
     let mut known: BTreeSet<String> = primary_group(connection, entry).await?.into_iter().collect();
     let mut waiting: Vec<String> = known.iter().chain([&entry.0.dn]).cloned().collect();
@@ -63,14 +63,14 @@ async fn primary_group(connection: &mut Connection, entry: &Entry<'_>) -> Result
     let base = format!("<SID={sid}>");
     match connection.search((base.as_str(), LdapSearchScope::Base), present("objectClass"), &NO_ATTRIBUTES).await {
         Err(ConnectionError::Refused { code: NO_SUCH_OBJECT, .. }) => {
-            tracing::warn!(dn = entry.0.dn, sid, "the directory does not show the primary group of a person");
+            tracing::warn!(dn = entry.0.dn, sid, "the directory does not return the primary group of a person");
             Ok(None)
         }
         found => Ok(found?.pop().map(|group| group.dn)),
     }
 }
 
-/// Why a mapped group admits nobody.
+/// The reason why a mapped group admits nobody, if any.
 pub(crate) async fn problem_of_group(
     connection: &mut Connection,
     settings: &DirectorySettings,
@@ -87,19 +87,20 @@ pub(crate) async fn problem_of_group(
     }
     let base = domain_of(&settings.base_dn);
     if !is_within(dn, &base) {
-        return Ok(Some(format!("lies outside {base}, where groups are searched")));
+        return Ok(Some(format!("is outside {base}, where groups are searched")));
     }
     let by_dn = LdapFilter::Or(vec![present("member"), present("uniqueMember")]);
     let only_by_name = LdapFilter::And(vec![present("memberUid"), LdapFilter::Not(Box::new(by_dn))]);
     let found = connection.search(place(), only_by_name, &NO_ATTRIBUTES).await?;
-    Ok((!found.is_empty()).then(|| "lists its members in memberUid, and only member and uniqueMember count".to_owned()))
+    Ok((!found.is_empty())
+        .then(|| "lists its members in memberUid, but only member and uniqueMember are supported".to_owned()))
 }
 
 fn is_within(dn: &str, base: &str) -> bool {
     is_same_dn(dn, base) || dn.match_indices(',').any(|(at, _)| is_same_dn(&dn[at + 1..], base))
 }
 
-/// The parts of a DN that name its domain: `dc=example,dc=org`. All of it, if there are none.
+/// The domain components of a DN, such as `dc=example,dc=org`, or the whole DN if it has none.
 fn domain_of(dn: &str) -> String {
     let is_domain = |part: &&str| part.trim_start().get(..3).is_some_and(|start| start.eq_ignore_ascii_case("dc="));
     let parts: Vec<&str> = dn.split(',').filter(is_domain).collect();
@@ -111,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn groups_are_sought_in_the_whole_domain() {
+    fn groups_are_searched_in_the_whole_domain() {
         assert_eq!(domain_of("ou=people,DC=example, dc=org"), "DC=example, dc=org");
         assert_eq!(domain_of("ou=people,o=company"), "ou=people,o=company");
         assert!(is_within("cn=ops, DC=Example,DC=org", "dc=example, dc=org"));

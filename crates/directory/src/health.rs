@@ -1,16 +1,16 @@
-//! Whether each directory answers this node.
+//! Tracks whether each directory responds to this node.
 
 use std::collections::BTreeMap;
 
 use flotilla_model::AccountName;
 use parking_lot::Mutex;
 
-/// How one integration fares on this node.
+/// The health of one integration, as seen from this node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Health {
     pub answered_total: u64,
     pub failed_total: u64,
-    /// Why the last question got no answer; `None` if it got one.
+    /// The error of the last request, or `None` if it got a response.
     pub failure: Option<String>,
 }
 

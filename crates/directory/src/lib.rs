@@ -1,19 +1,19 @@
-//! People of the company's own directory, as partners and administrators: LDAP and Active Directory.
+//! Users from the company's LDAP or Active Directory server, as partners and administrators.
 //!
-//! Every node asks the directory itself. A login searches the person with the account of the integration, then binds as that person.
-//! What the directory says (groups, SSH keys, whether the person may log in) becomes rows of the state, so that sessions and keys are
-//! judged without it.
+//! Every node queries the directory itself. A login searches for the person using the integration's account, then binds as that person. The
+//! directory's data (groups, SSH keys, whether the person may log in) is stored as rows in the state, so that sessions and keys can be
+//! checked without the directory.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `connection` | one connection: TLS, bind, search |
-//! | `person` | entries of a directory as people |
+//! | `person` | the conversion of directory entries to people |
 //! | `groups` | the groups of a person |
-//! | `local_name` | names that are not valid here |
-//! | `directory` | a directory with its servers: finds people and checks passwords |
-//! | `admission` | people become accounts and administrators |
-//! | `directories` | all directories of the cluster: logins, and a limit for wrong passwords |
-//! | `health` | whether each directory answers |
+//! | `local_name` | local substitutes for names that are not valid here |
+//! | `directory` | the client for one directory: finds people and checks passwords |
+//! | `admission` | the creation of accounts and administrators for people |
+//! | `directories` | all directories of the cluster: logins, and a limit on wrong passwords |
+//! | `health` | whether each directory responds |
 
 mod admission;
 mod connection;

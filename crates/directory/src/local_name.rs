@@ -1,4 +1,4 @@
-//! Names of directories and providers that are not valid names here, such as `sean.o'brien@example.org`.
+//! Maps names from directories and providers that are not valid here, such as `sean.o'brien@example.org`, to local names.
 
 use flotilla_model::AccountName;
 use ring::digest::{SHA256, digest};
@@ -7,9 +7,9 @@ use ring::digest::{SHA256, digest};
 const FOREIGN_BYTES_MAX: usize = 512;
 const DOMAIN_BYTES_MAX: usize = 30;
 
-/// The name that a person has here: their own if it is valid, or a similar one. `None` for a text that is nobody's name.
+/// A person's local name: their own name if it is valid, or else a similar one. Returns `None` for text that cannot be a name.
 ///
-/// A similar name includes a hash of the original, so that it differs from the names of other people. Case does not matter to it.
+/// A similar name includes a case-insensitive hash of the original, so that it differs from other people's names.
 pub fn local_name(foreign: &str) -> Option<AccountName> {
     if let Ok(name) = AccountName::parse(foreign) {
         return Some(name);

@@ -1,44 +1,44 @@
-//! Entries of a directory as people.
+//! Converts directory entries to people.
 
 use flotilla_clock::now_ms;
 use flotilla_config::DirectoryKind;
 use ldap3_proto::proto::LdapSearchResultEntry;
 
-/// Between 1601, where Active Directory begins to count, and 1970.
+/// The seconds between Active Directory's epoch (1601) and 1970.
 const WINDOWS_EPOCH_S: u64 = 11_644_473_600;
 const TICKS_A_SECOND: u64 = 10_000_000;
 const DAY_MS: u64 = 86_400_000;
 const LOGGED_GROUPS_CHARACTERS_MAX: usize = 2000;
 
-/// Bits of `userAccountControl` and of its computed sibling.
+/// Bits of `userAccountControl` and of its computed counterpart.
 const DISABLED: u64 = 0x2;
 const LOCKED: u64 = 0x10;
 
-/// Somebody whom a directory knows.
+/// A person in a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Person {
     pub dn: String,
-    /// Never changes, whatever they are called.
+    /// A stable id that survives renaming.
     pub id: String,
-    /// The name under which they log in, in the directory's own spelling.
+    /// The login name, in the directory's own spelling.
     pub name: String,
-    /// DNs of the groups that they are in, groups in groups included.
+    /// The DNs of the person's groups, including nested groups.
     pub groups: Vec<String>,
-    /// Lines as in an `authorized_keys`.
+    /// Lines in the format of `authorized_keys`.
     pub public_keys: Vec<String>,
-    /// Why the directory does not let them in, whatever their password is.
+    /// The reason why the directory refuses the person, regardless of the password.
     pub refusal: Option<&'static str>,
 }
 
 impl Person {
-    /// The groups on one line of bounded length.
+    /// Formats the groups as one line of bounded length.
     pub fn groups_for_log(&self) -> String {
         let listed: String = format!("{:?}", self.groups).chars().take(LOGGED_GROUPS_CHARACTERS_MAX).collect();
         format!("{}: {listed}", self.groups.len())
     }
 }
 
-/// Attributes that say who somebody is, and whether they may log in.
+/// The attributes that identify a person and determine whether they may log in.
 pub(crate) fn attributes(kind: DirectoryKind) -> &'static [&'static str] {
     match kind {
         DirectoryKind::ActiveDirectory => &[
@@ -69,7 +69,7 @@ impl<'a> Entry<'a> {
         self.text(name)?.parse().ok()
     }
 
-    /// Text that [`crate::directory`] finds the person by again.
+    /// The id by which [`crate::directory`] can find the person again.
     pub(crate) fn id(&self, kind: DirectoryKind) -> Option<String> {
         match kind {
             DirectoryKind::ActiveDirectory => {
@@ -80,10 +80,10 @@ impl<'a> Entry<'a> {
         }
     }
 
-    /// The SID of the primary group is the person's own with another last part.
+    /// The primary group's SID is the person's SID with a different last component.
     pub(crate) fn primary_group_sid(&self) -> Option<String> {
         let group = self.number("primaryGroupID")?;
-        // A revision, a count, an authority of six bytes, then parts of four bytes with the lowest byte first.
+        // A SID has a revision, a count, a six-byte authority, and then four-byte little-endian components.
         let (head, parts) = self.values("objectSid").next()?.split_at_checked(8)?;
         let authority = head[2..].iter().fold(0, |number, byte| number << 8 | u64::from(*byte));
         let (_, domain) = parts.as_chunks::<4>().0.split_last()?;
@@ -95,7 +95,7 @@ impl<'a> Entry<'a> {
         match kind {
             DirectoryKind::ActiveDirectory => {
                 let has = |name: &str, bit: u64| self.number(name).is_some_and(|flags| flags & bit != 0);
-                // 0 and the highest number mean never.
+                // Both 0 and the maximum value mean that the account never expires.
                 let expires = self.number("accountExpires").filter(|ticks| *ticks > 0);
                 let expires_ms = expires.map(|ticks| (ticks / TICKS_A_SECOND).saturating_sub(WINDOWS_EPOCH_S) * 1000);
                 if has("userAccountControl", DISABLED) {
@@ -124,7 +124,7 @@ impl<'a> Entry<'a> {
     }
 }
 
-/// Whether two DNs are the same. Case does not matter, nor do spaces around the commas.
+/// Whether two DNs are the same, ignoring case and spaces around commas.
 pub(crate) fn is_same_dn(one: &str, other: &str) -> bool {
     let parts = |dn: &str| {
         dn.split(',').map(|part| part.trim().to_lowercase().replace(" =", "=").replace("= ", "=")).collect::<Vec<_>>()
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn those_who_are_shut_out_are_known_without_their_password() {
+    fn refused_people_are_recognised_without_their_password() {
         use DirectoryKind::{ActiveDirectory as Ad, Ldap};
         for (kind, attributes, refusal) in [
             (Ad, &[("userAccountControl", "512"), ("accountExpires", "9223372036854775807")][..], None),
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn dns_are_compared_as_directories_do() {
+    fn distinguished_names_are_compared_ignoring_case_and_spaces() {
         assert!(is_same_dn("CN=FT Partners, OU=Groups,DC=Corp", "cn=ft partners,ou = groups,dc=corp"));
         assert!(!is_same_dn("CN=a,DC=b", "CN=a"));
     }
