@@ -1,5 +1,5 @@
-//! The cookie of a session: sealed (AES-256-GCM) with a key derived from the cluster secret, so that every node reads it and nobody
-//! else can make one. While the secret is changed, cookies under the old and the new one are good.
+//! The session cookie. It is sealed (AES-256-GCM) with a key derived from the cluster secret, so every node can read it and nobody else can
+//! forge one. During a rotation, cookies under both the old and the new secret are valid.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -14,9 +14,9 @@ const LENGTH: usize = 16 + CSRF_BYTES + 8;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionCookie {
     pub id: LoginSessionId,
-    /// The token that our own pages also send in a header, and that pages of other sites do not know.
+    /// The CSRF token, which our own pages also send in a header, and which other sites cannot read.
     pub csrf: [u8; CSRF_BYTES],
-    /// The session was used at this time or a little later.
+    /// The time of issue. The session was last used at this time or slightly later.
     pub given_ms: u64,
 }
 
@@ -27,17 +27,17 @@ pub struct CookieKind {
     context: &'static [u8],
 }
 
-/// A cookie that a cluster secret in force has sealed.
+/// A cookie that was unsealed with one of the accepted cluster secrets.
 #[derive(Clone, Copy, Debug)]
 pub struct Opened {
     pub cookie: SessionCookie,
-    /// Under the current secret, not under one that is on its way out.
+    /// Whether the cookie was sealed under the current secret rather than the previous one.
     pub is_current: bool,
 }
 
 impl CookieKind {
-    /// With a `name` that begins with `__Host-` a browser takes it only over TLS, for this host alone and from this host alone
-    /// (RFC 6265bis). The `context` sets these seals apart from all others of the same key.
+    /// If `name` begins with `__Host-`, a browser accepts the cookie only over TLS, and only from and for this host (RFC 6265bis).
+    /// `context` separates these sealed values from all others that use the same key.
     pub const fn new(name: &'static str, context: &'static [u8]) -> Self {
         Self { name, context }
     }
@@ -67,7 +67,7 @@ impl CookieKind {
         Some(Opened { cookie, is_current: position == 0 })
     }
 
-    /// The value of this cookie in the `Cookie` headers of a request; `None` also for one that was cleared.
+    /// Finds this cookie's value in a request's `Cookie` headers. Returns `None` if it is missing or was cleared.
     pub fn among<'a>(&self, headers: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
         headers.into_iter().filter_map(|header| self.find(header)).find(|value| !value.is_empty())
     }
@@ -76,19 +76,19 @@ impl CookieKind {
         header.split(';').find_map(|pair| pair.trim().strip_prefix(self.name)?.strip_prefix('='))
     }
 
-    /// `Set-Cookie` with this cookie.
+    /// The `Set-Cookie` value that sets this cookie.
     pub fn set(&self, cookie: &SessionCookie, secrets: &SecretSet) -> Result<String, KeyError> {
         Ok(format!("{}={}; {ATTRIBUTES}", self.name, self.seal(cookie, secrets)?))
     }
 
-    /// `Set-Cookie` that takes it away.
+    /// The `Set-Cookie` value that clears this cookie.
     pub fn cleared(&self) -> String {
         format!("{}=; {ATTRIBUTES}; Max-Age=0", self.name)
     }
 }
 
 impl SessionCookie {
-    /// As pages send it back in `X-CSRF-Token`.
+    /// The CSRF token in the form that pages send in `X-CSRF-Token`.
     pub fn csrf_text(&self) -> String {
         URL_SAFE_NO_PAD.encode(self.csrf)
     }
@@ -104,7 +104,7 @@ mod tests {
     const COOKIE: SessionCookie = SessionCookie { id: LoginSessionId(7), csrf: [3; 16], given_ms: 99 };
 
     #[test]
-    fn every_secret_in_force_opens_it_and_no_other_does() {
+    fn only_accepted_secrets_open_a_cookie() {
         let [old, new, strange] = [(); 3].map(|()| ClusterSecret::generate().unwrap());
         let value = KIND.seal(&COOKIE, &SecretSet::new(old.clone())).unwrap();
         let opened = KIND.open(&value, &SecretSet::new(old.clone())).unwrap();
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn an_altered_one_is_none() {
+    fn an_altered_cookie_is_rejected() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let value = KIND.seal(&COOKIE, &secrets).unwrap();
         for position in 0..value.len() {
@@ -136,7 +136,7 @@ mod tests {
     }
 
     #[test]
-    fn it_is_found_among_others() {
+    fn the_cookie_is_found_among_other_cookies() {
         assert_eq!(KIND.find("a=b; __Host-flotilla-session=xyz; c=d"), Some("xyz"));
         assert_eq!(KIND.find("__Host-flotilla-session=xyz"), Some("xyz"));
         assert_eq!(KIND.among(["a=b", "__Host-flotilla-session=", "__Host-flotilla-session=xyz"]), Some("xyz"));

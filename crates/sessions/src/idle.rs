@@ -1,21 +1,21 @@
-//! The end of sessions that nobody uses. The cookie says when the session was used last, so a cookie is renewed with the answers to requests.
+//! The idle timeout of sessions. The cookie records when the session was last used, so responses renew it.
 
 use std::time::Duration;
 
 use crate::{Opened, SessionCookie};
 
-/// For this time after a login a node that does not know the session asks whether the node itself is behind.
+/// For this long after a login, a node that does not have the session checks whether its own state is behind.
 const FRESH_MS: u64 = 10_000;
 /// A cookie is renewed after a tenth of the idle timeout: requests in between cost nothing, and a session ends at most a tenth early.
 const RENEWALS_PER_IDLE_TIMEOUT: u32 = 10;
 
 impl SessionCookie {
-    /// Whether the session may be newer than the state of this node: the login may have been at another node a moment ago.
+    /// Whether the session may be newer than this node's state, because the login may have just happened on another node.
     pub fn is_fresh(&self, now_ms: u64) -> bool {
         now_ms.saturating_sub(self.given_ms) < FRESH_MS
     }
 
-    /// Whether the session has ended because nobody used it.
+    /// Whether the session has exceeded the idle timeout.
     pub fn is_idle(&self, now_ms: u64, idle_timeout: Duration) -> bool {
         self.age(now_ms) >= idle_timeout
     }
@@ -26,7 +26,7 @@ impl SessionCookie {
 }
 
 impl Opened {
-    /// The cookie for the answer to a request that used the session at `used_ms`, if a new one is due.
+    /// The renewed cookie for a request that used the session at `used_ms`, if renewal is due.
     pub fn renewed(&self, used_ms: u64, idle_timeout: Duration) -> Option<SessionCookie> {
         let is_old = self.cookie.age(used_ms) >= idle_timeout / RENEWALS_PER_IDLE_TIMEOUT;
         let is_due = (is_old || !self.is_current) && !self.cookie.is_idle(used_ms, idle_timeout);

@@ -1,9 +1,8 @@
-//! Sessions in browsers, of administrators and of partners: the sealed cookie, the ids of rows, the idle timeout, and the protection from pages of
-//! other sites.
+//! Browser sessions of administrators and partners: the sealed cookie, session ids, the idle timeout, and CSRF protection.
 //!
-//! The cookie proves; the row says that the session goes on. Every node can open the cookie and has the row, so none holds anything
-//! of a session by itself. When the session was used last stands in the cookie alone: one that grows old is given out anew with
-//! the answer to a request, and one that is too old ends the session. So an idle end costs no log entries.
+//! The cookie proves the login, and a row in the state shows that the session is still open. Every node can unseal the cookie and has the
+//! row, so no node holds session data of its own. The time of last use is stored only in the cookie: an ageing cookie is reissued with a
+//! response, and one that is too old ends the session. An idle timeout therefore needs no log entries.
 
 mod cookie;
 mod idle;
@@ -26,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_are_in_the_order_of_time_and_differ() {
+    fn ids_are_unique_and_sorted_by_time() {
         let [first, second, later] = [7, 7, 8].map(|now_ms| draw_id(now_ms).unwrap());
         assert!(first != second && first < later && second < later);
         assert_eq!(first.0 >> 80, 7);

@@ -1,13 +1,13 @@
-//! Protection from pages of other sites: browsers send the cookie with their requests too.
+//! CSRF protection, which is needed because browsers also send the cookie with requests from other sites.
 
 use flotilla_pki::constant_time_eq;
 
 use crate::SessionCookie;
 
-/// Header with the session's CSRF token, which only pages of this cluster know.
+/// The header for the session's CSRF token, which only this cluster's pages can read.
 pub const CSRF_HEADER: &str = "x-csrf-token";
 
-/// Header in which browsers report the site of the page that makes a request (Fetch Metadata).
+/// The header in which browsers report which site made a request (Fetch Metadata).
 pub const SITE_HEADER: &str = "sec-fetch-site";
 
 /// Whether a request with this [`SITE_HEADER`] was made by a page of another site. Programs send no such header.
@@ -16,12 +16,12 @@ pub fn is_from_other_site(header: Option<&[u8]>) -> bool {
 }
 
 impl SessionCookie {
-    /// Whether a request brought the CSRF token of this session.
+    /// Whether a request carries this session's CSRF token.
     pub fn has_csrf_token(&self, shown: &[u8]) -> bool {
         constant_time_eq(self.csrf_text().as_bytes(), shown)
     }
 
-    /// As [`SessionCookie::has_csrf_token`], but requests that only read need no token.
+    /// Like [`SessionCookie::has_csrf_token`], but read-only requests need no token.
     pub fn permits(&self, method: &str, shown: &[u8]) -> bool {
         matches!(method, "GET" | "HEAD" | "OPTIONS") || self.has_csrf_token(shown)
     }
@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_requests_that_read_pass_without_the_token() {
+    fn only_read_requests_pass_without_the_token() {
         let cookie = SessionCookie { id: LoginSessionId(7), csrf: [3; 16], given_ms: 99 };
         let (token, strange) = (cookie.csrf_text(), SessionCookie { csrf: [4; 16], ..cookie }.csrf_text());
         for method in ["POST", "PUT", "PATCH", "DELETE", "PROPFIND", "get"] {
@@ -47,7 +47,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_of_other_sites_are_recognised() {
+    fn cross_site_requests_are_recognised() {
         let is_other = |header: &str| is_from_other_site(Some(header.as_bytes()));
         assert_eq!(
             ["same-origin", "none", "same-site", "cross-site", ""].map(is_other),
