@@ -1,4 +1,4 @@
-//! The person whom the claims of a provider describe.
+//! Builds a person from a provider's claims.
 
 use flotilla_config::SignOnSettings;
 use flotilla_directory::Person;
@@ -15,22 +15,21 @@ fn groups_claim(settings: &SignOnSettings) -> &str {
     settings.groups_claim.as_deref().unwrap_or("groups")
 }
 
-/// The first claim that a login needs and does not have yet.
+/// The first claim that a login needs but that is missing.
 pub(crate) fn missing_claim<'a>(settings: &'a SignOnSettings, claims: &Claims) -> Option<&'a str> {
     [name_claim(settings), groups_claim(settings)].into_iter().find(|name| claims.get(*name).is_none_or(Value::is_null))
 }
 
-/// The names of the claims, without their values: operators choose the settings from them.
+/// The names of the claims, without their values, to help operators choose the settings.
 pub(crate) fn claim_names(claims: &Claims) -> String {
     let names = claims.keys().map(String::as_str).collect::<Vec<_>>().join(", ");
     names.chars().filter(|character| !character.is_control()).take(500).collect()
 }
 
 pub(crate) fn person(settings: &SignOnSettings, claims: &Claims) -> Result<Person, ProviderError> {
-    // Entra sends a link in place of more than 200 groups.
+    // For more than 200 groups, Entra sends a link instead of the list.
     if claims.get("_claim_names").is_some_and(|names| names.get(groups_claim(settings)).is_some()) {
-        let reason =
-            "the person is in too many groups for a token: let the provider send only those of this application";
+        let reason = "the person is in too many groups for a token: configure the provider to send only this application's groups";
         return Err(ProviderError::Answer(reason.to_owned()));
     }
     let id = text(claims, "sub").ok_or_else(|| ProviderError::Answer("it has no claim sub".to_owned()))?;

@@ -1,4 +1,4 @@
-//! The cookie of a login on its way: what the node that finishes it must know, sealed under the cluster secret.
+//! The cookie for a login in progress. It holds the data that any node needs to finish the login, sealed under the cluster secret.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -8,25 +8,25 @@ use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom, SystemRandom};
 use serde::{Deserialize, Serialize};
 
-/// With this beginning a browser takes it only over TLS, and from this host alone.
+/// With this prefix, a browser accepts the cookie only over TLS and only from this host.
 pub const COOKIE_NAME: &str = "__Host-flotilla-sign-on";
-/// The way back comes from another site, with which a browser sends no strict cookies.
+/// The redirect back comes from another site, so a browser would not send a `Strict` cookie with it.
 const ATTRIBUTES: &str = "Path=/; Secure; HttpOnly; SameSite=Lax";
 const CONTEXT: &[u8] = b"flotilla v1 sign-on cookie";
-/// Time to type a password and the code of a second factor.
+/// Enough time to type a password and a second-factor code.
 const LIFETIME_S: u64 = 900;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Journey {
-    /// The integration.
+    /// The name of the integration.
     pub(crate) provider: AccountName,
     pub(crate) is_of_partner: bool,
     pub(crate) state: String,
     pub(crate) nonce: String,
     pub(crate) verifier: String,
-    /// The provider compares it with what it was told at the beginning.
+    /// The provider compares this with the value from the start of the login.
     pub(crate) redirect_uri: String,
-    /// The page that was wanted.
+    /// The page that the user originally requested.
     pub(crate) next: String,
     pub(crate) begun_ms: u64,
 }
@@ -39,24 +39,24 @@ pub(crate) fn draw() -> Result<String, ring::error::Unspecified> {
 }
 
 impl Journey {
-    /// PKCE (RFC 7636): whoever steals the code cannot use it.
+    /// The PKCE challenge (RFC 7636), which makes a stolen code useless.
     pub(crate) fn challenge(&self) -> String {
         URL_SAFE_NO_PAD.encode(digest(&SHA256, self.verifier.as_bytes()))
     }
 
-    /// `Set-Cookie`
+    /// The `Set-Cookie` value that sets the cookie.
     pub(crate) fn cookie(&self, secrets: &SecretSet) -> Option<String> {
         let plain = serde_json::to_vec(self).ok()?;
         let sealed = secrets.current().derive(Purpose::Cookies).seal(CONTEXT, &plain).ok()?;
         Some(format!("{COOKIE_NAME}={}; {ATTRIBUTES}; Max-Age={LIFETIME_S}", URL_SAFE_NO_PAD.encode(sealed)))
     }
 
-    /// Takes the cookie away.
+    /// The `Set-Cookie` value that clears the cookie.
     pub(crate) fn cleared() -> String {
         format!("{COOKIE_NAME}=; {ATTRIBUTES}; Max-Age=0")
     }
 
-    /// From the `Cookie` headers of the request that ends the login.
+    /// Reads the cookie from the `Cookie` headers of the request that finishes the login.
     pub(crate) fn read<'a>(
         headers: impl IntoIterator<Item = &'a str>,
         secrets: &SecretSet,
@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_node_reads_the_cookie_for_a_quarter_of_an_hour() {
+    fn another_node_can_read_the_cookie_for_15_minutes() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let journey = Journey {
             provider: AccountName::parse("corp").unwrap(),

@@ -1,14 +1,14 @@
-//! Single sign-on: administrators and partners log in with their browser at an OpenID provider (OpenID Connect, code flow with PKCE).
+//! Single sign-on: administrators and partners log in with their browser through an OpenID provider (OpenID Connect, code flow with PKCE).
 //!
-//! What a login needs to remember on its way travels in a sealed cookie, so that any node finishes what another one has begun. The provider
-//! says who somebody is and in which groups; as with a directory, that becomes a row of the state.
+//! The state of a login in progress travels in a sealed cookie, so any node can finish a login that another node started. The provider
+//! supplies the person's identity and groups, which are stored as a row in the state, as for a directory.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `provider` | a provider: its addresses and keys, codes for tokens |
-//! | `token` | signed tokens (JWT), checked with `ring` |
+//! | `provider` | one provider: its endpoints and keys, and the exchange of codes for tokens |
+//! | `token` | signed tokens (JWT), verified with `ring` |
 //! | `claims` | the person whom the claims describe |
-//! | `journey` | the cookie of a login on its way |
+//! | `journey` | the cookie for a login in progress |
 //! | `logout_hint` | the ID token, kept for the logout |
 //! | `sign_ons` | all providers of the cluster: logins, and logouts that a provider reports |
 

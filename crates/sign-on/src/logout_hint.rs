@@ -1,7 +1,7 @@
-//! The ID token of a login, kept for the logout: Okta ends its own session only if it gets the token back (`id_token_hint`).
+//! Keeps a login's ID token for the logout, because Okta ends its own session only if it gets the token back (`id_token_hint`).
 //!
-//! The token lies in sealed cookies, so it needs no room in the state, and any node can read it. Browsers send these cookies only to the
-//! address of the logout.
+//! The token is stored in sealed cookies, so it takes no space in the state and any node can read it. Browsers send these cookies only to
+//! the logout URL.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -10,7 +10,7 @@ use flotilla_model::DirectoryPerson;
 use flotilla_pki::{Purpose, SecretSet};
 
 const NAMES: [&str; 2] = ["__Secure-flotilla-logout-1", "__Secure-flotilla-logout-2"];
-/// Browsers keep 4 KiB in a cookie, and proxies accept 8 KiB in a header.
+/// Browsers limit a cookie to 4 KiB, and proxies limit a header to 8 KiB.
 const PART_BYTES: usize = 3700;
 
 /// Binds the cookies to one person, so that a later login in the same browser does not use them.
@@ -24,7 +24,7 @@ fn cookie(side: Side, name: &str, value: &str) -> String {
     format!("{name}={value}; Path={path}; Secure; HttpOnly; SameSite=Strict{end}")
 }
 
-/// Values of `Set-Cookie`. `None` if the token does not fit.
+/// The `Set-Cookie` values that store the token, or `None` if it does not fit.
 pub(crate) fn cookies(side: Side, person: &DirectoryPerson, token: &str, secrets: &SecretSet) -> Option<Vec<String>> {
     let sealed = secrets.current().derive(Purpose::Cookies).seal(&context(person), token.as_bytes()).ok()?;
     let text = URL_SAFE_NO_PAD.encode(sealed);
@@ -32,12 +32,12 @@ pub(crate) fn cookies(side: Side, person: &DirectoryPerson, token: &str, secrets
     (second.len() <= PART_BYTES).then(|| vec![cookie(side, NAMES[0], first), cookie(side, NAMES[1], second)])
 }
 
-/// Values of `Set-Cookie` that remove the cookies.
+/// The `Set-Cookie` values that clear the cookies.
 pub(crate) fn cleared(side: Side) -> Vec<String> {
     NAMES.iter().map(|name| cookie(side, name, "")).collect()
 }
 
-/// The token, from the `Cookie` headers of the logout.
+/// Reads the token from the `Cookie` headers of the logout request.
 pub(crate) fn read(headers: &[&str], person: &DirectoryPerson, secrets: &SecretSet) -> Option<String> {
     let part = |name: &&str| {
         let mut pairs = headers.iter().flat_map(|header| header.split(';'));
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_comes_back_for_its_own_person() {
+    fn a_token_is_returned_only_for_its_own_person() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let person = |id: &str| DirectoryPerson { directory: "corp".to_owned(), id: id.to_owned(), is_gone: false };
         for token in ["a.b.c".to_owned(), "x".repeat(5400)] {

@@ -1,4 +1,4 @@
-//! A provider: its addresses and keys, and codes for tokens.
+//! The client for one provider: its endpoints and keys, and the exchange of codes for tokens.
 
 use std::time::{Duration, Instant};
 
@@ -16,11 +16,11 @@ use zeroize::Zeroizing;
 use crate::claims::{claim_names, missing_claim};
 use crate::token::{Claims, Keys, TokenError, check, text};
 
-/// Documents and tokens of providers are a hundredth of this.
+/// About a hundred times the size of real documents and tokens.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(10);
 const METADATA_KEPT: Duration = Duration::from_secs(3600);
-/// A token with an unknown key has the keys fetched again, but not more often.
+/// A token with an unknown key causes the keys to be fetched again, at most this often.
 const KEYS_FETCHED_EVERY: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -58,7 +58,7 @@ struct Tokens {
     access_token: Option<String>,
 }
 
-/// A document of the provider, and when it came.
+/// A cached document from the provider, and the time at which it was fetched.
 type Known<T> = Mutex<Option<(T, Instant)>>;
 
 pub(crate) struct Provider {
@@ -86,7 +86,7 @@ impl Provider {
         {
             return Ok(metadata.clone());
         }
-        // The former document still holds while the provider is away.
+        // Keep using the previous document while the provider is unreachable.
         self.ask_anew().await.or_else(|error| known.map(|(metadata, _)| metadata).ok_or(error))
     }
 
@@ -94,7 +94,7 @@ impl Provider {
         let url = format!("{}/.well-known/openid-configuration", self.issuer.trim_end_matches('/'));
         let metadata: Metadata = read(self.http.get(url)).await?;
         if metadata.issuer != self.issuer {
-            return Err(ProviderError::Answer(format!("it calls itself {}, not {}", metadata.issuer, self.issuer)));
+            return Err(ProviderError::Answer(format!("its issuer is {}, not {}", metadata.issuer, self.issuer)));
         }
         let urls = [&metadata.authorization_endpoint, &metadata.token_endpoint, &metadata.jwks_uri];
         let optional = [&metadata.userinfo_endpoint, &metadata.end_session_endpoint].into_iter().flatten();
@@ -105,7 +105,7 @@ impl Provider {
         Ok(metadata)
     }
 
-    /// The statements of a token that this provider has signed for this cluster.
+    /// Verifies that this provider signed a token for this cluster, and returns its claims.
     pub(crate) async fn open(&self, token: &str) -> Result<Claims, ProviderError> {
         let known = self.keys.lock().clone();
         let may_fetch = known.as_ref().is_none_or(|(_, at)| at.elapsed() >= KEYS_FETCHED_EVERY);
@@ -122,7 +122,7 @@ impl Provider {
         Ok(claims)
     }
 
-    /// Exchanges the code that the browser brought for the claims about the person, and the ID token.
+    /// Exchanges the authorization code from the browser for the person's claims and the ID token.
     pub(crate) async fn redeem(
         &self,
         code: &str,
@@ -140,7 +140,7 @@ impl Provider {
         let methods = &metadata.token_endpoint_auth_methods_supported;
         let mut request = self.http.post(&metadata.token_endpoint);
         if methods.is_empty() || methods.iter().any(|method| method == "client_secret_basic") {
-            // Both are encoded as in a form first (RFC 6749, 2.3.1).
+            // Both values are form-encoded first (RFC 6749, 2.3.1).
             let encoded = |text: &str| serde_urlencoded::to_string([("", text)]).unwrap_or_default().split_off(1);
             let pair = format!("{}:{}", encoded(&self.settings.client_id), encoded(&self.secret));
             request = request.header("authorization", format!("Basic {}", STANDARD.encode(pair)));
@@ -155,7 +155,7 @@ impl Provider {
         if text(&claims, "nonce") != Some(nonce) {
             return Err(ProviderError::Answer("the token belongs to another login".to_owned()));
         }
-        // Many providers send names and groups only by UserInfo. AD FS has them in the token, and refuses UserInfo.
+        // Many providers send names and groups only through UserInfo. AD FS puts them in the token and refuses UserInfo.
         if let Some(missing) = missing_claim(&self.settings, &claims)
             && let (Some(url), Some(access)) = (metadata.userinfo_endpoint, tokens.access_token)
         {
@@ -167,7 +167,7 @@ impl Provider {
                 ))
             })?;
             if more.get("sub") != claims.get("sub") {
-                return Err(ProviderError::Answer("it speaks of somebody else than the token".to_owned()));
+                return Err(ProviderError::Answer("its subject differs from that of the token".to_owned()));
             }
             claims.retain(|_, value| !value.is_null());
             for (name, value) in more {
@@ -178,7 +178,7 @@ impl Provider {
     }
 }
 
-/// A document in JSON, or the provider's reason.
+/// Fetches a JSON document, or returns the provider's error.
 async fn read<T: DeserializeOwned>(request: RequestBuilder) -> Result<T, ProviderError> {
     let unreachable = |error: reqwest::Error| {
         let causes = std::iter::successors(std::error::Error::source(&error), |cause| cause.source());
@@ -205,7 +205,7 @@ async fn bounded(mut response: Response) -> Result<Vec<u8>, ProviderError> {
     {
         body.extend_from_slice(&piece);
         if body.len() > ANSWER_BYTES_MAX {
-            return Err(ProviderError::Answer(format!("it has more than {ANSWER_BYTES_MAX} bytes")));
+            return Err(ProviderError::Answer(format!("it is larger than {ANSWER_BYTES_MAX} bytes")));
         }
     }
     Ok(body)

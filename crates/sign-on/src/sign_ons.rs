@@ -1,4 +1,4 @@
-//! All providers of the cluster, as this node uses them.
+//! This node's clients for all of the cluster's providers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,12 +22,12 @@ use crate::logout_hint;
 use crate::provider::{Provider, ProviderError};
 use crate::token::text;
 
-/// The kind of such integrations.
+/// The integration kind of providers.
 pub const KIND: &str = "sign-on";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const BACK_CHANNEL: &str = "http://schemas.openid.net/event/backchannel-logout";
 
-/// Why nobody is logged in.
+/// The reason why a login failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SignOnError {
     #[error("there is no such provider")]
@@ -40,36 +40,36 @@ pub enum SignOnError {
     NoJourney,
     #[error("{refusal}")]
     NotAdmitted { name: String, refusal: Refusal },
-    #[error("the cluster did not take the login: try again")]
+    #[error("the cluster did not record the login: try again")]
     NotRecorded,
 }
 
 impl SignOnError {
-    /// The refused person, if the provider has named one.
+    /// The name of the refused person, if the provider supplied one.
     pub fn name(&self) -> Option<&str> {
         if let Self::NotAdmitted { name, .. } = self { Some(name) } else { None }
     }
 }
 
-/// A page of the provider that the browser has to open.
+/// A redirect to one of the provider's pages.
 #[derive(Debug)]
 pub struct Departure {
     pub location: String,
-    /// Values of `Set-Cookie`.
+    /// The `Set-Cookie` values to send.
     pub cookies: Vec<String>,
 }
 
-/// A person whom the provider sent back.
+/// A person whom the provider has authenticated and redirected back.
 #[derive(Debug)]
 pub struct Arrival {
     pub name: AccountName,
-    /// The page that was wanted.
+    /// The page that the user originally requested.
     pub next: String,
-    /// Values of `Set-Cookie`. They remove the cookie of the login, and keep the ID token for the logout.
+    /// The `Set-Cookie` values that clear the login cookie and store the ID token for the logout.
     pub cookies: Vec<String>,
 }
 
-/// The provider's answer, in the address that the browser opens.
+/// The provider's response, in the query of the redirect URL.
 #[derive(Debug, Default, Deserialize)]
 struct Answer {
     code: Option<String>,
@@ -80,12 +80,12 @@ struct Answer {
     error_description: Option<String>,
 }
 
-/// One per process.
+/// The provider clients; one instance per process.
 pub struct SignOns {
     log: Arc<dyn ReplicatedLog>,
     secrets: SecretHandle,
     trust: ReceiverTrust,
-    /// By name, for one version of each.
+    /// The client for each provider, with the version of its settings.
     known: Mutex<BTreeMap<AccountName, (u64, Arc<Provider>)>>,
     health: HealthOfAll,
 }
@@ -99,7 +99,7 @@ impl SignOns {
         Self { log, secrets, trust, known: Mutex::default(), health: HealthOfAll::default() }
     }
 
-    /// Providers for the page of the login. Asks none of them.
+    /// The providers to offer on the login page. None of them is contacted.
     pub fn offered(&self, side: Side) -> Vec<AccountName> {
         let state = self.log.view().state;
         let is_for = |row: &Integration| {
@@ -132,7 +132,7 @@ impl SignOns {
         let sealed = row.secret.as_ref().ok_or_else(|| wrong("it has no client secret".to_owned()))?;
         let keys = self.secrets.current().keys(Purpose::SealedValues);
         let opened = keys.iter().find_map(|key| key.open(&secret_context(name), &sealed.0).ok());
-        let opened = opened.ok_or_else(|| wrong("its client secret cannot be opened: set it again".to_owned()))?;
+        let opened = opened.ok_or_else(|| wrong("its client secret cannot be decrypted: set it again".to_owned()))?;
         let secret = String::from_utf8(opened.to_vec()).map_err(|error| wrong(error.to_string()))?;
         let authorities = match row.authorities_pem.as_str() {
             "" => ReceiverAuthorities::default(),
@@ -144,7 +144,7 @@ impl SignOns {
         Ok(Provider::new(issuer, settings, Zeroizing::new(secret), http))
     }
 
-    /// Sends a browser to the provider. `redirect_uri`: where it comes back.
+    /// Redirects a browser to the provider, which later sends it back to `redirect_uri`.
     pub async fn begin(
         &self,
         side: Side,
@@ -154,7 +154,8 @@ impl SignOns {
     ) -> Result<Departure, SignOnError> {
         let provider = self.provider(name)?;
         let metadata = provider.metadata().await?;
-        let drawn = || draw().map_err(|_| SignOnError::Settings("the system gives no random bytes".to_owned()));
+        let drawn =
+            || draw().map_err(|_| SignOnError::Settings("the system's random number generator failed".to_owned()));
         let journey = Journey {
             provider: name.clone(),
             is_of_partner: side == Side::Partners,
@@ -182,7 +183,7 @@ impl SignOns {
         Ok(Departure { location, cookies: vec![cookie] })
     }
 
-    /// The browser is back. `cookies`: its `Cookie` headers; `query`: that of its address.
+    /// Finishes a login when the browser returns. `cookies` are the request's `Cookie` headers, and `query` is its query string.
     pub async fn finish<'a>(
         &self,
         side: Side,
@@ -199,7 +200,7 @@ impl SignOns {
             return Err(ProviderError::Refused(reason.chars().take(300).collect()).into());
         }
         let provider = self.provider(&journey.provider)?;
-        // Another provider must not pass a code of this one on (RFC 9207).
+        // Check the issuer, so that another provider cannot pass on a code from this one (RFC 9207).
         if answer.iss.is_some_and(|issuer| issuer != provider.issuer()) {
             return Err(SignOnError::NoJourney);
         }
@@ -219,7 +220,7 @@ impl SignOns {
         let name = admitted?;
         let owner = DirectoryPerson { directory: journey.provider.to_string(), id: person.id, is_gone: false };
         let mut cookies = logout_hint::cookies(side, &owner, &token, &self.secrets.current()).unwrap_or_else(|| {
-            tracing::warn!(%name, "the ID token is too large to keep for the logout: let the provider send fewer groups");
+            tracing::warn!(%name, "the ID token is too large to keep for the logout: configure the provider to send fewer groups");
             logout_hint::cleared(side)
         });
         cookies.push(Journey::cleared());
@@ -245,13 +246,13 @@ impl SignOns {
         match self.log.propose(command).await {
             Ok(_) | Err(ProposalError::Rejected(Rejection::VersionConflict { .. })) => Ok(()),
             Err(error) => {
-                tracing::warn!(%error, "a logout by a provider was not recorded");
+                tracing::warn!(%error, "a logout reported by a provider was not recorded");
                 Err(SignOnError::NotRecorded)
             }
         }
     }
 
-    /// The provider's own logout, for somebody who logs out here. `cookies`: the `Cookie` headers of that request.
+    /// The redirect to the provider's own logout, for a user who logs out here. `cookies` are that request's `Cookie` headers.
     pub async fn logout(&self, side: Side, password_hash: &str, cookies: &[&str]) -> Option<Departure> {
         let person = DirectoryPerson::read(password_hash)?;
         let provider = self.provider(&AccountName::parse(&person.directory).ok()?).ok()?;
@@ -263,13 +264,13 @@ impl SignOns {
         Some(Departure { location, cookies: logout_hint::cleared(side) })
     }
 
-    /// The provider says that somebody has logged out (OpenID Connect Back-Channel Logout): all sessions of theirs end, on all nodes.
+    /// Handles a logout that the provider reports (OpenID Connect Back-Channel Logout), by ending all of that user's sessions on all nodes.
     pub async fn logged_out(&self, name: &AccountName, token: &str) -> Result<(), SignOnError> {
         let claims = self.provider(name)?.open(token).await?;
         let is_logout = claims.get("events").is_some_and(|events| events.get(BACK_CHANNEL).is_some());
         let subject = text(&claims, "sub").filter(|_| is_logout && !claims.contains_key("nonce"));
         let subject = subject.ok_or_else(|| ProviderError::Answer("the token ends no session".to_owned()))?;
-        // The session may have been opened a moment ago, through another node.
+        // The session may have just been opened through another node.
         let state = self.log.latest().await.map_err(|_| SignOnError::NotRecorded)?.state;
         for command in ends_of(&state, name, subject) {
             self.propose(command).await?;
@@ -277,12 +278,12 @@ impl SignOns {
         Ok(())
     }
 
-    /// How each provider fares on this node.
+    /// The health of each provider, as seen from this node.
     pub fn health(&self) -> BTreeMap<AccountName, Health> {
         self.health.all()
     }
 
-    /// Asks each provider whether it is there.
+    /// Checks that each provider is reachable.
     pub async fn probe(&self) {
         let state = self.log.view().state;
         let names: Vec<_> =
@@ -290,18 +291,18 @@ impl SignOns {
         self.health.keep(|name| names.contains(&name));
         for name in names {
             if let Err(reason) = self.test(name).await {
-                tracing::debug!(integration = %name, reason, "a provider does not answer");
+                tracing::debug!(integration = %name, reason, "a provider does not respond");
             }
         }
     }
 
-    /// Asks the provider for its addresses.
+    /// Tests a provider by fetching its endpoints.
     pub async fn test(&self, name: &AccountName) -> Result<String, String> {
         let provider = self.provider(name).map_err(|error| error.to_string())?;
         let metadata = provider.ask_anew().await;
         self.health.note(name, &metadata);
         let metadata = metadata.map_err(|error| error.to_string())?;
-        Ok(format!("people log in at {}", metadata.authorization_endpoint))
+        Ok(format!("users log in at {}", metadata.authorization_endpoint))
     }
 }
 

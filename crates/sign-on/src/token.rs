@@ -1,4 +1,4 @@
-//! Signed tokens (JWT, RFC 7519), checked with the keys of a provider (JWK, RFC 7517).
+//! Signed tokens (JWT, RFC 7519), verified with a provider's keys (JWK, RFC 7517).
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -6,7 +6,7 @@ use ring::signature::{self, RsaPublicKeyComponents, UnparsedPublicKey};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
-/// Clocks of the provider and of this node may differ by this much.
+/// The tolerated clock skew between the provider and this node.
 const LEEWAY_S: u64 = 60;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -15,9 +15,9 @@ pub(crate) enum TokenError {
     Malformed,
     #[error("the token is signed with {0:?}, which is not accepted")]
     Algorithm(String),
-    #[error("no key of the provider has signed the token")]
+    #[error("the token is not signed by any of the provider's keys")]
     UnknownKey,
-    #[error("the signature of the token is wrong")]
+    #[error("the token's signature is invalid")]
     Signature,
     #[error("{0}")]
     Claim(String),
@@ -48,7 +48,6 @@ struct Header {
     kid: Option<String>,
 }
 
-/// Statements of a token.
 pub(crate) type Claims = Map<String, Value>;
 
 fn decode(text: &str) -> Result<Vec<u8>, TokenError> {
@@ -56,7 +55,7 @@ fn decode(text: &str) -> Result<Vec<u8>, TokenError> {
 }
 
 impl Keys {
-    /// The claims of a token that one of the keys has signed. Who it is for, and until when, is checked by [`check`].
+    /// Verifies a token's signature with one of the keys, and returns its claims. [`check`] validates the audience and expiry.
     pub(crate) fn open(&self, token: &str) -> Result<Claims, TokenError> {
         let (signed, signature) = token.rsplit_once('.').ok_or(TokenError::Malformed)?;
         let (header, body) = signed.split_once('.').ok_or(TokenError::Malformed)?;
@@ -79,7 +78,7 @@ impl Keys {
 }
 
 impl Key {
-    /// Neither "none" nor those with a shared secret.
+    /// Deliberately excludes "none" and the algorithms that use a shared secret.
     const ALGORITHMS: [&str; 9] = ["RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA"];
 
     fn fits(&self, algorithm: &str) -> bool {
@@ -107,7 +106,7 @@ impl Key {
             "PS256" => rsa(&signature::RSA_PSS_2048_8192_SHA256),
             "PS384" => rsa(&signature::RSA_PSS_2048_8192_SHA384),
             "PS512" => rsa(&signature::RSA_PSS_2048_8192_SHA512),
-            // An uncompressed point.
+            // The prefix 4 marks an uncompressed point.
             "ES256" => curve(&signature::ECDSA_P256_SHA256_FIXED, &[4]),
             "ES384" => curve(&signature::ECDSA_P384_SHA384_FIXED, &[4]),
             "EdDSA" => curve(&signature::ED25519, &[]),
@@ -116,11 +115,11 @@ impl Key {
     }
 }
 
-/// Refuses a token of another provider, for another client, or of another time.
+/// Refuses a token from another provider, for another client, or outside its validity period.
 pub(crate) fn check(claims: &Claims, issuer: &str, client_id: &str, now_s: u64) -> Result<(), TokenError> {
     let wrong = |what: &str| Err(TokenError::Claim(what.to_owned()));
     if text(claims, "iss") != Some(issuer) {
-        return wrong("the token is of another provider");
+        return wrong("the token is from another provider");
     }
     let audience = texts(claims, "aud");
     if !audience.contains(&client_id) {
@@ -129,14 +128,14 @@ pub(crate) fn check(claims: &Claims, issuer: &str, client_id: &str, now_s: u64) 
     if text(claims, "azp").is_some_and(|party| party != client_id)
         || (audience.len() > 1 && !claims.contains_key("azp"))
     {
-        return wrong("the token was given to another client");
+        return wrong("the token was issued to another client");
     }
     let number = |name: &str| claims.get(name).and_then(Value::as_f64).map(|seconds| seconds as u64);
     if number("exp").is_none_or(|expires_s| expires_s.saturating_add(LEEWAY_S) <= now_s) {
         return wrong("the token has expired: check the clocks");
     }
     if number("iat").is_none_or(|issued_s| issued_s > now_s.saturating_add(LEEWAY_S)) {
-        return wrong("the token is of the future: check the clocks");
+        return wrong("the token is dated in the future: check the clocks");
     }
     Ok(())
 }
@@ -145,7 +144,7 @@ pub(crate) fn text<'a>(claims: &'a Claims, name: &str) -> Option<&'a str> {
     claims.get(name).and_then(Value::as_str)
 }
 
-/// One text or several.
+/// Reads a claim that is either one string or a list of strings.
 pub(crate) fn texts<'a>(claims: &'a Claims, name: &str) -> Vec<&'a str> {
     match claims.get(name) {
         Some(Value::String(one)) => vec![one],
@@ -190,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_keys_of_the_provider_count() {
+    fn only_the_keys_of_the_provider_are_accepted() {
         let (signer, other) = (Signer::new(), Signer::new());
         let (header, claims) = (json!({"alg": "ES256", "kid": "1"}), json!({"sub": "ann"}));
         let token = signer.sign(&header, &claims);
@@ -211,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_is_for_this_client_now() {
+    fn a_token_must_be_for_this_client_and_currently_valid() {
         let good = json!({"iss": "https://x", "aud": "flotilla", "exp": 1100, "iat": 1000, "sub": "ann"});
         let with = |name: &str, value: Value| {
             let mut claims = good.as_object().unwrap().clone();
