@@ -1,4 +1,4 @@
-//! `authorized_keys` of OpenSSH, to bring partners along from another server.
+//! Parses OpenSSH's `authorized_keys`, for migrating partners from another server.
 
 use ipnet::IpNet;
 use jiff::civil::DateTime;
@@ -9,16 +9,16 @@ use crate::public::{PublicKeyError, PublicKeyText, parse_public_key};
 /// A line with a key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuthorizedKey {
-    /// From 1.
+    /// The line number, starting at 1.
     pub line: usize,
     pub key: PublicKeyText,
-    /// From `from="…"`; empty: all.
+    /// The networks from `from="…"`. Empty allows all.
     pub networks: Vec<String>,
     /// From `expiry-time="…"`.
     pub expires_ms: Option<u64>,
 }
 
-/// A line that cannot be taken over as it is meant.
+/// A line that cannot be imported with its intended meaning.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LineError {
     #[error("line {line}: {source}")]
@@ -27,19 +27,19 @@ pub enum LineError {
     From { line: usize, pattern: String },
     #[error("line {line}: expiry-time=\"{time}\" is not a time such as 20271231 or 202712312359")]
     Expiry { line: usize, time: String },
-    #[error("line {line}: the CA of certificates belongs into the parameter Sftp.certificateAuthorities")]
+    #[error("line {line}: a certificate authority belongs in the parameter Sftp.certificateAuthorities")]
     Authority { line: usize },
-    #[error("line {line}: the quotes of an option do not end")]
+    #[error("line {line}: an option lacks its closing quote")]
     Quotes { line: usize },
     #[error(
         "line {line}: the option {option:?} is unknown or cannot be enforced: remove it, and limit the account instead"
     )]
     Option { line: usize, option: String },
-    #[error("line {line}: the option {option} is there twice: keep one")]
+    #[error("line {line}: the option {option} appears twice: keep one")]
     Repeated { line: usize, option: String },
 }
 
-/// Options about what this server never offers, so that they hold without any effect.
+/// Options for features that this server never offers, so they can be accepted and ignored.
 const WITHOUT_EFFECT: [&str; 16] = [
     "restrict",
     "agent-forwarding",
@@ -59,7 +59,7 @@ const WITHOUT_EFFECT: [&str; 16] = [
     "tunnel",
 ];
 
-/// Reads all lines; comments and empty lines are no keys.
+/// Parses all lines, skipping comments and empty lines.
 pub fn parse_authorized_keys(text: &str) -> Vec<Result<AuthorizedKey, LineError>> {
     let lines = text.lines().map(str::trim).enumerate();
     let keys = lines.filter(|(_, line)| !line.is_empty() && !line.starts_with('#'));
@@ -101,12 +101,12 @@ fn parse_line(line: usize, text: &str) -> Result<AuthorizedKey, LineError> {
     Ok(found)
 }
 
-/// Whether a forced command is OpenSSH's SFTP server without a limit: `-R` makes it read-only, `-P` and `-p` restrict its requests.
+/// Whether a forced command is OpenSSH's SFTP server without restrictions. `-R` makes it read-only; `-P` and `-p` restrict its requests.
 fn is_plain_sftp(command: &str) -> bool {
     let mut words = command.split_whitespace();
     let program = words.next().and_then(|path| path.rsplit('/').next());
     let is_limit = |word: &str| {
-        // The value of these flags may follow them without a blank.
+        // These flags may be followed by their value without a space.
         let flags = word.strip_prefix('-').and_then(|flags| flags.split(['d', 'f', 'l', 'u']).next());
         flags.is_some_and(|flags| flags.contains(['R', 'P', 'p']))
     };
@@ -115,7 +115,7 @@ fn is_plain_sftp(command: &str) -> bool {
 
 type Options<'a> = Vec<(&'a str, Option<&'a str>)>;
 
-/// The options before the key, and the key. `None`: the quotes do not end.
+/// Splits a line into the options and the key. Returns `None` if a closing quote is missing.
 fn split_options(text: &str) -> Option<(Options<'_>, &str)> {
     let first = text.split(' ').next().unwrap_or_default();
     let is_key = ["ssh-", "ecdsa-", "sk-"].iter().any(|begin| first.starts_with(begin));
@@ -151,7 +151,7 @@ fn split_options(text: &str) -> Option<(Options<'_>, &str)> {
     Some((marks.windows(2).map(option).collect(), text[end..].trim_start()))
 }
 
-/// An address, a network, or an address whose last numbers are stars.
+/// Parses an address, a network, or an address that ends in `*` wildcards.
 pub fn network(pattern: &str) -> Option<String> {
     if pattern.parse::<std::net::IpAddr>().is_ok() || pattern.parse::<IpNet>().is_ok() {
         return Some(pattern.to_owned());
@@ -167,7 +167,7 @@ pub fn network(pattern: &str) -> Option<String> {
     network.parse::<IpNet>().ok().map(|_| network)
 }
 
-/// `YYYYMMDD`, with `HHMM` or `HHMMSS` behind it, and perhaps a Z. Read as UTC.
+/// Parses `YYYYMMDD`, optionally followed by `HHMM` or `HHMMSS` and a Z, as UTC.
 fn time_ms(text: &str) -> Option<u64> {
     let digits = text.strip_suffix('Z').unwrap_or(text);
     let form = match digits.len() {
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_that_cannot_be_kept_is_an_error() {
+    fn a_limit_that_cannot_be_enforced_is_an_error() {
         for (options, expected) in [
             ("from=\"*.example.com\"", "is neither an address nor a network"),
             ("from=\"!10.0.0.1\"", "is neither an address nor a network"),

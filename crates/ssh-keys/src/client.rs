@@ -1,4 +1,4 @@
-//! A key pair for a client: what `ssh-keygen` makes.
+//! Generates a key pair for a client, as `ssh-keygen` would.
 
 use russh::keys::key::safe_rng;
 use russh::keys::ssh_key::LineEnding;
@@ -7,13 +7,13 @@ use zeroize::Zeroizing;
 
 use crate::HostKeyError;
 
-/// Both halves in the form of OpenSSH.
+/// The private and the public key, in OpenSSH format.
 pub struct ClientKey {
     pub private: Zeroizing<String>,
     pub public: String,
 }
 
-/// An Ed25519 key without a passphrase.
+/// Generates an Ed25519 key without a passphrase.
 pub fn begin_client_key(comment: &str) -> Result<ClientKey, HostKeyError> {
     let made = |error: russh::keys::ssh_key::Error| HostKeyError::Made(error.to_string());
     let mut key = PrivateKey::random(&mut safe_rng(), Algorithm::Ed25519).map_err(made)?;

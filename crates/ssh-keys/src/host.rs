@@ -9,34 +9,32 @@ use zeroize::Zeroizing;
 
 use crate::public::{PublicKeyError, checked};
 
-/// Why there is no host key.
+/// An error in creating or importing a host key.
 #[derive(Debug, thiserror::Error)]
 pub enum HostKeyError {
-    #[error(
-        "the key cannot be read: give the private key of the host, such as ssh_host_ed25519_key, without a passphrase"
-    )]
+    #[error("the key cannot be read: give the host's private key, such as ssh_host_ed25519_key, without a passphrase")]
     Unreadable,
     #[error("this is the public key: give the file without .pub")]
     Public,
     #[error(transparent)]
     Refused(#[from] PublicKeyError),
-    #[error("no key could be made: {0}")]
+    #[error("cannot generate a key: {0}")]
     Made(String),
     #[error("the key cannot be sealed: {0}")]
     Seal(#[from] KeyError),
 }
 
-/// The context under which a host key is sealed.
+/// The context for sealing a host key.
 pub fn host_key_context(algorithm: &str) -> Vec<u8> {
     [b"flotilla v1 ssh host key ", algorithm.as_bytes()].concat()
 }
 
-/// The context under which the second factor of a partner is sealed.
+/// The context for sealing a partner's second factor.
 pub fn partner_factor_context(account: &AccountName) -> Vec<u8> {
     [b"flotilla v1 partner factor ", account.as_str().as_bytes()].concat()
 }
 
-/// The first keys of a cluster: Ed25519 for clients of today, ECDSA for those of the last fifteen years.
+/// Generates a cluster's initial keys: Ed25519 for current clients, and ECDSA for clients up to fifteen years old.
 pub fn begin_host_keys(secrets: &SecretSet, now_ms: u64) -> Result<Vec<SshHostKey>, HostKeyError> {
     let algorithms = [Algorithm::Ed25519, Algorithm::Ecdsa { curve: EcdsaCurve::NistP256 }];
     let make = |algorithm| {
@@ -46,7 +44,7 @@ pub fn begin_host_keys(secrets: &SecretSet, now_ms: u64) -> Result<Vec<SshHostKe
     algorithms.into_iter().map(make).collect()
 }
 
-/// A key of another server, whose partners have it in their lists.
+/// Imports the key of another server, which its partners already trust.
 pub fn import_host_key(
     text: &str,
     secrets: &SecretSet,
@@ -66,7 +64,7 @@ pub fn import_host_key(
 fn sealed(key: &PrivateKey, secrets: &SecretSet, added_by: &str, now_ms: u64) -> Result<SshHostKey, HostKeyError> {
     let public = checked(key.public_key())?;
     let algorithm = match key.algorithm() {
-        // One key for all its signatures.
+        // One RSA key serves all RSA signature algorithms.
         Algorithm::Rsa { .. } => "ssh-rsa".to_owned(),
         other => other.to_string(),
     };
@@ -83,7 +81,7 @@ fn sealed(key: &PrivateKey, secrets: &SecretSet, added_by: &str, now_ms: u64) ->
     })
 }
 
-/// `None`: it was sealed under a secret that this node does not have.
+/// Returns `None` if the key was sealed under a secret that this node does not have.
 pub fn open_host_key(key: &SshHostKey, secrets: &SecretSet) -> Option<PrivateKey> {
     let context = host_key_context(&key.algorithm);
     let keys = secrets.keys(Purpose::SealedValues);
@@ -98,7 +96,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn keys_open_under_their_secret_only() {
+    fn keys_can_be_unsealed_only_with_their_secret() {
         let secrets = || SecretSet::new(ClusterSecret::generate().unwrap());
         let (own, other) = (secrets(), secrets());
         let keys = begin_host_keys(&own, 7).unwrap();

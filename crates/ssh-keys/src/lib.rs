@@ -1,13 +1,13 @@
-//! SSH keys as people write them, and the host keys of the cluster.
+//! Parsing of SSH keys in the formats that users supply, and the host keys of the cluster.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `public` | a public key in the form of OpenSSH or of RFC 4716 |
-//! | `authorized_keys` | a file of them, with options |
-//! | `new_keys` | keys that somebody adds to an account |
-//! | `host` | the cluster's own keys: made, imported, sealed |
+//! | `public` | a public key in OpenSSH or RFC 4716 format |
+//! | `authorized_keys` | a file of public keys, with options |
+//! | `new_keys` | keys to be added to an account |
+//! | `host` | the cluster's own keys: generation, import and sealing |
 //! | `client` | a key pair for a client |
-//! | `private` | the private key with which a node logs in at a site |
+//! | `private` | the private key with which a node logs in to a site |
 
 mod authorized_keys;
 mod client;

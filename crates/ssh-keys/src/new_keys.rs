@@ -1,14 +1,14 @@
-//! Public keys that somebody adds to an account.
+//! Public keys to be added to an account.
 
 use flotilla_model::SshKey;
 
 use crate::authorized_keys::{AuthorizedKey, LineError, network, parse_authorized_keys};
 use crate::public::{PublicKeyError, parse_public_key};
 
-/// Text of keys, and limits that hold for all of them, unless a line has its own.
+/// The text of the keys, and the limits that apply to every line that does not have its own.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NewKeys<'a> {
-    /// One key, or a whole `authorized_keys`.
+    /// One key, or a whole `authorized_keys` file.
     pub text: &'a str,
     pub label: Option<&'a str>,
     pub networks: &'a [String],
@@ -17,7 +17,7 @@ pub struct NewKeys<'a> {
     pub now_ms: u64,
 }
 
-/// Why none of the keys is added.
+/// The reason why none of the keys is added.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NewKeysError {
     #[error(transparent)]
@@ -31,15 +31,15 @@ pub enum NewKeysError {
 }
 
 impl NewKeys<'_> {
-    /// All of them, or the reasons why one cannot be taken as it is meant.
+    /// Returns all the keys, or the reasons why some cannot be imported with their intended meaning.
     pub fn read(self) -> Result<Vec<SshKey>, NewKeysError> {
         let mut networks = Vec::new();
-        // Blank entries alone would lift the limit that they were meant to set.
+        // A list of only blank entries must be an error, or it would remove the limit that it was meant to set.
         let has_one = self.networks.iter().any(|text| !text.trim().is_empty());
         for text in self.networks.iter().map(|text| text.trim()).filter(|text| !text.is_empty() || !has_one) {
             networks.push(network(text).ok_or_else(|| NewKeysError::Network(text.to_owned()))?);
         }
-        // A single key may be broken into lines, and the error names no line.
+        // A single key may span several lines, so its errors have no line number.
         let lines = match parse_public_key(self.text) {
             Ok(key) => vec![Ok(AuthorizedKey { line: 1, key, networks: Vec::new(), expires_ms: None })],
             Err(error) => match parse_authorized_keys(self.text) {
@@ -77,7 +77,7 @@ mod tests {
     const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
 
     #[test]
-    fn one_key_or_a_file_of_them() {
+    fn a_single_key_and_a_file_of_keys_are_both_accepted() {
         let networks = ["10.0.0.*".to_owned(), " ".to_owned()];
         let read = |text: &str| NewKeys { text, networks: &networks, ..NewKeys::default() }.read();
         let one = read(&format!("{KEY} ann@north")).unwrap();
@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_kept_is_named() {
+    fn errors_name_the_input_that_cannot_be_imported() {
         let refusal = |keys: NewKeys<'_>| keys.read().unwrap_err().to_string();
         let plain = NewKeys { text: KEY, ..NewKeys::default() };
         for label in ["a\nb", "a\rb", "a\u{2028}b", "\u{1b}[2J"] {

@@ -1,4 +1,4 @@
-//! The private key with which a node logs in at a site, in the forms of OpenSSH, OpenSSL and PuTTY.
+//! The private key with which a node logs in to a site, in OpenSSH, OpenSSL or PuTTY format.
 //!
 //! A passphrase is used once, when the key is stored. The key is then sealed like any other secret.
 
@@ -11,34 +11,34 @@ use russh::keys::{Algorithm, PrivateKey, decode_secret_key};
 use zeroize::Zeroizing;
 
 const PUTTY: &str = "PuTTY-User-Key-File-";
-// The limits are some seconds of work. The defaults of ssh-keygen and PuTTYgen ask for a tenth of a second.
+// These limits allow a few seconds of work. The defaults of ssh-keygen and PuTTYgen take a tenth of a second.
 const BCRYPT_ROUNDS_MAX: u32 = 1000;
 const ARGON2_KIB_MAX: u64 = 128 << 10;
 const ARGON2_WORK_KIB_MAX: u64 = 4 << 20;
 
-/// Why a text gives no key.
+/// The reason why a text cannot be read as a private key.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoginKeyError {
     #[error("this is a public key; give the private one")]
     Public,
-    #[error("this is no private key of RSA, ECDSA or Ed25519 in the form of OpenSSH, PEM or PuTTY")]
+    #[error("this is not an RSA, ECDSA or Ed25519 private key in OpenSSH, PEM or PuTTY format")]
     Unreadable,
     #[error("the key is encrypted; give its passphrase too")]
     PassphraseNeeded,
-    #[error("the passphrase does not open the key")]
+    #[error("the passphrase does not decrypt the key")]
     WrongPassphrase,
-    #[error("opening the key would take too much work; remove the passphrase from a copy, and give that")]
+    #[error("decrypting the key would take too much work; give a copy of the key without a passphrase")]
     TooCostly,
-    #[error("the cipher of the key is not supported; remove the passphrase from a copy, and give that")]
+    #[error("the key's cipher is not supported; give a copy of the key without a passphrase")]
     UnknownCipher,
 }
 
-/// Tells the file of a key from a password.
+/// Distinguishes a key file from a password.
 pub fn is_private_key(secret: &str) -> bool {
     secret.contains("-----BEGIN ") || secret.contains(PUTTY)
 }
 
-/// Returns the key in the form of OpenSSH, without a passphrase.
+/// Returns the key in OpenSSH format, without a passphrase.
 pub fn unlock_private_key(text: &str, passphrase: Option<&str>) -> Result<Zeroizing<String>, LoginKeyError> {
     let text = Zeroizing::new(text.trim().replace("\r\n", "\n"));
     let key = if text.starts_with(PUTTY) { from_putty(&text, passphrase)? } else { from_pem(&text, passphrase)? };
@@ -99,7 +99,7 @@ fn from_pem(text: &str, passphrase: Option<&str>) -> Result<PrivateKey, LoginKey
     }
 }
 
-/// Opens a block whose header `DEK-Info` has the cipher and its initialisation vector (RFC 1421).
+/// Decrypts a block whose `DEK-Info` header gives the cipher and its initialisation vector (RFC 1421).
 fn decrypt_older_pem(header: &str, sealed: &[u8], passphrase: &str) -> Result<Zeroizing<Vec<u8>>, LoginKeyError> {
     let (cipher, vector) = header.split_once(',').ok_or(LoginKeyError::Unreadable)?;
     let vector = hex::decode(vector.trim()).map_err(|_| LoginKeyError::Unreadable)?;
@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_real_programs_open_with_their_passphrase_only() {
+    fn keys_from_real_programs_decrypt_only_with_their_passphrase() {
         let folder = tempfile::tempdir().unwrap();
         let folder = folder.path();
         let keygen =

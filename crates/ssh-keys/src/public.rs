@@ -1,4 +1,4 @@
-//! A public key as text.
+//! Parses public keys from text.
 
 use russh::keys::{Algorithm, HashAlg, PublicKey};
 
@@ -7,36 +7,36 @@ const RSA_BITS_MIN: usize = 2048;
 const RFC_4716_BEGIN: &str = "---- BEGIN SSH2 PUBLIC KEY ----";
 const RFC_4716_END: &str = "---- END SSH2 PUBLIC KEY ----";
 
-/// Why a text is no public key that can be used.
+/// The reason why a text is not a usable public key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PublicKeyError {
     #[error("the text is empty: paste the line from the file that ends with .pub")]
     Empty,
     #[error("this is a private key: keep it secret, and send the file that ends with .pub instead")]
     Private,
-    #[error("this is a certificate: name its CA in Sftp.certificateAuthorities instead")]
+    #[error("this is a certificate: add its CA to Sftp.certificateAuthorities instead")]
     Certificate,
-    #[error("there is more text behind the first line: give one key")]
+    #[error("there is more text after the first line: give only one key")]
     Several,
-    #[error("this is not an SSH public key: it begins with its algorithm, such as ssh-ed25519")]
+    #[error("this is not an SSH public key, which begins with its algorithm, such as ssh-ed25519")]
     Malformed,
-    #[error("keys of the algorithm {0} are not accepted: make one with ssh-keygen -t ed25519")]
+    #[error("{0} keys are not accepted: generate one with ssh-keygen -t ed25519")]
     Algorithm(String),
-    #[error("an RSA key needs at least {RSA_BITS_MIN} bits, and this one has {0}")]
+    #[error("an RSA key needs at least {RSA_BITS_MIN} bits, but this one has {0}")]
     ShortRsa(usize),
 }
 
-/// A public key, checked.
+/// A validated public key.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PublicKeyText {
     /// Algorithm and Base64, without a comment.
     pub public: String,
     pub fingerprint: String,
-    /// The text behind the key: often the owner and the machine.
+    /// The text after the key, which often names the owner and the machine.
     pub comment: String,
 }
 
-/// Reads a line of OpenSSH, or the form of RFC 4716 in which PuTTY and Tectia export keys.
+/// Parses an OpenSSH line, or the RFC 4716 format in which PuTTY and Tectia export keys.
 pub fn parse_public_key(text: &str) -> Result<PublicKeyText, PublicKeyError> {
     let text = text.trim();
     if text.is_empty() {
@@ -48,11 +48,11 @@ pub fn parse_public_key(text: &str) -> Result<PublicKeyText, PublicKeyError> {
     if text.starts_with(RFC_4716_BEGIN) {
         return from_rfc_4716(text);
     }
-    // The second key of a file is no comment of the first.
+    // A second key must not be mistaken for the first key's comment.
     if text.split_once('\n').is_some_and(|(first, _)| PublicKey::from_openssh(first.trim()).is_ok()) {
         return Err(PublicKeyError::Several);
     }
-    // Mail programs break long lines.
+    // Mail programs wrap long lines.
     let joined: String = text.split_whitespace().collect::<Vec<_>>().join(" ");
     let (algorithm, rest) = joined.split_once(' ').ok_or(PublicKeyError::Malformed)?;
     if algorithm.contains("-cert-v01@") {
@@ -119,7 +119,7 @@ mod tests {
     const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
 
     #[test]
-    fn a_key_reads_the_same_however_it_was_pasted() {
+    fn a_key_is_parsed_the_same_however_it_was_pasted() {
         let plain = parse_public_key(KEY).unwrap();
         assert!(plain.fingerprint.starts_with("SHA256:"), "{}", plain.fingerprint);
         assert_eq!((plain.public.as_str(), plain.comment.as_str()), (KEY, ""));
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn other_texts_are_refused_with_their_reason() {
+    fn other_texts_are_refused_with_a_reason() {
         for (text, expected) in [
             ("", PublicKeyError::Empty),
             ("-----BEGIN OPENSSH PRIVATE KEY-----\nb3Bl\n-----END OPENSSH PRIVATE KEY-----", PublicKeyError::Private),
