@@ -1,8 +1,9 @@
-//! XML from outside, parsed with bounded stack, memory and time.
+//! Parses untrusted XML with bounded stack, memory and time.
 //!
-//! The parser recurses for each level of nesting, and its work grows with the square of an element's attributes, of the namespaces in
-//! scope, and of adjacent CDATA sections. So one pass without recursion measures the markup first. It does not check that the text is
-//! well-formed; up to the parser's first error, both divide the text in the same way. The caller limits the length of the text.
+//! The parser recurses for each level of nesting, and its work is quadratic in the number of an element's attributes, of namespaces in
+//! scope, and of adjacent CDATA sections. A non-recursive pass therefore measures the markup first. That pass does not check that the text
+//! is well-formed, but it splits the text in the same way as the parser up to the parser's first error. The caller limits the length of the
+//! text.
 
 #[cfg(test)]
 mod tests;
@@ -10,14 +11,14 @@ mod tests;
 use roxmltree::{Document, ParsingOptions};
 
 const DEPTH_MAX: usize = 32;
-/// Attributes of one element, including its declarations of namespaces.
+/// The maximum number of attributes per element, including namespace declarations.
 const ATTRIBUTES_MAX: usize = 32;
-/// Declarations of an element and of the elements around it.
+/// The maximum number of namespace declarations on an element and its ancestors.
 const NAMESPACES_MAX: usize = 64;
 const NAMESPACE_BYTES_MAX: usize = 1024;
-/// The name of an element or attribute, with its prefix.
+/// The maximum length of an element or attribute name, including its prefix.
 const NAME_BYTES_MAX: usize = 256;
-/// Sections between two tags.
+/// The maximum number of CDATA sections between two tags.
 const CDATA_SECTIONS_MAX: usize = 32;
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -36,13 +37,14 @@ pub enum XmlError {
     NameTooLong,
     #[error("a text has more than {CDATA_SECTIONS_MAX} CDATA sections")]
     TooManySections,
-    #[error("declarations of document types and entities are not allowed")]
+    #[error("document type and entity declarations are not allowed")]
     Declaration,
     #[error("{0}")]
     Malformed(String),
 }
 
-/// Parses a document. `nodes_max` limits each of these: tags, nodes, attributes, and namespaces in scope of declaring elements.
+/// Parses a document. `nodes_max` separately limits the numbers of tags, nodes and attributes, and the total of the namespaces in scope of
+/// all elements that declare one.
 pub fn parse(text: &str, nodes_max: u32) -> Result<Document<'_>, XmlError> {
     measure(text, nodes_max)?;
     let options = ParsingOptions { allow_dtd: false, nodes_limit: nodes_max };
@@ -93,16 +95,16 @@ fn measure(text: &str, nodes_max: u32) -> Result<(), XmlError> {
 }
 
 struct StartTag<'a> {
-    /// The number of namespaces that it declares.
+    /// The number of namespaces that the tag declares.
     namespaces: usize,
     /// The tag ends with `/>`.
     is_empty: bool,
-    /// The text behind the tag.
+    /// The text after the tag.
     rest: &'a str,
 }
 
 impl<'a> StartTag<'a> {
-    /// `text` begins behind the `<`.
+    /// `text` starts after the `<`.
     fn read(text: &'a str) -> Result<Self, XmlError> {
         let (mut rest, mut namespaces) = (text, 0);
         for _ in 0..=ATTRIBUTES_MAX {

@@ -18,7 +18,7 @@ fn check_limit(limit: usize, error: XmlError, document: impl Fn(usize) -> String
 }
 
 #[test]
-fn no_markup_hides_nesting() {
+fn nesting_cannot_be_hidden_by_markup() {
     for level in [
         "<a>",
         "<a\n>",
@@ -40,7 +40,7 @@ fn no_markup_hides_nesting() {
 }
 
 #[test]
-fn siblings_and_quoted_tags_are_not_nesting() {
+fn siblings_and_quoted_tags_do_not_count_as_nesting() {
     let siblings = "<b/><b c='>' /><b></b><!-- <b> --><![CDATA[<b>]]><?p <b>?>".repeat(100);
     assert_eq!(outcome(&format!("\u{feff}<a>{siblings}</a>")), Ok(()));
 }
