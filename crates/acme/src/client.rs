@@ -80,7 +80,7 @@ async fn read(body: reqwest::Body) -> Result<Bytes, Error> {
     let mut read = BytesMut::new();
     while let Some(chunk) = response.chunk().await.map_err(failed)? {
         if read.len() + chunk.len() > ANSWER_MAX_BYTES {
-            return Err(Error::Other(format!("the answer is longer than {ANSWER_MAX_BYTES} bytes").into()));
+            return Err(Error::Other(format!("the response is longer than {ANSWER_MAX_BYTES} bytes").into()));
         }
         read.extend_from_slice(&chunk);
     }

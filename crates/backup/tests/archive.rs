@@ -177,7 +177,7 @@ fn errors_describe_the_problem() {
         (written(&newer, None, None, &files()), None, "a newer version"),
         (written(&beginning(), None, None, &files()[1..]), None, "lacks the contents of 1 files"),
         (b"something else".repeat(99), None, ""),
-        (Vec::new(), None, "not a backup"),
+        (Vec::new(), None, "not a Flotilla backup"),
     ] {
         let error = read_back(&archive, password.map(Arc::as_ref)).err().unwrap().to_string();
         assert!(error.contains(said), "{said}: {error}");

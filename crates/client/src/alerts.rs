@@ -339,7 +339,7 @@ mod tests {
         assert_eq!(told(&found), ["ft3 has been down for 4 min. Partners are served by the other 2 nodes."]);
         found.nodes[1].is_up = false;
         found.primary = None;
-        let no_majority = "The cluster has no majority. Nothing can be changed and uploads are refused until a majority of the nodes runs.";
+        let no_majority = "The cluster has no majority. Nothing can be changed and uploads are refused until a majority of the nodes is running.";
         assert_eq!(told(&found), [no_majority, "ft2 has been down for 4 min.", "ft3 has been down for 4 min."]);
     }
 
@@ -352,7 +352,7 @@ mod tests {
         found.nodes[1].link =
             Some(LinkStatus { is_connected: false, round_trip_us: None, heard_ms_ago: None, reconnects: 0, failure });
         let expected = [
-            "Node 2 cannot be reached from node 1: connection refused. New files get their copies on other nodes.",
+            "Node 2 cannot be reached from node 1: connection refused. New files are copied to other nodes instead.",
             "1 event has failed. Retry or discard them.",
         ];
         assert_eq!(told(&found), expected);

@@ -24,7 +24,7 @@ const LENGTH_MAX: usize = 256;
 pub enum LocalTokenError {
     #[error("the admin token {path} cannot be read or written: {source}; the node creates it when it starts", path = .path.display())]
     File { path: PathBuf, source: io::Error },
-    #[error("the admin token {path} is readable by other users (mode {mode:o}); run chmod 600 on it", path = .path.display())]
+    #[error("the admin token {path} may be read by others (mode {mode:o}); run chmod 600 on it", path = .path.display())]
     Permissions { path: PathBuf, mode: u32 },
     #[error("the admin token {path} is damaged; remove it and start the node again", path = .path.display())]
     Damaged { path: PathBuf },

@@ -208,10 +208,10 @@ mod tests {
         }
         for (text, cause) in [
             (" \n", "the file is empty"),
-            ("EventQueue.maxRetryCount = 7\n", "outside of [cluster]"),
-            ("[cluster]\nA.b = [7]\n", "a wrong kind"),
-            ("[cluster]\n\"A.b\" = 7\nA.b = 8\n", "A.b stands there twice"),
-            ("[node]\n2 = 7\n", "node.2 is one value"),
+            ("EventQueue.maxRetryCount = 7\n", "is outside [cluster]"),
+            ("[cluster]\nA.b = [7]\n", "the wrong type"),
+            ("[cluster]\n\"A.b\" = 7\nA.b = 8\n", "A.b appears twice"),
+            ("[node]\n2 = 7\n", "node.2 is a value, not a section"),
         ] {
             let refused = ParameterFile::parse(text).unwrap_err().to_string();
             assert!(refused.contains(cause), "{text}: {refused}");
@@ -241,7 +241,7 @@ mod tests {
         for part in [
             "did you mean EventQueue.maxRetryCount",
             "write 5 to 86400 s",
-            "not the id of a node",
+            "not a valid node id",
             "one value for the whole",
         ] {
             assert!(all.contains(part), "{part} is missing in {all}");

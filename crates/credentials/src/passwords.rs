@@ -317,7 +317,7 @@ mod tests {
             (format!("$argon2id$v=19$m=1,t=1,p=1{rest}"), ""),
         ] {
             let error = check_hash(&hash).unwrap_err().to_string();
-            assert!(error.contains("is not taken") && error.contains(reason), "{hash}: {error}");
+            assert!(error.contains("is not accepted") && error.contains(reason), "{hash}: {error}");
         }
     }
 

@@ -21,7 +21,7 @@ pub enum Refusal {
     ShutOut(&'static str),
     #[error("the person is in no group that the integration maps")]
     NoGroup,
-    #[error("{name:?} is not a valid name here: {reason}")]
+    #[error("{name:?} cannot be used as a name here: {reason}")]
     Name { name: String, reason: String },
     #[error("the name {0} is in use and does not come from the directory")]
     Taken(AccountName),

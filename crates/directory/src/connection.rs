@@ -1,4 +1,4 @@
-//! One connection to a directory. Nothing except the StartTLS request is sent before TLS.
+//! One connection to a directory. Nothing except the `StartTLS` request is sent before TLS.
 
 use std::sync::Arc;
 use std::time::Duration;

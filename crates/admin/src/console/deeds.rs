@@ -136,7 +136,7 @@ mod tests {
         assert_eq!(told("parameter.set", Some("6"), Some("8")), "changed x from 6 to 8");
         assert_eq!(told("parameter.set", Some("6"), None), "reset x to its default");
         assert_eq!(told("account.put-with-password", None, Some("enabled")), "added the partner x");
-        assert_eq!(told("member.leave", None, None), "drains x to remove it");
+        assert_eq!(told("member.leave", None, None), "started draining x for removal");
         assert_eq!(told("new.thing", None, None), "new.thing x");
     }
 

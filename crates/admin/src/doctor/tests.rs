@@ -120,7 +120,7 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
     (|found| found.disk.sync_us = Some(80_000), "disk", Warning, "80.0 ms"),
     (|found| found.disk.free_bytes = 1 << 30, "disk", Warning, "1024 MiB free"),
     (|found| found.disk.free_bytes = 1 << 20, "disk", Failed, "1 MiB free"),
-    (|found| found.disk = DiskFacts::default(), "disk", Failed, "takes no writes"),
+    (|found| found.disk = DiskFacts::default(), "disk", Failed, "is not writable"),
     (|found| found.process = using(700), "memory", Warning, "700 of 1000 MiB"),
     (|found| found.process = using(900), "memory", Failed, "(90 %)"),
     (|found| found.snapshot_failure = Some("bad checksum".to_owned()), "snapshot", Failed, "bad checksum"),
@@ -128,21 +128,26 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
     (|found| lacking(found, |facts| &mut facts.only_copy_lost), "contents", Failed, "alice/order"),
     (|found| lacking(found, |facts| &mut facts.copy_lost), "contents", Warning, "alice/order"),
     (|found| found.contents = Some(Err("too slow".to_owned())), "contents", Warning, "not checked: too slow"),
-    (|found| found.certificate.not_after_ms = NOW_MS + 3 * DAY_MS, "certificates", Warning, "ends in 3 days"),
-    (|found| found.certificate.not_after_ms = NOW_MS - 1, "certificates", Failed, "has ended"),
-    (|found| found.authorities[0].not_after_ms = NOW_MS + DAY_MS, "certificates", Warning, "the CA CN=ft1 ends in 1"),
+    (|found| found.certificate.not_after_ms = NOW_MS + 3 * DAY_MS, "certificates", Warning, "expires in 3 days"),
+    (|found| found.certificate.not_after_ms = NOW_MS - 1, "certificates", Failed, "expired at"),
+    (
+        |found| found.authorities[0].not_after_ms = NOW_MS + DAY_MS,
+        "certificates",
+        Warning,
+        "the CA CN=ft1 expires in 1",
+    ),
     (|found| found.certificate.alias = "old".to_owned(), "certificates", Failed, "Cluster.Crypto.Alias is \"mesh\""),
     (
         |found| found.ports[0].certificate.alias = "old".to_owned(),
         "certificates",
         Failed,
-        "the port for partners shows the certificate \"old\", and \"site\" is asked for",
+        "the port for partners presents the certificate \"old\", but \"site\" is configured",
     ),
     (
         |found| found.ports[0].certificate.not_after_ms = NOW_MS + 3 * DAY_MS,
         "certificates",
         Warning,
-        "the certificate for partners CN=ft1 ends in 3 days",
+        "the certificate for partners CN=ft1 expires in 3 days",
     ),
     (|found| found.ports[0].is_for_browsers = false, "certificates", Warning, "browsers do not support"),
     (|found| found.targets[0].addresses = Err("NXDOMAIN".to_owned()), "names", Failed, "does not resolve: NXDOMAIN"),
@@ -191,8 +196,8 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
         Failed,
         "does not accept the certificate mesh of node 2: UnknownIssuer",
     ),
-    (|found| found.secret_fingerprint = "bb".to_owned(), "agreement", Failed, "secret bb, most have aa"),
-    (|found| found.servers.reverse(), "agreement", Warning, "servers list 2, 1, most have 1, 2"),
+    (|found| found.secret_fingerprint = "bb".to_owned(), "agreement", Failed, "secret bb, but most nodes have aa"),
+    (|found| found.servers.reverse(), "agreement", Warning, "servers list 2, 1, but most nodes have 1, 2"),
     (|found| found.version = "2.0.0".to_owned(), "versions", Warning, "runs version 2.0.0"),
 ];
 
@@ -239,7 +244,9 @@ fn a_certificate_that_no_node_accepts_is_reported_once() {
         [examined(1, refused("is revoked")), examined(2, refused("is revoked")), examined(3, Err("down".to_owned()))];
     let found = told(&revoked);
     assert_eq!(found.len(), 2, "{found:?}");
-    assert!(found.iter().any(|(node, text)| *node == 2 && text.contains("no node that was asked accepts: is revoked")));
+    assert!(
+        found.iter().any(|(node, text)| *node == 2 && text.contains("none of the examined nodes accepts: is revoked"))
+    );
     let all = diagnose(&revoked);
     let of_node_2 = all.iter().filter(|one| one.node == NodeId(2) && one.check == "certificates");
     let of_node_2: Vec<_> = of_node_2.map(|one| (one.level, one.mend.as_deref())).collect();
@@ -252,7 +259,7 @@ fn a_certificate_that_no_node_accepts_is_reported_once() {
     ended.certificate.not_after_ms = NOW_MS - 1;
     let found = told(&[examined(1, refused("expired")), examined(2, Ok(ended))]);
     assert_eq!(found.len(), 1, "{found:?}");
-    assert!(found[0].1.contains("has ended"));
+    assert!(found[0].1.contains("expired at"));
 }
 
 #[test]
@@ -278,7 +285,7 @@ fn the_node_whose_state_differs_is_reported() {
     };
     assert_eq!(named(&[examined(1, &[]), examined(2, &[])]), []);
     let odd = [examined(1, &[3]), examined(2, &[3]), examined(3, &[1, 2])];
-    let detail = "at index 37 of the log its state differs from that of node 1, 2".to_owned();
+    let detail = "at log index 37, its state differs from that of node 1, 2".to_owned();
     assert_eq!(named(&odd), [(3, detail)]);
     assert_eq!(named(&[examined(1, &[2]), examined(2, &[])]).len(), 2, "of two, nobody knows which is right");
 }

@@ -27,7 +27,7 @@ pub(super) fn add(routes: &mut Routes) {
     );
     routes
         .post("/cluster/backup/state", state)
-        .named("backUpState", "The replicated state, as nodes write it into snapshots")
+        .named("backUpState", "The replicated state, in the format of the nodes' snapshots")
         .answers_as(StatusCode::OK, STATE, "The state")
         .answers_header(StatusCode::OK, LOG_INDEX_HEADER, "The log index at which the state was captured");
     routes

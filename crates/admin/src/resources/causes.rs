@@ -117,7 +117,7 @@ pub(super) fn cause(reason: &str) -> String {
         digits.clear();
         cause.push(character);
     }
-    // Remove the terminator that was added to end the last number.
+    // Remove the character that was appended to end the last number.
     cause.pop();
     cause
 }

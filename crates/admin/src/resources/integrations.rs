@@ -122,7 +122,7 @@ pub(crate) async fn change(
     if let Some(former) = former.filter(|former| former.kind != kind && (is_service(kind) || is_service(&former.kind)))
     {
         return Err(
-            ApiError::invalid("name", format!("{name} is a {} already", former.kind)).mend("choose another name")
+            ApiError::invalid("name", format!("{name} is already a {}", former.kind)).mend("choose another name")
         );
     }
     let mut integration = Integration {

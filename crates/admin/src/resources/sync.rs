@@ -261,6 +261,6 @@ mod tests {
         let apart = digests(&[(1, &[(480, "a")]), (2, &[(16, "q")]), (3, &[])]);
         assert_eq!(most_common_index(&apart), None);
         let told = no_index(&apart).detail;
-        assert!(told.ends_with("node 1 is at 480, node 2 is at 16, node 3 gives no answer"), "{told}");
+        assert!(told.ends_with("node 1 is at 480, node 2 is at 16, node 3 does not respond"), "{told}");
     }
 }

@@ -148,12 +148,13 @@ async fn a_switch_that_would_lock_people_out_is_refused() {
             problem.detail.clone()
         }
     };
-    let lacks_name = "node 1 (node-1) has a certificate files that does not name node-1, by which operators reach it";
+    let lacks_name =
+        "node 1 (node-1) has a certificate files that does not cover node-1, which operators use to reach the node";
     for (name, value, expected) in [
         (ALIAS, "files", lacks_name),
-        ("Admin.Crypto.Alias", "site", "does not name node-1"),
-        (ALIAS, "ed25519", "Ed25519, which browsers do not support"),
-        ("Gateway.Crypto.Alias", "ed25519", "Ed25519, which browsers do not support"),
+        ("Admin.Crypto.Alias", "site", "does not cover node-1"),
+        (ALIAS, "ed25519", "Ed25519 key or signature, which browsers do not support"),
+        ("Gateway.Crypto.Alias", "ed25519", "Ed25519 key or signature, which browsers do not support"),
         (ALIAS, "public", "a CA that the cluster does not trust"),
         ("Gateway.Crypto.Alias", "nothing", "has no certificate nothing"),
         // Partners connect to a name that no node has, and use their own trust stores.

@@ -121,7 +121,7 @@ async fn the_form_for_a_new_account_never_changes_an_existing_one() {
     let refused = make("ann", PASSWORD).await;
     assert_eq!(refused.status(), StatusCode::CONFLICT);
     let text = refused.text().await.unwrap();
-    assert!(text.contains("this name exists already") && !text.contains("condition"), "{text}");
+    assert!(text.contains("this name already exists") && !text.contains("condition"), "{text}");
     assert_eq!(account(&harness, "ann"), ann);
     // The same applies to administrators.
     let fields = [("name", "auditor"), ("role", "administrator"), ("password", PASSWORD)];

@@ -41,7 +41,7 @@ async fn a_limit_without_effect_is_refused() {
         (json!({"networks": [" "]}), "neither an address"),
         (rules(&["in=upload-only, out"]), "contains another rule"),
         (rules(&["in/*"]), "wildcard"),
-        (rules(&["\u{e4}", "a\u{308}"]), "named twice"),
+        (rules(&["\u{e4}", "a\u{308}"]), "listed twice"),
     ] {
         let of_account = client.put_account("ann", &document(change.clone()), None).await;
         for refusal in [of_account, client.put_group("banks", &document(change), None).await] {

@@ -51,7 +51,7 @@ async fn every_kind_of_credential_is_recorded_without_its_secret() {
         ("administrator root", "the token has expired", "token nightly"),
         ("administrator (no name)", "the token is unknown", ""),
         ("administrator nobody", "no administrator has this name", ""),
-        ("administrator (no name)", "registered for no administrator", "certificate "),
+        ("administrator (no name)", "not registered to any administrator", "certificate "),
         ("administrator auditor", "is disabled", registered.fingerprint.as_str()),
         ("administrator auditor", "the administrator is disabled", ""),
         ("administrator root", "wrong password", ""),

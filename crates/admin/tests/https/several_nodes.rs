@@ -56,7 +56,7 @@ async fn a_change_whose_response_is_lost_has_an_unknown_outcome() {
     let error = several.set_parameter(PARAMETER, Some("7"), None).await.unwrap_err();
     assert!(matches!(error, ClientError::Unanswered { .. }) && !error.is_retryable(), "{error}");
     let text = error.to_string();
-    assert!(text.contains("gave no answer in time") && text.contains("may have been made"), "{text}");
+    assert!(text.contains("did not respond in time") && text.contains("may have been made"), "{text}");
     harness.log.hold(false);
     harness.stop().await;
 }

@@ -250,12 +250,12 @@ mod tests {
             ("in=rw/out=none", "in=rw/out"),
             ("in=list,read out=none", "read out=none"),
             ("in,out=none", "\"in\" names no rights"),
-            ("in=none,out,old=none", "none stands alone"),
+            ("in=none,out,old=none", "none cannot be combined"),
             ("in=list;read", "\"read\" names no rights"),
             ("in==none", "ambiguous"),
             ("'in'=none", "ambiguous"),
             ("in / old=none", "ambiguous"),
-            ("\"in=none", "do not end"),
+            ("\"in=none", "closing quote is missing"),
         ] {
             let error = FolderRightsView::parse_list(text).unwrap_err();
             assert!(error.contains(named), "{text}: {error}");
