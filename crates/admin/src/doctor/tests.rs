@@ -1,4 +1,4 @@
-//! Cases: facts go in, findings come out.
+//! Table-driven tests that map facts to findings.
 
 use flotilla_client::api::FindingLevel::{Failed, Warning};
 use flotilla_client::api::{Finding, FindingLevel, ProcessStatus};
@@ -74,7 +74,7 @@ fn accepted(node: u64, refusal: Option<&str>) -> MemberCertificate {
     MemberCertificate { node: NodeId(node), alias: "mesh".to_owned(), refusal: refusal.map(str::to_owned) }
 }
 
-/// The port of node 1 for the other nodes, as node 1 itself sees it.
+/// The cluster port of node 1, as seen by node 1 itself.
 fn own_target(resolves: Result<(), &str>, connects: Result<(), &str>) -> TargetFacts {
     let well = target(TargetKind::Cluster, "ft1.example.org");
     TargetFacts {
@@ -95,7 +95,7 @@ fn examined(node: u64, found: Result<Examination, String>) -> Examined {
     Examined { node: NodeId(node), found, asked_ms: NOW_MS, round_trip_ms: 10, renewed_aliases: Vec::new() }
 }
 
-/// The findings when node 1 is changed so, and nodes 2 and 3 are well.
+/// The findings when `change` is applied to node 1, and nodes 2 and 3 are healthy.
 fn with(change: impl FnOnce(&mut Examination)) -> Vec<Finding> {
     let mut first = well();
     change(&mut first);
@@ -104,7 +104,7 @@ fn with(change: impl FnOnce(&mut Examination)) -> Vec<Finding> {
 }
 
 #[test]
-fn a_cluster_that_is_well_is_told_so() {
+fn a_healthy_cluster_is_reported_as_healthy() {
     assert_eq!(with(|_| {}), []);
     let all = diagnose(&[examined(1, Ok(well()))]);
     let checks: Vec<_> = all.iter().map(|finding| finding.check.as_str()).collect();
@@ -120,7 +120,7 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
     (|found| found.disk.sync_us = Some(80_000), "disk", Warning, "80.0 ms"),
     (|found| found.disk.free_bytes = 1 << 30, "disk", Warning, "1024 MiB free"),
     (|found| found.disk.free_bytes = 1 << 20, "disk", Failed, "1 MiB free"),
-    (|found| found.disk = DiskFacts::default(), "disk", Failed, "takes no writes"),
+    (|found| found.disk = DiskFacts::default(), "disk", Failed, "is not writable"),
     (|found| found.process = using(700), "memory", Warning, "700 of 1000 MiB"),
     (|found| found.process = using(900), "memory", Failed, "(90 %)"),
     (|found| found.snapshot_failure = Some("bad checksum".to_owned()), "snapshot", Failed, "bad checksum"),
@@ -128,21 +128,26 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
     (|found| lacking(found, |facts| &mut facts.only_copy_lost), "contents", Failed, "alice/order"),
     (|found| lacking(found, |facts| &mut facts.copy_lost), "contents", Warning, "alice/order"),
     (|found| found.contents = Some(Err("too slow".to_owned())), "contents", Warning, "not checked: too slow"),
-    (|found| found.certificate.not_after_ms = NOW_MS + 3 * DAY_MS, "certificates", Warning, "ends in 3 days"),
-    (|found| found.certificate.not_after_ms = NOW_MS - 1, "certificates", Failed, "has ended"),
-    (|found| found.authorities[0].not_after_ms = NOW_MS + DAY_MS, "certificates", Warning, "the CA CN=ft1 ends in 1"),
+    (|found| found.certificate.not_after_ms = NOW_MS + 3 * DAY_MS, "certificates", Warning, "expires in 3 days"),
+    (|found| found.certificate.not_after_ms = NOW_MS - 1, "certificates", Failed, "expired at"),
+    (
+        |found| found.authorities[0].not_after_ms = NOW_MS + DAY_MS,
+        "certificates",
+        Warning,
+        "the CA CN=ft1 expires in 1",
+    ),
     (|found| found.certificate.alias = "old".to_owned(), "certificates", Failed, "Cluster.Crypto.Alias is \"mesh\""),
     (
         |found| found.ports[0].certificate.alias = "old".to_owned(),
         "certificates",
         Failed,
-        "the port for partners shows the certificate \"old\", and \"site\" is asked for",
+        "the port for partners presents the certificate \"old\", but \"site\" is configured",
     ),
     (
         |found| found.ports[0].certificate.not_after_ms = NOW_MS + 3 * DAY_MS,
         "certificates",
         Warning,
-        "the certificate for partners CN=ft1 ends in 3 days",
+        "the certificate for partners CN=ft1 expires in 3 days",
     ),
     (|found| found.ports[0].is_for_browsers = false, "certificates", Warning, "browsers do not support"),
     (|found| found.targets[0].addresses = Err("NXDOMAIN".to_owned()), "names", Failed, "does not resolve: NXDOMAIN"),
@@ -191,13 +196,13 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
         Failed,
         "does not accept the certificate mesh of node 2: UnknownIssuer",
     ),
-    (|found| found.secret_fingerprint = "bb".to_owned(), "agreement", Failed, "secret bb, most have aa"),
-    (|found| found.servers.reverse(), "agreement", Warning, "servers list 2, 1, most have 1, 2"),
+    (|found| found.secret_fingerprint = "bb".to_owned(), "agreement", Failed, "secret bb, but most nodes have aa"),
+    (|found| found.servers.reverse(), "agreement", Warning, "servers list 2, 1, but most nodes have 1, 2"),
     (|found| found.version = "2.0.0".to_owned(), "versions", Warning, "runs version 2.0.0"),
 ];
 
 #[test]
-fn each_fault_is_found_with_its_mend() {
+fn each_fault_is_reported_with_its_remedy() {
     for (change, check, level, part) in FAULTS {
         let found = with(change);
         let [finding] = found.as_slice() else { panic!("{part}: {found:?}") };
@@ -207,7 +212,7 @@ fn each_fault_is_found_with_its_mend() {
 }
 
 #[test]
-fn what_does_no_harm_is_no_fault() {
+fn harmless_conditions_are_not_faults() {
     assert_eq!(with(|found| found.targets[0].reverse = Ok("FT2".to_owned())), [], "the short name");
     assert_eq!(with(|found| found.targets[1].reverse = Err("none".to_owned())), [], "of an integration");
     let by_address = |found: &mut Examination| {
@@ -218,14 +223,14 @@ fn what_does_no_harm_is_no_fault() {
 }
 
 #[test]
-fn a_node_that_gives_no_answer_is_named() {
+fn an_unresponsive_node_is_reported() {
     let found = diagnose(&[examined(1, Ok(well())), examined(2, Err("not connected".to_owned()))]);
     let reach = found.iter().find(|finding| finding.check == "reach").unwrap();
     assert_eq!((reach.node, reach.level), (NodeId(2), FindingLevel::Failed));
 }
 
 #[test]
-fn a_certificate_that_nobody_accepts_is_told_once() {
+fn a_certificate_that_no_node_accepts_is_reported_once() {
     let refused = |reason: &str| {
         let mut found = well();
         found.members[1] = accepted(2, Some(reason));
@@ -239,24 +244,26 @@ fn a_certificate_that_nobody_accepts_is_told_once() {
         [examined(1, refused("is revoked")), examined(2, refused("is revoked")), examined(3, Err("down".to_owned()))];
     let found = told(&revoked);
     assert_eq!(found.len(), 2, "{found:?}");
-    assert!(found.iter().any(|(node, text)| *node == 2 && text.contains("no node that was asked accepts: is revoked")));
+    assert!(
+        found.iter().any(|(node, text)| *node == 2 && text.contains("none of the examined nodes accepts: is revoked"))
+    );
     let all = diagnose(&revoked);
     let of_node_2 = all.iter().filter(|one| one.node == NodeId(2) && one.check == "certificates");
     let of_node_2: Vec<_> = of_node_2.map(|one| (one.level, one.mend.as_deref())).collect();
     let mend = "flotilla cert renew --node 2 --alias mesh";
     assert_eq!(of_node_2, [(FindingLevel::Failed, Some(mend))], "nothing else is said of it");
 
-    // Node 2 says itself that it has ended.
+    // Node 2 itself reports that the certificate has expired.
     let mut ended = well();
     ended.members[1] = accepted(2, Some("expired"));
     ended.certificate.not_after_ms = NOW_MS - 1;
     let found = told(&[examined(1, refused("expired")), examined(2, Ok(ended))]);
     assert_eq!(found.len(), 1, "{found:?}");
-    assert!(found[0].1.contains("has ended"));
+    assert!(found[0].1.contains("expired at"));
 }
 
 #[test]
-fn an_older_node_tells_less() {
+fn facts_that_an_older_node_omits_are_tolerated() {
     let mut sent = serde_json::to_value(well()).unwrap();
     sent.as_object_mut().unwrap().remove("members");
     let read: Examination = serde_json::from_value(sent).unwrap();
@@ -264,7 +271,7 @@ fn an_older_node_tells_less() {
 }
 
 #[test]
-fn the_node_whose_state_differs_from_the_others_is_named() {
+fn the_node_whose_state_differs_is_reported() {
     let examined = |node: u64, differing: &[u64]| Examined {
         node: NodeId(node),
         found: Ok(Examination { differing: differing.iter().map(|other| (NodeId(*other), 37)).collect(), ..well() }),
@@ -278,20 +285,20 @@ fn the_node_whose_state_differs_from_the_others_is_named() {
     };
     assert_eq!(named(&[examined(1, &[]), examined(2, &[])]), []);
     let odd = [examined(1, &[3]), examined(2, &[3]), examined(3, &[1, 2])];
-    let detail = "at index 37 of the log its state differs from that of node 1, 2".to_owned();
+    let detail = "at log index 37, its state differs from that of node 1, 2".to_owned();
     assert_eq!(named(&odd), [(3, detail)]);
     assert_eq!(named(&[examined(1, &[2]), examined(2, &[])]).len(), 2, "of two, nobody knows which is right");
 }
 
 #[test]
-fn a_restored_node_without_a_vote_is_told_of() {
+fn a_restored_node_without_a_vote_is_reported() {
     let found = Ok(Examination { is_restored: true, ..well() });
     let found = diagnose(&[Examined { round_trip_ms: 0, ..examined(2, found) }]);
     assert!(found.iter().any(|finding| finding.check == "vote" && finding.level == FindingLevel::Warning), "{found:?}");
 }
 
 #[test]
-fn a_short_lived_certificate_that_the_cluster_renews_is_reported_only_when_it_has_ended() {
+fn an_auto_renewed_short_lived_certificate_is_reported_only_once_expired() {
     for (not_after_ms, levels) in [(NOW_MS + 3 * DAY_MS, &[][..]), (NOW_MS, &[Failed])] {
         let mut found = well();
         found.ports[0].certificate.not_after_ms = not_after_ms;

@@ -1,4 +1,4 @@
-//! Refused logins and changes of administrators in the activity log.
+//! Administrators' refused logins and refused changes appear in the activity log.
 
 use std::time::Duration;
 
@@ -51,7 +51,7 @@ async fn every_kind_of_credential_is_recorded_without_its_secret() {
         ("administrator root", "the token has expired", "token nightly"),
         ("administrator (no name)", "the token is unknown", ""),
         ("administrator nobody", "no administrator has this name", ""),
-        ("administrator (no name)", "registered for no administrator", "certificate "),
+        ("administrator (no name)", "not registered to any administrator", "certificate "),
         ("administrator auditor", "is disabled", registered.fingerprint.as_str()),
         ("administrator auditor", "the administrator is disabled", ""),
         ("administrator root", "wrong password", ""),
@@ -92,7 +92,7 @@ async fn a_refused_change_is_recorded_and_a_refused_read_is_not() {
 }
 
 #[actix_web::test]
-async fn an_administrator_is_not_taken_for_the_partner_of_the_same_name() {
+async fn an_administrator_is_not_confused_with_a_partner_of_the_same_name() {
     let (harness, dora) = crate::delegates::scene().await;
     upgrade(&harness);
     let namesake = AdministratorChange {
