@@ -49,6 +49,8 @@ pub struct SiteSettings {
     pub skip_size: bool,
     /// Recognise fetched files by their contents. For servers that report the current time for every file.
     pub ignore_times: bool,
+    /// SFTP: wait for each read before sending the next, which is slow over long distances. For servers without random access, and mailboxes that drop a file when a read reaches its end.
+    pub ordered_reads: bool,
 }
 
 /// A virus scanner that speaks ICAP or the protocol of clamd.

@@ -10,6 +10,8 @@ use crate::s3::MultipartUpload;
 use crate::session::{Sight, make_folders};
 use crate::{Session, Source};
 
+const RENAMING_ADVICE: &str = "if the site allows no renaming, set `skip_temporary_name`";
+
 /// A file to deliver to a site.
 #[derive(Debug, Clone)]
 pub struct Delivery {
@@ -154,12 +156,16 @@ impl Session {
         let Err(error) = tree.rename(&path, &delivery.path, delivery.replaces).await else {
             return self.check_renamed(&path, delivery).await;
         };
-        let error = match of_atomic_act(error.advising("if the site allows no renaming, set `skip_temporary_name`")) {
+        let error = match of_atomic_act(error.advising(RENAMING_ADVICE)) {
             CommitError::NotDone(error) => error,
             unknown @ CommitError::Unknown(_) => return Err(unknown),
         };
         // Servers also report a generic failure for a file that the partner has collected.
         Err(match self.look(&path).await {
+            // A gateway that has given up waiting for its back end may still carry the renaming out.
+            Ok(Sight::File(_)) if matches!(error, SiteError::Failed(_)) => {
+                CommitError::Unknown(SiteError::Failed(format!("{error}; {RENAMING_ADVICE}")))
+            }
             Ok(Sight::File(_)) => CommitError::NotDone(error),
             Ok(Sight::Absent) => CommitError::Unknown(SiteError::Missing(path)),
             _ if error.is_retryable() => CommitError::Unknown(error),

@@ -104,7 +104,7 @@ impl WholeReader {
             }
         };
         Err(SiteError::Failed(format!(
-            "the download ended after {} of {} bytes ({cause}); if the site reports wrong sizes, set `skip_size`",
+            "the download ended after {} of {} bytes ({cause}); if the site has no random access, set `ordered_reads`; if it reports wrong sizes, set `skip_size`",
             self.offset, self.expected
         )))
     }
@@ -124,7 +124,7 @@ impl WholeReader {
     }
 
     fn can_resume(&self) -> bool {
-        self.is_seen && self.file.modified_ms.is_some()
+        self.is_seen && self.file.modified_ms.is_some() && !self.session.site.config.settings.ordered_reads
     }
 
     fn has_listed_size(&self) -> bool {

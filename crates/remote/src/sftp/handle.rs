@@ -49,15 +49,22 @@ impl SftpHandle {
     }
 
     /// Reads a range, or less if the server reports the end earlier.
-    pub(super) fn read(self, range: Range<u64>) -> Pieces {
+    pub(super) fn read(self, range: Range<u64>, is_ordered: bool) -> Pieces {
         let expected_end = range.end;
-        Reading { file: self, left: range, expected_end, open: VecDeque::new(), last_version: None }.pieces()
+        Reading { file: self, left: range, expected_end, is_ordered, open: VecDeque::new(), last_version: None }
+            .pieces()
     }
 
     /// Reads until the server reports the end, then notes the file's version and closes it.
-    pub(super) fn read_to_end(self, offset: u64, expected_end: u64, last_version: Arc<OnceLock<String>>) -> Pieces {
+    pub(super) fn read_to_end(
+        self,
+        offset: u64,
+        expected_end: u64,
+        last_version: Arc<OnceLock<String>>,
+        is_ordered: bool,
+    ) -> Pieces {
         let (left, last_version) = (offset..u64::MAX, Some(last_version));
-        Reading { file: self, left, expected_end, open: VecDeque::new(), last_version }.pieces()
+        Reading { file: self, left, expected_end, is_ordered, open: VecDeque::new(), last_version }.pieces()
     }
 
     /// Writes, syncs where the server can, and closes the file.
@@ -98,6 +105,7 @@ struct Reading {
     /// The bytes that have not been requested yet.
     left: Range<u64>,
     expected_end: u64,
+    is_ordered: bool,
     open: VecDeque<(Range<u64>, AwaitedAnswer)>,
     last_version: Option<Arc<OnceLock<String>>>,
 }
@@ -113,7 +121,8 @@ impl Reading {
     fn ask(&mut self) {
         let reached = self.open.front().map_or(self.left.start, |(block, _)| block.start);
         let horizon = self.expected_end.saturating_add(reached.saturating_sub(self.expected_end).saturating_mul(2));
-        while self.open.len() < DEPTH_MAX && !self.left.is_empty() && self.left.start <= horizon {
+        let depth = if self.is_ordered { 1 } else { DEPTH_MAX };
+        while self.open.len() < depth && !self.left.is_empty() && self.left.start <= horizon {
             let limit = if self.left.start < self.expected_end { self.expected_end } else { self.left.end };
             let end = limit.min(self.left.start.saturating_add(BLOCK_BYTES as u64));
             self.open.push_back(self.file.ask_for(self.left.start..end));
@@ -141,6 +150,10 @@ impl Reading {
                     return self.finish(block.start).await;
                 }
                 behind
+            }
+            // No other read was under way, so the last one has reached the end and made the mailbox drop the file.
+            Err(SiteError::Missing(_)) if self.is_ordered && block.start > self.expected_end => {
+                return self.finish(block.start).await;
             }
             Ok(data) if data.is_empty() && is_at_expected_end => return self.finish(block.start).await,
             data => data?,

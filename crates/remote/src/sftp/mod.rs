@@ -38,6 +38,7 @@ pub(crate) struct SftpClient {
     /// Absolute, or relative to the home folder.
     base: String,
     host_key: String,
+    ordered_reads: bool,
 }
 
 impl SftpClient {
@@ -46,7 +47,7 @@ impl SftpClient {
         within(site.timeout, ssh.log_in(site)).await??;
         let host_key = ssh.host_key.clone();
         let channel = within(site.timeout, SftpChannel::start(ssh, site.timeout)).await??;
-        Ok(Self { channel, base: base.into(), host_key })
+        Ok(Self { channel, base: base.into(), host_key, ordered_reads: site.config.settings.ordered_reads })
     }
 
     /// The path on the server, for messages.
@@ -122,12 +123,12 @@ impl SiteProtocol for SftpClient {
     }
 
     async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        Ok(Incoming::new(self.open_file(&file.path, OPEN_READ).await?.read(range), None))
+        Ok(Incoming::new(self.open_file(&file.path, OPEN_READ).await?.read(range, self.ordered_reads), None))
     }
 
     async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
         let (handle, last_version) = (self.open_file(&file.path, OPEN_READ).await?, Arc::default());
-        let pieces = handle.read_to_end(offset, file.length, Arc::clone(&last_version));
+        let pieces = handle.read_to_end(offset, file.length, Arc::clone(&last_version), self.ordered_reads);
         Ok(Incoming { pieces, sha256: None, last_version, announced_end: None })
     }
 

@@ -134,3 +134,31 @@ async fn an_early_end_with_a_failed_close_is_a_failure_even_at_a_mailbox() {
     let habits = [Habit::VanishesAtOpening, Habit::EndsEarly(0), fault(Operation::Close, 1, Error(0, ""))];
     fails(download(ServerKind::Sftp, &habits).await, "with an error");
 }
+
+#[tokio::test]
+async fn ordered_reads_get_the_whole_file_where_reading_ahead_cannot() -> Result<()> {
+    let contents: Vec<u8> = (0..251).cycle().take(100_000).collect();
+    for habits in [
+        [Habit::VanishesAtLastRead, Habit::ShortReads],
+        [Habit::VanishesAtLastRead, Habit::Sizes(Distortion::Zero)],
+        [Habit::IgnoresOffsets, Habit::ShortReads],
+    ] {
+        let server = HabitServer::start(ServerKind::Sftp, &habits).await?;
+        server.put("box/file", contents.clone());
+        let mut site = config(server.url(), HabitServer::USER, HabitServer::PASSWORD);
+        (site.settings.host_keys, site.settings.ordered_reads) = (server.host_keys(), true);
+        let session = connect(site).await?;
+        let (listed, seen) = (session.list("", false).await?.remove(0), session.stat("file").await?);
+        assert!(session.download(&listed, seen).try_collect::<Vec<_>>().await?.concat() == contents, "{habits:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_renaming_that_reports_a_general_failure_stays_in_doubt() -> Result<()> {
+    let server = HabitServer::start(ServerKind::Sftp, &[fault(Operation::Rename, 0, Error(0, ""))]).await?;
+    let (session, file) = (session(&server, false, false).await?, TestFile::new("file", 10));
+    let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;
+    assert!(matches!(outcome, Err(CommitError::Unknown(_))), "{outcome:?}");
+    Ok(())
+}

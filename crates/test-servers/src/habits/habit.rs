@@ -77,6 +77,8 @@ pub enum Habit {
     EndsEarly(usize),
     /// SFTP: reads continue where the last one ended, whatever offset they name.
     IgnoresOffsets,
+    /// SFTP: a mailbox that drops a file as soon as a read reaches its end. Later reads fail.
+    VanishesAtLastRead,
     /// SFTP: a file gets a later time whenever a reader closes it.
     StampsDownloads,
     /// Deleting or renaming is confirmed, but not carried out.

@@ -222,6 +222,12 @@ impl Turn<'_> {
         let most = if self.state.has(Habit::ShortReads) { wanted.min(SHORT_READ_BYTES) } else { wanted };
         let offset = if self.state.has(Habit::IgnoresOffsets) { self.state.files[file].position } else { offset };
         self.state.files[file].position = offset + most;
+        if self.state.has(Habit::VanishesAtLastRead) && self.state.path_of(file).is_none() {
+            return Err(SftpStatus::NoSuchFile);
+        }
+        if offset + most >= self.state.files[file].bytes.len() {
+            self.state.hand_out(file, Habit::VanishesAtLastRead);
+        }
         let rest = self.state.files[file].bytes.get(offset..).filter(|rest| !rest.is_empty());
         let rest = rest.ok_or(SftpStatus::EndOfFile)?;
         Ok(AnswerPacket::new(packet::DATA).string(&rest[..most.min(rest.len())]))

@@ -225,7 +225,7 @@ impl ServerState {
         self.files.len() - 1
     }
 
-    fn path_of(&self, file: usize) -> Option<Vec<u8>> {
+    pub(super) fn path_of(&self, file: usize) -> Option<Vec<u8>> {
         let is_meant = |entry: &Entry| matches!(entry, Entry::File(other) if *other == file);
         self.entries.iter().find(|(_, entry)| is_meant(entry)).map(|(path, _)| path.clone())
     }

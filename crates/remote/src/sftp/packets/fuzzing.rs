@@ -28,7 +28,7 @@ pub async fn fetch_over_sftp(
     let (requests, queue) = mpsc::unbounded_channel();
     let task = tokio::spawn(exchange(stream, queue));
     let channel = Arc::new(SftpChannel { requests, task, extensions: Vec::new(), timeout });
-    let client = SftpClient { channel, base: String::new(), host_key: String::new() };
+    let client = SftpClient { channel, base: String::new(), host_key: String::new(), ordered_reads: false };
     let entries = client.entries("in").await?;
     let names = entries.files.into_iter().map(|file| file.path).chain(entries.folders).collect();
     let Some(file) = client.stat("in/a").await?.filter(|file| file.length > 0) else {
