@@ -122,7 +122,7 @@ async fn a_certificate_is_distributed_as_p12_and_activated_under_load() -> Resul
     run(&scene, 0, &["cert", "generate", "--alias", "mesh", "--shared", "--key", "rsa-2048"]).await?;
     let export = ["cert", "export", "--alias", "mesh", "--out", &file, "--file-password", &password];
     let told = run(&scene, 0, &export).await?;
-    assert!(refused(&scene, 0, &export).await?.contains("cannot make"), "a file that is there is not written over");
+    assert!(refused(&scene, 0, &export).await?.contains("cannot create"), "a file that is there is not written over");
     let shown = desk.openssl("pkcs12 -in mesh.p12 -passin file:password -nokeys")?;
     assert!(shown.contains("BEGIN CERTIFICATE"), "{shown}");
 
@@ -252,7 +252,7 @@ async fn a_revoked_node_is_cut_off_within_a_second_and_repaired_from_its_folder(
     switch_to_company(&scene, &desk).await?;
     let victim = certificate(&scene, 3, "company").await?;
     let said = refused(&scene, 0, &["cert", "revoke", "--node", "3", "--alias", "company"]).await?;
-    assert!(said.contains("node 3 shows the certificate company") && said.contains("--force"), "{said}");
+    assert!(said.contains("node 3 presents the certificate company") && said.contains("--force"), "{said}");
     let connected = async |scene: &Scene, index: usize| -> Result<usize> {
         let links = scene.status_of(index).await?.nodes.into_iter().filter_map(|node| node.link);
         Ok(links.filter(|link| link.is_connected).count())
@@ -336,7 +336,7 @@ async fn revoking_a_certificate_after_its_renewal_causes_no_disruption() -> Resu
         .await?;
         run(&scene, 1, &["cert", "revoke", "--serial", &old.serial, "--reason", "replaced"]).await?;
         let said = refused(&scene, 1, &["cert", "revoke", "--serial", &old.serial]).await?;
-        assert!(said.contains("revoked already") || said.contains(&old.serial), "{said}");
+        assert!(said.contains("already revoked") || said.contains(&old.serial), "{said}");
         load.more(10).await?;
     }
     load.finish().await?;

@@ -82,7 +82,7 @@ fn each_command_has_a_man_page_that_groff_renders_without_warnings() -> Result<(
     let set =
         Command::new("groff").args(["-man", "-Tutf8", "-P-cbou"]).arg(out.join("flotilla-sync-verify.1")).output()?;
     let text = text_of(set)?;
-    for part in ["flotilla-sync-verify(1)", "EXIT STATUS", "it gave no digest", "--profile"] {
+    for part in ["flotilla-sync-verify(1)", "EXIT STATUS", "returned no digest", "--profile"] {
         assert!(text.contains(part), "{part} is missing in:\n{text}");
     }
     Ok(())
@@ -144,7 +144,7 @@ async fn other_nodes_answer_cluster_queries_for_a_down_node_but_not_local_ones()
     scene.cluster.nodes[1].kill()?;
     let list = flotilla(&["--json", "servers", "list", "--config", &file])?;
     let remark = String::from_utf8_lossy(&list.stderr).into_owned();
-    assert!(remark.contains(&format!("this is the answer of {url}")), "{remark}");
+    assert!(remark.contains(&format!("this response is from {url}")), "{remark}");
     assert!(text_of(list)?.contains("\"node\": 2"));
     for about_this_node in [&["metrics"][..], &["cert", "csr", "--alias", "company"], &["status", "--wait", "1"]] {
         let refused = flotilla(&[about_this_node, &["--config", &file]].concat())?;

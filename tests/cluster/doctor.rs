@@ -81,7 +81,8 @@ async fn a_join_runs_its_checks_before_it_creates_anything() -> Result<()> {
     let refused = join(&scene, &dir, "no-such-host.invalid", nobody, &token)?;
     let said = String::from_utf8_lossy(&refused.stderr).into_owned();
     assert_eq!(refused.status.code(), Some(1), "{said}");
-    for part in ["no-such-host.invalid does not resolve", "--admin-port", "is not reached", "nothing was made", "fix:"]
+    for part in
+        ["no-such-host.invalid does not resolve", "--admin-port", "cannot be reached", "nothing was created", "fix:"]
     {
         assert!(said.contains(part), "{part} is missing in {said}");
     }

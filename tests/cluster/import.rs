@@ -67,7 +67,7 @@ async fn an_imported_password_hash_is_replaced_at_the_first_login() -> Result<()
     assert_eq!(log_in("ann", "correct horse").await?, StatusCode::OK);
     assert_eq!(version().await?, renewed);
     let similar = scene.cluster.command(0, &["account", "add", "Ann"]).await.unwrap_err().to_string();
-    ensure!(similar.contains("there is an account ann already"), "{similar}");
+    ensure!(similar.contains("an account named ann already exists"), "{similar}");
     Ok(())
 }
 

@@ -68,7 +68,7 @@ async fn a_parameter_can_be_reverted() -> Result<()> {
     assert_eq!(value(&scene, 0, RETRIES).await?, "7");
     for (arguments, part) in [
         (&["param", "revert", RETRIES, "--to", "1000000"][..], "has no version 1000000"),
-        (&["param", "revert", RETRIES, "--to", &first], "has that value already"),
+        (&["param", "revert", RETRIES, "--to", &first], "already has that value"),
         (&["param", "revert", "EventQueue.retryDelayInterval"], "has no history"),
         (&["param", "unset", RETRIES, "--expected-version", "1"], "version"),
     ] {

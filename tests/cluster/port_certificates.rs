@@ -103,7 +103,7 @@ async fn the_cli_reaches_its_node_whatever_certificate_the_admin_port_presents()
     let elsewhere = issue(&desk, "elsewhere", &format!("DNS:{SITE}"))?;
     run(&scene, 0, &["cert", "import", "--alias", "elsewhere", "--no-password", &elsewhere]).await?;
     let said = refused(&scene, 0, &["param", "set", "Admin.Crypto.Alias", "elsewhere"]).await?;
-    assert!(said.contains("by which operators reach it"), "{said}");
+    assert!(said.contains("which operators use to reach the node"), "{said}");
 
     // This certificate comes from a CA that neither the node nor the cluster trusts.
     let console = issue(&desk, "console", "DNS:localhost,IP:127.0.0.1")?;

@@ -67,7 +67,7 @@ async fn dead_letters_are_found_retried_in_bulk_and_discarded() -> Result<()> {
     let seen = scene.queue(1, &["retry", "--all", "--kind", "file.received", "--dry-run"]).await?;
     assert_eq!((&seen["selected"], &seen["changed"]), (&5.into(), &0.into()));
     let refused = scene.queue(1, &["retry", "--all"]).await.unwrap_err().to_string();
-    assert!(refused.contains("5 events would be tried again") && refused.contains("--yes"), "{refused}");
+    assert!(refused.contains("5 events would be retried") && refused.contains("--yes"), "{refused}");
     scene.events_in(1, "dead", 5).await?;
 
     // Retry the two oldest with a different route that omits the receiver.

@@ -131,7 +131,7 @@ async fn the_last_of_three_nodes_becomes_a_new_cluster() -> Result<()> {
     scene.run("tm stop --all").await?;
     let order = scene.upload(0, "bob", "order", b"an order".to_vec()).await?;
     let attempt = Attempt::prepare(&mut scene)?;
-    attempt.refuses(&["--yes"], "another process runs")?;
+    attempt.refuses(&["--yes"], "another process is using")?;
 
     scene.cluster.nodes[1].kill()?;
     scene.cluster.nodes[2].kill()?;

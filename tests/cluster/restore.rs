@@ -65,7 +65,7 @@ async fn copies_from_different_times_converge_whichever_node_starts_last() -> Re
     }
     let node = &scene.cluster.nodes[2];
     assert!(node.dir.join("raft.diverged").is_dir(), "what only this copy had can still be looked at");
-    assert!(std::fs::read_to_string(node.log_file())?.contains("its data are of another moment"));
+    assert!(std::fs::read_to_string(node.log_file())?.contains("different point in time"));
     Ok(())
 }
 

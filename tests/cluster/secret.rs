@@ -128,7 +128,7 @@ async fn a_user_supplied_secret_is_installed_in_a_running_cluster() -> Result<()
     scene.cluster.command(0, &["taeh", "import", &file]).await?;
     assert_eq!(changed(&scene, 0).await?.fingerprint, shown.fingerprint);
     let again = scene.cluster.command(0, &["taeh", "import", &file]).await.unwrap_err().to_string();
-    assert!(again.contains("the current one already"), "{again}");
+    assert!(again.contains("already the current one"), "{again}");
     std::fs::write(&file, "rubbish")?;
     let rubbish = scene.cluster.command(0, &["taeh", "import", &file]).await.unwrap_err().to_string();
     assert!(rubbish.contains("not a cluster secret file"), "{rubbish}");

@@ -88,7 +88,7 @@ async fn the_log_is_followed_while_a_node_dies_and_comes_back() -> Result<()> {
     watch.says("the node is missed", &watch.complaints, 0, "the log of node 3 is missing").await?;
     scene.cluster.start_node(2)?;
     scene.cluster.wait_ready(2).await?;
-    watch.says("the node is there", &watch.complaints, 0, "the log of node 3 is there again").await?;
+    watch.says("the node is there", &watch.complaints, 0, "the log of node 3 is available again").await?;
     watch
         .says("what it said meanwhile", &watch.out, 0, "node 3 INFO  flotilla_node::assembly: the node serves")
         .await?;

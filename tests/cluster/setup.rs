@@ -40,7 +40,7 @@ async fn a_folder_can_be_initialised_only_once() -> Result<()> {
     assert!(printed.contains("password"), "{printed}");
     let again = flotilla(&["init", "--dir", &place, "--name", "localhost"])?;
     assert!(!again.status.success());
-    assert!(stderr(&again).contains("is the folder of a node already"), "{}", stderr(&again));
+    assert!(stderr(&again).contains("is already the folder of a node"), "{}", stderr(&again));
     for secret in ["pki/taeh", "pki/ca.key", "admin.token", "bootstrap.json"] {
         use std::os::unix::fs::PermissionsExt;
         let mode = std::fs::metadata(dir.path().join("n").join(secret))?.permissions().mode();
@@ -154,6 +154,6 @@ async fn a_token_is_valid_for_one_node() -> Result<()> {
     assert!(first.status.success(), "{}", stderr(&first));
     let second = join("b", &token, 2)?;
     assert!(!second.status.success());
-    assert!(stderr(&second).contains("used already"), "{}", stderr(&second));
+    assert!(stderr(&second).contains("already been used"), "{}", stderr(&second));
     Ok(())
 }

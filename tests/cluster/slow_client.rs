@@ -62,7 +62,7 @@ async fn a_slow_upload_is_replicated_while_it_is_in_progress() -> Result<()> {
     let row = scene.ended(0, transfer).await?;
     assert_eq!((row.state.as_str(), row.replicas.len(), row.node.0), ("Processed", 2, secondary as u64 + 1));
     let log: ServerLog = serde_json::from_value(scene.cluster.command(0, &["log", "--limit", "1000"]).await?)?;
-    for complaint in ["a node did not take its copy", "sends a copy to a spare node"] {
+    for complaint in ["a node did not store its copy", "sending a copy to a spare node"] {
         ensure!(log.items.iter().all(|line| line.message != complaint), "{:#?}", log.items);
     }
     Ok(())

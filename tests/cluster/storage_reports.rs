@@ -36,7 +36,7 @@ async fn a_failed_snapshot_is_reported_and_the_node_keeps_working() -> Result<()
     })
     .await?;
     expect(&run(&scene, follower, &["status"])?, true, &["SNAPSHOT FAILED"]);
-    expect(&run(&scene, 1 - follower, &["doctor"])?, false, &["keeps its former snapshot"]);
+    expect(&run(&scene, 1 - follower, &["doctor"])?, false, &["keeping its previous snapshot"]);
     scene.partner("alice", &[]).await?;
     scene.upload(follower, "alice", "order", b"an order".to_vec()).await.map(drop)
 }
@@ -85,7 +85,7 @@ async fn files_without_contents_are_listed_and_the_rest_is_backed_up() -> Result
     scene.upload(0, "alice", "in/forgotten", b"an order".to_vec()).await?;
     let place = tempfile::tempdir()?;
     let [first, second] = ["first.tar", "second.tar"].map(|name| place.path().join(name).display().to_string());
-    expect(&run(&scene, 0, &["backup", "--out", &first])?, true, &["found whole"]);
+    expect(&run(&scene, 0, &["backup", "--out", &first])?, true, &["read back and verified"]);
     restore(&mut scene, &first).await?;
     let dir = scene.cluster.nodes[0].dir.clone();
     forget_contents(&dir.join("raft"))?;
@@ -98,7 +98,7 @@ async fn files_without_contents_are_listed_and_the_rest_is_backed_up() -> Result
     expect(&run(&scene, 0, &["backup", "--out", &second])?, false, &[named, "--allow-missing"]);
     let made = run(&scene, 0, &["backup", "--out", &second, "--allow-missing"])?;
     expect(&made, true, &[named, "INCOMPLETE"]);
-    assert!(!made.1.contains("whole"), "{made:?}");
+    assert!(!made.1.contains("read back and verified"), "{made:?}");
     let verified = String::from_utf8(flotilla(&["backup", "--verify", &second])?.stdout)?;
     assert!(verified.contains("INCOMPLETE") && verified.contains(named), "{verified}");
     assert!(restore(&mut scene, &second).await?.contains(named));

@@ -80,7 +80,7 @@ async fn a_node_with_a_damaged_state_is_found_and_repaired_under_load() -> Resul
         Ok(verify(&scene, witness).await.err().map(|error| error.to_string()))
     })
     .await?;
-    assert!(refused.contains(&format!("other states on nodes {victim_id}")), "{refused}");
+    assert!(refused.contains(&format!("the state differs on nodes {victim_id}")), "{refused}");
     load.more(5).await?;
 
     let done = scene.cluster.command(leader, &["sync", "repair", &victim_id]).await?;
@@ -163,6 +163,6 @@ async fn an_idle_cluster_compares_states_and_makes_or_refuses_a_repair() -> Resu
     .await?;
     assert!(found.is_equal, "who gives no answer is not known to differ: {found:?}");
     assert_eq!(code, Some(1), "not known to be equal either: {said}");
-    assert!(said.contains(&format!("nothing is known of the states of nodes {}", third + 1)), "{said}");
+    assert!(said.contains(&format!("the states of nodes {} are unknown", third + 1)), "{said}");
     Ok(())
 }

@@ -23,7 +23,7 @@ async fn try_keys_and_sizes(terminal: &mut Terminal) -> Result<()> {
     terminal.resize(50, 10)?;
     terminal.shows("that it is too small", |text| text.contains("too few")).await?;
     terminal.resize(100, 24)?;
-    terminal.shows("everything again", |text| text.contains("alice (paused)") && text.contains("q end")).await?;
+    terminal.shows("everything again", |text| text.contains("alice (paused)") && text.contains("q quit")).await?;
     terminal.press("p")?;
     terminal.shows("that it is paused", |text| text.contains("PAUSED")).await?;
     terminal.press("p")

@@ -25,7 +25,7 @@ const EXPLAINED: &[(&str, &str)] = &[
 
 /// Additional expected errors after a node's log was damaged or restored from a copy.
 const EXPLAINED_BY_DAMAGE: &[(&str, &str)] = &[
-    ("the node cannot go on", "the node rejects the damaged log"),
+    ("the node cannot continue", "the node rejects the damaged log"),
     ("a copy on this node is damaged", "the node's contents are older than the cluster's state"),
     ("the disk has lost a stored blob", "the same"),
     (
@@ -89,7 +89,7 @@ mod tests {
         let errors = logs.errors(std::slice::from_ref(&file), false).unwrap();
         assert!(errors.len() == 1 && errors[0].ends_with("ERROR b: broken"), "{errors:?}");
         assert!(logs.errors(std::slice::from_ref(&file), false).unwrap().is_empty());
-        let refused = "t ERROR flotilla_node::run: the node cannot go on";
+        let refused = "t ERROR flotilla_node::run: the node cannot continue";
         assert!(is_unexplained(refused, false) && !is_unexplained(refused, true));
     }
 }

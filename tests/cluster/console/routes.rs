@@ -86,7 +86,7 @@ async fn the_command_line_can_dry_run_a_route_too() -> Result<()> {
     let of = ["route", "dry-run", "alice", "--transfer", &transfer.to_string()];
     let found = scene.cluster.command(0, &of).await?;
     let does = |step: usize| found["steps"][step]["does"].as_str().unwrap_or_default().to_owned();
-    assert!(does(0).contains("SHA-256 of the upload") && does(1).contains("in the place of the file"), "{found}");
+    assert!(does(0).contains("SHA-256 of the upload") && does(1).contains("replacing the existing file"), "{found}");
     let mut other = of.to_vec();
     other.extend(["--step", "webhook=http://127.0.0.1:9/nobody"]);
     let found = scene.cluster.command(0, &other).await?;

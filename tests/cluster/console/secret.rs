@@ -45,6 +45,6 @@ async fn the_secret_is_rotated_while_the_cluster_keeps_working() -> Result<()> {
     assert!(rows.to_string().contains("secret.export"), "{rows}");
     let text = std::fs::read_to_string(&file)?;
     let refused = scene.cluster.command_with_input(0, &["taeh", "import", "-"], &text).await;
-    assert!(refused.unwrap_err().to_string().contains("the current one already"));
+    assert!(refused.unwrap_err().to_string().contains("already the current one"));
     browser.close().await
 }

@@ -37,7 +37,7 @@ async fn three_servers_are_set_up_manually() -> Result<()> {
         processes.push(run(&config)?);
     }
     browser.open(&console(&scene, 0, "setup")).await?;
-    browser.reads("[data-live] .checklist:not(:has(.warn, .bad))", "3 nodes run").await?;
+    browser.reads("[data-live] .checklist:not(:has(.warn, .bad))", "3 nodes are running").await?;
     // The hosts are checked when the page is opened. All servers are up by now.
     browser.open(&console(&scene, 0, "setup")).await?;
     browser.reads(".note", "15 of 15").await?;

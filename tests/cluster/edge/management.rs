@@ -60,10 +60,10 @@ async fn networks_limits_and_ports_are_set_by_commands() -> Result<()> {
     let code = format!("-{}", "A".repeat(62));
     for (wrong, reason) in [
         (&["ban", "edge1", "127.0.0.0/33"][..], "neither an IP address"),
-        (&["unban", "edge1", "127.0.0.10"][..], "not among the bans"),
+        (&["unban", "edge1", "127.0.0.10"][..], "is not banned"),
         (&["set", "edge1", "--connections=0"][..], "refuses every partner"),
         (&["set", "edge1", "--renew-every=1s"][..], "that often"),
-        (&["add", "edge2", &format!("127.0.0.1:{former}"), &code][..], "not the code"),
+        (&["add", "edge2", &format!("127.0.0.1:{former}"), &code][..], "not a code"),
     ] {
         let error = change(&scene, wrong).await.err().context(reason)?.to_string();
         assert!(error.contains(reason), "{error}");

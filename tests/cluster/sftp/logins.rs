@@ -78,7 +78,7 @@ async fn refused_keys_are_recorded_only_if_the_login_fails() -> Result<()> {
         row(ACCOUNT, "the account does not have this key", &first),
         row(ACCOUNT, "the account does not have this key", &second),
         row("nobody", "no account has this name", &right),
-        row(ACCOUNT, "the client showed no password, key or valid certificate", ""),
+        row(ACCOUNT, "the client presented no password, key or valid certificate", ""),
         row(ACCOUNT, "the key may not be used from this address", &first),
         row(ACCOUNT, "the certificate does not name the account as a principal", &third),
     ];

@@ -226,7 +226,7 @@ mod tests {
         assert_eq!(of("flotilla-tracking", "database::any_test"), ["PostgreSQL"]);
         assert_eq!(of("flotilla-model", "database::any_test"), [""; 0]);
         assert_eq!(of("flotilla", "console::the_next_test"), ["Chromium"]);
-        assert_eq!(of("flotilla", "console::pages_are_closed_to_strangers_and_to_other_sites"), [""; 0]);
+        assert_eq!(of("flotilla", "console::pages_reject_anonymous_users_and_cross_site_requests"), [""; 0]);
         let (quick, all) = (names(Scope::Quick), names(Scope::All));
         assert!(quick.contains(&"ClamAV"));
         for name in ["Chromium", "network namespaces", "shellcheck", table::PACKAGERS.name] {

@@ -22,16 +22,17 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "ftps::",
                 "automation::contents::memory_does_not_grow_with_the_file",
                 "automation::scanning::",
-                "files::real_curl_goes_up_and_down",
-                "sftp::programs::curl_appends_and_lftp_goes_on",
+                "files::real_curl_uploads_and_downloads",
+                "procedure::tutorial::each_command",
+                "sftp::programs::curl_appends_and_lftp_resumes",
             ])
             .except(&[
                 "ftps::lftp_mirrors_a_tree_with_its_times",
                 "ftps::rclone_and_libraries_work_with_their_defaults",
-                "ftps::broken_uploads_are_resumed_where_the_client_has_seen_them_end",
+                "ftps::interrupted_uploads_resume_at_the_size_that_the_client_saw",
             ]),
             Tests::of("flotilla-gateway", &["curl::"]),
-            Tests::of("flotilla-admin", &["requests::curl_gets_the_answer_to_a_body_that_nobody_reads"]),
+            Tests::of("flotilla-admin", &["requests::curl_receives_the_response_when_the_handler_ignores_the_body"]),
         ],
     },
     Need {
@@ -43,7 +44,11 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             program("ssh-keygen", "openssh-client"),
         ]),
         tests: &[
-            cluster(&["sftp::", "edge::firewall::", "directory::openldap::a_key_of_the_directory_opens_sftp"]),
+            cluster(&[
+                "sftp::",
+                "edge::firewall::",
+                "directory::openldap::an_ssh_key_from_the_directory_works_for_sftp",
+            ]),
             DIFFERENCES,
             KEY_FILES,
             SSHD_SITES,
@@ -66,7 +71,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[program("lftp", "lftp")]),
         tests: &[cluster(&[
             "ftps::lftp_mirrors_a_tree_with_its_times",
-            "sftp::programs::curl_appends_and_lftp_goes_on",
+            "sftp::programs::curl_appends_and_lftp_resumes",
         ])],
     },
     Need {
@@ -85,12 +90,12 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             file("/usr/share/java/jsch.jar", "libjsch-java"),
             program("javac", "default-jdk-headless"),
         ]),
-        tests: &[cluster(&["sftp::libraries::an_old_jsch_gets_in_and_resumes"])],
+        tests: &[cluster(&["sftp::libraries::an_old_jsch_logs_in_and_resumes"])],
     },
     Need {
         name: "litmus",
         source: Source::Debian(&[program("litmus", "litmus")]),
-        tests: &[Tests::of("flotilla-gateway", &["webdav::the_public_suite_passes"])],
+        tests: &[Tests::of("flotilla-gateway", &["webdav::the_litmus_suite_passes"])],
     },
     Need {
         name: "Python",
@@ -98,10 +103,14 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[
             cluster(&[
                 "ftps::rclone_and_libraries_work_with_their_defaults",
-                "ftps::broken_uploads_are_resumed_where_the_client_has_seen_them_end",
+                "ftps::interrupted_uploads_resume_at_the_size_that_the_client_saw",
+                "procedure::tutorial::each_command",
             ]),
             DIFFERENCES,
-            Tests::of("flotilla-gateway", &["page::chosen_files_come_as_one_archive_and_are_recorded_as_fetched"]),
+            Tests::of(
+                "flotilla-gateway",
+                &["page::selected_files_download_as_one_archive_and_are_recorded_as_fetched"],
+            ),
         ],
     },
     Need {
@@ -110,20 +119,20 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[cluster(&[
             "directory::sign_on::",
             "ftps::rclone_and_libraries_work_with_their_defaults",
-            "sftp::libraries::asyncssh_and_ssh2_keep_many_requests_under_way",
+            "sftp::libraries::asyncssh_and_ssh2_keep_many_requests_in_flight",
         ])],
     },
     Need {
         name: "paramiko, AsyncSSH and ssh-audit",
         source: pip("target/tools/sftp-clients/python", &["paramiko==5.1.0", "asyncssh==2.24.1", "ssh-audit==3.9.0"]),
         tests: &[cluster(&[
-            "edge::idle_clients_cost_little_and_hinder_nobody",
+            "edge::idle_clients_use_little_memory_and_block_no_other_clients",
             "sftp::failures::without_a_majority_no_file_looks_complete",
             "sftp::habits::",
-            "sftp::libraries::paramiko_does_all_it_can_with_files",
-            "sftp::libraries::asyncssh_and_ssh2_keep_many_requests_under_way",
-            "sftp::port::an_auditor_objects_to_nothing_but_the_nist_curves_which_can_be_left_out",
-            "sftp::port::idle_sessions_cost_little_and_hinder_nobody",
+            "sftp::libraries::all_file_operations_of_paramiko_work",
+            "sftp::libraries::asyncssh_and_ssh2_keep_many_requests_in_flight",
+            "sftp::port::an_audit_flags_only_the_nist_curves_which_can_be_disabled",
+            "sftp::port::idle_sessions_use_little_memory_and_block_no_other_clients",
         ])],
     },
     Need {
@@ -131,7 +140,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: npm("target/tools/sftp-clients", &["ssh2@1.17.0", "basic-ftp@6.2.6"]),
         tests: &[cluster(&[
             "ftps::rclone_and_libraries_work_with_their_defaults",
-            "sftp::libraries::asyncssh_and_ssh2_keep_many_requests_under_way",
+            "sftp::libraries::asyncssh_and_ssh2_keep_many_requests_in_flight",
         ])],
     },
     // Keys and certificates.
@@ -142,19 +151,19 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             cluster(&[
                 "directory::",
                 "port_certificates::",
-                "balancers::nginx_names_the_client_in_a_header",
-                "certificates::a_certificate_goes_round_as_p12_and_the_alias_is_switched_under_load",
-                "certificates::a_folder_is_prepared_by_hand",
-                "certificates::a_revocation_cuts_a_node_off_within_a_second_and_the_mend_is_made_in_its_folder",
+                "balancers::nginx_passes_the_client_address_in_a_header",
+                "certificates::a_certificate_is_distributed_as_p12_and_activated_under_load",
+                "certificates::a_node_folder_can_be_prepared_manually",
+                "certificates::a_revoked_node_is_cut_off_within_a_second_and_repaired_from_its_folder",
                 "certificates::certificates_that_would_cut_a_node_off_are_refused",
-                "console::certificates::a_certificate_is_made_on_one_node_and_carried_to_another",
-                "console::certificates::a_request_goes_to_a_foreign_ca_and_its_reply_comes_back",
+                "console::certificates::a_certificate_is_created_on_one_node_and_imported_on_another",
+                "console::certificates::a_request_is_signed_by_an_external_ca_and_the_reply_is_imported",
             ])
-            .except(&["port_certificates::a_shared_certificate_is_renewed_as_a_shared_one"]),
+            .except(&["port_certificates::a_shared_certificate_stays_shared_after_renewal"]),
             CLIENT_CERTIFICATES,
             KEY_FILES,
             Tests::of("flotilla-pki", &["forms::", "openssl::", "requests::", "ber::we_read_what_nss_exports"])
-                .except(&["forms::ber::", "openssl::containers_that_went_through_programs_for_text_are_read"]),
+                .except(&["forms::ber::", "openssl::containers_modified_by_text_tools_can_be_read"]),
         ],
     },
     Need {
@@ -164,7 +173,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "flotilla-pki",
             &[
                 "keytool::",
-                "forms::a_file_of_another_kind_is_named_with_the_command_that_converts_it",
+                "forms::the_error_for_an_unsupported_format_names_the_conversion_command",
                 "ber::we_read_what_bouncy_castle_exports",
             ],
         )],
@@ -187,9 +196,9 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             Tests::of(
                 "flotilla-acme",
                 &[
-                    "a_certificate_is_ordered_by_each_challenge",
-                    "an_account_serves_again_until_the_ca_has_forgotten_it",
-                    "refusals_are_told_in_the_cas_words",
+                    "a_certificate_can_be_ordered_with_each_challenge_type",
+                    "an_account_is_reused_until_the_ca_no_longer_has_it",
+                    "failures_carry_the_error_message_of_the_ca",
                 ],
             ),
         ],
@@ -200,7 +209,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[
             cluster(&[
                 "automation::contents::a_key_that_cannot_be_used_is_refused_before_the_first_file",
-                "automation::contents::gnupg_and_zip_are_understood_in_both_directions",
+                "automation::contents::gnupg_and_zip_interoperate_in_both_directions",
             ]),
             Tests::of("flotilla-openpgp", &["as_sent::", "keys::", "messages::"]),
         ],
@@ -211,14 +220,14 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[program("zip", "zip")]),
         tests: &[
             cluster(&[
-                "automation::contents::gnupg_and_zip_are_understood_in_both_directions",
+                "automation::contents::gnupg_and_zip_interoperate_in_both_directions",
                 "automation::contents::a_program_returns_files_and_a_failed_step_leaves_none",
-                "automation::contents::a_step_whose_change_fits_no_entry_of_the_log_fails_once",
+                "automation::contents::a_step_whose_change_is_too_large_for_a_log_entry_fails_once",
             ]),
             Tests::of(
                 "flotilla-archives",
                 &[
-                    "archives_of_real_programs_are_read",
+                    "archives_from_real_programs_are_read",
                     "as_sent::",
                     "bombs_are_stopped",
                     "damage_is_found_even_if_the_contents_are_not_read",
@@ -233,7 +242,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         name: "unzip",
         source: Source::Debian(&[program("unzip", "unzip")]),
         tests: &[
-            cluster(&["automation::contents::gnupg_and_zip_are_understood_in_both_directions"]),
+            cluster(&["automation::contents::gnupg_and_zip_interoperate_in_both_directions"]),
             Tests::of("flotilla-archives", &["as_sent::", "real_programs_read_our_archives"]),
         ],
     },
@@ -243,7 +252,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[Tests::of(
             "flotilla-archives",
             &[
-                "archives_of_real_programs_are_read",
+                "archives_from_real_programs_are_read",
                 "as_sent::input_that_would_be_dropped_fails",
                 "bombs_are_stopped",
                 "real_programs_read_our_archives",
@@ -257,12 +266,12 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[
             cluster(&[
                 "automation::contents::a_program_returns_files_and_a_failed_step_leaves_none",
-                "upgrade::a_node_of_the_first_release_keeps_its_data_and_its_formats_until_the_upgrade_is_finished",
+                "upgrade::a_first_release_node_keeps_its_data_and_formats_until_the_upgrade_finishes",
             ]),
             Tests::of(
                 "flotilla-archives",
                 &[
-                    "archives_of_real_programs_are_read",
+                    "archives_from_real_programs_are_read",
                     "as_sent::",
                     "bombs_are_stopped",
                     "real_programs_read_our_archives",
@@ -280,16 +289,14 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         name: "tar",
         source: Source::Debian(&[program("tar", "tar")]),
         tests: &[
-            cluster(&[
-                "upgrade::a_node_of_the_first_release_keeps_its_data_and_its_formats_until_the_upgrade_is_finished",
-            ]),
+            cluster(&["upgrade::a_first_release_node_keeps_its_data_and_formats_until_the_upgrade_finishes"]),
             Tests::of("flotilla-archives", &["as_sent::input_that_would_be_dropped_fails"]),
         ],
     },
     Need {
         name: "groff",
         source: Source::Debian(&[program("groff", "groff-base")]),
-        tests: &[cluster(&["command_line::a_page_for_each_command_that_groff_sets_without_a_complaint"])],
+        tests: &[cluster(&["command_line::each_command_has_a_man_page_that_groff_renders_without_warnings"])],
     },
     // Directories and single sign-on.
     Need {
@@ -317,14 +324,14 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         name: "HAProxy",
         source: Source::Debian(&[file("/usr/sbin/haproxy", "haproxy")]),
         tests: &[cluster(&[
-            "balancers::haproxy_names_the_client_by_the_proxy_protocol",
-            "sftp::port::a_load_balancer_names_the_client_of_sftp",
+            "balancers::haproxy_passes_the_client_address_by_the_proxy_protocol",
+            "sftp::port::a_load_balancer_passes_the_sftp_client_address",
         ])],
     },
     Need {
         name: "nginx as a load balancer",
         source: Source::Debian(&[file("/usr/sbin/nginx", "nginx-light")]),
-        tests: &[cluster(&["balancers::nginx_names_the_client_in_a_header"])],
+        tests: &[cluster(&["balancers::nginx_passes_the_client_address_in_a_header"])],
     },
     Need {
         name: "nginx as a WebDAV server",
@@ -375,7 +382,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             cluster(&[
                 "automation::object_store::",
                 "automation::recover::",
-                "automation::restored::the_objects_of_the_former_cluster_stay",
+                "automation::restored::the_objects_of_the_former_cluster_are_kept",
                 "automation::routes::a_route_waits_for_its_trigger_and_reports_a_failure_by_mail",
                 "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",
             ]),
@@ -384,9 +391,9 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 &[
                     "an_unacknowledged_mail_is_repeated_with_the_same_message_id",
                     "failures_are_classified_and_deliver_nothing",
-                    "mail_arrives_over_tls_and_texts_add_no_headers",
-                    "oauth::a_token_is_kept_until_it_ends_or_is_refused",
-                    "oauth::failed_logins_name_their_remedy_and_no_secret",
+                    "mail_arrives_over_tls_and_text_cannot_inject_headers",
+                    "oauth::a_token_is_cached_until_it_expires_or_is_refused",
+                    "oauth::failed_logins_give_a_remedy_and_leak_no_secret",
                 ],
             ),
             Tests::of("flotilla-remote", &["http::moto_conforms_and_transfers_resume"]),
@@ -405,9 +412,9 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "flotilla-scanner",
                 &[
                     "a_dead_engine_is_an_error_and_the_next_server_takes_over",
-                    "a_file_that_returns_while_it_is_sent_causes_no_deadlock",
+                    "a_file_echoed_back_during_the_upload_causes_no_deadlock",
                     "every_protocol_distinguishes_clean_from_infected",
-                    "limits_of_clamav_mean_not_scanned",
+                    "clamav_limits_mean_not_scanned",
                     "the_test_refuses_scanners_that_skip_large_files",
                 ],
             ),
@@ -418,7 +425,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[file("/usr/lib/postgresql/*/bin/initdb", "postgresql")]),
         tests: &[
             cluster(&[
-                "automation::failures::each_kind_of_failure_is_a_failure_everywhere_until_it_is_settled",
+                "automation::failures::each_kind_of_failure_is_reported_everywhere_until_it_is_resolved",
                 "automation::tracking::readers_miss_nothing_while_nodes_and_the_database_fail",
             ]),
             cluster(&["automation::restored::the_history_in_the_database_has_each_record_once"]),
@@ -430,7 +437,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[file("/usr/lib/*/rsyslog/lmnsd_gtls.so", "rsyslog-gnutls")]),
         tests: &[
             cluster(&[
-                "automation::failures::each_kind_of_failure_is_a_failure_everywhere_until_it_is_settled",
+                "automation::failures::each_kind_of_failure_is_reported_everywhere_until_it_is_resolved",
                 "automation::tracking::readers_miss_nothing_while_nodes_and_the_database_fail",
             ]),
             CLIENT_CERTIFICATES,
@@ -455,28 +462,28 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "directory::sign_on::",
             "edge::firewall::",
             "partner::",
-            "delegates::the_console_is_as_short_as_their_rights",
+            "delegates::the_console_shows_only_what_a_delegate_may_use",
             "edge::management::the_console_bans_an_address",
-            "server_log::the_console_shows_it_live",
+            "server_log::the_console_shows_the_log_live",
             "sftp::rights::the_partners_page_offers_only_what_is_allowed",
-            "sftp::shared::a_password_alone_does_not_open_https_where_a_code_is_needed",
+            "sftp::shared::a_password_alone_is_not_enough_for_https_when_a_code_is_required",
         ])
         .except(&[
-            "console::pages_are_closed_to_strangers_and_to_other_sites",
-            "console::routes::the_command_line_tries_a_route_as_well",
+            "console::pages_reject_anonymous_users_and_cross_site_requests",
+            "console::routes::the_command_line_can_dry_run_a_route_too",
         ])],
     },
     Need {
         name: "axe-core",
         source: npm("target/tools/axe", &["axe-core@4.14.1"]),
         tests: &[cluster(&[
-            "console::accounts::a_session_and_an_upload_of_a_partner_are_seen_and_ended",
+            "console::accounts::a_partners_session_and_upload_can_be_viewed_and_ended",
             "console::automation::a_scanner_and_a_schedule_are_set_up_in_forms",
-            "console::every_page_is_for_everybody_in_light_and_dark",
+            "console::every_page_is_accessible_in_light_and_dark_mode",
             "console::forms::without_scripts_a_refused_form_keeps_its_input",
             "console::people::a_second_factor_is_enrolled",
             "edge::management::the_console_bans_an_address",
-            "partner::the_page_is_for_everybody",
+            "partner::the_page_is_accessible",
         ])],
     },
     // Faults.
@@ -504,9 +511,12 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         name: "files of other users",
         source: Source::Right(Right::Ownership),
         tests: &[
-            cluster(&["secret::what_root_mends_in_the_folder_of_a_service_user_stays_theirs"]),
+            cluster(&["secret::files_repaired_by_root_stay_owned_by_the_service_user"]),
             DIFFERENCES,
-            Tests::of("flotilla-pki", &["exposure::tests::a_group_that_the_process_is_not_in_is_somebody_else"]),
+            Tests::of(
+                "flotilla-pki",
+                &["exposure::tests::access_by_a_group_that_the_process_is_not_in_counts_as_exposure"],
+            ),
         ],
     },
     // Steps other than the tests. They are listed so that one call of apt installs everything.
@@ -538,12 +548,12 @@ pub(super) const PROTOC: Need<'static> = Need {
 
 // Tests that several needs share.
 const SSHD_SITES: Tests = Tests::of("flotilla-remote", &["sftp::", "logins::"])
-    .except(&["logins::alerts_about_the_client_certificate_are_rejected_logins"]);
+    .except(&["logins::client_certificate_alerts_count_as_rejected_logins"]);
 const PROXY_LOGINS: &str = "logins::every_kind_of_site_logs_in_at_its_proxy";
-const SECRET_PARTS: &str = "automation::site_logins::a_site_gets_key_password_and_proxy_login_one_by_one";
+const SECRET_PARTS: &str = "automation::site_logins::key_password_and_proxy_login_of_a_site_can_be_set_separately";
 const CLIENT_CERTIFICATES: Tests = cluster(&["automation::site_logins::webdav_and_syslog_get_a_client_certificate"]);
 const KEY_FILES: Tests =
-    Tests::of("flotilla-ssh-keys", &["private::tests::keys_of_real_programs_open_with_their_passphrase_only"]);
+    Tests::of("flotilla-ssh-keys", &["private::tests::keys_from_real_programs_decrypt_only_with_their_passphrase"]);
 const SSHD_CLUSTERS: Tests = cluster(&[
     SECRET_PARTS,
     "automation::fetching::",
@@ -555,9 +565,9 @@ const CABLES: Tests = cluster(&[
     "directory::samba::",
     "edge::firewall::",
     "failover::a_primary_whose_cable_is_pulled_does_no_harm_when_it_is_back",
-    "ordering::a_node_whose_cable_is_pulled_stops_before_others_go_on",
+    "ordering::a_node_whose_cable_is_pulled_stops_before_other_nodes_take_over",
 ]);
-const CHAOS: Tests = Tests::of("flotilla-loadtest", &["rounds_of_chaos_pass_with_every_cable_in_danger"]);
+const CHAOS: Tests = Tests::of("flotilla-loadtest", &["chaos_rounds_with_cable_faults_pass"]);
 const DIFFERENCES: Tests = cluster(&["differences::"]);
 const VSFTPD: Tests = cluster(&["differences::ftps_differs_from_vsftpd_only_as_documented"]);
 const SSHFS: Tests = cluster(&["sftp::programs::a_folder_can_be_mounted"]);

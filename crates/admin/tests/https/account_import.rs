@@ -49,7 +49,7 @@ async fn the_dry_run_refuses_everything_that_the_import_refuses() {
             "no scanner av",
             "form=::1",
             "f: password",
-            "OLD: there is an account old",
+            "OLD: an account named old",
             "Good: name",
         ] {
             assert!(refusal.contains(part), "{part}: {refusal}");

@@ -76,7 +76,7 @@ def broken():
     file.write(NEW[:2000])
     leaving.get_channel().get_transport().close()
     wait_until("the part is kept", lambda: [row.st_size for row in shell.listdir_attr("d")] == [1999])
-    assert "broke off" in refusal(lambda: send(client, "APPE d/f", b"line"))
+    assert "was interrupted" in refusal(lambda: send(client, "APPE d/f", b"line"))
     assert client.size("d/f") == 1999
     assert "whole file" in refusal(lambda: send(client, "APPE d/f", b""))
     client.rename("d", "moved")
