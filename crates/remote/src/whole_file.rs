@@ -90,7 +90,7 @@ impl WholeReader {
     }
 
     /// A gateway whose back end fails may report the end of a file too early.
-    async fn confirm_end(&self) -> Result<()> {
+    async fn confirm_end(&mut self) -> Result<()> {
         let mut retries = Retries::at(0);
         let cause = loop {
             match self.has_more().await {
@@ -109,7 +109,7 @@ impl WholeReader {
         )))
     }
 
-    async fn has_more(&self) -> Result<bool> {
+    async fn has_more(&mut self) -> Result<bool> {
         // Opening another file of this name could use up its only download.
         if !matches!(self.session.presence(&self.file).await?, Presence::Unchanged(_)) {
             return Ok(false);
