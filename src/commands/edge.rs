@@ -11,7 +11,7 @@ use flotilla_config::{
     EdgeNetwork, EdgePort, EdgeService, EdgeSettings, HostPort, LogFormat, Mismatch, parse_duration,
 };
 use flotilla_edge::{Folder, Relay};
-use flotilla_loops::Loops;
+use flotilla_supervised_tasks::Loops;
 use serde_json::json;
 use tokio::signal::unix::{SignalKind, signal};
 

@@ -7,10 +7,10 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use clap::Args;
 use flotilla_config::NodeConfig;
-use flotilla_loops::Loops;
 use flotilla_model::MemberRole;
 use flotilla_node::RunEnd;
 use flotilla_node::setup::{self, InitOptions, JoinOptions, Permission, Place};
+use flotilla_supervised_tasks::Loops;
 use serde::Serialize;
 
 use crate::exit::{CHECK_FAILED, FATAL, REMOVED, USAGE, coded, in_full};

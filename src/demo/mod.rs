@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use flotilla_local::{Layout, LocalCluster, NodePorts, Step, free_base_port};
+use flotilla_local_cluster::{Layout, LocalCluster, NodePorts, Step, free_base_port};
 
 use crate::output::{Format, answer, print};
 use crate::progress::Progress;

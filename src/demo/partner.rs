@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail, ensure};
 use flotilla_client::api::{AccountView, ClusterStatus, NodeRole, TransferView};
 use flotilla_credentials::random_password;
-use flotilla_local::{LocalCluster, LocalNode, wait_until};
+use flotilla_local_cluster::{LocalCluster, LocalNode, wait_until};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use flotilla_client::api::{SshHostKeyView, SshKeyView};
-use flotilla_local::{LocalCluster, LocalNode};
+use flotilla_local_cluster::{LocalCluster, LocalNode};
 use flotilla_ssh_keys::begin_client_key;
 
 use super::partner::ACCOUNT;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::Result;
 use flotilla_client::api::ClusterStatus;
-use flotilla_local::LocalCluster;
+use flotilla_local_cluster::LocalCluster;
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::output::Format;

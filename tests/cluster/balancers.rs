@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use anyhow::{Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 
 use crate::common::{DEADLINE, PASSWORD, Scene};

@@ -11,7 +11,7 @@ use fantoccini::elements::Element;
 use fantoccini::error::CmdError;
 use fantoccini::wd::WebDriverCompatibleCommand;
 use fantoccini::{Client, ClientBuilder, Locator};
-use flotilla_local::{NetworkTurn, wait_until};
+use flotilla_local_cluster::{NetworkTurn, wait_until};
 use hyper_util::client::legacy::connect::HttpConnector;
 use reqwest::{Method, Url};
 use rustix::process::{Pid, Signal, kill_process_group};

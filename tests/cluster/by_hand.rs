@@ -1,7 +1,7 @@
 //! A host joins manually, with a copy of the cluster secret and the CAs. Each omitted step is reported.
 
 use anyhow::{Result, ensure};
-use flotilla_local::{NodePorts, free_base_port};
+use flotilla_local_cluster::{NodePorts, free_base_port};
 use tempfile::TempDir;
 
 use crate::common::{Scene, flotilla};

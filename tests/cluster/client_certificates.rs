@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::BASE_PATH;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use flotilla_pki::{
     Alias, Authority, AuthorityParameters, IssueParameters, KeyAlgorithm, TrustStore, shown_client_config,
 };

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_clock::machine_ms;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::{Method, StatusCode};
 
 use crate::common::{DEADLINE, Scene};

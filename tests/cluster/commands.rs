@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use tempfile::TempDir;
 
 use crate::common::{DEADLINE, Scene};

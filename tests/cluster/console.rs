@@ -23,7 +23,7 @@ mod work;
 
 use anyhow::{Result, ensure};
 use flotilla_client::api::NodeRole;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 
 use crate::browser::Browser;

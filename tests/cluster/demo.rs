@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 
 use anyhow::{Context, Result};
-use flotilla_local::{Layout, NodePorts, free_base_port, wait_until};
+use flotilla_local_cluster::{Layout, NodePorts, free_base_port, wait_until};
 use pty_process::Size;
 use pty_process::blocking::{Pty, open};
 use rustix::process::{Pid, Signal, kill_process};

@@ -6,7 +6,7 @@ use std::process::{Command, Output};
 
 use anyhow::{Context, Result};
 use flotilla_client::api::{Diagnosis, FindingLevel};
-use flotilla_local::{NodePorts, wait_until};
+use flotilla_local_cluster::{NodePorts, wait_until};
 
 use crate::common::{DEADLINE, Scene, binary};
 

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use flotilla_local::{LocalNode, wait_until};
+use flotilla_local_cluster::{LocalNode, wait_until};
 
 use crate::common::{DEADLINE, Scene};
 use crate::load::SteadyLoad;

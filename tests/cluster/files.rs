@@ -1,7 +1,7 @@
 //! Files uploaded through one node and downloaded through any other.
 
 use anyhow::Result;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 
 use crate::common::{DEADLINE, PASSWORD, Scene};

@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::{free_base_port, wait_until};
+use flotilla_local_cluster::{free_base_port, wait_until};
 use reqwest::StatusCode;
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;

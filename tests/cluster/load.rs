@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use parking_lot::Mutex;
 use reqwest::RequestBuilder;
 use tokio::task::JoinHandle;

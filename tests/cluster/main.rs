@@ -46,7 +46,7 @@ mod manager;
 mod ordering;
 mod parameters;
 mod partner;
-#[path = "../../crates/acme/tests/pebble_server.rs"]
+#[path = "../../crates/security/acme/tests/pebble_server.rs"]
 mod pebble_server;
 mod port_certificates;
 mod primary;

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 use flotilla_client::api::{ManagerState, ManagerView};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 
 use crate::common::{DEADLINE, Scene};

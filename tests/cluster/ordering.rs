@@ -1,7 +1,7 @@
 //! Events with the same ordering key run one at a time across the cluster, whatever happens to the node that runs the first of them.
 
 use anyhow::{Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use serde_json::json;
 use tempfile::TempDir;
 

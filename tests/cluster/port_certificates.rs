@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::{CertificateStatus, CertificateView, PortCertificate};
-use flotilla_local::{tls_client_config, wait_until};
+use flotilla_local_cluster::{tls_client_config, wait_until};
 use flotilla_pki::{Authority, AuthorityParameters, Fingerprint, IssueParameters, KeyAlgorithm};
 use reqwest::StatusCode;
 use reqwest::tls::TlsInfo;

@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::{free_base_port, wait_until};
+use flotilla_local_cluster::{free_base_port, wait_until};
 
 use crate::common::binary;
 

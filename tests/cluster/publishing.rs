@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::convert::Infallible;
 
 use anyhow::{Context, Result, bail, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use futures::channel::mpsc::{UnboundedSender, unbounded};
 use reqwest::{Body, Response, StatusCode};
 use serde_json::{Value, json};

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::{EventView, LaneView, Page, TransferView};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 use serde_json::Value;
 

@@ -5,7 +5,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::sync::Arc;
 
 use anyhow::Result;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use parking_lot::{Condvar, Mutex};
 use rustls::{ServerConfig, ServerConnection, StreamOwned};
 

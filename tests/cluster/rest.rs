@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 use flotilla_client::api::{BASE_PATH, Change, ChangeKind};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::header::HeaderValue;
 use reqwest::{Method, RequestBuilder, Response, StatusCode};
 use serde_json::{Value, json};

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::SecretView;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 
 use crate::common::{DEADLINE, Scene, flotilla};
 use crate::load::SteadyLoad;

@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::{BASE_PATH, LogLevel, LogLineView, LogSourceView, ServerLog};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::Response;
 
 use crate::browser::Browser;

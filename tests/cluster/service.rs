@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::{NodePorts, free_base_port, wait_until};
+use flotilla_local_cluster::{NodePorts, free_base_port, wait_until};
 use rustix::process::{Pid, Signal, getegid, kill_process};
 use tempfile::TempDir;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::ServerLog;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use futures::{StreamExt, stream};
 use reqwest::{Body, StatusCode};
 use tokio::sync::oneshot;

@@ -1,7 +1,7 @@
 //! Small files travel in the log. They are durable once acknowledged, and reach their holders' disks soon after.
 
 use anyhow::Result;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 
 use crate::common::{DEADLINE, Scene};

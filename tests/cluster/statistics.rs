@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 use flotilla_client::api::{History, Statistics};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 
 use crate::common::{DEADLINE, Scene};
 use crate::receiver::{Behaviour, Receiver};

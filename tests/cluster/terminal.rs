@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 
 use anyhow::{Context, Result};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use parking_lot::Mutex;
 use pty_process::Size;
 use pty_process::blocking::{Command, Pty, open};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::{EventView, Page, TransferView};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use flotilla_model::NodeId;
 use opentelemetry_proto::tonic::trace::v1::status::StatusCode;
 use reqwest::StatusCode as HttpStatus;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::UpgradeView;
-use flotilla_local::{Layout, LocalCluster, NodePorts, free_base_port, wait_until};
+use flotilla_local_cluster::{Layout, LocalCluster, NodePorts, free_base_port, wait_until};
 use reqwest::{StatusCode, header};
 
 use crate::common::{DEADLINE, PASSWORD, Scene, binary};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use futures::{StreamExt, stream};
 use reqwest::{Method, RequestBuilder, StatusCode};
 

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
+use flotilla_actor_ports::RaftLevers;
 use flotilla_actors::failover::Beats;
 use flotilla_actors::ports::{Clock, Fence};
-use flotilla_adapters::RaftLevers;
 use flotilla_consensus::disk::Disk;
 use flotilla_consensus::sim::{DiskFaults, LinkFaults, SimDisk};
 use flotilla_consensus::{Config, Consensus, PeerAddress, Role, random_below, random_u64};

@@ -1,6 +1,6 @@
 //! The one build that all steps share.
 //!
-//! Cargo gives a library the features that the chosen packages ask for. `crates/features` makes the program ask for all that any
+//! Cargo gives a library the features that the chosen packages ask for. `crates/base/features` makes the program ask for all that any
 //! test needs, so every choice of packages that includes the program shares the compiled libraries.
 
 use std::io::{BufRead, BufReader};
@@ -67,7 +67,7 @@ pub(crate) fn check_shared_libraries() -> Result<()> {
             bail!(
                 "'cargo build -p {package}' does not share {library} with the tests\n\
                  compare 'cargo tree -e features -i LIBRARY' with '-p {package}' and with '--workspace', \
-                 and add the missing features to crates/features/Cargo.toml"
+                 and add the missing features to crates/base/features/Cargo.toml"
             );
         }
         ensure!(cargo.wait()?.success(), "{} failed", describe(&command));

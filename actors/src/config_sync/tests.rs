@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_log::MemoryLog;
 use flotilla_model::{NodeId, SessionId};
+use flotilla_replicated_log::MemoryLog;
 
 use crate::config_sync::{self, ConfigSyncPorts};
 use crate::failover::Beats;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_log::{MemoryLog, Trouble};
 use flotilla_model::{Command, NodeId, NodeStarted, SessionId};
+use flotilla_replicated_log::{MemoryLog, Trouble};
 
 use crate::membership::{self, Announcement, Effect, MembershipConfig, MembershipCore, MembershipPorts};
 use crate::ports::{Now, RaftStatus, SystemClock};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_log::{Changes, ReplicatedLog};
+use flotilla_replicated_log::{Changes, ReplicatedLog};
 use futures::{FutureExt, StreamExt};
 use tokio::time::Instant;
 
@@ -53,8 +53,8 @@ pub(crate) fn calmed_unless(changes: Changes, is_urgent: impl Fn() -> bool + Sen
 
 #[cfg(test)]
 mod tests {
-    use flotilla_log::{MemoryLog, changes};
     use flotilla_model::Command;
+    use flotilla_replicated_log::{MemoryLog, changes};
     use tokio::sync::watch;
 
     use super::*;

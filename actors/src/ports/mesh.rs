@@ -1,8 +1,8 @@
 //! The actors' interface to the mesh: link levels, heartbeats, and the peers to dial.
 
 use async_trait::async_trait;
-use flotilla_log::Changes;
 use flotilla_model::{NodeId, SessionId};
+use flotilla_replicated_log::Changes;
 use serde::{Deserialize, Serialize};
 
 use super::raft::Checkpoint;

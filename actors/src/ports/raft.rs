@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use async_trait::async_trait;
-use flotilla_log::Changes;
 use flotilla_model::NodeId;
+use flotilla_replicated_log::Changes;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flotilla_log::{MemoryLog, Trouble};
 use flotilla_model::{AccountName, Command, NodeId, Sealed, SecretRotation, State};
+use flotilla_replicated_log::{MemoryLog, Trouble};
 use parking_lot::Mutex;
 
 use super::RotationPorts;

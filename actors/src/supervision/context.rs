@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use actix::{Addr, AsyncContext, Context};
-use flotilla_loops::panic_message;
+use flotilla_supervised_tasks::panic_message;
 use futures::future::LocalBoxFuture;
 use futures::{FutureExt, StreamExt};
 use tokio::runtime::Handle;

@@ -5,7 +5,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 
 use actix::{Actor, ActorContext, Addr, AsyncContext, Context, Handler};
-use flotilla_loops::panic_message;
+use flotilla_supervised_tasks::panic_message;
 use tokio::sync::oneshot;
 
 use super::actor::{Cause, Drain, Supervised};

@@ -5,7 +5,7 @@ use flotilla_model::{
     NodeStarted, Outcome, Protocol, PutAccount, PutCondition, Rejection, SessionId, Sha256, State, Step,
 };
 
-use flotilla_log::MemoryLog;
+use flotilla_replicated_log::MemoryLog;
 
 use crate::ports::{Clock, SystemClock, View};
 
@@ -54,7 +54,7 @@ impl Cluster {
     }
 
     pub(crate) fn apply(&mut self, command: Command) -> Result<Outcome, Rejection> {
-        flotilla_log::apply(&mut self.view, &command)
+        flotilla_replicated_log::apply(&mut self.view, &command)
     }
 
     /// Sets the log's time to this machine's, for pools with a real clock. Otherwise the log's time would not advance.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_log::{MemoryLog, Trouble};
+use flotilla_replicated_log::{MemoryLog, Trouble};
 
 use crate::failover::Beats;
 use crate::ports::{Clock, Now, RaftStatus, ReplicatedLog, SystemClock};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use flotilla_files::DiskProbe;
-use flotilla_loops::Loops;
+use flotilla_supervised_tasks::Loops;
 use flotilla_tcp::Dialler;
 use futures::FutureExt;
 use futures::future::BoxFuture;

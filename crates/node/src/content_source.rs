@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use flotilla_actors::ports::{Progress, ReplicatedLog};
 use flotilla_files::{BlobDigest, ByteRange, Files, ReadRequest};
 use flotilla_model::BlobId;
-use flotilla_remote::{Chunks, Source};
+use flotilla_sites::{Chunks, Source};
 use futures::{StreamExt, TryStreamExt};
 
 pub(crate) struct ContentReader {

@@ -6,9 +6,9 @@ use std::time::{Duration, Instant};
 
 use flotilla_config::parameters::Parameters;
 use flotilla_consensus::Consensus;
-use flotilla_directory::Directories;
+use flotilla_ldap::Directories;
 use flotilla_model::NodeId;
-use flotilla_sign_on::SignOns;
+use flotilla_oidc::SignOns;
 
 /// Each probe costs a login at every server.
 const PROBE_EVERY: Duration = Duration::from_secs(60);

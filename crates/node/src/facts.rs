@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 
+use flotilla_actor_ports::Links;
 use flotilla_actors::certificates::{CertificatesStatus, alias_in_force};
 use flotilla_actors::config_sync::ConfigSyncStatus;
 use flotilla_actors::failover::{FailoverStatus, PeerStatus};
@@ -11,8 +12,6 @@ use flotilla_actors::gmp::PoolStatus;
 use flotilla_actors::ports::{LinkLevel, LinkView, MeshLinks};
 use flotilla_actors::supervision::{ActorState, Observer, Supervisor};
 use flotilla_actors::ticker::TickerStatus;
-use flotilla_adapters::Links;
-use flotilla_admin::{NodeFacts, PeerFacts, SyncFacts};
 use flotilla_client::api::{
     ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GatewayStatus, GmpStatus,
     LinkStatus, NodeRole, NodeStatus, PortCertificate, ReadyStatus, from_ms,
@@ -22,8 +21,9 @@ use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::{Consensus, Role, Status};
 use flotilla_files::BlobStore;
 use flotilla_gateway::Metrics;
-use flotilla_loops::{LoopStatus, Loops};
 use flotilla_model::{NodeId, SessionId, State};
+use flotilla_rest::{NodeFacts, PeerFacts, SyncFacts};
+use flotilla_supervised_tasks::{LoopStatus, Loops};
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 

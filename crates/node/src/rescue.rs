@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
+use flotilla_file_space::Partners;
+use flotilla_file_space::partner::rescue;
 use flotilla_files::Remains;
-use flotilla_partners::Partners;
-use flotilla_partners::partner::rescue;
 use futures::{StreamExt, stream};
 use tokio::sync::{Mutex, mpsc};
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use flotilla_config::NodeConfig;
-use flotilla_loops::Loops;
+use flotilla_supervised_tasks::Loops;
 use flotilla_telemetry::ProcessLog;
 use tokio::runtime::Runtime;
 

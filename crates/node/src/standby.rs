@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use flotilla_config::parameters::{ClusterMode, Parameters};
 use flotilla_consensus::{Consensus, Role};
-use flotilla_partners::Standby;
+use flotilla_file_space::Standby;
 
 /// Wraps `partners_elsewhere` in the form that the gateway needs.
 pub(crate) fn standby(consensus: &Consensus) -> Standby {

@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use flotilla_local::Place;
+use flotilla_local_cluster::Place;
 
 use crate::arguments::Binary;
 use crate::collector::progress;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::Client;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 
 use super::draw::Plan;
 use super::server_logs::ServerLogs;

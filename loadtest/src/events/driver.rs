@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use flotilla_local::tls_client_config;
+use flotilla_local_cluster::tls_client_config;
 use futures::future::try_join_all;
 use tokio::task::JoinSet;
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use flotilla_client::Client;
 use flotilla_client::api::EventStatistics;
-use flotilla_local::{wait_closely, wait_until};
+use flotilla_local_cluster::{wait_closely, wait_until};
 
 use crate::bed::{ACCOUNT, Bed};
 use crate::statistics::Figure;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use flotilla_local::Place;
+use flotilla_local_cluster::Place;
 
 use super::FiguresArguments;
 use crate::bed::{Bed, PASSWORD, PLAIN_ACCOUNT};

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
 use bytes::{Bytes, BytesMut};
-use flotilla_local::{LocalNode, tls_client_config};
+use flotilla_local_cluster::{LocalNode, tls_client_config};
 use h2::client::SendRequest;
 use http::{Request, header};
 use rustls::pki_types::ServerName;

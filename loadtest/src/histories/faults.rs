@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use flotilla_client::api::NodeRole;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;

@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
-use flotilla_local::Place;
+use flotilla_local_cluster::Place;
 use futures::future::try_join_all;
 use tokio::sync::watch;
 

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use flotilla_client::{Client, LocalToken, Login};
-use flotilla_local::{LocalCluster, LocalNode, tls_client_config, wait_until};
+use flotilla_local_cluster::{LocalCluster, LocalNode, tls_client_config, wait_until};
 use parking_lot::Mutex;
 
 use super::sampler::Processes;

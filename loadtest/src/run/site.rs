@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use flotilla_client::api::NodeRole;
 use flotilla_client::{Client, Login};
-use flotilla_local::{LocalCluster, Place, free_base_port, tls_client_config, wait_until};
+use flotilla_local_cluster::{LocalCluster, Place, free_base_port, tls_client_config, wait_until};
 use tokio::sync::watch;
 
 use super::RunScenarioArguments;

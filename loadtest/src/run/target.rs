@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use flotilla_client::{Client, ClientError};
-use flotilla_local::{https_client, tls_client_config};
+use flotilla_local_cluster::{https_client, tls_client_config};
 use futures::future::join_all;
 use parking_lot::RwLock;
 

@@ -1,7 +1,7 @@
 //! The timeline: actions performed on the cluster while the load runs.
 
 use anyhow::{Result, ensure};
-use flotilla_local::Packets;
+use flotilla_local_cluster::Packets;
 use serde::Deserialize;
 
 /// An action and its scheduled time.

@@ -135,7 +135,7 @@ async fn memory_does_not_grow_with_the_file() -> Result<()> {
         );
         shell(folder.path(), &format!("head -c {size}M /dev/urandom > sent; {curl}")).await?;
         let ending = async || Ok(scene.transfer(0, transfer).await?.ended_at);
-        flotilla_local::wait_until("the route ends", DEADLINE * (5 + size / 100), ending).await?;
+        flotilla_local_cluster::wait_until("the route ends", DEADLINE * (5 + size / 100), ending).await?;
         let peak = format!(
             "cmp sent back; awk '/VmHWM/ {{ print $2 }}' /proc/{}/status",
             node.process_id().context("no process")?

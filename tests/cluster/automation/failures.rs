@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::postgres::{PASSWORD, Postgres};
 use flotilla_test_servers::rsyslog::Rsyslog;
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! Fetching from and sending to difficult sites: wrong passwords, unreadable files, markers, and the probe.
 
 use anyhow::{Context, Result};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::sshd::Sshd;
 use serde_json::{Value, json};
 

@@ -29,7 +29,7 @@ mod tracking;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::moto::Moto;
 use serde_json::Value;
 

@@ -1,7 +1,7 @@
 //! Contents move to an S3 server and come back on demand.
 
 use anyhow::Result;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::moto::Moto;
 use reqwest::StatusCode;
 

@@ -1,7 +1,7 @@
 //! Counters, the history in PostgreSQL and the bucket after a restore.
 
 use anyhow::{Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::moto::Moto;
 use flotilla_test_servers::postgres::{PASSWORD, Postgres};
 use serde_json::json;

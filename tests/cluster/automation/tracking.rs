@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::postgres::{PASSWORD, Postgres};
 use flotilla_test_servers::rsyslog::Rsyslog;
 

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
 use anyhow::{Context, Result, bail, ensure};
-use flotilla_local::{Namespaces, wait_until};
+use flotilla_local_cluster::{Namespaces, wait_until};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::net::UdpSocket;

@@ -1,7 +1,7 @@
 //! A partner's sessions and uploads: viewing and ending them on the account's page.
 
 use anyhow::{Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::{Method, StatusCode};
 
 use super::{at, console};

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 
 use super::{at, console};
 use crate::browser::Browser;

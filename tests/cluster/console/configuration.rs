@@ -16,7 +16,7 @@ async fn values_are_exported_compared_and_applied_together() -> Result<()> {
     let browser = at(&scene, 1, "parameters").await?;
     browser.downloads_to(folder.path()).await?;
     browser.click("a[href$='parameters/file']").await?;
-    let exported = flotilla_local::wait_until("the file is downloaded", DEADLINE, async || {
+    let exported = flotilla_local_cluster::wait_until("the file is downloaded", DEADLINE, async || {
         let found = std::fs::read_dir(folder.path())?.flatten().map(|entry| entry.path());
         let mut found = found.filter(|file| file.extension().is_some_and(|ending| ending == "toml"));
         let text = found.next().and_then(|file| std::fs::read_to_string(file).ok());

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::{NodePorts, free_base_port, wait_until};
+use flotilla_local_cluster::{NodePorts, free_base_port, wait_until};
 
 use super::{at, console};
 use crate::browser::Browser;

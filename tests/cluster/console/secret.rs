@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 
 use super::{at, console, log_in};
 use crate::common::{ADAS_PASSWORD, DEADLINE, Scene};

@@ -1,7 +1,7 @@
 //! The statistics page: traffic per account, and the charts of the last hour.
 
 use anyhow::{Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 
 use super::{at, console};
 use crate::common::{DEADLINE, Scene};

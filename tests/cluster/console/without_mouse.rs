@@ -1,7 +1,7 @@
 //! Common operator and partner tasks using only the keyboard, on a desktop and a phone, in light and dark mode.
 
 use anyhow::{Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 
 use super::console;

@@ -1,7 +1,7 @@
 //! Partners and administrators from an OpenLDAP server.
 
 use anyhow::{Context, Result};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 
 use super::slapd::{BIND_DN, BIND_PASSWORD, Slapd, dn_of, group_dn, succeed, text};

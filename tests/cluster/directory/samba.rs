@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
 use anyhow::Result;
-use flotilla_local::{Namespaces, wait_until};
+use flotilla_local_cluster::{Namespaces, wait_until};
 use reqwest::StatusCode;
 use tempfile::TempDir;
 

@@ -3,7 +3,7 @@
 use std::process::{Child, Command, Stdio};
 
 use anyhow::Result;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use serde_json::json;
 use tempfile::TempDir;
 

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::{Namespaces, wait_until};
+use flotilla_local_cluster::{Namespaces, wait_until};
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 use tokio::time::timeout;

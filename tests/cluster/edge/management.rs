@@ -1,7 +1,7 @@
 //! Managing an Edge from the internal network: ports, networks, limits and keys.
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use tokio::io::AsyncReadExt;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::time::timeout;

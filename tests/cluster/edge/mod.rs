@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::{ActivityView, Page};
-use flotilla_local::{Namespaces, free_base_port, wait_until};
+use flotilla_local_cluster::{Namespaces, free_base_port, wait_until};
 use serde_json::Value;
 use tempfile::TempDir;
 use tokio::io::{AsyncBufReadExt, BufReader};

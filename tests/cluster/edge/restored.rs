@@ -1,7 +1,7 @@
 //! An Edge serves one cluster, although restored copies have the same keys.
 
 use anyhow::{Context, Result};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 
 use super::{ACCOUNT, Edge};
 use crate::common::{DEADLINE, Scene, flotilla};

@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::{free_base_port, wait_until};
+use flotilla_local_cluster::{free_base_port, wait_until};
 use rustix::process::{Pid, Signal, kill_process_group};
 use tempfile::TempDir;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
-use flotilla_local::wait_closely;
+use flotilla_local_cluster::wait_closely;
 use flotilla_model::Protocol;
 use futures::future::join_all;
 use jiff::Timestamp;

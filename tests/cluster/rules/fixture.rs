@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::FileList;
-use flotilla_local::{LocalNode, tls_client_config};
+use flotilla_local_cluster::{LocalNode, tls_client_config};
 use flotilla_model::Right;
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_client::api::TransferView;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;
 use tokio::process::Command;

@@ -1,7 +1,7 @@
 //! Client habits around an upload: checking it, pausing, disconnecting, and resuming more or less carefully.
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Child;
 

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use anyhow::{Context, Result};
 use flotilla_client::api::{ActivityView, Page};
 use flotilla_clock::machine_ms;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use totp_rs::Totp;

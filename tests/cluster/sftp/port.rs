@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, BufReader};
 

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use flotilla_client::api::{ActivityView, Page};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::{Method, StatusCode};
 
 use super::desk::{ACCOUNT, Desk};

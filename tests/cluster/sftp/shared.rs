@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use flotilla_clock::machine_ms;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use reqwest::{Method, StatusCode};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use totp_rs::Totp;

@@ -19,9 +19,9 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
+use flotilla_actor_ports::RaftLevers;
 use flotilla_actors::failover::Beats;
 use flotilla_actors::ports::{Fence, MeshLinks, ReplicatedLog};
-use flotilla_adapters::RaftLevers;
 use flotilla_model::{NodeId, SessionId};
 use futures::future::BoxFuture;
 use futures::stream::FuturesUnordered;

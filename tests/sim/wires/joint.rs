@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use flotilla_actor_ports::decode_heartbeat;
 use flotilla_actors::failover::Beats;
-use flotilla_adapters::decode_heartbeat;
 use flotilla_consensus::{Consensus, Lane, Transport, TransportError};
 use flotilla_mesh::{CallError, Handler, Mesh, Refusal};
 use flotilla_model::NodeId;

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use flotilla_actor_ports::Links;
 use flotilla_actors::failover::Beats;
-use flotilla_adapters::Links;
 use flotilla_consensus::random_u64;
 use flotilla_consensus::sim::LinkFaults;
 use flotilla_mesh::{Identity, MemoryFaults, MemoryNetwork, Mesh, MeshConfig, PeerRole};

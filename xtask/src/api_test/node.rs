@@ -1,6 +1,6 @@
 //! A single-node cluster that lives for the duration of a check.
 //!
-//! `crates/local` starts whole clusters for tests and the demo, but it pulls in an HTTP client, TLS and a runtime. xtask is built before
+//! `crates/local-cluster` starts whole clusters for tests and the demo, but it pulls in an HTTP client, TLS and a runtime. xtask is built before
 //! anything else, so it avoids those dependencies.
 
 use std::fs::File;

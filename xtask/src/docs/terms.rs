@@ -15,7 +15,7 @@ struct Rule {
     shown: (&'static str, &'static str),
 }
 
-const METRICS: (&str, &str) = ("crates/admin/src/resources", "docs/reference/metrics.md");
+const METRICS: (&str, &str) = ("crates/admin/rest/src/resources", "docs/reference/metrics.md");
 
 /// The folder in which the node registers its metrics. A name there does not tell whether it is a counter, with `_total`.
 const MEASURED: &str = "crates/node/src/metrics";

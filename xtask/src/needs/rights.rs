@@ -60,7 +60,7 @@ fn can_make_networks() -> bool {
     works(probe)
 }
 
-/// The same steps as in `crates/test-servers/src/sshd.rs`.
+/// The same steps as in `tests/servers/src/sshd.rs`.
 fn can_mount() -> bool {
     let mut probe = Command::new("unshare");
     if !is_root() {

@@ -32,7 +32,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "ftps::interrupted_uploads_resume_at_the_size_that_the_client_saw",
             ]),
             Tests::of("flotilla-gateway", &["curl::"]),
-            Tests::of("flotilla-admin", &["requests::curl_receives_the_response_when_the_handler_ignores_the_body"]),
+            Tests::of("flotilla-rest", &["requests::curl_receives_the_response_when_the_handler_ignores_the_body"]),
         ],
     },
     Need {
@@ -342,8 +342,8 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[
             cluster(&["automation::sites::each_of_200_firings_delivers_once_while_nodes_die"]),
             CLIENT_CERTIFICATES,
-            Tests::of("flotilla-remote", &[PROXY_LOGINS]),
-            Tests::of("flotilla-remote", &["http::"]).except(&["http::moto_conforms_and_transfers_resume"]),
+            Tests::of("flotilla-sites", &[PROXY_LOGINS]),
+            Tests::of("flotilla-sites", &["http::"]).except(&["http::moto_conforms_and_transfers_resume"]),
         ],
     },
     Need {
@@ -363,7 +363,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[
             cluster(&[SECRET_PARTS]),
             Tests::of(
-                "flotilla-remote",
+                "flotilla-sites",
                 &[
                     PROXY_LOGINS,
                     "http::nginx_conforms_behind_a_proxy_without_ranges_and_temporary_names",
@@ -396,7 +396,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                     "oauth::failed_logins_give_a_remedy_and_leak_no_secret",
                 ],
             ),
-            Tests::of("flotilla-remote", &["http::moto_conforms_and_transfers_resume"]),
+            Tests::of("flotilla-sites", &["http::moto_conforms_and_transfers_resume"]),
         ],
     },
     Need {
@@ -547,7 +547,7 @@ pub(super) const PROTOC: Need<'static> = Need {
 };
 
 // Tests that several needs share.
-const SSHD_SITES: Tests = Tests::of("flotilla-remote", &["sftp::", "logins::"])
+const SSHD_SITES: Tests = Tests::of("flotilla-sites", &["sftp::", "logins::"])
     .except(&["logins::client_certificate_alerts_count_as_rejected_logins"]);
 const PROXY_LOGINS: &str = "logins::every_kind_of_site_logs_in_at_its_proxy";
 const SECRET_PARTS: &str = "automation::site_logins::key_password_and_proxy_login_of_a_site_can_be_set_separately";

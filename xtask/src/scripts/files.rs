@@ -160,13 +160,13 @@ mod tests {
     #[test]
     fn the_language_is_detected_from_the_path_and_the_first_line() {
         let cases = [
-            ("crates/admin/assets/a.js", "", Some(BROWSER)),
+            ("crates/admin/rest/assets/a.js", "", Some(BROWSER)),
             ("tests/assets/a.mjs", "", Some(BROWSER)),
             ("loadtest/src/page/a.js", "", Some(BROWSER)),
             ("tools/a.js", "#!/usr/bin/env node\n", Some(NODE)),
             ("tools/a.mjs", "", Some(NODE)),
             ("tools/a.cjs", "", Some(NODE)),
-            ("crates/admin/tests/a.js", "", Some(NODE)),
+            ("crates/admin/rest/tests/a.js", "", Some(NODE)),
             ("tools/a", "#!/usr/bin/node\n", Some(NO_EXTENSION)),
             ("a.ts", "", Some(NOT_JAVASCRIPT)),
             ("-a b.py", "", Some(Language::Python)),

@@ -9,7 +9,7 @@ use super::{File, Finding};
 const LINES_MAX: usize = 70;
 
 /// Code that exists for tests: a cluster of real processes, a simulated disk and network.
-const FOR_TESTS: [&str; 3] = ["crates/test-servers", "crates/local/", "crates/consensus/src/sim/"];
+const FOR_TESTS: [&str; 3] = ["tests/servers", "crates/local-cluster/", "crates/cluster/consensus/src/sim/"];
 
 /// The marker in the comment of a function that other crates need for their tests.
 const FOR_OTHERS_TESTS: &str = "For tests";
@@ -131,7 +131,7 @@ mod unit_tests {
         let program = file("src/main.rs", "use a::{called, renamed as other}; fn main() { called(); } // tested()");
         let test =
             File { is_test: true, ..file("tests/a.rs", "fn test() { tested(); exported(); } pub fn scene() {}") };
-        let local = file("crates/local/src/lib.rs", "pub fn cluster() {}");
+        let local = file("crates/local-cluster/src/lib.rs", "pub fn cluster() {}");
         let found = only_tested(&[library, program, test, local], &["<p>tested {{ row.shown() }}</p>"]);
         let names: Vec<_> = found.iter().map(|finding| finding.text.split('`').nth(1).unwrap()).collect();
         assert_eq!(names, ["tested", "exported"]);

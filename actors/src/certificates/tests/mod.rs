@@ -7,8 +7,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flotilla_log::MemoryLog;
 use flotilla_model::{AccountName, Authority, CertificateRecord, Command, KindPattern, NodeId, SessionId, Step};
+use flotilla_replicated_log::MemoryLog;
 use tokio::sync::watch;
 
 use crate::certificates::{self, CertificatesConfig, CertificatesCore, CertificatesPorts, EXPIRING, Effect};

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flotilla_log::MemoryLog;
 use flotilla_model::{EventId, EventState, NodeId, SessionId, StepReport, StepResult, WorkEnd, WorkItem, WorkerId};
+use flotilla_replicated_log::MemoryLog;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 

@@ -3,8 +3,8 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use flotilla_log::Trouble;
 use flotilla_model::{EventState, NodeId, SessionId, TransferState};
+use flotilla_replicated_log::Trouble;
 
 use super::bench::Bench;
 use crate::ports::ReplicatedLog;

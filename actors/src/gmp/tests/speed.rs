@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use async_trait::async_trait;
-use flotilla_log::MemoryLog;
 use flotilla_model::{NodeId, SessionId, WorkEnd, WorkItem, WorkerId};
+use flotilla_replicated_log::MemoryLog;
 use parking_lot::Mutex;
 
 use super::bench::THREADS;

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
+use flotilla_actor_ports::{Links, Listening, RaftLevers};
 use flotilla_actors::acme::{self, AcmeConfig, AcmePorts, AcmeStatus};
 use flotilla_actors::certificates::{self, CertificatesConfig, CertificatesPorts, CertificatesStatus};
 use flotilla_actors::config_sync::{self, ConfigSyncPorts, ConfigSyncStatus};
@@ -14,7 +15,6 @@ use flotilla_actors::ports::{Clock, SystemClock};
 use flotilla_actors::secret_rotation::{self, RotationPorts, RotationStatus};
 use flotilla_actors::supervision::{ActorHandle, Supervisor};
 use flotilla_actors::ticker::{self, TickerPorts, TickerStatus};
-use flotilla_adapters::{Links, Listening, RaftLevers};
 use flotilla_files::Files;
 use tokio::sync::watch;
 

@@ -7,10 +7,10 @@ use flotilla_actors::ports::ReplicatedLog;
 use flotilla_config::NodeConfig;
 use flotilla_consensus::disk::DirectoryDisk;
 use flotilla_consensus::{Config as ConsensusConfig, Consensus};
-use flotilla_loops::Loops;
 use flotilla_mesh::{Identity as MeshIdentity, Mesh, MeshConfig, PeerRole, TcpNetwork};
 use flotilla_model::SessionId;
 use flotilla_pki::{ReceiverTrust, SecretHandle, Store};
+use flotilla_supervised_tasks::Loops;
 use flotilla_tcp::Dialler;
 
 use super::Removed;
@@ -71,7 +71,7 @@ pub(super) struct Core {
     pub(super) log: Arc<dyn ReplicatedLog>,
     /// The HTTP clients for webhooks.
     pub(super) http: Arc<HttpClients>,
-    pub(super) services: Arc<flotilla_services::Services>,
+    pub(super) services: Arc<flotilla_integrations::Services>,
 }
 
 impl Core {
@@ -101,8 +101,13 @@ impl Core {
         let http = Arc::new(HttpClients::new(ground.receivers.clone()));
         let (secrets, trust, sites_dir) =
             (ground.secrets.clone(), ground.receivers.clone(), ground.config.node.sites_dir.clone());
-        let services =
-            Arc::new(flotilla_services::Services::new(ground.identity.node, log.clone(), secrets, trust, sites_dir));
+        let services = Arc::new(flotilla_integrations::Services::new(
+            ground.identity.node,
+            log.clone(),
+            secrets,
+            trust,
+            sites_dir,
+        ));
         Ok(Self { handler, mesh, consensus, log, http, services })
     }
 }

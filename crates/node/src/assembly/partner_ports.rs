@@ -5,14 +5,14 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::Result;
+use flotilla_file_space::Partners;
+use flotilla_file_space::port::PortConfig;
 use flotilla_ftp::{Ftp, FtpConfig};
 use flotilla_gateway::{Dependencies, Gateway, GatewayConfig};
 use flotilla_model::Member;
-use flotilla_partners::Partners;
-use flotilla_partners::port::PortConfig;
+use flotilla_oidc::SignOns;
 use flotilla_pki::{answer_acme_challenges, https_server_config};
 use flotilla_sftp::Sftp;
-use flotilla_sign_on::SignOns;
 use futures::future::OptionFuture;
 
 use super::ground::Ground;

@@ -10,9 +10,9 @@ use std::time::Duration;
 use flotilla_actors::ports::ReplicatedLog;
 use flotilla_consensus::Consensus;
 use flotilla_files::Files;
-use flotilla_loops::Loops;
+use flotilla_integrations::Services;
 use flotilla_model::NodeId;
-use flotilla_services::Services;
+use flotilla_supervised_tasks::Loops;
 pub(crate) use object_store::{ObjectReader, object_path};
 use tokio::task::JoinHandle;
 

@@ -14,9 +14,9 @@ use flotilla_client::api::Service;
 use flotilla_clock::now_ms;
 use flotilla_config::StoreSettings;
 use flotilla_files::{ChunkStream, ObjectSource, StreamError};
+use flotilla_integrations::Services;
 use flotilla_model::{AccountName, BlobId, Command, Entry, FileRecord, Integration, ObjectChange, State};
-use flotilla_remote::{CommitError, Delivery, Session};
-use flotilla_services::Services;
+use flotilla_sites::{CommitError, Delivery, Session};
 use futures::TryStreamExt;
 use ring::digest;
 

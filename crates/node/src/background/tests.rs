@@ -3,9 +3,9 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
-use flotilla_admin::NodeFacts;
 use flotilla_config::NodeConfig;
 use flotilla_model::Command;
+use flotilla_rest::NodeFacts;
 use flotilla_telemetry::ProcessLog;
 
 use super::*;

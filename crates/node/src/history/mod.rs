@@ -10,9 +10,9 @@ mod ring;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_admin::NodeFacts;
 use flotilla_client::api::{SAMPLE_EVERY_MS, Sample};
 use flotilla_clock::now_ms;
+use flotilla_rest::NodeFacts;
 use tokio::time::{MissedTickBehavior, interval};
 
 use self::archive::Archive;

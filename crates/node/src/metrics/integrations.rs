@@ -3,12 +3,12 @@
 use std::sync::Arc;
 
 use flotilla_client::api::IntegrationProblem;
-use flotilla_directory::{Directories, Health};
 use flotilla_edge::Edges;
-use flotilla_log::ReplicatedLog;
+use flotilla_integrations::Services;
+use flotilla_ldap::{Directories, Health};
 use flotilla_model::AccountName;
-use flotilla_services::Services;
-use flotilla_sign_on::SignOns;
+use flotilla_oidc::SignOns;
+use flotilla_replicated_log::ReplicatedLog;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;

@@ -1,11 +1,11 @@
 //! Checks whether a certificate may replace one that this node presents. The other nodes must accept it, and operators must keep their
 //! access.
 
-use flotilla_admin::nodes::NodeProblem;
 use flotilla_client::api::RenewAuthority;
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::NodeId;
 use flotilla_pki::{Credentials, CredentialsParts, Fingerprint, HttpsChain, KeyAlgorithm, LocalCertificate};
+use flotilla_rest::nodes::NodeProblem;
 use reqwest::Url;
 
 use crate::tls_ports::PortCredentials;

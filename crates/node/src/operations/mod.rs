@@ -13,17 +13,17 @@ use std::sync::Arc;
 use flotilla_actors::config_sync::ConfigSyncStatus;
 use flotilla_actors::gmp::PoolStatus;
 use flotilla_actors::supervision::Observer;
-use flotilla_admin::NodeFacts;
-use flotilla_admin::nodes::{NodeAnswer, NodeProblem, NodeRequest};
 use flotilla_client::api::IntegrationCheck;
 use flotilla_consensus::Consensus;
-use flotilla_directory::Directories;
 use flotilla_edge::Edges;
 use flotilla_files::DiskProbe;
+use flotilla_ldap::Directories;
 use flotilla_mesh::Mesh;
 use flotilla_model::{AccountName, NodeId};
+use flotilla_oidc::SignOns;
 use flotilla_pki::SecretHandle;
-use flotilla_sign_on::SignOns;
+use flotilla_rest::NodeFacts;
+use flotilla_rest::nodes::{NodeAnswer, NodeProblem, NodeRequest};
 use flotilla_telemetry::RecentLines;
 
 pub(crate) use self::pki::Keys;
@@ -51,7 +51,7 @@ pub(crate) struct Operations {
     pub(crate) directories: Arc<Directories>,
     pub(crate) sign_ons: Arc<SignOns>,
     pub(crate) edges: Arc<Edges>,
-    pub(crate) services: Arc<flotilla_services::Services>,
+    pub(crate) services: Arc<flotilla_integrations::Services>,
     /// This node's SFTP and FTPS ports.
     pub(crate) partner_ports: Vec<u16>,
 }
@@ -101,8 +101,7 @@ impl Operations {
         // The settings may have been changed through another node a moment ago.
         let state = self.consensus.linearizable_view().await.unwrap_or_else(|_| self.consensus.view()).state.clone();
         let is_edge = |row: &flotilla_model::Integration| row.kind == flotilla_edge::KIND;
-        if let Some(row) = state.integrations.get(name).filter(|row| is_edge(row) || row.kind == flotilla_sign_on::KIND)
-        {
+        if let Some(row) = state.integrations.get(name).filter(|row| is_edge(row) || row.kind == flotilla_oidc::KIND) {
             let started = std::time::Instant::now();
             let result = if is_edge(row) { self.edges.test(name).await } else { self.sign_ons.test(name).await };
             let took_ms = started.elapsed().as_millis() as u64;

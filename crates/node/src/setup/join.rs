@@ -1,11 +1,11 @@
 //! Adds a node to a cluster. The node presents its token and its CA to a member, and receives its id, the cluster secret and the other
 //! nodes' CAs.
 
-use flotilla_admin::join::{JoinToken, OpenError, TokenError, TokenSecret, open_secret};
 use flotilla_client::api::JoinRequest;
 use flotilla_client::{Client, ClientError, LocalToken, LocalTokenError, Login};
 use flotilla_model::{MemberRole, NodeId};
 use flotilla_pki::{Store, StoreError, pinned_client_config, trusting_client_config};
+use flotilla_rest::join::{JoinToken, OpenError, TokenError, TokenSecret, open_secret};
 
 use super::Place;
 use super::preflight::{self, Obstacles};

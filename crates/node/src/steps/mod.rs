@@ -29,9 +29,9 @@ use async_trait::async_trait;
 use flotilla_actors::ports::{Progress, ReplicatedLog, StepRunner, WorkOutcome};
 use flotilla_clock::now_ms;
 use flotilla_files::Files;
+use flotilla_integrations::Services;
 use flotilla_model::{Command, Feature, NodeId, Outcome, Step, StepReport, StepResult, WorkEnd, WorkItem, WorkerId};
 use flotilla_pki::SecretHandle;
-use flotilla_services::Services;
 
 use actions::StepRun;
 pub(crate) use clients::{ClientError, HttpClients, causes, refused_certificate};

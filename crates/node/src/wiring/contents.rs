@@ -1,8 +1,8 @@
 //! Reads file contents for a backup, from this node's disk or another node's.
 
 use async_trait::async_trait;
-use flotilla_admin::{ContentSource, ContentStream, WantedContent};
 use flotilla_files::{BlobDigest, ByteRange, Files, ReadRequest};
+use flotilla_rest::{ContentSource, ContentStream, WantedContent};
 use futures::{StreamExt, TryStreamExt};
 
 pub(crate) struct Contents(pub(crate) Files);

@@ -4,7 +4,6 @@ use async_trait::async_trait;
 use flotilla_actors::ports::{
     CredentialReport, CredentialStore, OwnAuthority, StoredCertificate, StoredCredentials, Trust,
 };
-use flotilla_admin::nodes::{NodeAnswer, NodeRequest, PkiAnswer, PkiRequest};
 use flotilla_client::api::{ExportCertificate, ExportFormat};
 use flotilla_clock::machine_ms;
 use flotilla_mesh::Mesh;
@@ -13,6 +12,7 @@ use flotilla_pki::{
     Alias, Bundle, CertificateInfo, Credentials, CredentialsParts, IssueParameters, Replace, RevokedSerials,
     SerialNumber, Store, StoreError, TrustStore,
 };
+use flotilla_rest::nodes::{NodeAnswer, NodeRequest, PkiAnswer, PkiRequest};
 
 use super::operations::ask_other;
 use crate::setup::CLUSTER_ALIAS;

@@ -22,7 +22,7 @@ use crate::operations::Operations;
 /// The first byte of a request on the control lane selects its handler.
 pub(super) const CONSENSUS: u8 = 1;
 pub(super) const REMOVE_BLOB: u8 = 2;
-/// Followed by JSON: see [`flotilla_admin::nodes`].
+/// Followed by JSON: see [`flotilla_rest::nodes`].
 pub(super) const OPERATION: u8 = 3;
 /// The first byte of a stream's header.
 const FORMAT_VERSION: u8 = 1;
@@ -105,7 +105,7 @@ impl Handler for MeshHandler {
             }
             Lane::Control => self.control(from, body).await,
             Lane::Liveness => {
-                let heartbeat = flotilla_adapters::decode_heartbeat(&body)?;
+                let heartbeat = flotilla_actor_ports::decode_heartbeat(&body)?;
                 let sink = self.heartbeats.get().ok_or_else(starting)?;
                 sink(from, heartbeat);
                 Ok(Bytes::new())

@@ -2,9 +2,9 @@
 
 use anyhow::{Context, Result};
 use flotilla_config::NodeConfig;
-use flotilla_loops::Loops;
 use flotilla_model::NodeId;
 use flotilla_pki::{ReceiverAuthorities, ReceiverTrust};
+use flotilla_supervised_tasks::Loops;
 use flotilla_telemetry::{ExportConfig, Telemetry};
 use tokio::runtime::Handle;
 

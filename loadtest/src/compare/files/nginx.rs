@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command as StdCommand;
 
 use anyhow::{Context, Result};
-use flotilla_local::free_base_port;
+use flotilla_local_cluster::free_base_port;
 use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use tokio::process::Command;
 

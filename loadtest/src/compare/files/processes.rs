@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use rustix::process::{Pid, Signal, kill_process};
 
 /// `USER_HZ`, which is the same on every Linux that this program runs on.

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_local::LocalNode;
+use flotilla_local_cluster::LocalNode;
 
 use super::processes::STOP_DEADLINE;
 use super::{Doer, Held};

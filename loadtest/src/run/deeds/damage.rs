@@ -7,7 +7,7 @@ use std::process::ExitStatus;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use flotilla_local::{LocalNode, wait_until};
+use flotilla_local_cluster::{LocalNode, wait_until};
 
 use super::Doer;
 use crate::run::own_cluster::stays_ended;

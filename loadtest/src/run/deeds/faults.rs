@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Instant;
 
 use anyhow::{Context, Result};
-use flotilla_local::{LocalNode, NameServers, Packets};
+use flotilla_local_cluster::{LocalNode, NameServers, Packets};
 
 use super::processes::STOP_DEADLINE;
 use super::{Doer, Held, last};

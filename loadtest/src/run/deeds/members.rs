@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use flotilla_client::Client;
 use flotilla_client::api::{ClusterStatus, NodeId};
-use flotilla_local::{LocalNode, wait_until};
+use flotilla_local_cluster::{LocalNode, wait_until};
 
 use super::{Doer, ORDER_DEADLINE};
 use crate::scenario::Which;

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 use anyhow::{Context, Result, ensure};
 use flotilla_client::Client;
 use flotilla_client::api::{LaneChange, RenewAuthority};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 
 use super::{Doer, ORDER_DEADLINE};
 use crate::scenario::Which;

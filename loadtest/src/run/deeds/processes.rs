@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use flotilla_client::Client;
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 
 use super::Doer;
 use crate::scenario::Which;

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, anyhow, ensure};
 use flotilla_client::api::{AccountChange, SshKeysRequest};
 use flotilla_client::{Client, ClientError};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 
 use super::{Doer, ORDER_DEADLINE};
 

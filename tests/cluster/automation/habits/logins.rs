@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use flotilla_client::api::{EventView, Page};
-use flotilla_local::wait_until;
+use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::habits::{HabitServer, ServerKind};
 use reqwest::Method;
 use serde_json::{Value, json};

@@ -2,8 +2,8 @@
 
 use std::io::Cursor;
 
+use flotilla_file_space::partner::resolve;
 use flotilla_ftp::fuzzing::{FuzzedCommand, read_commands};
-use flotilla_partners::partner::resolve;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 use super::assert_storable;

@@ -1,6 +1,6 @@
 //! The log on disk: segments with their frames and records, and the batches of commands in entries.
 //!
-//! The layouts are those of `segment.rs`, `frame.rs` and `record.rs` in `crates/consensus/src/log`.
+//! The layouts are those of `segment.rs`, `frame.rs` and `record.rs` in `crates/cluster/consensus/src/log`.
 
 use std::path::Path;
 
@@ -11,8 +11,8 @@ use flotilla_consensus::sim::SimDisk;
 use super::mesh::MEMBERSHIP;
 use crate::read_folder;
 
-const GOLDEN_LOG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/consensus/tests/golden/log-v2");
-const GOLDEN_COMMANDS: &str = include_str!("../../../../crates/model/tests/golden/commands-v1.txt");
+const GOLDEN_LOG: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/cluster/consensus/tests/golden/log-v2");
+const GOLDEN_COMMANDS: &str = include_str!("../../../../crates/cluster/model/tests/golden/commands-v1.txt");
 
 const SEGMENT_HEADER_BYTES: usize = 64;
 const FRAME_HEADER_BYTES: usize = 24;

@@ -1,8 +1,8 @@
 //! SFTP packets: the requests that the server reads, and the responses that the site client reads.
 
-use flotilla_partners::partner::resolve;
-use flotilla_remote::fuzzing::{FuzzedFetch, fetch_over_sftp};
+use flotilla_file_space::partner::resolve;
 use flotilla_sftp::fuzzing::read_requests;
+use flotilla_sites::fuzzing::{FuzzedFetch, fetch_over_sftp};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, DuplexStream};
 
 use super::{assert_one_line, assert_storable, with_length};

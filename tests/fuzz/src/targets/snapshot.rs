@@ -11,7 +11,7 @@ use super::log::write_file;
 use super::mesh::MEMBERSHIP;
 use crate::read_folder;
 
-const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/model/tests/golden");
+const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/cluster/model/tests/golden");
 /// Larger samples would make each run of `snapshot-file` slow, and the target `snapshot` has them.
 const SMALL_BYTES: usize = 8 << 10;
 

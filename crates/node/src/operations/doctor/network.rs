@@ -4,8 +4,8 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
-use flotilla_admin::nodes::{TargetFacts, TargetKind};
 use flotilla_config::HostPort;
+use flotilla_rest::nodes::{TargetFacts, TargetKind};
 use futures::future::join_all;
 use tokio::time::timeout;
 

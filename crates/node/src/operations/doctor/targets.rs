@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_admin::nodes::TargetKind;
 use flotilla_config::{DirectoryServer, HostPort};
 use flotilla_model::{Integration, NodeId, State, Step, Webhook};
+use flotilla_rest::nodes::TargetKind;
 
 use super::receivers::Receiver;
 
@@ -49,7 +49,7 @@ pub(super) fn of(state: &State) -> Vec<Target> {
     let integrations: BTreeSet<_> =
         routes.flat_map(|route| &route.steps).filter_map(Step::webhook).filter_map(integration).collect();
     targets.extend(integrations.into_iter().take(INTEGRATIONS_MAX));
-    let providers = state.integrations.values().filter(|row| row.kind == flotilla_sign_on::KIND);
+    let providers = state.integrations.values().filter(|row| row.kind == flotilla_oidc::KIND);
     targets.extend(providers.filter_map(|row| {
         let url = row.urls.first()?.clone();
         let ((host, port), authorities_pem) = (place_of(&url)?, Some(row.authorities_pem.clone()));
@@ -77,7 +77,7 @@ pub(super) fn of(state: &State) -> Vec<Target> {
     // The company's own services come first, because there may be thousands of sites.
     let (sites, own): (Vec<_>, Vec<_>) = state.integrations.values().partition(|row| row.kind == Integration::SITE);
     let hosts: BTreeSet<_> =
-        own.into_iter().chain(sites).flat_map(flotilla_services::hosts).take(INTEGRATIONS_MAX).collect();
+        own.into_iter().chain(sites).flat_map(flotilla_integrations::hosts).take(INTEGRATIONS_MAX).collect();
     targets.extend(hosts.into_iter().map(|(host, port)| Target {
         kind: TargetKind::Integration,
         node: None,

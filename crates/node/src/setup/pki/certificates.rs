@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use flotilla_admin::nodes::{NodeProblem, PkiAnswer};
 use flotilla_client::api::{
     ExportCertificate, ExportFormat, ExportedCertificate, GenerateCertificate, Hidden, ImportCertificate,
 };
@@ -10,6 +9,7 @@ use flotilla_pki::{
     Alias, Bundle, Fingerprint, IssueParameters, LocalCertificate, Pkcs12Error, Pkcs12Profile, Replace, Store,
     StoreError,
 };
+use flotilla_rest::nodes::{NodeProblem, PkiAnswer};
 
 use super::Surroundings;
 use super::problems::{of_alias, of_authority, of_bundle, of_store};

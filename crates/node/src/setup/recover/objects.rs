@@ -4,11 +4,11 @@ use std::io::Read;
 use std::sync::Arc;
 
 use anyhow::Context;
-use flotilla_log::{MemoryLog, View};
+use flotilla_integrations::Services;
 use flotilla_model::{BlobId, State};
 use flotilla_pki::{SecretHandle, SecretSet};
-use flotilla_remote::{RemoteFile, Session};
-use flotilla_services::Services;
+use flotilla_replicated_log::{MemoryLog, View};
+use flotilla_sites::{RemoteFile, Session};
 use futures::{StreamExt, TryStreamExt, stream};
 use tokio::runtime::Handle;
 use tokio_util::io::{StreamReader, SyncIoBridge};

@@ -8,11 +8,11 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use flotilla_actors::ports::Progress;
 use flotilla_config::parameters::Parameters;
+use flotilla_file_space::admission::Copies;
+use flotilla_file_space::new_id;
 use flotilla_files::{StoredBlob, UploadError, UploadRequest};
 use flotilla_model::{BlobId, FilePath, FileSubject, Inputs, RunChange, TransferId, WorkFile};
-use flotilla_partners::admission::Copies;
-use flotilla_partners::new_id;
-use flotilla_remote::{Chunks, Source};
+use flotilla_sites::{Chunks, Source};
 use futures::StreamExt;
 use tokio::runtime::Handle;
 use tokio::sync::mpsc;
@@ -181,7 +181,7 @@ impl StepRun<'_> {
 
     /// Names from archives and sites follow the same rule as those from partners.
     pub(super) fn spelled(&self, account: &flotilla_model::AccountName, path: FilePath) -> FilePath {
-        FilePath::parse(&flotilla_partners::spelled(&self.state(), account, path.as_str())).unwrap_or(path)
+        FilePath::parse(&flotilla_file_space::spelled(&self.state(), account, path.as_str())).unwrap_or(path)
     }
 
     /// Syncs new contents to as many nodes as an upload would. The sweep removes them if no command references them.

@@ -3,8 +3,8 @@
 use flotilla_client::api::Service;
 use flotilla_config::ScannerSettings;
 use flotilla_model::{AccountName, FileSubject, RunChange};
-use flotilla_remote::Source;
 use flotilla_scanner::{ScanError, Verdict};
+use flotilla_sites::Source;
 
 use super::{Report, StepFailure, StepRun, listed};
 

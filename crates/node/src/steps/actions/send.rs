@@ -6,9 +6,9 @@ use std::collections::BTreeSet;
 
 use flotilla_client::api::SendStep;
 use flotilla_clock::now_ms;
+use flotilla_integrations::ConnectError;
 use flotilla_model::{FilePath, RunChange};
-use flotilla_remote::{CommitError, Delivery, Finding, Session, SiteError, Source};
-use flotilla_services::ConnectError;
+use flotilla_sites::{CommitError, Delivery, Finding, Session, SiteError, Source};
 
 use super::{Report, StepFailure, StepRun, listed};
 

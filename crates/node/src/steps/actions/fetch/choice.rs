@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_client::api::FetchStep;
 use flotilla_model::TemporaryNames;
-use flotilla_remote::{Listing, RemoteFile, SiteError, readable};
 use flotilla_routes::{Marker, matches_any};
+use flotilla_sites::{Listing, RemoteFile, SiteError, readable};
 
 use super::known::Known;
 use super::tally::Tally;

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_clock::now_ms;
 use flotilla_model::{FetchedFile, RemoteFate, RunChange, Sha256, State};
-use flotilla_remote::{Listing, RemoteFile};
+use flotilla_sites::{Listing, RemoteFile};
 use ring::digest::{SHA256, digest};
 
 /// The limit on rows that one command changes.

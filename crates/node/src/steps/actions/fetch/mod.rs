@@ -14,8 +14,8 @@ use std::time::Duration;
 use flotilla_client::api::FetchStep;
 use flotilla_clock::now_ms;
 use flotilla_model::{EventId, EventKind, EventRecord, EventState};
-use flotilla_remote::{Listing, Session, readable};
 use flotilla_routes::{Naming, Times, archive_of};
+use flotilla_sites::{Listing, Session, readable};
 
 use self::choice::{Choice, Chosen, count_by_marker, keep_stable};
 use self::known::{Known, hash};

@@ -8,7 +8,7 @@ use flotilla_model::{
     BlobId, Command, EncodedCommand, Feature, FilePath, FileStored, Protocol, PutCondition, Rejection, RemoteFate,
     RunChange,
 };
-use flotilla_remote::{Presence, RemoteFile, Session, SiteError, readable};
+use flotilla_sites::{Presence, RemoteFile, Session, SiteError, readable};
 use futures::{StreamExt, TryStreamExt};
 
 use super::super::StepFailure;

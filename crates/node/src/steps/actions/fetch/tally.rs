@@ -1,6 +1,6 @@
 //! What one attempt of `fetch` has done with each file, and how it is reported.
 
-use flotilla_remote::readable;
+use flotilla_sites::readable;
 
 use super::super::listed;
 

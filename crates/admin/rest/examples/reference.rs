@@ -1,0 +1,13 @@
+//! Prints a reference page that is generated from this crate: `openapi` or `problems`. Called by `cargo xtask docs`.
+#![expect(clippy::print_stdout, reason = "that is what it is for")]
+
+use std::process::ExitCode;
+
+fn main() -> ExitCode {
+    match std::env::args().nth(1).as_deref() {
+        Some("openapi") => print!("{}", flotilla_rest::openapi_json()),
+        Some("problems") => print!("{}", flotilla_rest::problems_page()),
+        _ => return ExitCode::FAILURE,
+    }
+    ExitCode::SUCCESS
+}

@@ -1,0 +1,225 @@
+//! `events/…/operations`: operator actions on one event or on many.
+
+use actix_web::web;
+use flotilla_client::api::{
+    CHANGED_EVENTS_MAX, Done, EventSelection, EventsChanged, RefusedEvent, Resolution, ResolveManyRequest,
+    ResolveRequest, RetryManyRequest,
+};
+use flotilla_model::{Command, EventAction, EventId, Outcome, Rejection, ResolveAnswer, State};
+use flotilla_replicated_log::Committed;
+
+use super::{done, steps};
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::problems::Code;
+use crate::server::{Body, Caller, OperateOf, Scope, now_ms};
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Events);
+    let one = [Code::WrongState];
+    routes
+        .post("/events/operations/retry", retry_many)
+        .named("retryEvents", "Retries dead or waiting events now")
+        .explained("Events continue from their failed step. With `steps`, they run those steps from the beginning, which requires the role \
+            `administrator`. With `current_route`, they use the current version of their route. Each event succeeds or is refused individually.")
+        .refuses(&[Code::Forbidden, Code::WrongState]);
+    routes
+        .post("/events/operations/discard", discard_many)
+        .named("discardEvents", "Discards events that have failed, are waiting or have an unknown outcome");
+    routes
+        .post("/events/operations/cancel", cancel_many)
+        .named("cancelEvents", "Cancels events that are no longer needed");
+    routes
+        .post("/events/operations/resolve", resolve_many)
+        .named("resolveEvents", "Resolves steps whose outcome is unknown");
+    routes
+        .post("/events/{id}/operations/retry", retry)
+        .named("retryEvent", "Retries a dead or waiting event now, from its failed step")
+        .refuses(&one);
+    routes
+        .post("/events/{id}/operations/discard", discard)
+        .named("discardEvent", "Discards an event that has failed, is waiting or has an unknown outcome")
+        .refuses(&one);
+    routes
+        .post("/events/{id}/operations/cancel", cancel)
+        .named("cancelEvent", "Cancels an event that is no longer needed, unless its step may have had an effect")
+        .refuses(&one);
+    routes
+        .post("/events/{id}/operations/resolve", resolve)
+        .named("resolveEvent", "Resolves a step whose outcome is unknown")
+        .refuses(&one);
+}
+
+type OneDone = Result<web::Json<Done>, ApiError>;
+type ManyDone = Result<web::Json<EventsChanged>, ApiError>;
+
+pub(crate) async fn retry(admin: web::Data<Admin>, OperateOf(caller, scope): OperateOf, id: web::Path<u64>) -> OneDone {
+    change_one(&admin, (&caller, &scope), EventId(*id), EventAction::Retry { steps: None }).await
+}
+
+pub(crate) async fn discard(
+    admin: web::Data<Admin>,
+    OperateOf(caller, scope): OperateOf,
+    id: web::Path<u64>,
+) -> OneDone {
+    change_one(&admin, (&caller, &scope), EventId(*id), EventAction::Discard).await
+}
+
+pub(crate) async fn cancel(
+    admin: web::Data<Admin>,
+    OperateOf(caller, scope): OperateOf,
+    id: web::Path<u64>,
+) -> OneDone {
+    change_one(&admin, (&caller, &scope), EventId(*id), EventAction::Cancel).await
+}
+
+pub(crate) async fn resolve(
+    admin: web::Data<Admin>,
+    OperateOf(caller, scope): OperateOf,
+    id: web::Path<u64>,
+    Body(request): Body<ResolveRequest>,
+) -> OneDone {
+    change_one(&admin, (&caller, &scope), EventId(*id), EventAction::Resolve(answer(request.answer))).await
+}
+
+pub(crate) async fn retry_many(
+    admin: web::Data<Admin>,
+    OperateOf(caller, scope): OperateOf,
+    Body(request): Body<RetryManyRequest>,
+) -> ManyDone {
+    if request.current_route {
+        if request.steps.is_some() {
+            return Err(ApiError::invalid("current_route", "a retry uses either the current route or the given steps")
+                .mend("omit one of them"));
+        }
+        return change_many(&admin, (&caller, &scope), request.ids, EventAction::RetryWithCurrentRoute).await;
+    }
+    let steps = match request.steps {
+        Some(given) => {
+            // Steps call other systems on the cluster's behalf, so this requires the same role as setting routes.
+            caller.require_administrator()?;
+            if given.is_empty() {
+                return Err(ApiError::invalid("steps", "a route needs at least one step")
+                    .mend("omit steps to retry from the failed step, or discard the events"));
+            }
+            Some(steps::read_all(given, &[], &admin.parts().secrets)?)
+        }
+        None => None,
+    };
+    change_many(&admin, (&caller, &scope), request.ids, EventAction::Retry { steps }).await
+}
+
+pub(crate) async fn discard_many(
+    admin: web::Data<Admin>,
+    OperateOf(caller, scope): OperateOf,
+    Body(request): Body<EventSelection>,
+) -> ManyDone {
+    change_many(&admin, (&caller, &scope), request.ids, EventAction::Discard).await
+}
+
+pub(crate) async fn cancel_many(
+    admin: web::Data<Admin>,
+    OperateOf(caller, scope): OperateOf,
+    Body(request): Body<EventSelection>,
+) -> ManyDone {
+    change_many(&admin, (&caller, &scope), request.ids, EventAction::Cancel).await
+}
+
+pub(crate) async fn resolve_many(
+    admin: web::Data<Admin>,
+    OperateOf(caller, scope): OperateOf,
+    Body(request): Body<ResolveManyRequest>,
+) -> ManyDone {
+    change_many(&admin, (&caller, &scope), request.ids, EventAction::Resolve(answer(request.answer))).await
+}
+
+fn answer(resolution: Resolution) -> ResolveAnswer {
+    match resolution {
+        Resolution::Happened => ResolveAnswer::Happened,
+        Resolution::DoItAgain => ResolveAnswer::DoItAgain,
+    }
+}
+
+async fn change_one(admin: &Admin, who: Who<'_>, id: EventId, action: EventAction) -> OneDone {
+    let (applied, _, mut refused) = change(admin, who, vec![id], action).await?;
+    match refused.pop() {
+        Some((_, error)) => Err(error),
+        None => Ok(done(&applied)),
+    }
+}
+
+async fn change_many(admin: &Admin, who: Who<'_>, ids: Vec<EventId>, action: EventAction) -> ManyDone {
+    if !(1..=CHANGED_EVENTS_MAX).contains(&ids.len()) {
+        return Err(ApiError::invalid("ids", format!("a request must list 1 to {CHANGED_EVENTS_MAX} events"))
+            .mend("send the rest in further requests"));
+    }
+    let (applied, changed, refused) = change(admin, who, ids, action).await?;
+    let refused = refused.into_iter().map(|(id, error)| RefusedEvent {
+        id,
+        code: error.code.name().to_owned(),
+        detail: error.detail,
+    });
+    Ok(web::Json(EventsChanged { changed, refused: refused.collect(), log_index: applied.index }))
+}
+
+/// The caller, and the accounts whose events they may change.
+type Who<'a> = (&'a Caller, &'a Scope);
+type Changed = (Committed, u64, Vec<(EventId, ApiError)>);
+
+async fn change(
+    admin: &Admin,
+    (caller, scope): Who<'_>,
+    events: Vec<EventId>,
+    action: EventAction,
+) -> Result<Changed, ApiError> {
+    let (events, others) = split(&admin.view().state, scope, events);
+    if events.is_empty() {
+        // There is nothing to propose to the log.
+        let applied = Committed { index: admin.view().index, outcome: Outcome::Done };
+        return Ok((applied, 0, others));
+    }
+    let (operation, first, last) = (name(&action), events.first().copied(), events.last().copied());
+    let applied = admin.change(caller, Command::ChangeEvents { events, action, now_ms: now_ms() }).await?;
+    let Outcome::EventsChanged { changed, refused } = &applied.outcome else {
+        return Err(ApiError::internal("unexpected response from the log"));
+    };
+    let (changed, refused) = (*changed, refused.clone());
+    let (first, last) = (first.map_or(0, |id| id.0), last.map_or(0, |id| id.0));
+    tracing::info!(
+        operation,
+        changed,
+        refused = refused.len(),
+        first,
+        last,
+        changed_by = %caller.name,
+        log_index = applied.index,
+        "events changed"
+    );
+    let refused = refused.into_iter().map(|(id, rejection)| (id, rejection.into())).chain(others);
+    Ok((applied, changed, refused.collect()))
+}
+
+/// Splits events into those that the caller may change and those that a delegate cannot see. An event never changes its account, so the
+/// result still holds when the log applies the change.
+fn split(state: &State, scope: &Scope, events: Vec<EventId>) -> (Vec<EventId>, Vec<(EventId, ApiError)>) {
+    if !scope.is_of_delegate() {
+        return (events, Vec::new());
+    }
+    let is_covered = |id: &EventId| state.events.get(id).is_some_and(|row| scope.covers(&row.account));
+    let (own, others): (Vec<_>, Vec<_>) = events.into_iter().partition(is_covered);
+    let refused = others.into_iter().map(|id| (id, Rejection::NoSuchEvent { event: id }.into()));
+    (own, refused.collect())
+}
+
+fn name(action: &EventAction) -> &'static str {
+    match action {
+        EventAction::Retry { steps: None } => "retry",
+        EventAction::Retry { steps: Some(_) } => "retry with another route",
+        EventAction::RetryWithCurrentRoute => "retry with the current route",
+        EventAction::Discard => "discard",
+        EventAction::Cancel => "cancel",
+        EventAction::Resolve(ResolveAnswer::Happened) => "resolve: it happened",
+        EventAction::Resolve(ResolveAnswer::DoItAgain) => "resolve: do it again",
+    }
+}

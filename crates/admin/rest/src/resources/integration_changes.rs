@@ -1,0 +1,133 @@
+//! Changes to individual settings of an integration, and to individual parts of its secret.
+
+use actix_web::web;
+use flotilla_client::api::{Done, IntegrationPatch, IntegrationRequest, SecretPart, Service};
+use flotilla_integrations::{NewSecrets, SecretParts};
+use flotilla_ldap::secret_context;
+use flotilla_model::{AccountName, Feature, Integration, Sealed, State};
+use flotilla_pki::Purpose;
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::{Map, Value, json};
+
+use super::{AMENDS_MAX, integrations};
+use crate::Admin;
+use crate::error::ApiError;
+use crate::problems::Code;
+use crate::server::{Administer, Body, IfMatch, MergePatch, Patch, Precondition, Versioned, now_ms};
+
+impl Patch for IntegrationPatch {
+    const REMOVABLE: &'static [&'static str] = &["authorities_pem"];
+}
+
+pub(super) async fn patch(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    name: web::Path<String>,
+    IfMatch(expected_version): IfMatch,
+    MergePatch(patch): MergePatch<IntegrationPatch>,
+) -> Result<Versioned<Done>, ApiError> {
+    let name = super::name_in_path(&name)?;
+    for _ in 0..AMENDS_MAX {
+        let state = admin.fresh_view().await?.state;
+        let row = integrations::find(&state, &name)?;
+        let request = patched(integrations::settings_of(row).into(), patch.clone(), &row.kind)?;
+        let (path, version) = (web::Path::from(name.to_string()), expected_version.unwrap_or(row.version));
+        let (guard, expected) = (Administer(caller.clone()), Precondition(Some(version)));
+        match integrations::change(admin.clone(), guard, path, expected, Body(request)).await {
+            Err(error) if error.code == Code::VersionConflict && expected_version.is_none() => {}
+            answer => return answer,
+        }
+    }
+    Err(ApiError::new(Code::Unavailable, "the integration is being changed concurrently").mend("try again"))
+}
+
+fn patched(stored: IntegrationRequest, patch: IntegrationPatch, kind: &str) -> Result<IntegrationRequest, ApiError> {
+    if let Some((other, _)) = patch.service.iter().find(|(name, settings)| *name != kind || !settings.is_object()) {
+        return Err(ApiError::invalid(format!("service.{other}"), format!("give an object with settings of a {kind}")));
+    }
+    Ok(IntegrationRequest {
+        urls: patch.urls.unwrap_or(stored.urls),
+        authorities_pem: patch.authorities_pem.map_or(stored.authorities_pem, Option::unwrap_or_default),
+        password: patch.password,
+        secrets: patch.secrets,
+        passphrase: patch.passphrase,
+        directory: merged("directory", stored.directory, patch.directory, kind)?,
+        sign_on: merged("sign_on", stored.sign_on, patch.sign_on, kind)?,
+        edge: merged("edge", stored.edge, patch.edge, kind)?,
+        service: merged("service", stored.service, patch.service, kind)?,
+    })
+}
+
+fn merged<T: Serialize + DeserializeOwned>(
+    field: &str,
+    stored: Option<T>,
+    patch: Map<String, Value>,
+    kind: &str,
+) -> Result<Option<T>, ApiError> {
+    if patch.is_empty() {
+        return Ok(stored);
+    }
+    let stored = stored.ok_or_else(|| ApiError::invalid(field, format!("a {kind} has no such settings")))?;
+    let mut settings = json!(stored);
+    merge(&mut settings, patch);
+    serde_path_to_error::deserialize(settings).map(Some).map_err(|error| {
+        let path = format!("{field}.{}", error.path());
+        ApiError::invalid(path.trim_end_matches('.'), error.inner().to_string())
+    })
+}
+
+/// Applies a merge patch (RFC 7396) to an object.
+fn merge(target: &mut Value, patch: Map<String, Value>) {
+    let Some(fields) = target.as_object_mut() else { return };
+    for (name, value) in patch {
+        match (fields.get_mut(&name), value) {
+            (Some(inner @ Value::Object(_)), Value::Object(patch)) => merge(inner, patch),
+            (_, Value::Null) => drop(fields.remove(&name)),
+            (_, value) => drop(fields.insert(name, value)),
+        }
+    }
+}
+
+/// Removes the secrets from a request and returns them. Only sites distinguish the part `password` from an unnamed secret.
+pub(super) fn take_secrets(request: &mut IntegrationRequest) -> NewSecrets {
+    let (mut unnamed, mut parts) = (request.password.take(), std::mem::take(&mut request.secrets));
+    let is_given = matches!(parts.get(&SecretPart::Password), Some(Some(text)) if !text.as_str().is_empty());
+    if unnamed.is_none() && is_given && !matches!(request.service, Some(Service::Site(_))) {
+        unnamed = parts.remove(&SecretPart::Password).flatten();
+    }
+    NewSecrets { unnamed, parts, passphrase: request.passphrase.take() }
+}
+
+/// Seals the new secrets together with the unchanged stored parts. `row` has the new settings and the stored secret.
+pub(super) async fn sealed_secret(
+    admin: &Admin,
+    state: &State,
+    (name, row): (&AccountName, &Integration),
+    new: NewSecrets,
+    expected_version: &mut Option<u64>,
+) -> Result<Option<Sealed>, ApiError> {
+    if new.unnamed.is_none() && new.parts.is_empty() && new.passphrase.is_none() {
+        return Ok(row.secret.clone());
+    }
+    let secrets = admin.parts().secrets.current();
+    // A secret that can no longer be unsealed is replaced as a whole.
+    let stored = SecretParts::open(&secrets, name, row).unwrap_or_default();
+    if !new.parts.is_empty() || !stored.suits_every_release(&row.kind) {
+        // The result depends on the stored parts, so a change by another caller must not be overwritten.
+        *expected_version = expected_version.or(state.integrations.get(name).map(|former| former.version));
+    }
+    let settings = row.clone();
+    let changing = web::block(move || stored.changed(&settings, new, now_ms())).await;
+    let parts = changing.map_err(|error| ApiError::internal(error.to_string()))??;
+    if !parts.suits_every_release(&row.kind) && !state.formats().has(Feature::ServiceSettings) {
+        let error =
+            ApiError::new(Code::WrongState, "nodes of the previous release support only one password or one key");
+        return Err(error.at("secrets").mend("finish the upgrade first: see 'flotilla upgrade show'"));
+    }
+    let Some(bytes) = parts.encode(&row.kind).map_err(|error| ApiError::internal(error.to_string()))? else {
+        return Ok(None);
+    };
+    let sealed = secrets.current().derive(Purpose::SealedValues).seal(&secret_context(name), &bytes);
+    sealed.map(|bytes| Some(Sealed(bytes))).map_err(|error| ApiError::internal(error.to_string()))
+}

@@ -1,0 +1,348 @@
+//! `integrations`: external services that the cluster works with.
+
+use std::sync::Arc;
+
+use actix_web::web;
+use flotilla_client::api::{
+    Done, IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Page, Password, SecretPart,
+    Service,
+};
+use flotilla_config::{DirectoryServer, DirectorySettings, EdgeSettings, HostPort, Mismatch, SignOnSettings, check_dn};
+use flotilla_edge::{Code as EdgeCode, IdentityError, KIND as EDGE};
+use flotilla_integrations::SecretParts;
+use flotilla_model::{AccountName, Command, Integration, NodeId, State};
+use flotilla_oidc::KIND as SIGN_ON;
+use flotilla_pki::{Fingerprint, ReceiverAuthorities, SecretSet};
+use futures::future::join_all;
+
+use super::{changed, done, integration_changes, mappings, name_in_path};
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::nodes::{NodeAnswer, NodeRequest};
+use crate::problems::Code;
+use crate::server::{Administer, Body, IfMatch, Operate, Precondition, Read, Tagged, Versioned, now_ms};
+
+/// The integration kind under which the state stores directories.
+pub(super) const DIRECTORY: &str = "directory";
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Integrations);
+    routes
+        .get("/integrations", list)
+        .named("listIntegrations", "Directories, providers, Edges, sites, scanners and other services");
+    routes.get("/integrations/{name}", show).named("getIntegration", "One integration");
+    routes
+        .put("/integrations/{name}", change)
+        .named("putIntegration", "Creates or replaces an integration")
+        .refuses(&[Code::WrongState])
+        .explained("A new directory or provider needs a password. `POST …/test` checks whether the nodes can log in.");
+    routes
+        .patch("/integrations/{name}", integration_changes::patch)
+        .named("patchIntegration", "Changes individual settings or parts of the secret, and keeps the rest")
+        .refuses(&[Code::WrongState]);
+    routes
+        .delete("/integrations/{name}", remove)
+        .named("deleteIntegration", "Removes an integration")
+        .refuses(&[Code::WrongState])
+        .explained("Accounts and administrators that came from a directory stay. Their passwords no longer work; SSH keys and API tokens do, until the account or administrator is disabled.");
+    routes
+        .post("/integrations/{name}/test", test)
+        .named("testIntegration", "Tests the login from every node to every server of an integration");
+}
+
+pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<IntegrationView>>, ApiError> {
+    let state = admin.view().state;
+    let problems = admin.parts().facts.status().integration_problems;
+    let secrets = admin.parts().secrets.current();
+    // Describing an object store involves counting its objects.
+    let describing =
+        move || state.integrations.iter().map(|(name, row)| describe(&state, &secrets, &problems, name, row)).collect();
+    let items = web::block(describing).await.map_err(|error| ApiError::internal(error.to_string()))?;
+    Ok(web::Json(Page { items, next_cursor: None }))
+}
+
+pub(super) fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Integration, ApiError> {
+    state.integrations.get(name).ok_or_else(|| ApiError::not_found(format!("there is no integration {name}")))
+}
+
+pub(crate) async fn show(
+    admin: web::Data<Admin>,
+    _: Read,
+    name: web::Path<String>,
+) -> Result<Tagged<IntegrationView>, ApiError> {
+    let (name, state) = (name_in_path(&name)?, admin.view().state);
+    let row = find(&state, &name)?.clone();
+    let problems = admin.parts().facts.status().integration_problems;
+    let secrets = admin.parts().secrets.current();
+    let describing =
+        move || Tagged { version: row.version, document: describe(&state, &secrets, &problems, &name, &row) };
+    web::block(describing).await.map_err(|error| ApiError::internal(error.to_string()))
+}
+
+pub(crate) async fn change(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    name: web::Path<String>,
+    Precondition(mut expected_version): Precondition,
+    Body(mut request): Body<IntegrationRequest>,
+) -> Result<Versioned<Done>, ApiError> {
+    let name = name_in_path(&name)?;
+    let mut new = integration_changes::take_secrets(&mut request);
+    let IntegrationRequest { urls, authorities_pem, directory, sign_on, edge, service, .. } = request;
+    let state = admin.fresh_view().await?.state;
+    let former = state.integrations.get(&name);
+    let (kind, urls, settings) = match (directory, sign_on, edge, service) {
+        (Some(directory), None, None, None) => {
+            (DIRECTORY, check_directory(&state, &directory, &urls)?, serde_json::to_string(&directory))
+        }
+        (None, Some(sign_on), None, None) => {
+            (SIGN_ON, check_sign_on(&state, &sign_on, &urls)?, serde_json::to_string(&sign_on))
+        }
+        (None, None, Some(edge), None) => {
+            let (edge, key) = pair(&admin, former, edge, &urls, new.unnamed.take(), &mut expected_version).await?;
+            new.unnamed = key;
+            (EDGE, urls, serde_json::to_string(&edge))
+        }
+        (None, None, None, Some(mut service)) => {
+            let secret = new.unnamed.as_ref().map(Password::as_str);
+            flotilla_integrations::check_service(&state, &mut service, &urls, secret, former)?;
+            check_endpoint(&state, &name, &service).await?;
+            (service.kind(), urls, serde_json::to_string(&flotilla_client::settings::without_defaults(&service)))
+        }
+        _ => {
+            return Err(ApiError::invalid(
+                "directory",
+                "give the settings of a directory, a sign-on, an Edge or a service",
+            ));
+        }
+    };
+    // A secret must not go to a server of another kind.
+    let is_service = |kind: &str| Integration::SERVICES.contains(&kind);
+    if let Some(former) = former.filter(|former| former.kind != kind && (is_service(kind) || is_service(&former.kind)))
+    {
+        return Err(
+            ApiError::invalid("name", format!("{name} is already a {}", former.kind)).mend("choose another name")
+        );
+    }
+    let mut integration = Integration {
+        kind: kind.to_owned(),
+        urls,
+        authorities_pem: read_authorities(&authorities_pem)?,
+        secret: former.and_then(|former| former.secret.clone()),
+        settings: settings.map_err(|error| ApiError::internal(error.to_string()))?,
+        version: 0,
+    };
+    integration.secret =
+        integration_changes::sealed_secret(&admin, &state, (&name, &integration), new, &mut expected_version).await?;
+    if integration.secret.is_none() && !is_service(kind) {
+        return Err(ApiError::invalid("password", "this integration needs a password"));
+    }
+    let command = Command::PutIntegration { name, integration, expected_version, now_ms: now_ms() };
+    Ok(changed(&admin.change(&caller, command).await?))
+}
+
+fn read_authorities(pem: &str) -> Result<String, ApiError> {
+    if pem.trim().is_empty() {
+        return Ok(String::new());
+    }
+    let read = ReceiverAuthorities::parse(pem.trim().as_bytes());
+    Ok(read.map_err(|error| ApiError::invalid("authorities_pem", error.to_string()))?.to_pem())
+}
+
+/// Pairs a new Edge with this cluster. Returns its settings and the key with which the nodes authenticate to it.
+async fn pair(
+    admin: &Admin,
+    former: Option<&Integration>,
+    mut edge: EdgeSettings,
+    urls: &[String],
+    code: Option<Password>,
+    expected_version: &mut Option<u64>,
+) -> Result<(EdgeSettings, Option<Password>), ApiError> {
+    let address = match urls {
+        [url] => url.strip_prefix("edge://").and_then(|address| address.parse::<HostPort>().ok()),
+        _ => None,
+    };
+    let address = address.ok_or_else(|| {
+        ApiError::invalid("urls", "an Edge must have exactly one address")
+            .mend("use an address like edge://edge.example.org:44432")
+    })?;
+    edge.check().map_err(|(field, wrong)| ApiError::invalid(field, wrong.message).mend(wrong.mend))?;
+    let Some(code) = code else {
+        let row = former.filter(|row| row.kind == EDGE);
+        let row =
+            row.ok_or_else(|| ApiError::invalid("password", "a new Edge needs the code from 'flotilla edge init'"))?;
+        let former: EdgeSettings = serde_json::from_str(&row.settings).unwrap_or_default();
+        (edge.fingerprint, edge.renewed_at_ms) = (former.fingerprint, former.renewed_at_ms);
+        // Overwriting a renewal would bring back keys that the Edge no longer accepts.
+        expected_version.get_or_insert(row.version);
+        return Ok((edge, None));
+    };
+    let code: EdgeCode =
+        code.as_str().parse().map_err(|error: IdentityError| ApiError::invalid("password", error.to_string()))?;
+    let edges = admin.parts().edges.as_ref().ok_or_else(|| ApiError::internal("this node has no Edges".to_owned()))?;
+    let key = edges.pair(&address, &code).await;
+    let key = key.map_err(|error| ApiError::new(Code::WrongState, error.to_string()))?;
+    edge.fingerprint = Fingerprint::from_bytes(code.fingerprint).to_string();
+    edge.renewed_at_ms = now_ms();
+    Ok((edge, Some(Password::new(&key))))
+}
+
+/// Validates a directory's settings, and returns its server URLs in normalised form.
+fn check_directory(state: &State, directory: &DirectorySettings, urls: &[String]) -> Result<Vec<String>, ApiError> {
+    let mended = |field: &str, error: Mismatch| ApiError::invalid(field, error.message).mend(error.mend);
+    check_dn(&directory.bind_dn).map_err(|error| mended("bind_dn", error))?;
+    check_dn(&directory.base_dn).map_err(|error| mended("base_dn", error))?;
+    let groups = directory.partners.iter().map(|mapping| ("partners", &mapping.members_of));
+    for (field, dn) in groups.chain(directory.roles.iter().map(|mapping| ("roles", &mapping.members_of))) {
+        check_dn(dn).map_err(|error| mended(field, error))?;
+    }
+    mappings::check(state, &directory.partners, &directory.roles)?;
+    let servers: Result<Vec<DirectoryServer>, _> = urls.iter().map(|url| url.parse()).collect();
+    let servers = servers.map_err(|error| mended("urls", error))?;
+    if servers.is_empty() {
+        return Err(ApiError::invalid("urls", "at least one server is needed"));
+    }
+    Ok(servers.iter().map(ToString::to_string).collect())
+}
+
+/// Validates a provider's settings. The issuer is returned unchanged, because it is compared exactly.
+fn check_sign_on(state: &State, sign_on: &SignOnSettings, urls: &[String]) -> Result<Vec<String>, ApiError> {
+    let [issuer] = urls else {
+        return Err(ApiError::invalid("urls", "a provider must have exactly one issuer"));
+    };
+    if !issuer.starts_with("https://") {
+        return Err(ApiError::invalid("urls", format!("{issuer:?} does not begin with https://")));
+    }
+    if sign_on.client_id.trim().is_empty() {
+        return Err(ApiError::invalid(
+            "client_id",
+            "give the client id that the provider assigned when the cluster was registered",
+        ));
+    }
+    mappings::check(state, &sign_on.partners, &sign_on.roles)?;
+    Ok(vec![issuer.clone()])
+}
+
+pub(crate) async fn remove(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    name: web::Path<String>,
+    IfMatch(expected_version): IfMatch,
+) -> Result<web::Json<Done>, ApiError> {
+    let name = name_in_path(&name)?;
+    if let Some(by) = user_of(&admin.fresh_view().await?.state, &name) {
+        return Err(flotilla_model::Rejection::IntegrationInUse { name, by }.into());
+    }
+    Ok(done(&admin.change(&caller, Command::RemoveIntegration { name, expected_version }).await?))
+}
+
+/// The endpoint is part of a bucket's address, which the state does not let change while the bucket has the only copy of a file.
+async fn check_endpoint(state: &Arc<State>, name: &AccountName, new: &Service) -> Result<(), ApiError> {
+    let (Some(Service::Site(former)), Service::Site(new)) = (state.integrations.get(name).and_then(Service::of), new)
+    else {
+        return Ok(());
+    };
+    let (state, site) = (Arc::clone(state), name.clone());
+    let has_only_copy = move || {
+        let is_only_copy = |blob| state.blobs.get(blob).is_some_and(|row| row.holders.is_empty());
+        state.objects.iter().any(|(blob, row)| row.site == site && is_only_copy(blob))
+    };
+    if former.endpoint != new.endpoint
+        && web::block(has_only_copy).await.map_err(|error| ApiError::internal(error.to_string()))?
+    {
+        let error =
+            ApiError::new(Code::WrongState, format!("{name} has the only copy of some files at its current endpoint"));
+        return Err(error.at("endpoint").mend("keep the endpoint, and add another site for the new one"));
+    }
+    Ok(())
+}
+
+/// A route, an account or a store that would stop working without the integration.
+fn user_of(state: &State, name: &AccountName) -> Option<String> {
+    let mut routes = state.routes.iter().chain(state.kind_routes.iter().map(|((account, _), route)| (account, route)));
+    let is_meant =
+        |reference: &flotilla_routes::Reference<'_>| reference.kind.is_some() && reference.name == name.as_str();
+    let names_it = |action| flotilla_routes::references(&action).iter().any(is_meant);
+    if let Some((account, _)) =
+        routes.find(|(_, route)| route.steps.iter().filter_map(flotilla_routes::action_of).any(names_it))
+    {
+        return Some(format!("a route or schedule of {account} uses it"));
+    }
+    let groups = state.partner_groups.iter().map(|(group, row)| (group, state.options_of_group(row)));
+    let mut holders = groups.chain(state.accounts.iter().map(|(account, _)| (account, state.options_of(account))));
+    if let Some((holder, _)) = holders.find(|(_, options)| options.hold_until_scanned() == Some(name)) {
+        return Some(format!("uploads of {holder} are held for it"));
+    }
+    let is_store =
+        |row: &Integration| matches!(Service::of(row), Some(Service::Store(store)) if store.site == name.as_str());
+    state.integrations.iter().find(|(_, row)| is_store(row)).map(|(store, _)| format!("the store {store} uses it"))
+}
+
+pub(crate) async fn test(
+    admin: web::Data<Admin>,
+    _: Operate,
+    name: web::Path<String>,
+) -> Result<web::Json<Page<IntegrationCheck>>, ApiError> {
+    let (name, state) = (name_in_path(&name)?, admin.fresh_view().await?.state);
+    let problem = mappings::problem(&state, find(&state, &name)?);
+    let ask = async |node: NodeId| {
+        let failed = |detail: String| {
+            vec![IntegrationCheck { node, server: String::new(), succeeded: false, detail, took_ms: 0 }]
+        };
+        match admin.parts().nodes.ask(node, NodeRequest::TestIntegration { name: name.clone() }).await {
+            Ok(NodeAnswer::IntegrationTested { checks }) => checks,
+            Ok(other) => failed(format!("unexpected response from the node: {other:?}")),
+            Err(problem) => failed(problem.to_string()),
+        }
+    };
+    let nodes: Vec<NodeId> = state.members.iter().map(|(node, _)| *node).collect();
+    let mut items = join_all(nodes.into_iter().map(ask)).await.concat();
+    let node = admin.parts().facts.status().node;
+    let failed = |detail| IntegrationCheck { node, server: String::new(), succeeded: false, detail, took_ms: 0 };
+    items.extend(problem.map(failed));
+    Ok(web::Json(Page { items, next_cursor: None }))
+}
+
+/// Returns a view that has only addresses, CAs and settings.
+pub(super) fn settings_of(row: &Integration) -> IntegrationView {
+    IntegrationView {
+        kind: row.kind.clone(),
+        urls: row.urls.clone(),
+        authorities_pem: row.authorities_pem.clone(),
+        directory: (row.kind == DIRECTORY).then(|| serde_json::from_str(&row.settings).ok()).flatten(),
+        sign_on: (row.kind == SIGN_ON).then(|| serde_json::from_str(&row.settings).ok()).flatten(),
+        edge: (row.kind == EDGE).then(|| serde_json::from_str(&row.settings).ok()).flatten(),
+        service: Service::of(row),
+        ..IntegrationView::default()
+    }
+}
+
+fn describe(
+    state: &State,
+    secrets: &SecretSet,
+    problems: &[IntegrationProblem],
+    name: &AccountName,
+    row: &Integration,
+) -> IntegrationView {
+    let parts = SecretParts::open(secrets, name, row).unwrap_or_default();
+    let names = parts.names();
+    let has_login =
+        names.is_empty() || names.contains(&SecretPart::Password) || names.contains(&SecretPart::PrivateKey);
+    IntegrationView {
+        name: name.to_string(),
+        has_secret: row.secret.is_some() && has_login,
+        secret_parts: names.iter().map(ToString::to_string).collect(),
+        client_certificate: parts.client_certificate(),
+        detail: (state.is_isolated() && !row.urls.is_empty())
+            .then(|| "not contacted: this cluster is an isolated copy".to_owned())
+            .or_else(|| flotilla_integrations::detail(state, name, row)),
+        failure: problems
+            .iter()
+            .find(|problem| problem.name == name.as_str())
+            .map(|problem| problem.problem.clone())
+            .or_else(|| mappings::problem(state, row)),
+        version: row.version,
+        ..settings_of(row)
+    }
+}

@@ -1,0 +1,52 @@
+//! The source and the current state of accounts and administrators, for access reviews.
+
+use flotilla_client::api::{LoginSource, LoginState, SourceKind};
+use flotilla_ldap::REFUSALS_MAX;
+use flotilla_model::{Account, AccountName, Administrator, DirectoryPerson, State};
+
+pub(super) fn source(state: &State, password_hash: &str) -> LoginSource {
+    let Some(person) = DirectoryPerson::read(password_hash) else { return LoginSource::default() };
+    let row = AccountName::parse(&person.directory).ok().and_then(|name| state.integrations.get(&name));
+    let kind = match row.map(|row| row.kind.as_str()) {
+        Some(super::integrations::DIRECTORY) => SourceKind::Directory,
+        Some(flotilla_oidc::KIND) => SourceKind::SignOn,
+        _ => SourceKind::Removed,
+    };
+    LoginSource { kind, integration: Some(person.directory) }
+}
+
+pub(super) fn of_account(state: &State, row: &Account, now_ms: u64) -> LoginState {
+    let person = DirectoryPerson::read(&row.password_hash);
+    if !row.enabled {
+        LoginState::Disabled
+    } else if person.as_ref().is_some_and(|person| person.is_gone) {
+        LoginState::Gone
+    } else if state.options_of(&row.name).expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms) {
+        LoginState::Expired
+    } else if person.is_some() && is_paused(state, &row.name, now_ms) {
+        LoginState::Locked
+    } else {
+        LoginState::Enabled
+    }
+}
+
+pub(super) fn of_administrator(state: &State, row: &Administrator, now_ms: u64) -> LoginState {
+    let person = DirectoryPerson::read(&row.password_hash);
+    // A directory disables the administrators that it no longer admits, so this reason comes first.
+    if person.as_ref().is_some_and(|person| person.is_gone) {
+        LoginState::Gone
+    } else if !row.is_enabled() {
+        LoginState::Disabled
+    } else if state.locked_until(&row.name, now_ms).is_some()
+        || (person.is_some() && is_paused(state, &row.name, now_ms))
+    {
+        LoginState::Locked
+    } else {
+        LoginState::Enabled
+    }
+}
+
+/// Whether directory logins for this person are paused after too many wrong passwords.
+fn is_paused(state: &State, name: &AccountName, now_ms: u64) -> bool {
+    state.directory_refusals(name, now_ms) >= REFUSALS_MAX
+}

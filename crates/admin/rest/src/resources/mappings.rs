@@ -1,0 +1,60 @@
+//! Mappings from the groups of a directory or provider to local groups and roles.
+
+use flotilla_config::{DirectorySettings, PartnerMapping, RoleMapping, SignOnSettings};
+use flotilla_model::{AccountName, AdministratorRole, Integration, State};
+
+use super::integrations::DIRECTORY;
+use crate::error::ApiError;
+
+pub(super) fn check(state: &State, partners: &[PartnerMapping], roles: &[RoleMapping]) -> Result<(), ApiError> {
+    let known = [AdministratorRole::Administrator, AdministratorRole::Operator, AdministratorRole::Auditor];
+    for mapping in roles {
+        if !known.iter().any(|role| role.name() == mapping.role) {
+            let detail = format!("the role {:?} cannot be assigned here", mapping.role);
+            return Err(ApiError::invalid("roles", detail).mend("use administrator, operator or auditor"));
+        }
+    }
+    let sources = partners.iter().map(|mapping| ("partners", &mapping.members_of));
+    for (field, source) in sources.chain(roles.iter().map(|mapping| ("roles", &mapping.members_of))) {
+        if source.trim().is_empty() || ["=>", "->", "→"].iter().any(|arrow| source.contains(arrow)) {
+            let error = ApiError::invalid(field, format!("{source:?} is not the name of a single group"));
+            return Err(error.mend("give each mapping separately, with one =>"));
+        }
+    }
+    if let Some(group) = missing_group(state, partners) {
+        let error = ApiError::invalid("partners", format!("there is no group {group:?}"));
+        return Err(error.mend("create it first with 'flotilla group set'"));
+    }
+    if partners.is_empty() && roles.is_empty() {
+        let error = ApiError::invalid("partners", "nobody could log in");
+        return Err(error.mend("name a group whose members are partners or administrators"));
+    }
+    Ok(())
+}
+
+fn missing_group<'a>(state: &State, partners: &'a [PartnerMapping]) -> Option<&'a str> {
+    let exists = |group: &str| AccountName::parse(group).is_ok_and(|group| state.partner_groups.contains(&group));
+    partners.iter().filter_map(|mapping| mapping.group.as_deref()).find(|group| !exists(group))
+}
+
+fn partners_of(row: &Integration) -> Vec<PartnerMapping> {
+    let partners = match row.kind.as_str() {
+        DIRECTORY => serde_json::from_str(&row.settings).map(|settings: DirectorySettings| settings.partners),
+        flotilla_oidc::KIND => serde_json::from_str(&row.settings).map(|settings: SignOnSettings| settings.partners),
+        _ => return Vec::new(),
+    };
+    partners.unwrap_or_default()
+}
+
+/// Earlier releases stored mappings to groups that do not exist.
+pub(super) fn problem(state: &State, row: &Integration) -> Option<String> {
+    let partners = partners_of(row);
+    let group = missing_group(state, &partners)?;
+    Some(format!("there is no group {group:?}, so the partners who are mapped to it cannot log in"))
+}
+
+/// An integration that puts partners into the group.
+pub(super) fn integration_naming<'a>(state: &'a State, group: &AccountName) -> Option<&'a AccountName> {
+    let names_it = |mapping: &PartnerMapping| mapping.group.as_deref() == Some(group.as_str());
+    state.integrations.iter().find(|(_, row)| partners_of(row).iter().any(names_it)).map(|(name, _)| name)
+}

@@ -1,0 +1,219 @@
+//! The resources, one module each.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `accounts`, `account_import`, `groups`, `partner_access`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
+//! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
+//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_probe`, `mappings` | file processing |
+//! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
+//! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
+//! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
+//! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters` | members and settings |
+//! | `certificates`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret` | keys and trust |
+//! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `history` | monitoring |
+//! | `edge_take_over` | an Edge after a restore |
+//! | `description` | the API description |
+
+mod account_import;
+pub(crate) mod account_sessions;
+pub(crate) mod account_uploads;
+pub(crate) mod accounts;
+pub(crate) mod acme;
+pub(crate) mod activity;
+pub(crate) mod administrator_certificates;
+pub(crate) mod administrators;
+pub(crate) mod api_tokens;
+pub(crate) mod audit;
+pub(crate) mod backup;
+pub(crate) mod causes;
+pub(crate) mod certificate_authorities;
+pub(crate) mod certificates;
+mod changes;
+pub(crate) mod cluster;
+mod description;
+pub(crate) mod doctor;
+pub(crate) mod dry_run;
+mod edge_take_over;
+mod event_filter;
+pub(crate) mod event_operations;
+mod event_view;
+pub(crate) mod events;
+pub(crate) mod files;
+pub(crate) mod groups;
+mod health;
+pub(crate) mod history;
+mod integration_changes;
+pub(crate) mod integrations;
+mod join;
+pub(crate) mod join_tokens;
+mod lane_metrics;
+pub(crate) mod lanes;
+mod login_state;
+mod mappings;
+mod metrics;
+mod new_password;
+pub(crate) mod parameters;
+mod partner_access;
+pub(crate) mod partner_factor;
+pub(crate) mod primary;
+pub(crate) mod quarantine;
+mod queue;
+pub(crate) mod routes;
+pub(crate) mod schedules;
+pub(crate) mod second_factor;
+pub(crate) mod secret;
+pub(crate) mod server_log;
+pub(crate) mod servers;
+pub(crate) mod sessions;
+mod shared_certificate;
+mod site_probe;
+pub(crate) mod ssh_host_keys;
+pub(crate) mod ssh_keys;
+pub(crate) mod statistics;
+mod status;
+pub(crate) mod steps;
+pub(crate) mod sync;
+mod tracking;
+pub(crate) mod transaction_manager;
+mod transfer_filter;
+pub(crate) mod transfers;
+mod upgrade;
+
+use actix_web::{HttpRequest, web};
+use flotilla_client::api::Done;
+use flotilla_model::{AccountName, Command, EncodedCommand, Outcome, Rejection, State, VersionedRow};
+use flotilla_replicated_log::{Committed, ProposalError};
+
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::Routes;
+use crate::problems::Code;
+use crate::server::{Caller, Versioned};
+
+pub(crate) use cluster::standings;
+
+/// Adds the routes of all resources.
+pub(crate) fn add(routes: &mut Routes) {
+    cluster::add(routes);
+    primary::add(routes);
+    upgrade::add(routes);
+    status::add(routes);
+    sync::add(routes);
+    doctor::add(routes);
+    changes::add(routes);
+    servers::add(routes);
+    join::add(routes);
+    join_tokens::add(routes);
+    transaction_manager::add(routes);
+    parameters::add(routes);
+    accounts::add(routes);
+    account_import::add(routes);
+    groups::add(routes);
+    account_sessions::add(routes);
+    account_uploads::add(routes);
+    ssh_keys::add(routes);
+    partner_factor::add(routes);
+    files::add(routes);
+    integrations::add(routes);
+    site_probe::add(routes);
+    edge_take_over::add(routes);
+    routes::add(routes);
+    schedules::add(routes);
+    quarantine::add(routes);
+    events::add(routes);
+    lanes::add(routes);
+    transfers::add(routes);
+    activity::add(routes);
+    tracking::add(routes);
+    server_log::add(routes);
+    statistics::add(routes);
+    history::add(routes);
+    audit::add(routes);
+    certificates::add(routes);
+    acme::add(routes);
+    certificate_authorities::add(routes);
+    ssh_host_keys::add(routes);
+    secret::add(routes);
+    backup::add(routes);
+    administrators::add(routes);
+    administrator_certificates::add(routes);
+    second_factor::add(routes);
+    sessions::add(routes);
+    api_tokens::add(routes);
+    health::add(routes);
+    metrics::add(routes);
+    description::add(routes);
+}
+
+pub(crate) async fn not_found(request: HttpRequest) -> Result<&'static str, ApiError> {
+    let path: String = request.path().chars().take(200).collect();
+    Err(ApiError::not_found(format!("there is nothing at {path}")))
+}
+
+/// Parses a name from the path.
+fn name_in_path(text: &str) -> Result<AccountName, ApiError> {
+    AccountName::parse(text).map_err(|error| ApiError::invalid("name", error.to_string()))
+}
+
+/// The response to a change.
+fn done(applied: &Committed) -> web::Json<Done> {
+    let version = match applied.outcome {
+        Outcome::Version(version) => Some(version),
+        _ => None,
+    };
+    web::Json(Done { version, log_index: applied.index })
+}
+
+/// The response to a change of a versioned row.
+fn changed(applied: &Committed) -> Versioned<Done> {
+    let web::Json(document) = done(applied);
+    Versioned { version: document.version, document }
+}
+
+/// The maximum number of attempts at an update that conflicts with concurrent changes.
+const AMENDS_MAX: usize = 8;
+
+/// Updates a row based on its current value. `make` builds the command from a state, along with the row's version in that state. If the row
+/// changes in the meantime, the update is retried, unless the caller specified a version.
+async fn amend(
+    admin: &Admin,
+    caller: &Caller,
+    expected_version: Option<u64>,
+    make: impl Fn(&State) -> Result<(u64, MakeCommand), ApiError>,
+) -> Result<Committed, ApiError> {
+    for _ in 0..AMENDS_MAX {
+        let (version, command) = make(&admin.fresh_view().await?.state)?;
+        match admin.propose(caller, command(expected_version.unwrap_or(version))).await {
+            Err(ProposalError::Rejected(Rejection::VersionConflict { .. })) if expected_version.is_none() => {}
+            answer => return Ok(answer?),
+        }
+    }
+    Err(ApiError::new(Code::Unavailable, "the resource is being changed concurrently").mend("try again"))
+}
+
+/// Builds a command for a given row version.
+type MakeCommand = Box<dyn FnOnce(u64) -> Command>;
+
+/// Adds a version condition to a command that has no field for one.
+fn if_version(row: VersionedRow, expected_version: Option<u64>, command: Command) -> Command {
+    match expected_version {
+        Some(expected_version) => Command::IfVersion { row, expected_version, command: EncodedCommand::new(&command) },
+        None => command,
+    }
+}
+
+/// The maximum numbers of rows returned and examined per page. A filter with few matches can therefore produce a short page.
+const PAGE_ROWS_MAX: usize = 1000;
+const PAGE_ROWS_DEFAULT: usize = 50;
+const SCANNED_ROWS_MAX: usize = 20_000;
+
+fn page_size(limit: Option<usize>) -> Result<usize, ApiError> {
+    checked_limit(limit.unwrap_or(PAGE_ROWS_DEFAULT), PAGE_ROWS_MAX)
+}
+
+fn checked_limit(limit: usize, most: usize) -> Result<usize, ApiError> {
+    if (1..=most).contains(&limit) {
+        return Ok(limit);
+    }
+    Err(ApiError::invalid("limit", format!("the limit must be between 1 and {most}")))
+}

@@ -1,0 +1,171 @@
+//! State that all handlers share.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use flotilla_client::LocalToken;
+use flotilla_credentials::{LeakyBuckets, Passwords, Rate};
+use flotilla_edge::Edges;
+use flotilla_ldap::Directories;
+use flotilla_model::{Command, EncodedCommand, NodeId, Origin};
+use flotilla_oidc::SignOns;
+use flotilla_pki::{CredentialsHandle, SecretHandle};
+use flotilla_replicated_log::{Committed, ProposalError, ReplicatedLog, View};
+use parking_lot::Mutex;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::time::timeout;
+
+use super::{Caller, now_ms};
+use crate::api_token::LastUse;
+use crate::changes::STREAMS_MAX;
+use crate::error::ApiError;
+use crate::login_guard::LoginGuard;
+use crate::nodes::{NodeAnswer, NodeOperations, NodeRequest};
+use crate::ports::{ContentSource, NodeFacts};
+use crate::statuses::Statuses;
+
+/// The rate limit for join requests on one node: an initial burst, then five per second.
+const JOIN_RATE: Rate = Rate { burst: 20, recover: Duration::from_millis(200) };
+
+/// The timeout for each node when a request queries several.
+const NODE_PATIENCE: Duration = Duration::from_secs(3);
+
+/// The components that the server depends on.
+pub struct AdminParts {
+    pub log: Arc<dyn ReplicatedLog>,
+    pub facts: Arc<dyn NodeFacts>,
+    pub nodes: Arc<dyn NodeOperations>,
+    pub contents: Arc<dyn ContentSource>,
+    pub passwords: Passwords,
+    /// Checks passwords against the company's directories. `None` in tests.
+    pub directories: Option<Arc<Directories>>,
+    /// Handles logins through OpenID providers. `None` in tests.
+    pub sign_ons: Option<Arc<SignOns>>,
+    /// Relays in the DMZ. `None` in tests.
+    pub edges: Option<Arc<Edges>>,
+    pub credentials: CredentialsHandle,
+    pub secrets: SecretHandle,
+    pub local_token: LocalToken,
+    /// The URL at which other hosts reach this server.
+    pub admin_url: String,
+    /// The port on which this node accepts SFTP.
+    pub sftp_port: Option<u16>,
+    /// The port on which this node accepts FTPS.
+    pub ftps_port: Option<u16>,
+}
+
+/// A cheap handle to the parts; one per process.
+#[derive(Clone)]
+pub struct Admin {
+    shared: Arc<Shared>,
+}
+
+struct Shared {
+    parts: AdminParts,
+    /// A single bucket that all clients share.
+    joins: Mutex<LeakyBuckets>,
+    api_token_use: LastUse,
+    login_guard: LoginGuard,
+    changes: Arc<Semaphore>,
+    statuses: Statuses,
+    stopping: watch::Sender<bool>,
+}
+
+impl Admin {
+    pub fn new(parts: AdminParts) -> Self {
+        let login_guard = LoginGuard::new(Arc::clone(&parts.log));
+        let shared = Shared {
+            parts,
+            joins: Mutex::new(LeakyBuckets::new(JOIN_RATE)),
+            api_token_use: LastUse::default(),
+            login_guard,
+            changes: Arc::new(Semaphore::new(STREAMS_MAX)),
+            statuses: Statuses::default(),
+            stopping: watch::Sender::new(false),
+        };
+        Self { shared: Arc::new(shared) }
+    }
+
+    /// Sends a request to one node.
+    pub(crate) async fn ask(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, ApiError> {
+        Ok(self.shared.parts.nodes.ask(node, request).await?)
+    }
+
+    /// Queries one node as part of a response that combines all nodes. The timeout keeps a frozen or unreachable node from delaying that
+    /// response for long.
+    pub(crate) async fn ask_patiently(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, String> {
+        match timeout(NODE_PATIENCE, self.ask(node, request)).await {
+            Ok(answer) => answer.map_err(|error| error.detail),
+            Err(_) => Err(format!("node {node} did not respond within {} s", NODE_PATIENCE.as_secs())),
+        }
+    }
+
+    /// The ids and names of all nodes in order of promotion, or of just the selected one.
+    pub(crate) fn named_nodes(&self, only: Option<NodeId>) -> Vec<(NodeId, String)> {
+        let state = self.view().state;
+        let wanted = state.servers().iter().filter(|node| only.is_none_or(|only| only == **node));
+        wanted.filter_map(|node| Some((*node, state.members.get(node)?.name.clone()))).collect()
+    }
+
+    pub(crate) fn parts(&self) -> &AdminParts {
+        &self.shared.parts
+    }
+
+    /// Whether the rate limit allows another join request now.
+    pub(crate) fn admits_join(&self, now: Instant) -> bool {
+        self.shared.joins.lock().try_add(&(), now)
+    }
+
+    pub(crate) fn api_token_use(&self) -> &LastUse {
+        &self.shared.api_token_use
+    }
+
+    pub(crate) fn login_guard(&self) -> &LoginGuard {
+        &self.shared.login_guard
+    }
+
+    pub(crate) fn statuses(&self) -> &Statuses {
+        &self.shared.statuses
+    }
+
+    /// Reserves a slot for a client that follows a stream. Returns `None` if all slots are taken.
+    pub(crate) fn changes_place(&self) -> Option<OwnedSemaphorePermit> {
+        Arc::clone(&self.shared.changes).try_acquire_owned().ok()
+    }
+
+    /// Signals that the server is stopping, so that streaming responses can end.
+    pub(crate) fn stopping(&self) -> watch::Receiver<bool> {
+        self.shared.stopping.subscribe()
+    }
+
+    pub(super) fn stop(&self) {
+        self.shared.stopping.send_replace(true);
+    }
+
+    pub(crate) fn view(&self) -> View {
+        self.shared.parts.log.view()
+    }
+
+    /// A view that includes everything that any node has acknowledged so far.
+    pub(crate) async fn fresh_view(&self) -> Result<View, ApiError> {
+        Ok(self.shared.parts.log.latest().await?)
+    }
+
+    /// The latest state of the log, for use after a node has acted. Without a majority, falls back to this node's local view.
+    pub(crate) async fn latest_view(&self) -> View {
+        self.fresh_view().await.unwrap_or_else(|_| self.view())
+    }
+
+    /// Makes a change on behalf of a caller, and records it in the audit log in the same entry.
+    pub(crate) async fn change(&self, caller: &Caller, command: Command) -> Result<Committed, ApiError> {
+        Ok(self.propose(caller, command).await?)
+    }
+
+    /// Like [`Admin::change`], for callers that map the errors themselves.
+    pub(crate) async fn propose(&self, caller: &Caller, command: Command) -> Result<Committed, ProposalError> {
+        let origin = Origin { who: caller.name.clone(), remote: caller.remote.clone() };
+        let (credential, command) = (caller.credential.to_string(), EncodedCommand::new(&command));
+        let attributed = Command::Attributed { origin, credential, command, now_ms: now_ms() };
+        self.shared.parts.log.propose(attributed).await
+    }
+}

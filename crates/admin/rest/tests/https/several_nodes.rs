@@ -1,0 +1,91 @@
+//! A client with several endpoints fails over to the next node, and reports each node's error if all of them fail.
+
+use std::net::TcpListener;
+use std::time::Duration;
+
+use flotilla_client::{Client, ClientError, Endpoints, Login};
+use flotilla_replicated_log::Trouble;
+
+use crate::harness::Harness;
+
+const PARAMETER: &str = "EventQueue.maxRetryCount";
+
+fn client(harness: &Harness, endpoints: &Endpoints) -> Client {
+    let tls = flotilla_pki::https_client_config(&harness.credentials).unwrap();
+    Client::through(endpoints, tls, Login::Local(harness.token.clone())).unwrap()
+}
+
+fn url(listener: &TcpListener) -> String {
+    format!("https://127.0.0.1:{}", listener.local_addr().unwrap().port())
+}
+
+/// The URL of a closed port.
+fn closed() -> String {
+    url(&TcpListener::bind("127.0.0.1:0").unwrap())
+}
+
+#[actix_web::test]
+async fn a_node_that_is_down_is_skipped_even_for_changes() {
+    let harness = Harness::start().await;
+    let endpoints = Endpoints::new([closed(), harness.url()]);
+    let several = client(&harness, &endpoints);
+    several.set_parameter(PARAMETER, Some("7"), None).await.unwrap();
+    assert_eq!(several.url(), harness.url(), "it is asked first from now on");
+    assert_eq!(several.parameter(PARAMETER).await.unwrap().value, "7");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_hanging_node_is_skipped_after_the_timeout() {
+    let harness = Harness::start().await;
+    // The kernel accepts the connection, but the handshake is never answered.
+    let silent = TcpListener::bind("127.0.0.1:0").unwrap();
+    let endpoints = Endpoints::new([url(&silent), harness.url()]).with_patience(Duration::from_millis(500));
+    let several = client(&harness, &endpoints);
+    assert_eq!(several.cluster().await.unwrap().answered_by.0, 1);
+    assert_eq!(several.url(), harness.url());
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_change_whose_response_is_lost_has_an_unknown_outcome() {
+    let harness = Harness::start().await;
+    harness.log.hold(true);
+    let several = client(&harness, &Endpoints::new([harness.url(), closed()]).with_patience(Duration::from_secs(2)));
+    several.parameter(PARAMETER).await.unwrap();
+    let error = several.set_parameter(PARAMETER, Some("7"), None).await.unwrap_err();
+    assert!(matches!(error, ClientError::Unanswered { .. }) && !error.is_retryable(), "{error}");
+    let text = error.to_string();
+    assert!(text.contains("did not respond in time") && text.contains("may have been made"), "{text}");
+    harness.log.hold(false);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn the_error_lists_each_node_when_all_fail() {
+    let harness = Harness::start().await;
+    let away = closed();
+    let several = client(&harness, &Endpoints::new([away.clone(), harness.url()]).named("profile prod"));
+    harness.log.trouble_always(Some(Trouble::Refused));
+    let error = several.set_parameter(PARAMETER, Some("7"), None).await.unwrap_err();
+    assert!(matches!(error, ClientError::NoneAnswered { .. }) && error.is_retryable(), "{error}");
+    assert_eq!(error.problem().unwrap().code, "unavailable");
+    let text = error.to_string();
+    for part in [format!("{away} (profile prod) cannot be reached"), format!("{} (profile prod)", harness.url())] {
+        assert!(text.contains(&part), "{part} is missing in {text}");
+    }
+    harness.log.trouble_always(Some(Trouble::Lost));
+    let error = several.set_parameter(PARAMETER, Some("7"), None).await.unwrap_err();
+    assert!(!error.is_retryable(), "what may have been done is not sent to another node: {error}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_refusal_does_not_cause_a_failover() {
+    let harness = Harness::start().await;
+    let several = client(&harness, &Endpoints::new([harness.url(), closed()]));
+    let error = several.parameter("No.such").await.unwrap_err();
+    assert!(matches!(error, ClientError::Refused { .. }), "{error}");
+    assert_eq!(several.url(), harness.url());
+    harness.stop().await;
+}

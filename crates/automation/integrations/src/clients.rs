@@ -1,0 +1,175 @@
+//! One client per integration. It is cached until the settings change, since it holds the connection and bandwidth limits.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Instant;
+
+use flotilla_client::api::{SecretPart, Service};
+use flotilla_ldap::HealthOfAll;
+use flotilla_mail::Mailer;
+use flotilla_model::{AccountName, Integration, NodeId};
+use flotilla_openpgp::{PrivateKey, PublicKey};
+use flotilla_pki::{ReceiverAuthorities, ReceiverTrust, SecretHandle};
+use flotilla_replicated_log::ReplicatedLog;
+use flotilla_scanner::Scanner;
+use flotilla_sites::{FurtherSecrets, Site, SiteConfig};
+use flotilla_tracking::Tracker;
+use parking_lot::Mutex;
+
+use crate::SecretParts;
+
+/// Why there is no client for a name.
+#[derive(Debug, thiserror::Error)]
+pub enum ServiceError {
+    #[error("there is no {kind} {name}")]
+    Missing { kind: &'static str, name: String },
+    #[error("{name} cannot be used: {reason}")]
+    Unusable { name: String, reason: String },
+}
+
+#[derive(Clone)]
+enum ServiceClient {
+    Site(Arc<Site>),
+    Scanner(Arc<Scanner>),
+    Mail(Arc<Mailer>),
+    Tracking(Arc<Tracker>),
+}
+
+pub struct Services {
+    pub(crate) node: NodeId,
+    pub(crate) log: Arc<dyn ReplicatedLog>,
+    secrets: SecretHandle,
+    trust: ReceiverTrust,
+    /// The folder below which this node may use `file://` sites.
+    sites_dir: Option<PathBuf>,
+    /// The cached clients, each with the version of its settings.
+    clients: Mutex<BTreeMap<AccountName, (u64, ServiceClient)>>,
+    pub(crate) health: HealthOfAll,
+    /// When each integration was last used, and with which version of its settings.
+    pub(crate) used: Mutex<BTreeMap<AccountName, (u64, Instant)>>,
+}
+
+fn unusable(name: &str, reason: impl ToString) -> ServiceError {
+    ServiceError::Unusable { name: name.to_owned(), reason: reason.to_string() }
+}
+
+macro_rules! client_of_kind {
+    ($($method:ident: $variant:ident, $client:ty, $kind:ident;)*) => {$(
+        pub fn $method(&self, name: &str) -> Result<Arc<$client>, ServiceError> {
+            match self.client(Integration::$kind, name)? {
+                ServiceClient::$variant(client) => Ok(client),
+                _ => Err(ServiceError::Missing { kind: Integration::$kind, name: name.to_owned() }),
+            }
+        }
+    )*};
+}
+
+impl Services {
+    pub fn new(
+        node: NodeId,
+        log: Arc<dyn ReplicatedLog>,
+        secrets: SecretHandle,
+        trust: ReceiverTrust,
+        sites_dir: Option<PathBuf>,
+    ) -> Self {
+        Self {
+            node,
+            log,
+            secrets,
+            trust,
+            sites_dir,
+            clients: Mutex::default(),
+            health: HealthOfAll::default(),
+            used: Mutex::default(),
+        }
+    }
+
+    client_of_kind! {
+        site: Site, Site, SITE;
+        scanner: Scanner, Scanner, SCANNER;
+        mailer: Mail, Mailer, MAIL;
+        tracker: Tracking, Tracker, TRACKING;
+    }
+
+    pub fn public_key(&self, name: &str) -> Result<PublicKey, ServiceError> {
+        let Some(Service::PgpKey(settings)) = Service::of(&self.row(Integration::PGP_KEY, name)?.1) else {
+            return Err(unusable(name, "its settings cannot be read"));
+        };
+        PublicKey::parse(settings.public_key.as_bytes()).map_err(|error| unusable(name, error))
+    }
+
+    pub fn private_key(&self, name: &str) -> Result<PrivateKey, ServiceError> {
+        let (key, row) = self.row(Integration::PGP_KEY, name)?;
+        let secret = self.secret(&key, &row).map_err(|error| unusable(name, error))?.text(SecretPart::Password);
+        PrivateKey::parse(secret.as_bytes(), None).map_err(|error| unusable(name, error))
+    }
+
+    pub(crate) fn row(&self, kind: &'static str, name: &str) -> Result<(AccountName, Arc<Integration>), ServiceError> {
+        let (state, key) = (self.log.view().state, AccountName::parse(name).ok());
+        let row = key.as_ref().and_then(|key| state.integrations.shared(key)).filter(|row| row.kind == kind).cloned();
+        key.zip(row).ok_or_else(|| ServiceError::Missing { kind, name: name.to_owned() })
+    }
+
+    fn client(&self, kind: &'static str, name: &str) -> Result<ServiceClient, ServiceError> {
+        let (key, row) = self.row(kind, name)?;
+        self.log.view().state.check_contact().map_err(|error| unusable(name, error))?;
+        let mut clients = self.clients.lock();
+        if let Some((_, client)) = clients.get(&key).filter(|(version, _)| *version == row.version) {
+            return Ok(client.clone());
+        }
+        let client = self.build(&key, &row).map_err(|error| unusable(name, error))?;
+        clients.insert(key, (row.version, client.clone()));
+        Ok(client)
+    }
+
+    /// Closes the connections of integrations that were removed.
+    pub(crate) fn drop_removed(&self) {
+        let state = self.log.view().state;
+        self.clients.lock().retain(|name, _| state.integrations.contains(name));
+    }
+
+    fn secret(&self, name: &AccountName, row: &Integration) -> Result<SecretParts, &'static str> {
+        SecretParts::open(&self.secrets.current(), name, row)
+            .ok_or("its secret cannot be decrypted with the cluster secret: set it again")
+    }
+
+    fn build(&self, name: &AccountName, row: &Integration) -> Result<ServiceClient, Box<dyn Error>> {
+        let parts = self.secret(name, row)?;
+        let (secret, urls, pem) = (parts.text(SecretPart::Password), &row.urls, &row.authorities_pem);
+        let authorities =
+            if pem.is_empty() { ReceiverAuthorities::default() } else { ReceiverAuthorities::parse(pem.as_bytes())? };
+        let mut tls = self.trust.client_config(&authorities)?;
+        tls.alpn_protocols.clear();
+        if let Some(identity) = parts.client_identity()? {
+            identity.present_in(&mut tls);
+        }
+        Ok(match Service::of(row) {
+            Some(Service::Site(settings)) => {
+                let local_roots = self.sites_dir.iter().cloned().collect();
+                ServiceClient::Site(Arc::new(Site::new(SiteConfig {
+                    urls: urls.clone(),
+                    settings,
+                    secret,
+                    further_secrets: FurtherSecrets {
+                        private_key: parts.text(SecretPart::PrivateKey),
+                        proxy_password: parts.text(SecretPart::ProxyPassword),
+                        session_token: parts.text(SecretPart::SessionToken),
+                    },
+                    tls,
+                    local_roots,
+                })?))
+            }
+            Some(Service::Scanner(settings)) => ServiceClient::Scanner(Arc::new(Scanner::new(urls, settings, tls)?)),
+            Some(Service::Mail(settings)) => {
+                ServiceClient::Mail(Arc::new(Mailer::new(urls, settings, secret, pem, tls)?))
+            }
+            Some(Service::Tracking(settings)) => {
+                let cluster = format!("{:032x}", self.log.view().state.cluster().id);
+                ServiceClient::Tracking(Arc::new(Tracker::new(cluster, urls, settings, secret, tls)?))
+            }
+            _ => return Err("its settings cannot be read".into()),
+        })
+    }
+}

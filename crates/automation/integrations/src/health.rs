@@ -1,0 +1,137 @@
+//! Tracks whether this node can reach each service: recorded at each use, probed in the background, and tested on request. The state of a
+//! site is cluster-wide.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::fmt::Display;
+use std::time::{Duration, Instant};
+
+use flotilla_client::api::{Service, from_ms};
+use flotilla_clock::now_ms;
+use flotilla_ldap::{Check, Health};
+use flotilla_model::{AccountName, Feature, Integration};
+use futures::future::join_all;
+
+use crate::sites::{Caller, trouble};
+use crate::{Services, detail};
+
+const PROBE_EVERY: Duration = Duration::from_secs(60);
+/// Reading a key checks its signatures, and there may be thousands of keys.
+const KEYS_EVERY: Duration = Duration::from_secs(3600);
+/// How long a node remembers a site's failure. Sites are never probed, because partners lock accounts after failed logins.
+const SITE_FAILURE_LIFE: Duration = Duration::from_secs(15 * 60);
+/// Enough time to exchange a new key with a partner.
+const KEY_WARNING_MS: u64 = 30 * 86_400_000;
+/// The number of probes per round. The rest follow in the next round.
+const PROBES_MAX: usize = 32;
+
+type Tested = Result<String, Box<dyn Error + Send + Sync>>;
+
+impl Services {
+    /// Records whether an integration responded.
+    pub fn note<T, E: Display>(&self, name: &str, result: &Result<T, E>) {
+        let Ok(name) = AccountName::parse(name) else { return };
+        if let Some(row) = self.log.view().state.integrations.get(&name) {
+            self.used.lock().insert(name.clone(), (row.version, Instant::now()));
+            self.health.note(&name, result);
+        }
+    }
+
+    /// The health of the integrations that have been used with their current settings.
+    pub fn health(&self) -> BTreeMap<AccountName, Health> {
+        let (state, mut used) = (self.log.view().state, self.used.lock());
+        used.retain(|name, (version, at)| {
+            let is_recent = |row: &Integration| row.kind != Integration::SITE || at.elapsed() < SITE_FAILURE_LIFE;
+            state.integrations.get(name).is_some_and(|row| row.version == *version && is_recent(row))
+        });
+        self.health.keep(|name| used.contains_key(name));
+        let mut all = self.health.all();
+        if state.formats().has(Feature::SiteStates) {
+            let is_site =
+                |name: &AccountName| state.integrations.get(name).is_some_and(|row| row.kind == Integration::SITE);
+            all.iter_mut().filter(|(name, _)| is_site(name)).for_each(|(_, health)| health.failure = None);
+            for (name, row) in state.site_states.iter() {
+                all.entry(name.clone()).or_default().failure = trouble(name, row);
+            }
+        }
+        all
+    }
+
+    /// Probes the services that have not been used for a while.
+    pub async fn probe(&self) {
+        self.drop_removed();
+        let state = self.log.view().state;
+        let is_due = |(name, row): &(&AccountName, &Integration)| {
+            let every = match row.kind.as_str() {
+                Integration::SCANNER | Integration::MAIL | Integration::TRACKING | Integration::STORE => PROBE_EVERY,
+                Integration::PGP_KEY => KEYS_EVERY,
+                _ => return false,
+            };
+            self.used.lock().get(name).is_none_or(|(version, at)| *version != row.version || at.elapsed() >= every)
+        };
+        let due: Vec<_> = state
+            .integrations
+            .iter()
+            .filter(is_due)
+            .take(PROBES_MAX)
+            .map(|(name, row)| self.probe_one(name, row))
+            .collect();
+        join_all(due).await;
+    }
+
+    async fn probe_one(&self, name: &AccountName, row: &Integration) {
+        match self.scanner(name.as_str()) {
+            Ok(scanner) => self.note(name.as_str(), &scanner.probe().await),
+            Err(_) => drop(self.test(name, row).await),
+        }
+    }
+
+    /// Carries out a real operation at each server of an integration.
+    pub async fn test(&self, name: &AccountName, row: &Integration) -> Vec<Check> {
+        let servers = if row.urls.is_empty() { vec![String::new()] } else { row.urls.clone() };
+        let check = |server: String| async move {
+            let started = Instant::now();
+            let result = self.test_server(name, row, &server).await.map_err(|error| error.to_string());
+            Check { server, result, took_ms: started.elapsed().as_millis() as u64 }
+        };
+        let checks = join_all(servers.into_iter().map(check)).await;
+        if let Some(best) = checks.iter().min_by_key(|check| check.result.is_err()) {
+            self.note(name.as_str(), &best.result);
+        }
+        checks
+    }
+
+    async fn test_server(&self, key: &AccountName, row: &Integration, url: &str) -> Tested {
+        let name = key.as_str();
+        match Service::of(row).ok_or("its settings cannot be read")? {
+            Service::Site(_) => {
+                let (site, login) = (self.site(name)?, self.begin_login(key.clone(), row, Caller::Operator).await?);
+                let tested = site.test(url).await;
+                login.end(tested.as_ref().err()).await;
+                return Ok(tested?);
+            }
+            Service::Scanner(_) => return Ok(self.scanner(name)?.test(url).await?),
+            Service::Mail(_) => return Ok(self.mailer(name)?.test(url).await?),
+            Service::Tracking(_) => return Ok(self.tracker(name)?.test(url).await?),
+            Service::Store(store) => {
+                let (_, site) = self.row(Integration::SITE, &store.site)?;
+                self.site(&store.site)?.test(site.urls.first().map_or("", String::as_str)).await?;
+            }
+            Service::PgpKey(_) => self.check_key(name)?,
+            Service::Calendar(_) => {}
+        }
+        Ok(detail(&self.log.view().state, key, row).unwrap_or_default())
+    }
+
+    fn check_key(&self, name: &str) -> Result<(), String> {
+        let key = self.public_key(name).map_err(|error| error.to_string())?;
+        match key.expires_ms() {
+            _ if key.is_revoked() => Err("the key is revoked".to_owned()),
+            Some(at_ms) if at_ms <= now_ms() + KEY_WARNING_MS => {
+                let verb = if at_ms <= now_ms() { "expired" } else { "expires" };
+                Err(format!("the key {verb} on {}", from_ms(at_ms).strftime("%Y-%m-%d")))
+            }
+            _ => key.check_usable(now_ms()).map_err(|error| error.to_string()),
+        }
+    }
+}

@@ -1,0 +1,181 @@
+//! Validates service settings before they are stored, and describes them for display.
+
+use flotilla_client::api::{Action, Service, from_ms};
+use flotilla_client::settings::SettingError;
+use flotilla_client::stored_times::check_months;
+use flotilla_clock::now_ms;
+use flotilla_model::{AccountName, Feature, Integration, State};
+use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};
+use flotilla_timetable::Holidays;
+
+/// The site settings that release 0.8 supports. Its nodes cannot use a site that has any other.
+const SITE_SETTINGS_OF_0_8: &str = "user host_keys certificates endpoint region proxy max_connections max_rate timeout skip_checksum skip_temporary_name";
+
+/// Validates new settings and, for a key, fills in the derived ones. `former` is the row whose secret is kept if no new one is given.
+pub fn check_service(
+    state: &State,
+    service: &mut Service,
+    urls: &[String],
+    secret: Option<&str>,
+    former: Option<&Integration>,
+) -> Result<(), SettingError> {
+    check_release_of_site(state, service)?;
+    let has_secret = secret.is_some() || former.is_some_and(|row| row.secret.is_some());
+    let checked = match service {
+        Service::Site(settings) => flotilla_sites::check_site(urls, settings),
+        Service::Scanner(settings) => flotilla_scanner::check_scanner(urls, settings),
+        Service::Mail(settings)
+            if settings.oauth_token_url.is_some() && !state.formats().has(Feature::ServiceSettings) =>
+        {
+            Err(("oauth_token_url", "OAuth is new in 0.9; finish the upgrade first".to_owned()))
+        }
+        Service::Mail(settings) => {
+            let new_secret = secret.or((!has_secret).then_some(""));
+            let checked = new_secret.map_or(Ok(()), |secret| flotilla_mail::check_mail_secret(settings, secret));
+            flotilla_mail::check_mail(urls, settings).and(checked.map_err(|problem| ("password", problem)))
+        }
+        Service::Tracking(_) if has_secret && urls.iter().any(|url| url.starts_with("http://")) => {
+            Err(("urls", "a token is sent over https:// only".to_owned()))
+        }
+        Service::Tracking(settings) => flotilla_tracking::check_tracker(urls, settings),
+        _ if !urls.is_empty() => Err(("urls", format!("a {} has no server of its own", service.kind()))),
+        Service::Calendar(settings) => {
+            Holidays::parse(&settings.holidays).map(drop).map_err(|error| ("holidays", error.to_string()))
+        }
+        Service::PgpKey(settings) => return complete_key(&mut settings.public_key, secret, former),
+        Service::Store(settings) if settings.older_than.is_none() && settings.larger_than.is_none() => {
+            Err(("older_than", "give an age, a size, or both".to_owned()))
+        }
+        Service::Store(settings) => {
+            let site = AccountName::parse(&settings.site).ok().and_then(|name| state.integrations.get(&name));
+            let is_bucket = |row: &&Integration| {
+                row.kind == Integration::SITE && matches!(&row.urls[..], [url] if url.starts_with("s3://"))
+            };
+            site.filter(is_bucket)
+                .map(drop)
+                .ok_or(("site", format!("{:?} is not a site with one s3:// address", settings.site)))
+        }
+    };
+    check_months(&service.pairs(), state.formats())?;
+    checked.map_err(|(field, message)| SettingError::new(field, message))
+}
+
+fn check_release_of_site(state: &State, service: &Service) -> Result<(), SettingError> {
+    if !matches!(service, Service::Site(_)) || state.formats().has(Feature::ServiceSettings) {
+        return Ok(());
+    }
+    match service.pairs().into_iter().find(|(name, _)| SITE_SETTINGS_OF_0_8.split(' ').all(|known| known != name)) {
+        Some((name, _)) => Err(SettingError::new(&name, "finish the upgrade to 0.9 before you use this setting")),
+        None => Ok(()),
+    }
+}
+
+fn public_key(row: &Integration) -> Option<PublicKey> {
+    let Service::PgpKey(settings) = Service::of(row)? else { return None };
+    PublicKey::parse(settings.public_key.as_bytes()).ok()
+}
+
+fn complete_key(armored: &mut String, secret: Option<&str>, former: Option<&Integration>) -> Result<(), SettingError> {
+    let field = if secret.is_some() { "password" } else { "public_key" };
+    let read = match secret {
+        Some(secret) => {
+            PrivateKey::parse(secret.as_bytes(), None).map(|key| (key.public(), key.check_usable(now_ms())))
+        }
+        None => PublicKey::parse(armored.as_bytes()).map(|key| (key.clone(), key.check_usable(now_ms()))),
+    };
+    let (key, usable) = read.map_err(|error| SettingError::new(field, error))?;
+    // A new version of a stored key is always accepted, because that is how a revocation arrives.
+    if former.and_then(public_key).is_none_or(|old| old.fingerprint() != key.fingerprint()) {
+        usable.map_err(|error| SettingError::new(field, why_unusable(&key, &error)))?;
+    }
+    // A private key cannot be read back, and files that were encrypted to it need it.
+    if former
+        .filter(|row| row.secret.is_some())
+        .and_then(public_key)
+        .is_some_and(|old| old.fingerprint() != key.fingerprint())
+    {
+        return Err(SettingError::new(
+            "name",
+            "another private key has this name: choose a new name, or remove that key first",
+        ));
+    }
+    *armored = key.armored().map_err(|error| SettingError::new("public_key", error))?;
+    Ok(())
+}
+
+fn why_unusable(key: &PublicKey, error: &PgpError) -> String {
+    let fingerprint = key.fingerprint();
+    match key.check_signs(now_ms()) {
+        Ok(()) if !matches!(error, PgpError::NoSecret(_)) => {
+            format!(
+                "{error}. To use the key for signatures only, export it without subkeys: gpg --export '{fingerprint}!'"
+            )
+        }
+        _ => error.to_string(),
+    }
+}
+
+/// Checks that the keys with which a step encrypts or signs are currently usable.
+pub fn check_keys(state: &State, action: &Action) -> Result<(), SettingError> {
+    let key = |name: &String| public_key(state.integrations.get(&AccountName::parse(name).ok()?)?);
+    let (recipients, field, signer) = match action {
+        Action::Encrypt(step) => (step.to.as_slice(), "sign_with", step.sign_with.as_ref()),
+        Action::Sign(step) => (&[][..], "key", Some(&step.key)),
+        _ => return Ok(()),
+    };
+    for recipient in recipients.iter().filter_map(key) {
+        recipient.check_encrypts(now_ms()).map_err(|error| SettingError::new("to", error))?;
+    }
+    let signs = signer.and_then(key).map_or(Ok(()), |signer| signer.check_signs(now_ms()));
+    signs.map_err(|error| SettingError::new(field, error))
+}
+
+/// Facts about a service that its settings do not show.
+pub fn detail(state: &State, name: &AccountName, row: &Integration) -> Option<String> {
+    match Service::of(row)? {
+        Service::PgpKey(_) => {
+            let (key, kind) = (public_key(row)?, if row.secret.is_some() { "private" } else { "public" });
+            let until = key.expires_ms().map(|at_ms| format!(", valid until {}", from_ms(at_ms).strftime("%Y-%m-%d")));
+            Some(format!("{kind} key {} of {}{}", key.fingerprint(), key.user(), until.unwrap_or_default()))
+        }
+        Service::Tracking(_) => {
+            Some(format!("entries to send: {}", state.feed_position() - state.feed_readers.get(name)?))
+        }
+        Service::Calendar(settings) => Some(format!("holidays: {}", settings.holidays.len())),
+        Service::Store(settings) => {
+            let own = state.objects.iter().filter(|(_, object)| object.site.as_str() == settings.site);
+            let contents = own.filter_map(|(blob, _)| state.blobs.get(blob));
+            let (all, only) =
+                contents.fold((0, 0), |(all, only), row| (all + 1, only + u64::from(row.holders.is_empty())));
+            Some(format!("files in the store: {all}, only there: {only}"))
+        }
+        _ => None,
+    }
+}
+
+/// Hosts and ports that a node dials for a service.
+pub fn hosts(row: &Integration) -> Vec<(String, u16)> {
+    let urls = match Service::of(row) {
+        Some(Service::Site(site)) => site.proxy.or(site.endpoint).map_or_else(|| row.urls.clone(), |url| vec![url]),
+        Some(Service::Mail(mail)) => row.urls.iter().cloned().chain(mail.oauth_token_url).collect(),
+        Some(_) => row.urls.clone(),
+        None => Vec::new(),
+    };
+    let host = |url: &String| {
+        let url = reqwest::Url::parse(url).ok()?;
+        let usual = match url.scheme() {
+            "sftp" => 22,
+            "icap" => 1344,
+            "icaps" => 11344,
+            "clamd" => 3310,
+            "smtp" if matches!(Service::of(row), Some(Service::Mail(mail)) if mail.without_tls) => 25,
+            "smtp" => 587,
+            "smtps" => 465,
+            "syslog+tls" => 6514,
+            "postgres" | "postgresql" => 5432,
+            _ => url.port_or_known_default()?,
+        };
+        Some((url.host_str()?.trim_matches(['[', ']']).to_owned(), url.port().unwrap_or(usual)))
+    };
+    urls.iter().filter_map(host).collect()
+}

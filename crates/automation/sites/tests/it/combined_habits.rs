@@ -1,0 +1,164 @@
+//! Combinations of server quirks that could truncate or duplicate a file, and that the random cases rarely hit.
+
+use anyhow::Result;
+use flotilla_sites::{CommitError, Session, SiteError};
+use flotilla_test_servers::habits::FaultAnswer::{Disconnect, Error};
+use flotilla_test_servers::habits::{Distortion, Fault, FaultAnswer, Habit, HabitServer, Operation, ServerKind};
+use futures::TryStreamExt;
+
+use crate::support::{TestFile, config, connect, fails};
+
+const TOO_SMALL: Habit = Habit::Sizes(Distortion::TooSmall);
+
+fn fault(operation: Operation, after: u32, answer: FaultAnswer) -> Habit {
+    Habit::Fault(Fault { operation, after, times: 1, takes_effect: answer == Disconnect, answer })
+}
+
+async fn session(server: &HabitServer, skip_checksum: bool, skip_temporary_name: bool) -> Result<Session> {
+    let mut site = config(server.url(), HabitServer::USER, HabitServer::PASSWORD);
+    site.settings.host_keys = server.host_keys();
+    site.settings.skip_checksum = skip_checksum;
+    site.settings.skip_temporary_name = skip_temporary_name;
+    connect(site).await
+}
+
+/// Downloads a file of 1,000 bytes, and returns the length received.
+async fn download(kind: ServerKind, habits: &[Habit]) -> Result<usize> {
+    download_of(1000, kind, habits).await
+}
+
+async fn download_of(length: usize, kind: ServerKind, habits: &[Habit]) -> Result<usize> {
+    let server = HabitServer::start(kind, habits).await?;
+    server.put("box/file", vec![1_u8; length]);
+    let session = session(&server, false, false).await?;
+    let (listed, seen) = (session.list("", false).await?.remove(0), session.stat("file").await?);
+    Ok(session.download(&listed, seen).try_collect::<Vec<_>>().await?.concat().len())
+}
+
+#[tokio::test]
+async fn a_failure_at_the_listed_size_is_not_the_end_of_a_longer_file() -> Result<()> {
+    let failure = fault(Operation::Read, 1, Error(0, ""));
+    assert_eq!(download(ServerKind::Sftp, &[TOO_SMALL, failure]).await?, 1000);
+    assert_eq!(download(ServerKind::Sftp, &[Habit::VanishesAtOpening, failure]).await?, 1000);
+    let cut = [TOO_SMALL, Habit::VanishesAtOpening, fault(Operation::Read, 0, Disconnect)];
+    fails(download(ServerKind::WebDav, &cut).await, "does not exist");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_link_to_its_own_folder_is_not_followed_without_types() -> Result<()> {
+    let server = HabitServer::start(ServerKind::Sftp, &[Habit::OmitsTypes]).await?;
+    server.put("box/folder/file", "x");
+    server.link("box/loop", "box");
+    let listing = session(&server, false, false).await?.listing("", true).await?;
+    assert_eq!((listing.files.len(), listing.left_out[0].path.as_str()), (1, "loop"));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_visible_file_with_a_failed_block_is_incomplete_whatever_its_size() -> Result<()> {
+    let server = HabitServer::start(ServerKind::Sftp, &[fault(Operation::Write, 0, Error(0, ""))]).await?;
+    let (session, file) = (session(&server, false, true).await?, TestFile::new("file", 40_000));
+    let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;
+    assert!(matches!(outcome, Err(CommitError::Unknown(SiteError::Incomplete(_)))), "{outcome:?}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_collected_temporary_file_is_noticed_after_a_lost_connection() -> Result<()> {
+    let habits = [Habit::CollectsAtClosing, fault(Operation::Stat, 1, Disconnect)];
+    let (server, file) = (HabitServer::start(ServerKind::Sftp, &habits).await?, TestFile::new("file", 10));
+    fails(session(&server, true, false).await?.stage(&file.delivery, &file).await, "the partner may have taken it");
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_early_end_fails_the_download_but_a_wrong_size_does_not() -> Result<()> {
+    fails(download(ServerKind::Sftp, &[Habit::ShortReads, Habit::EndsEarly(0)]).await, "ended after 0 of 1000 bytes");
+    for kind in [ServerKind::Sftp, ServerKind::WebDav] {
+        assert_eq!(download(kind, &[Habit::Sizes(Distortion::TooLarge)]).await?, 1000);
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_page_or_a_part_is_not_taken_for_the_file() {
+    for (status, name, value, expected) in [
+        (202, "retry-after", "1", "202 Accepted instead of the file"),
+        (200, "content-type", "text/html; charset=utf-8", "a web page instead of the 1000 bytes"),
+        (200, "content-encoding", "gzip", "the encoding gzip"),
+        (206, "content-range", "bytes 0-9/1000", "not valid HTTP"),
+    ] {
+        fails(download(ServerKind::WebDav, &[Habit::Substitutes(status, name, value)]).await, expected);
+    }
+}
+
+#[tokio::test]
+async fn a_confirmed_renaming_without_effect_is_no_delivery() -> Result<()> {
+    for kind in [ServerKind::Sftp, ServerKind::WebDav] {
+        let server = HabitServer::start(kind, &[Habit::Pretends(Operation::Rename)]).await?;
+        let (session, file) = (session(&server, false, false).await?, TestFile::new("file", 10));
+        let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;
+        assert!(matches!(outcome, Err(CommitError::Unknown(_))), "{outcome:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn keys_that_fit_no_path_are_named() -> Result<()> {
+    let server = HabitServer::start(ServerKind::S3, &[]).await?;
+    for key in ["box/x/./a", "box/x/../b", "box/x//c", "box/full/"] {
+        server.put(key, "x");
+    }
+    let listing = session(&server, false, false).await?.listing("", true).await?;
+    let named: String = listing.left_out.iter().map(|entry| entry.cause.to_string()).collect();
+    for key in ["box/x/./", "box/x/../", "box/x//", "box/full/"] {
+        assert!(named.contains(&format!("{key:?}")), "{key}: {named}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_server_without_random_access_gives_the_whole_file_or_an_error() -> Result<()> {
+    let download = async |habits: &[Habit]| download_of(100_000, ServerKind::Sftp, habits).await;
+    assert_eq!(download(&[Habit::IgnoresOffsets]).await?, 100_000);
+    let failure = fault(Operation::Read, 2, Error(0, ""));
+    fails(download(&[Habit::IgnoresOffsets, failure]).await, "must start again");
+    fails(download(&[Habit::IgnoresOffsets, Habit::ShortReads]).await, "the site has more");
+    Ok(())
+}
+
+#[tokio::test]
+async fn an_early_end_with_a_failed_close_is_a_failure_even_at_a_mailbox() {
+    // The first close is that of the listing.
+    let habits = [Habit::VanishesAtOpening, Habit::EndsEarly(0), fault(Operation::Close, 1, Error(0, ""))];
+    fails(download(ServerKind::Sftp, &habits).await, "with an error");
+}
+
+#[tokio::test]
+async fn ordered_reads_get_the_whole_file_where_reading_ahead_cannot() -> Result<()> {
+    let contents: Vec<u8> = (0..251).cycle().take(100_000).collect();
+    for habits in [
+        [Habit::VanishesAtLastRead, Habit::ShortReads],
+        [Habit::VanishesAtLastRead, Habit::Sizes(Distortion::Zero)],
+        [Habit::IgnoresOffsets, Habit::ShortReads],
+    ] {
+        let server = HabitServer::start(ServerKind::Sftp, &habits).await?;
+        server.put("box/file", contents.clone());
+        let mut site = config(server.url(), HabitServer::USER, HabitServer::PASSWORD);
+        (site.settings.host_keys, site.settings.ordered_reads) = (server.host_keys(), true);
+        let session = connect(site).await?;
+        let (listed, seen) = (session.list("", false).await?.remove(0), session.stat("file").await?);
+        assert!(session.download(&listed, seen).try_collect::<Vec<_>>().await?.concat() == contents, "{habits:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_renaming_that_reports_a_general_failure_stays_in_doubt() -> Result<()> {
+    let server = HabitServer::start(ServerKind::Sftp, &[fault(Operation::Rename, 0, Error(0, ""))]).await?;
+    let (session, file) = (session(&server, false, false).await?, TestFile::new("file", 10));
+    let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;
+    assert!(matches!(outcome, Err(CommitError::Unknown(_))), "{outcome:?}");
+    Ok(())
+}

@@ -1,0 +1,106 @@
+//! Folders on the node, and the limits and checks of all sites.
+
+use std::os::unix::fs::symlink;
+use std::path::Path;
+use std::time::Instant;
+
+use anyhow::Result;
+use flotilla_config::SiteSettings;
+use flotilla_sites::{Finding, Site, SiteConfig, check_site};
+use futures::FutureExt;
+
+use crate::conformance;
+use crate::support::{TestFile, changed, config, connect, fails, test};
+
+fn site(root: &Path, below: &str) -> SiteConfig {
+    SiteConfig { local_roots: vec![root.into()], ..config(format!("file://{}{below}", root.display()), "", "") }
+}
+
+#[tokio::test]
+async fn a_folder_conforms_with_and_without_temporary_names() -> Result<()> {
+    for (skips, finding) in [(false, Finding::NotDelivered), (true, Finding::Unknown)] {
+        let root = tempfile::tempdir()?;
+        test(site(root.path(), "")).await?;
+        let config = changed(site(root.path(), ""), |site| site.settings.skip_temporary_name = skips);
+        conformance::check(&connect(config).await?, finding).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn nothing_outside_the_roots_is_accessible() -> Result<()> {
+    let outer = tempfile::tempdir()?;
+    let root = outer.path().join("root");
+    std::fs::create_dir(&root)?;
+    std::fs::write(outer.path().join("private"), "x")?;
+    symlink(outer.path(), root.join("out"))?;
+    symlink(outer.path().join("private"), root.join("link"))?;
+    fails(test(site(&root, "/..")).await, "node.sites_dir");
+    fails(test(site(&root, "2")).await, "node.sites_dir");
+    fails(test(site(&root, "/out")).await, "symbolic link");
+    let session = connect(changed(site(&root, ""), |site| site.settings.skip_temporary_name = true)).await?;
+    assert_eq!(session.list("", true).await?, []);
+    fails(session.remove("out/private").await, "symbolic link");
+    for path in ["link", "out/new"] {
+        let mut file = TestFile::new(path, 5);
+        file.delivery.replaces = true;
+        fails(file.send(&session).await, "symbolic link");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_damaged_temporary_file_is_sent_again() -> Result<()> {
+    let root = tempfile::tempdir()?;
+    let (session, file) = (connect(site(root.path(), "")).await?, TestFile::new("file", 1000));
+    session.stage(&file.delivery, &file).await?;
+    let temporary = std::fs::read_dir(&root)?.next().unwrap()?.path();
+    for length in [10, 1000, 2000] {
+        std::fs::write(&temporary, vec![7; length])?;
+        session.stage(&file.delivery, &file).await?;
+        assert!(std::fs::read(&temporary)? == file.bytes);
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn rate_and_connections_are_limited() -> Result<()> {
+    let root = tempfile::tempdir()?;
+    let mut config = site(root.path(), "");
+    config.settings.max_connections = Some(1);
+    config.settings.max_rate = Some("1MB".parse().unwrap());
+    let site = Site::new(config)?;
+    let (session, start) = (site.connect().await?, Instant::now());
+    let file = TestFile::new("file", 300_000).send(&session).await?;
+    assert!(start.elapsed().as_millis() >= 500);
+    let reading = session.read(&file, 0..1);
+    drop(session);
+    let mut second = site.connect().boxed();
+    assert!(tokio::time::timeout(std::time::Duration::from_millis(100), &mut second).await.is_err());
+    drop(reading);
+    second.await?;
+    Ok(())
+}
+
+#[test]
+fn validation_errors_name_their_field() {
+    let field = |url: &str, change: fn(&mut SiteSettings)| {
+        let mut settings = SiteSettings { user: Some("user".into()), ..SiteSettings::default() };
+        change(&mut settings);
+        check_site(&[url.into()], &settings).err().map_or("", |(field, _)| field)
+    };
+    for url in ["sftp://[::1]:22/~/in", "sftp://a.test", "http://127.0.0.1/x", "s3://bucket", "file:///srv/a b"] {
+        assert_eq!(field(url, |_| {}), "", "{url}");
+    }
+    for url in
+        ["", "ftp://a.test", "http://a.test", "sftp://a:b@a.test", "file://host/x", "file:///a/..%2Fb", "s3:///x"]
+    {
+        assert_eq!(field(url, |_| {}), "urls", "{url}");
+    }
+    assert_eq!(field("s3://b", |site| site.user = None), "user");
+    assert_eq!(field("s3://b", |site| site.endpoint = Some("http://a.test".into())), "endpoint");
+    assert_eq!(field("s3://b", |site| site.region = Some("a/b".into())), "region");
+    assert_eq!(field("s3://b", |site| site.certificates = vec!["12".into()]), "certificates");
+    assert_eq!(field("sftp://a.test", |site| site.host_keys = vec!["SHA256:x".into()]), "host_keys");
+    assert_eq!(field("sftp://a.test", |site| site.proxy = Some("socks5://a.test".into())), "proxy");
+}

@@ -1,0 +1,114 @@
+//! A node's Raft settings.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flotilla_model::NodeId;
+use flotilla_supervised_tasks::Loops;
+use openraft::SnapshotPolicy;
+
+/// Ends the lease early enough that it does not cause a candidate to be rejected.
+const LEASE_MARGIN_MS: u64 = 20;
+
+/// Timeouts and sizes. The defaults suit round-trip times of up to 180 ms.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// This node's id.
+    pub node: NodeId,
+    /// How often the primary sends a heartbeat.
+    pub heartbeat_interval_ms: u64,
+    /// After this much silence, the first node in promotion order starts an election.
+    pub election_timeout_min_ms: u64,
+    /// After this much silence, any voter starts an election.
+    pub election_timeout_max_ms: u64,
+    /// Initial position in the promotion order; 0 is first.
+    pub rank: u32,
+    /// Timeout for a proposal.
+    pub propose_timeout_ms: u64,
+    /// Size of a log segment file.
+    pub segment_bytes: u64,
+    /// Size of the in-memory cache of recent log entries.
+    pub cache_bytes: usize,
+    /// Number of entries that triggers a snapshot.
+    pub snapshot_entries: u64,
+    /// Number of log bytes that triggers a snapshot.
+    pub snapshot_bytes: u64,
+    /// Minimum time between snapshots, unless the log reaches four times one of the thresholds above.
+    pub snapshot_pause: Duration,
+    /// Number of entries kept after a snapshot covers them, for followers that lag slightly.
+    pub kept_entries: u64,
+    /// Size of the pieces in which a snapshot is sent; at most 4 MiB.
+    pub snapshot_piece_bytes: u64,
+    /// The registry in which the loops around Raft report their restarts.
+    pub loops: Loops,
+}
+
+impl Config {
+    /// The defaults for a node.
+    pub fn new(node: NodeId) -> Self {
+        Self {
+            node,
+            heartbeat_interval_ms: 100,
+            election_timeout_min_ms: 500,
+            election_timeout_max_ms: 800,
+            rank: 0,
+            propose_timeout_ms: 5000,
+            segment_bytes: 16 << 20,
+            cache_bytes: 16 << 20,
+            snapshot_entries: 20_000,
+            snapshot_bytes: 256 << 20,
+            snapshot_pause: Duration::from_secs(10),
+            kept_entries: 1000,
+            snapshot_piece_bytes: 1 << 20,
+            loops: Loops::default(),
+        }
+    }
+
+    pub(crate) fn propose_timeout(&self) -> Duration {
+        Duration::from_millis(self.propose_timeout_ms)
+    }
+
+    pub(crate) fn heartbeat_interval(&self) -> Duration {
+        Duration::from_millis(self.heartbeat_interval_ms)
+    }
+
+    /// How long a follower honours a silent leader, and how long a leader acts without responses from a quorum. Slightly shorter than the
+    /// minimum election timeout. A response extends the lease from the time its heartbeat was sent, so the lease must cover two round
+    /// trips.
+    pub(crate) fn leader_lease_ms(&self) -> u64 {
+        self.election_timeout_min_ms - LEASE_MARGIN_MS
+    }
+
+    pub(crate) fn raft(&self) -> Result<Arc<openraft::Config>, openraft::ConfigError> {
+        let lease = self.leader_lease_ms();
+        let config = openraft::Config {
+            cluster_name: "flotilla".to_owned(),
+            // Only sets how long openraft waits for a heartbeat response; the `heartbeat` module sends the heartbeats.
+            heartbeat_interval: lease * 2 / 3,
+            enable_heartbeat: false,
+            election_timeout_max: lease,
+            election_timeout_min: lease * 3 / 4,
+            // We trigger snapshots ourselves, so that bytes count as well as entries.
+            snapshot_policy: SnapshotPolicy::Never,
+            max_in_snapshot_log_to_keep: self.kept_entries,
+            purge_batch_size: 64,
+            // Multiplied by the maximum batch size, this bounds what one append can pass to the writer.
+            max_append_entries: Some(64),
+            max_payload_entries: 1024,
+            // The snapshot sender has its own timeouts.
+            install_snapshot_timeout: 24 * 3600 * 1000,
+            api_channel_size: Some(1024),
+            notification_channel_size: Some(1024),
+            state_machine_channel_size: Some(256),
+            broadcast_submitted_on_append: Some(true),
+            enable_pre_vote: Some(true),
+            // A restarted leader must be re-elected, because its commit position may be stale.
+            enable_leader_restore: Some(false),
+            // A node restored from an older copy receives the missing entries again. It cannot vote until then (see `restored`).
+            allow_log_reversion: Some(true),
+            backoff: "20ms 50ms 100ms ...500ms".to_owned(),
+            ..openraft::Config::default()
+        };
+        config.validate().map(Arc::new)
+    }
+}

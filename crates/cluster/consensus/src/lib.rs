@@ -1,0 +1,69 @@
+//! The replicated log behind the cluster state: openraft, its storage, and the write path.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `consensus`, `replicated_log`, `status`, `config`, `start` | the handle, and how it is built |
+//! | `propose`, `batch`, `read`, `awaited` | writes and linearizable reads |
+//! | `log`, `disk`, `entry_codec` | the log on disk |
+//! | `machine`, `state_machine`, `payloads` | applying entries, and where their data is stored |
+//! | `snapshot`, `compaction`, `begin`, `replace` | snapshots, and states from a backup or from another node |
+//! | `replay` | the state in the directory of a stopped node, read without changing it |
+//! | `election`, `heartbeat`, `membership`, `restored` | leadership and voting rights |
+//! | `transport`, `network`, `wire`, `pieces` | messages between nodes |
+//! | `types`, `runtime` | openraft's type parameters and async runtime |
+//! | `sim`, `conformance` | simulated disks and networks; openraft's storage tests |
+
+mod awaited;
+mod batch;
+mod begin;
+mod compaction;
+mod config;
+mod consensus;
+pub mod disk;
+mod election;
+mod entry_codec;
+mod heartbeat;
+mod log;
+mod machine;
+mod membership;
+mod network;
+mod payloads;
+mod pieces;
+mod propose;
+mod read;
+mod replace;
+mod replay;
+mod replicated_log;
+mod restored;
+mod runtime;
+pub mod sim;
+mod snapshot;
+mod start;
+mod state_machine;
+mod status;
+mod transport;
+mod types;
+mod wire;
+
+#[cfg(test)]
+mod conformance;
+
+pub use flotilla_replicated_log::View;
+
+pub use batch::BatchError;
+pub use begin::{BeginError, begin_with_state};
+pub use config::Config;
+pub use consensus::Consensus;
+pub use log::{LogError, fuzzing};
+pub use machine::{CHECKPOINT_INTERVAL, Checkpoint};
+pub use membership::MembershipError;
+pub use propose::{Applied, ProposeError};
+pub use read::ReadError;
+pub use replace::ReplaceError;
+pub use replay::{ReplayError, Replayed, replay};
+pub use runtime::{random_below, random_u64, seed_randomness};
+pub use snapshot::SnapshotError;
+pub use start::StartError;
+pub use status::{PeerProgress, Role, StandingWatch, Status, StatusWatch};
+pub use transport::{Lane, Transport, TransportError};
+pub use types::PeerAddress;

@@ -1,0 +1,85 @@
+//! This crate's settings, each with its rationale.
+
+use std::{path::PathBuf, sync::Arc, time::Duration};
+
+use flotilla_model::{BlobId, Payload};
+use flotilla_supervised_tasks::Loops;
+
+use crate::{DiskGate, OpenGate};
+
+/// Where and how one node keeps its blobs.
+#[derive(Clone)]
+pub struct BlobStoreConfig {
+    pub directory: PathBuf,
+    /// Blobs up to this size share segments, so that one sync covers many. For larger blobs, the write costs more than the sync.
+    pub small_limit_bytes: u64,
+    /// A segment is sealed at this size. Small enough to be rewritten when much of it is dead, large enough that a million
+    /// blobs of 64 KiB are 500 files.
+    pub segment_bytes: u64,
+    /// The number of appender threads, each with its own segment. While one waits for its sync, another can write.
+    pub appenders: usize,
+    /// How many small blobs may wait for an appender. Further writers block, which slows down their source.
+    pub appender_queue: usize,
+    /// New blobs are rejected when free space falls below this, so that the log and the state can still be written. Compaction may briefly
+    /// use half of the reserve; otherwise it could never free a full disk.
+    pub reserve_bytes: u64,
+    /// Bypass the page cache for writes, because the kernel's writeback delays the syncs that clients are waiting for. Reads bypass it too,
+    /// unless the blob was read recently.
+    pub direct_io: bool,
+    /// Total size of the idle buffers kept for reuse. Touching memory for the first time costs as much as the write itself.
+    pub idle_buffer_bytes: usize,
+    /// Injects disk failures in tests.
+    pub gate: Arc<dyn DiskGate>,
+    /// The registry in which the store's threads report their restarts.
+    pub loops: Loops,
+}
+
+impl BlobStoreConfig {
+    pub fn new(directory: impl Into<PathBuf>) -> Self {
+        Self {
+            directory: directory.into(),
+            small_limit_bytes: 256 << 10,
+            segment_bytes: 128 << 20,
+            appenders: 2,
+            appender_queue: 256,
+            reserve_bytes: 192 << 20,
+            direct_io: true,
+            idle_buffer_bytes: 32 << 20,
+            gate: Arc::new(OpenGate),
+            loops: Loops::default(),
+        }
+    }
+}
+
+/// How copies move between nodes.
+#[derive(Clone)]
+pub struct FilesConfig {
+    /// A replica that accepts no bytes for this long is abandoned in favour of another candidate.
+    pub replica_stall_timeout: Duration,
+    /// A replica that has all bytes must confirm its sync within this time.
+    pub replica_finish_timeout: Duration,
+    /// If a replica has not confirmed after this time, a spare node gets a copy too. The first confirmation counts.
+    pub replica_patience: Duration,
+    /// Chunks queued for one replica. Two keep the link busy; more would only use memory.
+    pub replica_queue_chunks: usize,
+    /// Looks up small contents that were carried in the log and that their holders have not written to disk yet.
+    pub carried: Arc<dyn Fn(BlobId) -> Option<Payload> + Send + Sync>,
+    /// The fallback when no node can serve a blob.
+    pub objects: Option<Arc<dyn crate::ObjectSource>>,
+    /// The combined rate limit for repair and scrub on this node. Read for each chunk, so that a change takes effect immediately.
+    pub background_bytes_per_second: Arc<dyn Fn() -> u64 + Send + Sync>,
+}
+
+impl Default for FilesConfig {
+    fn default() -> Self {
+        Self {
+            replica_stall_timeout: Duration::from_secs(5),
+            replica_finish_timeout: Duration::from_secs(15),
+            replica_patience: Duration::from_millis(750),
+            replica_queue_chunks: 2,
+            carried: Arc::new(|_| None),
+            objects: None,
+            background_bytes_per_second: Arc::new(|| 64 << 20),
+        }
+    }
+}

@@ -1,0 +1,317 @@
+//! Records partners' activity in the log. Logins, downloads and namespace changes are collected and proposed together once a second.
+//!
+//! A crash may lose the last second of activity. Transfers never wait for the record.
+
+use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use flotilla_model::{AccountName, Activity, ActivityKind, BlobId, Command, State};
+use flotilla_replicated_log::{ProposalError, RefusalKind, RefusalLog, RefusedAttempt, ReplicatedLog};
+use parking_lot::Mutex;
+use tokio::runtime::Handle;
+
+use crate::login::Client;
+use crate::partners::now_ms;
+
+const GATHERED_FOR: Duration = Duration::from_secs(1);
+/// Limits on the rows and bytes in one proposal, which shares log entries with uploads.
+const PROPOSED_MAX: usize = 500;
+const PROPOSED_BYTES_MAX: usize = Command::BYTES_MAX / 4;
+/// The buffer for rows while the cluster accepts no changes. An account gets at most half of the space that the others leave free; its
+/// excess rows are dropped and counted in the server log.
+const PENDING_BYTES_MAX: usize = 32 << 20;
+/// An upper bound on the size of a row excluding its strings, in memory and in the log.
+const ROW_BYTES: usize = 200;
+/// Every HTTP request repeats the password, so an active client is recorded as logging in once an hour.
+const LOGIN_LASTS: Duration = Duration::from_secs(3600);
+const LOGINS_MAX: usize = 20_000;
+
+pub struct Recorder {
+    log: Arc<dyn ReplicatedLog>,
+    runtime: Handle,
+    pending: Mutex<Pending>,
+    logins: Mutex<HashMap<Login, Instant>>,
+    refusals: Arc<RefusalLog>,
+}
+
+/// The account, its address, and its SSH key.
+type Login = (AccountName, Client, Option<String>);
+
+#[derive(Default)]
+struct Pending {
+    rows: VecDeque<Activity>,
+    bytes: usize,
+    bytes_of: HashMap<AccountName, usize>,
+    /// The number of rows dropped since the last report, by account.
+    dropped: BTreeMap<AccountName, u64>,
+    is_reporting: bool,
+}
+
+fn bytes_of(row: &Activity) -> usize {
+    ROW_BYTES + row.text_bytes()
+}
+
+impl Pending {
+    fn add(&mut self, row: Activity) {
+        let own_bytes = self.bytes_of.get(&row.account).copied().unwrap_or(0);
+        if self.bytes + own_bytes + bytes_of(&row) > PENDING_BYTES_MAX {
+            *self.dropped.entry(row.account).or_default() += 1;
+            return;
+        }
+        self.count(&row);
+        self.rows.push_back(row);
+    }
+
+    fn count(&mut self, row: &Activity) {
+        self.bytes += bytes_of(row);
+        *self.bytes_of.entry(row.account.clone()).or_default() += bytes_of(row);
+    }
+
+    /// The oldest rows that fit into one proposal.
+    fn take(&mut self) -> Vec<Activity> {
+        let (mut rows, mut bytes) = (Vec::new(), 0);
+        while rows.len() < PROPOSED_MAX
+            && bytes < PROPOSED_BYTES_MAX
+            && let Some(row) = self.rows.pop_front()
+        {
+            bytes += bytes_of(&row);
+            self.bytes_of.entry(row.account.clone()).and_modify(|own| *own -= bytes_of(&row));
+            rows.push(row);
+        }
+        self.bytes -= bytes;
+        if self.rows.is_empty() {
+            self.bytes_of.clear();
+        }
+        rows
+    }
+
+    fn put_back(&mut self, rows: Vec<Activity>) {
+        for row in rows.into_iter().rev() {
+            self.count(&row);
+            self.rows.push_front(row);
+        }
+    }
+}
+
+impl Recorder {
+    /// Must be called on a tokio runtime.
+    pub fn new(log: Arc<dyn ReplicatedLog>) -> Arc<Self> {
+        let (pending, logins) = (Mutex::default(), Mutex::default());
+        let refusals = RefusalLog::new(Arc::clone(&log));
+        Arc::new(Self { log, runtime: Handle::current(), pending, logins, refusals })
+    }
+
+    /// Records a login. Call this after the last factor and the session limit have been checked. `key` is the fingerprint of the SSH key
+    /// used.
+    pub fn logged_in(self: &Arc<Self>, account: &AccountName, client: Client, key: Option<&str>) {
+        let mut logins = self.logins.lock();
+        let target = key.map(str::to_owned);
+        let key = (account.clone(), client, target.clone());
+        if logins.get(&key).is_some_and(|at| at.elapsed() < LOGIN_LASTS) {
+            return;
+        }
+        if logins.len() >= LOGINS_MAX {
+            logins.retain(|_, at| at.elapsed() < LOGIN_LASTS);
+        }
+        if logins.len() < LOGINS_MAX {
+            logins.insert(key, Instant::now());
+        }
+        drop(logins);
+        self.note(Activity { target, ..activity(ActivityKind::Login, account, client, "") });
+    }
+
+    pub fn refused(&self, account: &AccountName, client: Client, reason: &str) {
+        self.refused_as(Some(account.as_str()), client, reason, None);
+    }
+
+    /// Records a refused login under the name that the client sent. `key` is the fingerprint of the SSH key offered.
+    pub fn refused_as(&self, name: Option<&str>, client: Client, reason: &str, key: Option<&str>) {
+        self.refusals.record(RefusedAttempt { detail: key, ..refusal(name, client, reason) });
+    }
+
+    /// Notes that a browser was asked for a one-time code. The login is recorded as refused unless a correct code follows soon.
+    pub fn code_expected(&self, state: &State, account: &AccountName, client: Client) {
+        let attempt = refusal(Some(account.as_str()), client, "no one-time code followed the password");
+        let last_step = |state: &State, account: &AccountName| state.partner_factor(account).map(|row| row.last_step);
+        let (before, account) = (last_step(state, account), account.clone());
+        self.refusals.record_unless_code_follows(attempt, move |state| last_step(state, &account) != before);
+    }
+
+    /// Records an upload that was interrupted after `bytes` bytes.
+    pub fn broke_off(self: &Arc<Self>, client: Client, account: &AccountName, path: &str, bytes: u64) {
+        let failure = Some(format!("the upload was interrupted after {bytes} bytes"));
+        self.note(Activity { failure, ..activity(ActivityKind::Upload, account, client, path) });
+    }
+
+    /// Records a refused upload.
+    pub fn upload_failed(self: &Arc<Self>, client: Client, account: &AccountName, path: &str, reason: &str) {
+        self.note(Activity {
+            failure: Some(reason.to_owned()),
+            ..activity(ActivityKind::Upload, account, client, path)
+        });
+    }
+
+    /// Records a completed namespace change.
+    pub fn changed(
+        self: &Arc<Self>,
+        client: Client,
+        account: &AccountName,
+        kind: ActivityKind,
+        (path, target): (&str, Option<&str>),
+    ) {
+        let target = target.map(str::to_owned);
+        self.note(Activity { target, ..activity(kind, account, client, path) });
+    }
+
+    fn note(self: &Arc<Self>, row: Activity) {
+        let mut pending = self.pending.lock();
+        pending.add(row.shortened());
+        if !std::mem::replace(&mut pending.is_reporting, true) {
+            // Ends when nothing is left to report.
+            self.runtime.spawn(Arc::clone(self).report());
+        }
+    }
+
+    async fn report(self: Arc<Self>) {
+        loop {
+            tokio::time::sleep(GATHERED_FOR).await;
+            self.write().await;
+            let mut pending = self.pending.lock();
+            if pending.rows.is_empty() {
+                pending.is_reporting = false;
+                return;
+            }
+        }
+    }
+
+    /// Writes all pending rows, before shutdown.
+    pub async fn flush(&self) {
+        tokio::join!(self.refusals.flush(), self.write());
+    }
+
+    /// Proposes the collected rows. While the cluster accepts no changes, they are kept for the next attempt.
+    async fn write(&self) {
+        loop {
+            let (rows, dropped) = {
+                let mut pending = self.pending.lock();
+                (pending.take(), std::mem::take(&mut pending.dropped))
+            };
+            for (account, rows) in dropped {
+                tracing::warn!(%account, rows, "a partner's activity came too fast, and some of it was not recorded");
+            }
+            if rows.is_empty() {
+                return;
+            }
+            // Until the upgrade is finished, the log cannot store these rows.
+            if !self.log.view().state.has_folders() {
+                continue;
+            }
+            match self.log.propose(Command::RecordActivity { rows: rows.clone(), now_ms: now_ms() }).await {
+                Ok(_) => {}
+                Err(error @ ProposalError::NotDone { .. }) => {
+                    tracing::warn!(%error, "cannot record partners' activity yet");
+                    return self.pending.lock().put_back(rows);
+                }
+                Err(error) => {
+                    tracing::warn!(%error, rows = rows.len(), "partners' activity may be missing from the record");
+                    return;
+                }
+            }
+        }
+    }
+}
+
+fn refusal<'a>(name: Option<&'a str>, client: Client, reason: &'a str) -> RefusedAttempt<'a> {
+    let Client { address, protocol } = client;
+    RefusedAttempt { kind: RefusalKind::PartnerLogin, name, address, protocol, reason, detail: None }
+}
+
+fn activity(kind: ActivityKind, account: &AccountName, client: Client, path: &str) -> Activity {
+    Activity {
+        account: account.clone(),
+        kind,
+        protocol: client.protocol,
+        remote: client.address.to_canonical().to_string(),
+        path: path.to_owned(),
+        target: None,
+        bytes: 0,
+        fetched: None,
+        failure: None,
+        at_ms: now_ms(),
+    }
+}
+
+/// A download in progress. Dropping it records how far it got.
+pub struct Delivery {
+    recorder: Arc<Recorder>,
+    row: Activity,
+    left_bytes: u64,
+    /// The blob, if the response covers all of it.
+    contents: Option<BlobId>,
+}
+
+impl Delivery {
+    pub fn new(
+        recorder: &Arc<Recorder>,
+        (account, client): (&AccountName, Client),
+        path: &str,
+        length: u64,
+        contents: Option<BlobId>,
+    ) -> Self {
+        let row = activity(ActivityKind::Download, account, client, path);
+        Self { recorder: Arc::clone(recorder), row, left_bytes: length, contents }
+    }
+
+    pub fn sent(&mut self, bytes: usize) {
+        self.row.bytes += bytes as u64;
+        self.left_bytes = self.left_bytes.saturating_sub(bytes as u64);
+    }
+
+    /// Records that the client disconnected before receiving what was sent.
+    pub fn lost(mut self) {
+        self.left_bytes = self.left_bytes.max(self.row.bytes).max(1);
+    }
+}
+
+impl Drop for Delivery {
+    fn drop(&mut self) {
+        let mut row = self.row.clone();
+        if self.left_bytes == 0 {
+            row.fetched = self.contents;
+        } else {
+            row.failure = Some(format!("interrupted with {} bytes to go", self.left_bytes));
+        }
+        self.recorder.note(row);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_model::Protocol;
+
+    use super::*;
+
+    fn download(account: &str, path: &str) -> Activity {
+        let client = Client { protocol: Protocol::Https, address: [192, 0, 2, 7].into() };
+        activity(ActivityKind::Download, &AccountName::parse(account).unwrap(), client, path)
+    }
+
+    #[test]
+    fn a_flood_leaves_room_for_other_accounts_and_is_split_into_small_commands() {
+        let (mut pending, long) = (Pending::default(), download("ann", &"x".repeat(4096)));
+        (0..10_000).for_each(|_| pending.add(long.clone()));
+        pending.add(download("bob", "probe.txt"));
+        let (waiting, refused) = (pending.rows.len(), pending.take());
+        pending.put_back(refused);
+        assert!(pending.bytes <= PENDING_BYTES_MAX);
+        assert_eq!(pending.dropped, [(long.account, 10_001 - waiting as u64)].into());
+        let mut taken = Vec::new();
+        while !pending.rows.is_empty() {
+            let rows = pending.take();
+            taken.extend(rows.iter().map(|row| row.path.len()));
+            assert!(Command::RecordActivity { rows, now_ms: u64::MAX }.encoded_bytes() <= Command::BYTES_MAX);
+        }
+        assert_eq!((taken.len(), taken.last(), pending.bytes), (waiting, Some(&"probe.txt".len()), 0));
+    }
+}

@@ -1,0 +1,290 @@
+//! Password logins for partners.
+
+use std::net::IpAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use flotilla_credentials::{BasicCredentials, CredentialError, is_of_other_kind};
+use flotilla_ldap::{Answer, local_name};
+use flotilla_model::{AccountName, Command, DirectoryPerson, Protocol, PutAccount, State};
+use http::header;
+use tokio::time::timeout;
+
+use crate::authority::{shut_out, shut_out_with_password};
+use crate::codes;
+use crate::counters::add;
+use crate::guard::Attempt;
+use crate::partners::{Partners, now_ms};
+use crate::problem::Problem;
+use crate::refusals::RETRY_AFTER_S;
+
+/// The longest time that a login waits for a cluster without a primary.
+const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The time that a client is told to wait. Wrong passwords count for three times as long.
+const DIRECTORY_PAUSE_S: u64 = 300;
+
+const WRONG_PASSWORD: &str = "wrong password";
+const REFUSED_BY_DIRECTORY: &str = "the directory refused the name or the password";
+
+/// Where a request or a session comes from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Client {
+    pub address: IpAddr,
+    pub protocol: Protocol,
+}
+
+impl Partners {
+    /// The account's stored spelling of a name. Names are case-insensitive.
+    pub fn known_name(&self, name: AccountName) -> AccountName {
+        self.state().account_named(&name).map_or(name, |row| row.name.clone())
+    }
+
+    /// Looks up a partner with an unknown key in the directories. Returns whether anything may have changed.
+    pub async fn look_in_directories(&self, state: &State, name: &AccountName) -> bool {
+        let Some(directories) = self.directories.as_ref().filter(|_| !state.integrations.is_empty()) else {
+            return false;
+        };
+        let row = state.accounts.get(name);
+        let person = row.and_then(|row| DirectoryPerson::read(&row.password_hash));
+        if row.is_some() && person.is_none() {
+            return false;
+        }
+        directories.refresh_partner(name, person.as_ref()).await;
+        true
+    }
+
+    /// Why this name cannot log in now with any credential. Only for the activity log: the client must not learn it.
+    pub fn reason_against(&self, name: &str, client: Client) -> Option<&'static str> {
+        let Ok(name) = AccountName::parse(name) else { return Some("the name is not valid") };
+        let state = self.state();
+        state.account_named(&name).map_or(Some("no account has this name"), |row| shut_out(&state, row, client))
+    }
+
+    /// Starts a check. Refuses it, and records the refusal, while this account and address have too many failed logins.
+    pub(crate) async fn begin_check<'a>(
+        &'a self,
+        (name, account): (&'a str, Option<&AccountName>),
+        client: Client,
+        reason: &'static str,
+    ) -> Result<Check<'a>, Problem> {
+        let attempt = self.guard.enter(account.map(AccountName::as_str), client.address).await.map_err(|wait| {
+            add(&self.counters.logins_limited, 1);
+            self.activity.refused_as(Some(name), client, "too many failed logins from this address", None);
+            let problem =
+                Problem::new(&codes::TOO_MANY_ATTEMPTS, "too many wrong passwords for this account from this address");
+            problem.retry_after_s(wait.as_secs() + 1)
+        })?;
+        Ok(Check { partners: self, name, client, attempt, reason })
+    }
+}
+
+/// A password or code check in progress. A failure is recorded when this value is dropped, even if the client has disconnected.
+pub(crate) struct Check<'a> {
+    partners: &'a Partners,
+    name: &'a str,
+    client: Client,
+    pub(crate) attempt: Attempt<'a>,
+    /// The reason to record if the check fails.
+    reason: &'static str,
+}
+
+impl Check<'_> {
+    fn reason_against(&self) -> Option<&'static str> {
+        self.partners.reason_against(self.name, self.client).or_else(|| {
+            let state = self.partners.state();
+            let row = state.account_named(&AccountName::parse(self.name).ok()?)?;
+            shut_out_with_password(&state, row, self.client)
+                .filter(|_| [WRONG_PASSWORD, REFUSED_BY_DIRECTORY].contains(&self.reason))
+        })
+    }
+
+    /// Records a refusal caused by something other than a wrong password or code.
+    pub(crate) fn refuse(&self, problem: &Problem) {
+        if !self.attempt.is_wrong {
+            let reason = self.reason_against();
+            let reason = reason.filter(|_| problem.is_of(&codes::UNAUTHORIZED)).unwrap_or(problem.detail());
+            self.partners.activity.refused_as(Some(self.name), self.client, reason, None);
+        }
+    }
+}
+
+impl Drop for Check<'_> {
+    fn drop(&mut self) {
+        if !self.attempt.is_wrong {
+            return;
+        }
+        let Self { partners, name, client, .. } = *self;
+        let against = self.reason_against();
+        // A directory user has no account before their first login.
+        let reason = against.filter(|_| self.reason != REFUSED_BY_DIRECTORY).unwrap_or(self.reason);
+        partners.activity.refused_as(Some(name), client, reason, None);
+        add(&partners.counters.logins_failed, 1);
+        let account = if AccountName::parse(name).is_ok() { name } else { "(not a name)" };
+        let (address, protocol) = (client.address, client.protocol.name());
+        tracing::info!(account, %address, protocol, "wrong name or password");
+    }
+}
+
+/// Returns the account with this name and password, and the state in which it was found. Every refusal is recorded. Success is not: the
+/// caller records it with [`Recorder::logged_in`](crate::activity::Recorder::logged_in) once all other checks have passed.
+///
+/// A wrong password, a blocked account and an unknown name take the same time and get the same response.
+pub async fn check_password(
+    partners: &Partners,
+    credentials: &BasicCredentials,
+    client: Client,
+) -> Result<(AccountName, Arc<State>), Problem> {
+    let account = AccountName::parse(&credentials.name).ok().map(|name| partners.known_name(name));
+    let name = account.as_ref().map_or(credentials.name.as_str(), AccountName::as_str);
+    let mut check = partners.begin_check((name, account.as_ref()), client, WRONG_PASSWORD).await?;
+    let found = find(partners, credentials, account.as_ref(), &mut check).await;
+    found.inspect_err(|problem| check.refuse(problem))
+}
+
+async fn find(
+    partners: &Partners,
+    credentials: &BasicCredentials,
+    account: Option<&AccountName>,
+    check: &mut Check<'_>,
+) -> Result<(AccountName, Arc<State>), Problem> {
+    // A directory may contain a name that is not a valid account name.
+    if let Some(name) = account.cloned().or_else(|| local_name(&credentials.name))
+        && let Some(found) = by_directory(partners, &name, credentials, check).await?
+    {
+        return Ok(found);
+    }
+    let matching = matching(partners, credentials, (account, check.client), &mut check.attempt).await?;
+    let (account, state) = account.zip(matching).ok_or_else(refused)?;
+    Ok((account.clone(), renew_hash(partners, credentials, account, state).await))
+}
+
+/// Checks the password against the directories. Returns `None` if the account has a local password, or if no directory has the name.
+async fn by_directory(
+    partners: &Partners,
+    name: &AccountName,
+    credentials: &BasicCredentials,
+    check: &mut Check<'_>,
+) -> Result<Option<(AccountName, Arc<State>)>, Problem> {
+    let Some(directories) = &partners.directories else { return Ok(None) };
+    let mut state = partners.state();
+    if state.integrations.is_empty() {
+        return Ok(None);
+    }
+    // A local account that this node has not applied yet must not be mistaken for a directory user.
+    if !state.accounts.contains(name) {
+        state = partners.latest_or_refuse().await?;
+    }
+    let row = state.accounts.get(name);
+    let person = row.and_then(|row| DirectoryPerson::read(&row.password_hash));
+    if row.is_some() && person.is_none() {
+        return Ok(None);
+    }
+    let account = match directories.partner(name, &credentials.name, person.as_ref(), &credentials.password).await {
+        Answer::Right(account) => account,
+        Answer::NotAsked => return Ok(None),
+        Answer::Limited => {
+            let reason = "too many wrong passwords: the directory will not be queried again for a few minutes";
+            return Err(Problem::new(&codes::TOO_MANY_ATTEMPTS, reason).retry_after_s(DIRECTORY_PAUSE_S));
+        }
+        Answer::Unavailable(_) => {
+            let reason = "the password was not checked: the directory is not responding";
+            return Err(Problem::new(&codes::DIRECTORY_UNAVAILABLE, reason).retry_after_s(RETRY_AFTER_S));
+        }
+        Answer::Wrong => {
+            (check.attempt.is_wrong, check.reason) = (true, REFUSED_BY_DIRECTORY);
+            return Err(refused());
+        }
+    };
+    let mut state = partners.state();
+    if !state.accounts.contains(&account) {
+        // This login may have created the account.
+        state = partners.latest_or_refuse().await?;
+    }
+    let row = state.accounts.get(&account).ok_or_else(refused)?;
+    if shut_out_with_password(&state, row, check.client).is_some() {
+        add(&partners.counters.logins_failed, 1);
+        return Err(refused());
+    }
+    Ok(Some((account, state)))
+}
+
+/// Replaces a hash imported from another server with our own, now that the password is known. Sessions refer to the hash they started with,
+/// so this runs before one is opened. Without a quorum, it is left to the next login.
+async fn renew_hash(
+    partners: &Partners,
+    credentials: &BasicCredentials,
+    name: &AccountName,
+    state: Arc<State>,
+) -> Arc<State> {
+    let Some(account) = state.accounts.get(name).filter(|row| is_of_other_kind(&row.password_hash)) else {
+        return state;
+    };
+    // A password that is too short for a new account stays valid and keeps its hash.
+    let Ok(hash) = partners.passwords.hash(&credentials.password).await else { return state };
+    let command = Command::PutAccount(PutAccount {
+        name: name.clone(),
+        password_hash: Some(hash),
+        enabled: None,
+        quota_bytes: None,
+        quota_files: None,
+        expected_version: Some(account.version),
+        now_ms: now_ms(),
+    });
+    if let Err(error) = timeout(RENEWAL_TIMEOUT, partners.log.propose(command)).await {
+        tracing::debug!(account = %name, %error, "keeping the imported password hash for now");
+    }
+    // A concurrent login may already have stored its hash.
+    partners.latest().await.unwrap_or(state)
+}
+
+/// Returns the state in which the account has this password, if any.
+async fn matching(
+    partners: &Partners,
+    credentials: &BasicCredentials,
+    (account, client): (Option<&AccountName>, Client),
+    attempt: &mut Attempt<'_>,
+) -> Result<Option<Arc<State>>, Problem> {
+    let state = partners.state();
+    let stored = stored_hash(&state, account, client);
+    if verify(partners, credentials, stored.as_deref()).await? {
+        return Ok(Some(state));
+    }
+    // Count the failure now. An attacker who gets no quick success could disconnect before this check completes.
+    attempt.is_wrong = true;
+    // The account may be newer than this node's state.
+    let state = partners.latest_or_refuse().await?;
+    let newer = stored_hash(&state, account, client);
+    if newer == stored || !verify(partners, credentials, newer.as_deref()).await? {
+        return Ok(None);
+    }
+    attempt.is_wrong = false;
+    Ok(Some(state))
+}
+
+fn stored_hash(state: &State, account: Option<&AccountName>, client: Client) -> Option<String> {
+    let account = state.accounts.get(account?)?;
+    // A directory or provider decides whether this user may log in.
+    let is_elsewhere = DirectoryPerson::read(&account.password_hash).is_some();
+    (!is_elsewhere && shut_out_with_password(state, account, client).is_none()).then(|| account.password_hash.clone())
+}
+
+async fn verify(partners: &Partners, credentials: &BasicCredentials, stored: Option<&str>) -> Result<bool, Problem> {
+    match partners.passwords.verify(&credentials.name, stored, &credentials.password).await {
+        Ok(is_right) => Ok(is_right),
+        Err(error) if error.is_retryable() => {
+            Err(Problem::new(&codes::PASSWORDS_BUSY, error).retry_after_s(RETRY_AFTER_S))
+        }
+        Err(error @ CredentialError::MalformedHash(_)) => {
+            tracing::error!(account = credentials.name, %error, "an account cannot log in");
+            Ok(false)
+        }
+        Err(_) => Ok(false),
+    }
+}
+
+/// The error for a login with a wrong name or password.
+pub fn refused() -> Problem {
+    Problem::new(&codes::UNAUTHORIZED, "no account has this name and password")
+        .with(header::WWW_AUTHENTICATE, "Basic realm=\"Flotilla\", charset=\"UTF-8\"")
+}

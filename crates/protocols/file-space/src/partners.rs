@@ -1,0 +1,179 @@
+//! State shared by all protocols on a node.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flotilla_config::parameters::Parameters;
+use flotilla_credentials::Passwords;
+use flotilla_files::Files;
+use flotilla_ldap::Directories;
+use flotilla_model::{NodeId, State};
+use flotilla_pki::SecretHandle;
+use flotilla_replicated_log::ReplicatedLog;
+use flotilla_telemetry::Tracer;
+use tokio::time::{sleep, timeout};
+
+use crate::activity::Recorder;
+use crate::codes;
+use crate::counters::Counters;
+use crate::guard::Guard;
+use crate::limits::Limits;
+use crate::partner::{JustStored, UnderWay};
+use crate::problem::Problem;
+use crate::refusals::RETRY_AFTER_S;
+use crate::slots::Slots;
+
+pub use flotilla_clock::now_ms;
+
+/// Longer files are cheaper to stream to their holders: the log sends carried bytes to all nodes, and the holders write them twice.
+const CARRIED_MAX_BYTES: usize = 16 << 10;
+
+/// The longest time that a "not found" waits for a cluster without a primary. An election takes less.
+const LATEST_TIMEOUT: Duration = Duration::from_secs(2);
+const LATEST_PAUSE: Duration = Duration::from_millis(100);
+
+/// Returns where partners are served instead while this node is on standby (`Cluster.mode` is passive and another node is the primary). The
+/// string is empty if that is currently unknown.
+pub type Standby = Arc<dyn Fn() -> Option<String> + Send + Sync>;
+
+#[derive(Clone, Debug)]
+pub struct PartnersConfig {
+    /// How long a change is retried across fail-overs before the client is told that its outcome is unknown.
+    pub commit_timeout: Duration,
+    /// The number of consecutive wrong passwords allowed per account and address.
+    pub attempts_max: u32,
+    /// The time after which one more attempt is allowed.
+    pub attempts_recover: Duration,
+    /// The largest file whose contents are carried in the log.
+    pub carried_max_bytes: usize,
+}
+
+impl Default for PartnersConfig {
+    fn default() -> Self {
+        Self {
+            commit_timeout: Duration::from_secs(10),
+            attempts_max: 10,
+            attempts_recover: Duration::from_secs(6),
+            carried_max_bytes: CARRIED_MAX_BYTES,
+        }
+    }
+}
+
+/// The node's components that the protocols depend on.
+#[derive(Clone)]
+pub struct Services {
+    /// This node's id.
+    pub node: NodeId,
+    pub log: Arc<dyn ReplicatedLog>,
+    pub standby: Standby,
+    pub files: Files,
+    /// There is one per process, so that its limits and cache are shared.
+    pub passwords: Passwords,
+    /// The company directories that check users' passwords. `None` in tests.
+    pub directories: Option<Arc<Directories>>,
+    /// The secrets that seal cookies, host keys and second factors.
+    pub secrets: SecretHandle,
+    pub tracer: Tracer,
+}
+
+/// Shared by all protocols on a node, so that limits apply across them.
+pub struct Partners {
+    pub config: PartnersConfig,
+    pub node: NodeId,
+    pub log: Arc<dyn ReplicatedLog>,
+    pub standby: Standby,
+    pub files: Files,
+    pub passwords: Passwords,
+    pub directories: Option<Arc<Directories>>,
+    pub secrets: SecretHandle,
+    pub tracer: Tracer,
+    pub counters: Arc<Counters>,
+    pub activity: Arc<Recorder>,
+    pub uploads: Slots,
+    pub(crate) under_way: UnderWay,
+    pub(crate) just_stored: JustStored,
+    pub(crate) guard: Guard,
+    pub(crate) limits: Arc<Limits>,
+}
+
+impl Partners {
+    /// Must be called on a tokio runtime.
+    pub fn new(config: PartnersConfig, services: Services, counters: Arc<Counters>) -> Arc<Self> {
+        let Services { node, log, standby, files, passwords, directories, secrets, tracer } = services;
+        let activity = Recorder::new(Arc::clone(&log));
+        let guard = Guard::new(config.attempts_max, config.attempts_recover);
+        let uploads = Slots::default();
+        Arc::new(Self {
+            config,
+            node,
+            log,
+            standby,
+            files,
+            passwords,
+            directories,
+            secrets,
+            tracer,
+            counters,
+            activity,
+            uploads,
+            under_way: UnderWay::default(),
+            just_stored: JustStored::default(),
+            guard,
+            limits: Arc::default(),
+        })
+    }
+
+    /// The newest state that this node knows. Never waits.
+    pub fn state(&self) -> Arc<State> {
+        self.log.view().state
+    }
+
+    /// A state that includes everything acknowledged so far, if the cluster can confirm one in time.
+    pub async fn latest(&self) -> Option<Arc<State>> {
+        timeout(LATEST_TIMEOUT, self.log.latest()).await.ok()?.ok().map(|view| view.state)
+    }
+
+    /// Like `latest`, but fails on timeout. Use this before reporting something as missing, which a partitioned node cannot know.
+    pub async fn latest_or_refuse(&self) -> Result<Arc<State>, Problem> {
+        self.latest().await.ok_or_else(cannot_know)
+    }
+
+    /// Like `latest_or_refuse`, for clients that cannot be told to retry. Waits through an election, as a commit does.
+    pub(crate) async fn latest_in_time(&self) -> Result<Arc<State>, Problem> {
+        let asking = async {
+            loop {
+                match self.log.latest().await {
+                    Ok(view) => return view.state,
+                    Err(_) => sleep(LATEST_PAUSE).await,
+                }
+            }
+        };
+        timeout(self.config.commit_timeout, asking).await.map_err(|_| cannot_know())
+    }
+
+    /// Refuses partners while this node is on standby, and tells them which address serves them.
+    pub fn refuse_on_standby(&self) -> Result<(), Problem> {
+        let detail = match (self.standby)() {
+            None => return Ok(()),
+            Some(url) if url.is_empty() => "there is no primary at the moment".to_owned(),
+            Some(url) => format!("partners are served at {url}"),
+        };
+        Err(Problem::new(&codes::STANDBY, detail).retry_after_s(1))
+    }
+
+    /// The parameters in force on this node.
+    pub fn parameters<'a>(&'a self, state: &'a State) -> Parameters<impl Fn(&str) -> Option<String> + use<'a>> {
+        Parameters(|name: &str| state.parameter(name, Some(self.node)).map(|row| row.value.clone()))
+    }
+}
+
+/// The error that a node without a quorum returns instead of a possibly stale result.
+pub(crate) fn cannot_know() -> Problem {
+    let detail = "this node may not have the latest changes, and cannot reach the other nodes: try again";
+    Problem::new(&codes::NO_QUORUM, detail).retry_after_s(RETRY_AFTER_S)
+}
+
+/// Generates an id for a new upload or blob. Later ids are higher.
+pub fn new_id() -> u128 {
+    ulid::Ulid::from_datetime(flotilla_clock::now()).0
+}

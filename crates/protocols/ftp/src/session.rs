@@ -1,0 +1,284 @@
+//! Processes one client's commands in order. During a transfer, the client can query its status or abort it.
+
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use flotilla_credentials::BasicCredentials;
+use flotilla_credentials::Place;
+use flotilla_file_space::partner::Partner;
+use flotilla_file_space::port::LOGIN_TIMEOUT;
+use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
+use flotilla_model::{Feature, Protocol};
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, sleep_until, timeout};
+use tokio_util::sync::CancellationToken;
+use zeroize::Zeroizing;
+
+use crate::command::Command;
+use crate::control::{Control, Duplex, Reply};
+use crate::data::Passive;
+use crate::server::Shared;
+
+/// A connection with no commands or transfers is closed after this time.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(900);
+/// The time limit for sending the final reply before closing.
+const FAREWELL_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) struct Session {
+    pub(crate) shared: Arc<Shared>,
+    control: Control,
+    pub(crate) client: SocketAddr,
+    /// The local address at which the client reached this node.
+    pub(crate) local: SocketAddr,
+    pub(crate) is_secure: bool,
+    /// The connection's slot among the unauthenticated connections, held until login.
+    place: Option<Place>,
+    deadline: Instant,
+    user: Option<String>,
+    pub(crate) partner: Option<Arc<Partner>>,
+    /// Whether data connections use TLS.
+    pub(crate) protects_data: bool,
+    /// The current folder, against which relative paths are resolved. Empty for the root.
+    pub(crate) folder: String,
+    pub(crate) passive: Option<Passive>,
+    /// The offset at which the next transfer starts.
+    pub(crate) offset: u64,
+    pub(crate) announced: Option<u64>,
+    pub(crate) renamed: Option<String>,
+    pub(crate) transfer: Option<Transfer>,
+}
+
+/// A file or listing transfer in progress.
+pub(crate) struct Transfer {
+    pub(crate) task: JoinHandle<Reply>,
+    pub(crate) abort: CancellationToken,
+}
+
+/// Events that a session waits for.
+enum Next {
+    Line(Option<Vec<u8>>),
+    Transferred(Reply),
+    End(Reply),
+}
+
+/// Waits for the current transfer to end. Never completes if there is none.
+async fn ended(transfer: &mut Option<Transfer>) -> Reply {
+    let Some(under_way) = transfer else { return std::future::pending().await };
+    let reply = (&mut under_way.task).await;
+    *transfer = None;
+    reply.unwrap_or_else(|_| Reply::new(451, "internal error: try again"))
+}
+
+impl Session {
+    pub(crate) fn new(
+        shared: Arc<Shared>,
+        stream: Box<dyn Duplex>,
+        is_secure: bool,
+        (client, local): (SocketAddr, SocketAddr),
+        place: Place,
+    ) -> Self {
+        let deadline = Instant::now() + LOGIN_TIMEOUT;
+        Self {
+            shared,
+            control: Control::new(stream),
+            client,
+            local,
+            is_secure,
+            place: Some(place),
+            deadline,
+            user: None,
+            partner: None,
+            protects_data: false,
+            folder: String::new(),
+            passive: None,
+            offset: 0,
+            announced: None,
+            renamed: None,
+            transfer: None,
+        }
+    }
+
+    /// Serves the client until it disconnects or the server stops.
+    pub(crate) async fn run(mut self) -> io::Result<()> {
+        let ended = self.converse().await;
+        // The client has disconnected. The bytes received so far are kept.
+        if let Some(transfer) = self.transfer.take() {
+            transfer.abort.cancel();
+            let _ = transfer.task.await;
+        }
+        let _ = timeout(FAREWELL_TIMEOUT, self.control.close()).await;
+        ended
+    }
+
+    async fn converse(&mut self) -> io::Result<()> {
+        if let Err(problem) = self.ready() {
+            self.control.reply(&Reply::new(421, problem.detail())).await?;
+            return Ok(());
+        }
+        self.control.reply(&Reply::new(220, "Flotilla")).await?;
+        loop {
+            let last = match self.next().await? {
+                Next::Transferred(reply) => {
+                    self.control.reply(&reply).await?;
+                    false
+                }
+                Next::Line(Some(line)) => self.serve(&Command::parse(&line)).await?,
+                Next::Line(None) => true,
+                Next::End(reply) => {
+                    let _ = timeout(FAREWELL_TIMEOUT, self.control.reply(&reply)).await;
+                    true
+                }
+            };
+            if last {
+                break;
+            }
+            if self.partner.is_some() {
+                self.deadline = Instant::now() + IDLE_TIMEOUT;
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks that this node serves partners, and that the log's format can record FTPS activity.
+    fn ready(&self) -> Result<(), Problem> {
+        let partners = &self.shared.partners;
+        partners.refuse_on_standby()?;
+        if partners.state().formats().has(Feature::Ftps) {
+            return Ok(());
+        }
+        Err(Problem::new(&codes::UPGRADE_UNFINISHED, "FTPS is unavailable until the cluster upgrade is finished"))
+    }
+
+    async fn next(&mut self) -> io::Result<Next> {
+        let Self { control, transfer, shared, deadline, .. } = self;
+        let is_idle = transfer.is_none();
+        let next = tokio::select! {
+            biased;
+            reply = ended(transfer) => Next::Transferred(reply),
+            line = control.line() => Next::Line(line?),
+            () = shared.port.draining.cancelled(), if is_idle => Next::End(Reply::new(421, "the server is stopping: connect again")),
+            () = shared.port.cut.cancelled() => Next::End(Reply::new(421, "the server is stopping: connect again")),
+            () = sleep_until(*deadline), if is_idle => Next::End(Reply::new(421, "the connection was idle for too long")),
+        };
+        Ok(next)
+    }
+
+    /// Handles a command. Returns `true` if it ends the session.
+    async fn serve(&mut self, command: &Command) -> io::Result<bool> {
+        if let Some(transfer) = &self.transfer {
+            match command.verb.as_str() {
+                "ABOR" => {
+                    transfer.abort.cancel();
+                    let reply = ended(&mut self.transfer).await;
+                    self.control.reply(&reply).await?;
+                    self.control.reply(&Reply::new(226, "the transfer was aborted")).await?;
+                    return Ok(false);
+                }
+                "NOOP" => {
+                    self.control.reply(&Reply::new(200, "the transfer continues")).await?;
+                    return Ok(false);
+                }
+                "STAT" if command.argument.is_empty() => {
+                    self.control.reply(&Reply::new(211, "a transfer is in progress")).await?;
+                    return Ok(false);
+                }
+                _ => {
+                    let reply = ended(&mut self.transfer).await;
+                    self.control.reply(&reply).await?;
+                }
+            }
+        }
+        match command.verb.as_str() {
+            "AUTH" => return self.begin_tls(command).await,
+            "QUIT" => {
+                self.control.reply(&Reply::new(221, "goodbye")).await?;
+                return Ok(true);
+            }
+            _ => {}
+        }
+        let reply = match command.verb.as_str() {
+            "USER" => self.take_name(command),
+            "PASS" => self.log_in(command).await,
+            _ => self.answer(command).await,
+        };
+        self.control.reply(&reply).await?;
+        Ok(reply.code == 421)
+    }
+
+    async fn begin_tls(&mut self, command: &Command) -> io::Result<bool> {
+        let kind = command.text().to_ascii_uppercase();
+        if self.is_secure || !["TLS", "TLS-C", "SSL", "TLS-P"].contains(&kind.as_str()) {
+            let text = if self.is_secure { "the connection already uses TLS" } else { "only AUTH TLS is supported" };
+            self.control.reply(&Reply::new(if self.is_secure { 503 } else { 504 }, text)).await?;
+            return Ok(false);
+        }
+        self.control.reply(&Reply::new(234, "begin TLS now")).await?;
+        let nothing = Control::new(Box::new(tokio::io::empty()));
+        let stream = std::mem::replace(&mut self.control, nothing).into_stream()?;
+        let late = |_| io::Error::new(io::ErrorKind::TimedOut, "the client did not start TLS");
+        let stream = timeout(LOGIN_TIMEOUT, self.shared.control_tls.accept(stream)).await;
+        self.control = Control::new(Box::new(stream.map_err(late)??));
+        (self.is_secure, self.user) = (true, None);
+        Ok(false)
+    }
+
+    fn who(&self) -> Client {
+        let protocol = if self.is_secure { Protocol::Ftps } else { Protocol::Ftp };
+        Client { address: self.client.ip(), protocol }
+    }
+
+    /// Without TLS, ask for a password only if the account allows plain FTP, since anyone on the path could read it.
+    fn take_name(&mut self, command: &Command) -> Reply {
+        let name = command.text();
+        if self.partner.is_some() {
+            return Reply::new(503, "you are logged in: connect again for another account");
+        }
+        let partners = &self.shared.partners;
+        if !self.is_secure
+            && let Some(reason) = partners.reason_against(&name, self.who())
+        {
+            partners.activity.refused_as(Some(&name), self.who(), reason, None);
+            return Reply::new(530, "this server needs TLS: set the client to explicit FTP over TLS");
+        }
+        self.user = Some(name);
+        Reply::new(331, "send the password")
+    }
+
+    async fn log_in(&mut self, command: &Command) -> Reply {
+        let Some(name) = self.user.take() else { return Reply::new(503, "send USER first") };
+        let Ok(password) = String::from_utf8(command.argument.clone()) else {
+            self.shared.partners.activity.refused_as(Some(&name), self.who(), "the password is not UTF-8", None);
+            return Reply::new(530, "passwords must be UTF-8: set the client to UTF-8");
+        };
+        let credentials = BasicCredentials { name, password: Zeroizing::new(password) };
+        match self.enter(&credentials).await {
+            Ok(()) => Reply::new(230, "you are logged in"),
+            Err(problem) => problem.into(),
+        }
+    }
+
+    async fn enter(&mut self, credentials: &BasicCredentials) -> Result<(), Problem> {
+        let (partners, client) = (&self.shared.partners, self.who());
+        let (account, state) = check_password(partners, credentials, client).await?;
+        if state.asks_for_code(&account, client.protocol) {
+            partners.activity.refused(&account, client, "a one-time code is needed");
+            return Err(Problem::new(&codes::CODE_NEEDED, "name and password alone are not enough for this account"));
+        }
+        let caller = Caller::new(partners, &state, account.clone(), client, Proof::password(&state, &account));
+        let partner = Partner::enter(caller, &state, self.client);
+        let partner = partner.inspect_err(|problem| partners.activity.refused(&account, client, problem.detail()))?;
+        partners.activity.logged_in(&account, client, None);
+        self.partner = Some(Arc::new(partner));
+        self.place = None;
+        Ok(())
+    }
+
+    /// Returns the partner, provided that the login is still valid.
+    pub(crate) fn partner(&self) -> Result<Arc<Partner>, Reply> {
+        let Some(partner) = &self.partner else { return Err(Reply::new(530, "log in first")) };
+        partner.check(&self.shared.partners.state()).map_err(|problem| Reply::new(421, problem.detail()))?;
+        Ok(Arc::clone(partner))
+    }
+}

@@ -1,0 +1,47 @@
+//! Authenticates a request by its session or by name and password.
+
+use actix_web::http::header;
+use flotilla_credentials::{BasicCredentials, parse_basic};
+use flotilla_file_space::{Caller, Problem, Proof, check_password, codes, refused};
+use flotilla_model::Protocol;
+use flotilla_sessions::CSRF_HEADER;
+
+use crate::access::session::Session;
+use crate::context::Context;
+use crate::request::head::Head;
+use crate::webdav::named_locks;
+
+/// Identifies the partner who sent the request.
+pub(crate) async fn authenticate(context: &Context, head: Head<'_>) -> Result<Caller, Problem> {
+    if !head.headers.contains_key(header::AUTHORIZATION)
+        && let Some(session) = Session::of(context, head).await
+    {
+        session.check_header(head)?;
+        return Ok(session.caller.holding(named_locks(head)));
+    }
+    let credentials = credentials(context, head).map_err(|problem| {
+        // The request comes from a page's script whose session has ended. The browser must not prompt for a password.
+        if head.headers.contains_key(CSRF_HEADER) { problem.without(header::WWW_AUTHENTICATE) } else { problem }
+    })?;
+    let (account, state) = check_password(context, &credentials, head.client()).await?;
+    // API requests cannot carry a one-time code.
+    if state.asks_for_code(&account, Protocol::Https) {
+        context.activity.refused(&account, head.client(), "a one-time code is needed");
+        return Err(Problem::new(&codes::CODE_NEEDED, "name and password alone are not enough for this account"));
+    }
+    context.activity.logged_in(&account, head.client(), None);
+    head.note_login();
+    let proof = Proof::password(&state, &account);
+    Ok(Caller::new(&context.partners, &state, account, head.client(), proof).holding(named_locks(head)))
+}
+
+fn credentials(context: &Context, head: Head<'_>) -> Result<BasicCredentials, Problem> {
+    let value = head.headers.get(header::AUTHORIZATION).ok_or_else(refused)?;
+    value.to_str().ok().and_then(parse_basic).ok_or_else(|| {
+        // Microsoft Office sends just the scheme to request the challenge.
+        if value.as_bytes().contains(&b' ') {
+            context.activity.refused_as(None, head.client(), "the credentials are not valid HTTP Basic", None);
+        }
+        refused()
+    })
+}

@@ -1,0 +1,94 @@
+//! Browser sessions of partners: the request's cookie and the session row it refers to.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actix_web::http::header::{self, HeaderValue};
+use flotilla_model::{AccountName, Protocol, State};
+use flotilla_sessions::{CSRF_HEADER, CookieKind, Opened, SessionCookie};
+
+use crate::context::{Context, now_ms};
+use crate::request::head::Head;
+use flotilla_file_space::{Caller, Problem, Proof, codes};
+
+pub(crate) const COOKIE: CookieKind = CookieKind::new("__Host-flotilla-partner", b"flotilla v1 partner's cookie");
+/// The same cookie, for a login that required a one-time code.
+const COOKIE_AFTER_CODE: CookieKind =
+    CookieKind::new("__Host-flotilla-partner", b"flotilla v1 partner's cookie with code");
+
+/// The kind of cookie that a login to this account gets.
+pub(crate) fn cookie_kind(state: &State, account: &AccountName) -> CookieKind {
+    if state.asks_for_code(account, Protocol::Https) { COOKIE_AFTER_CODE } else { COOKIE }
+}
+
+/// A partner who is logged in, and the state in which the account was found.
+pub(crate) struct Session {
+    pub(crate) account: AccountName,
+    pub(crate) state: Arc<State>,
+    pub(crate) cookie: SessionCookie,
+    pub(crate) caller: Caller,
+}
+
+impl Session {
+    /// Returns `None` if the request has no cookie for a valid session.
+    pub(crate) async fn of(context: &Context, head: Head<'_>) -> Option<Self> {
+        let (Opened { cookie, .. }, had_code) = opened(context, head)?;
+        let (now_ms, mut state) = (now_ms(), context.state());
+        if !state.partner_sessions.contains(&cookie.id)
+            && cookie.is_fresh(now_ms)
+            && let Some(latest) = context.latest().await
+        {
+            state = latest;
+        }
+        let session = state.partner_sessions.get(&cookie.id).filter(|session| session.expires_ms > now_ms)?;
+        if cookie.is_idle(now_ms, idle_timeout(context, &state)) {
+            return None;
+        }
+        let account = session.account.clone();
+        let proof = Proof::password(&state, &account);
+        let caller = Caller::new(&context.partners, &state, account.clone(), head.client(), proof);
+        if caller.check(&state).is_err() || (!had_code && state.asks_for_code(&account, Protocol::Https)) {
+            return None;
+        }
+        head.note_login();
+        Some(Self { account, state, cookie, caller })
+    }
+
+    /// Checks the CSRF token from a form field.
+    pub(crate) fn check_token(&self, shown: &[u8]) -> Result<(), Problem> {
+        if self.cookie.has_csrf_token(shown) { Ok(()) } else { Err(token_wrong()) }
+    }
+
+    /// Checks the CSRF token in the header, for requests other than forms.
+    pub(super) fn check_header(&self, head: Head<'_>) -> Result<(), Problem> {
+        let shown = head.headers.get(CSRF_HEADER).map(HeaderValue::as_bytes).unwrap_or_default();
+        let is_permitted = self.cookie.permits(head.method.as_str(), shown);
+        if is_permitted { Ok(()) } else { Err(token_wrong().field(CSRF_HEADER)) }
+    }
+}
+
+fn token_wrong() -> Problem {
+    Problem::new(&codes::CSRF_TOKEN_WRONG, "a request made with a session requires the CSRF token of its page")
+}
+
+/// Returns the cookie, and whether its login used a one-time code.
+fn opened(context: &Context, head: Head<'_>) -> Option<(Opened, bool)> {
+    let headers = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok());
+    let (value, secrets) = (COOKIE.among(headers)?, context.secrets.current());
+    let plain = COOKIE.open(value, &secrets).map(|opened| (opened, false));
+    plain.or_else(|| COOKIE_AFTER_CODE.open(value, &secrets).map(|opened| (opened, true)))
+}
+
+fn idle_timeout(context: &Context, state: &State) -> Duration {
+    context.parameters(state).session_idle_timeout()
+}
+
+/// Returns `Set-Cookie` for the response if the cookie is due for renewal. Failing to seal the cookie does not fail the request.
+pub(crate) fn renewed(context: &Context, head: Head<'_>) -> Option<HeaderValue> {
+    let (opened, had_code) = opened(context, head)?;
+    let (state, now_ms) = (context.state(), now_ms());
+    state.partner_sessions.get(&opened.cookie.id).filter(|session| session.expires_ms > now_ms)?;
+    let cookie = opened.renewed(now_ms, idle_timeout(context, &state))?;
+    let kind = if had_code { COOKIE_AFTER_CODE } else { COOKIE };
+    HeaderValue::from_str(&kind.set(&cookie, &context.secrets.current()).ok()?).ok()
+}

@@ -1,0 +1,129 @@
+//! Proposes a batch to the log, for both single requests and streams.
+
+use std::time::Duration;
+
+use flotilla_model::{AccountName, Command, KindName, NewEvent, Outcome, Publication, State};
+use flotilla_telemetry::{Publish, Trace};
+use tokio::time::sleep;
+
+use crate::context::{Context, now_ms};
+use crate::events::batch::{Answers, Batch};
+use flotilla_file_space::Problem;
+use flotilla_file_space::add;
+use flotilla_file_space::codes;
+use flotilla_file_space::commit::{Repeat, commit};
+use flotilla_file_space::pressure::{self, Pressure};
+
+/// The queue's backpressure on these events. There is none if no event has a route, because then none enters the queue.
+pub(crate) fn pressure(state: &State, account: &AccountName, batch: &Batch) -> Pressure {
+    let pressure = Pressure::of(state);
+    if pressure == Pressure::None {
+        return pressure;
+    }
+    let mut routed = Routed::new(state, account);
+    if batch.events().iter().any(|event| routed.is_routed(&event.kind)) { pressure } else { Pressure::None }
+}
+
+/// Delays a publisher to apply backpressure.
+pub(crate) async fn slow_down(context: &Context, delay: Duration) {
+    add(&context.metrics.shared.slowed, 1);
+    sleep(delay).await;
+}
+
+/// Proposes the events of a batch until each has an answer. Events that the queue has no room for are refused here, to keep the load off
+/// the log.
+pub(crate) async fn publish(context: &Context, account: AccountName, mut batch: Batch) -> Answers {
+    let state = context.state();
+    if Pressure::of(&state) == Pressure::Full {
+        let mut routed = Routed::new(&state, &account);
+        batch.refuse(|event| routed.is_routed(&event.kind).then(pressure::full));
+    }
+    let repeat = if batch.is_idempotent() && remembers_keys(context, &state, batch.events().len()) {
+        Repeat::Harmless
+    } else {
+        Repeat::Never
+    };
+    drop(state);
+    let (events, unanswered) = batch.split();
+    let traces = Traces::begin(context, &account, &events);
+    let outcome = if events.is_empty() {
+        Ok(Vec::new())
+    } else {
+        let count = events.len();
+        let command = Command::PublishEvents { account, node: context.node, events, now_ms: now_ms() };
+        match commit(context, command, repeat).await {
+            Ok(Outcome::Published(publications)) if publications.len() == count => {
+                traces.end(context, &publications);
+                Ok(publications)
+            }
+            Ok(other) => Err(Problem::new(&codes::INTERNAL, format!("unexpected outcome: {other:.100?}"))),
+            Err(error) => Err(error.into()),
+        }
+    };
+    let answers = unanswered.answered(outcome);
+    let (tally, metrics) = (answers.tally(), &context.metrics);
+    add(&metrics.events_published, tally.published);
+    add(&metrics.events_repeated, tally.repeated);
+    add(&metrics.events_refused, tally.refused);
+    answers
+}
+
+/// The data for the first span of each event, recorded once the events have their ids. Empty unless traces are exported.
+struct Traces {
+    account: AccountName,
+    /// Each event's kind, and the trace id supplied by the publisher.
+    events: Vec<(KindName, Option<u128>)>,
+    started_ms: u64,
+}
+
+impl Traces {
+    fn begin(context: &Context, account: &AccountName, events: &[NewEvent]) -> Self {
+        let events = match context.tracer.is_on() {
+            true => events.iter().map(|event| (event.kind.clone(), event.trace_id)).collect(),
+            false => Vec::new(),
+        };
+        Self { account: account.clone(), events, started_ms: now_ms() }
+    }
+
+    /// A repeated event gets no new span; it got one when it was first published.
+    fn end(self, context: &Context, publications: &[Publication]) {
+        for ((kind, given), publication) in self.events.iter().zip(publications) {
+            let Publication::New(event) = *publication else { continue };
+            let trace = match given {
+                Some(trace) => Trace::given(*trace, event),
+                None => Trace::of_event(context.cluster_id, event),
+            };
+            let (kind, account, started_ms) = (kind.as_str(), self.account.as_str(), self.started_ms);
+            context.tracer.publish(&Publish { trace, event, kind, account, started_ms }).end();
+        }
+    }
+}
+
+/// Whether the keys of `count` events are retained for as long as a command with an unknown outcome is retried.
+fn remembers_keys(context: &Context, state: &State, count: usize) -> bool {
+    u128::from(state.remembers_keys_for_ms(count)) > context.partners.config.commit_timeout.as_millis()
+}
+
+/// Tracks which of an account's event kinds have a route.
+struct Routed<'a> {
+    state: &'a State,
+    account: &'a AccountName,
+    last: Option<(KindName, bool)>,
+}
+
+impl<'a> Routed<'a> {
+    fn new(state: &'a State, account: &'a AccountName) -> Self {
+        Self { state, account, last: None }
+    }
+
+    fn is_routed(&mut self, kind: &KindName) -> bool {
+        match &self.last {
+            Some((last, is_routed)) if last == kind => *is_routed,
+            _ => {
+                let is_routed = self.state.kind_route(self.account, kind.as_str()).is_some();
+                self.last = Some((kind.clone(), is_routed));
+                is_routed
+            }
+        }
+    }
+}

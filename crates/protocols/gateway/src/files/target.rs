@@ -1,0 +1,34 @@
+//! Checks the file that an upload would replace.
+
+use flotilla_file_space::{Caller, Operation, Permit, Problem, codes};
+use flotilla_model::{FileRecord, PutCondition};
+
+use crate::request::conditions::Conditions;
+use crate::request::head::Head;
+use crate::webdav::permit_change;
+
+/// Authorises an upload. Returns the condition under which it may replace an existing file.
+pub(crate) async fn permit_upload(
+    caller: &Caller,
+    head: Head<'_>,
+    operation: Operation,
+    conditions: &Conditions,
+) -> Result<(Permit, PutCondition), Problem> {
+    let path = operation.path().to_owned();
+    let mut permit = permit_change(caller, head, operation).await.inspect_err(|problem| {
+        if problem.is_of(&codes::NO_RIGHT) || problem.is_of(&codes::QUOTA_EXCEEDED) {
+            caller.partners.activity.upload_failed(caller.client, &caller.account, &path, problem.detail());
+        }
+    })?;
+    if conditions.check_change(replaced(&permit)).is_err() {
+        // Refuse the upload only after checking against the latest state.
+        permit = caller.authorise(caller.partners.latest_or_refuse().await?, permit.operation().clone())?;
+    }
+    let unexpected = |_| Problem::new(&codes::PRECONDITION_FAILED, "the file does not match the precondition");
+    let condition = conditions.check_change(replaced(&permit)).map_err(unexpected)?;
+    Ok((permit, condition))
+}
+
+pub(crate) fn replaced(permit: &Permit) -> Option<&FileRecord> {
+    permit.state().entry(permit.account(), permit.path())?.file()
+}

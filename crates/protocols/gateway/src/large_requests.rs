@@ -1,0 +1,52 @@
+//! Limits for requests that need a lot of memory or CPU time: long listings, large pages and large forms.
+//!
+//! Slots bound the memory, since a client can be slow on each of thousands of connections. Turns bound the CPU time and keep the work off
+//! the threads that serve connections.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flotilla_file_space::refusals::RETRY_AFTER_S;
+use flotilla_file_space::slots::{Slot, Slots};
+use flotilla_file_space::{Problem, codes};
+use flotilla_model::AccountName;
+use tokio::sync::Semaphore;
+
+/// Slots per node; one account may use half of them. A request holds about 2 MiB at worst.
+const SLOTS_MAX: usize = 128;
+/// How long a request waits for a slot before it is refused. Waiting lets a burst be served in sequence.
+const SLOT_PATIENCE: Duration = Duration::from_secs(2);
+/// The number of jobs that run concurrently. The rest wait in order, at most one per connection.
+const TURNS_MAX: usize = 2;
+
+#[derive(Clone)]
+pub(crate) struct LargeRequests {
+    slots: Slots,
+    turns: Arc<Semaphore>,
+}
+
+impl LargeRequests {
+    pub(crate) fn new() -> Self {
+        Self { slots: Slots::default(), turns: Arc::new(Semaphore::new(TURNS_MAX)) }
+    }
+
+    pub(crate) async fn enter(&self, account: &AccountName) -> Result<Slot, Problem> {
+        self.slots.enter_within(account, SLOTS_MAX, SLOT_PATIENCE).await.ok_or_else(|| {
+            let detail = format!(
+                "a node handles {SLOTS_MAX} long listings and large forms at a time, half of them for one account"
+            );
+            Problem::new(&codes::STREAMS_FULL, detail).retry_after_s(RETRY_AFTER_S)
+        })
+    }
+
+    /// Runs a bounded piece of work on another thread, when its turn has come.
+    pub(crate) async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
+        // The semaphore is never closed.
+        let turn = Arc::clone(&self.turns).acquire_owned().await;
+        let working = tokio::task::spawn_blocking(move || {
+            let _turn = turn;
+            work()
+        });
+        working.await.map_err(|error| Problem::new(&codes::INTERNAL, error))
+    }
+}

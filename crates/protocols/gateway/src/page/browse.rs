@@ -1,0 +1,300 @@
+//! The folder page: its entries and the actions available on them.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+
+use actix_web::HttpResponse;
+use actix_web::body::{BodyStream, BoxBody, MessageBody};
+use actix_web::http::StatusCode;
+use askama::Template;
+use bytes::Bytes;
+use flotilla_file_space::slots::Slot;
+use flotilla_model::Right;
+use futures::stream;
+use serde::Deserialize;
+
+use crate::access::Session;
+use crate::context::Context;
+use crate::files::{Entry, Folder, PIECE_BYTES};
+use crate::page::form::bad;
+use crate::page::frame::{Frame, html, notice};
+use crate::page::members::below;
+use crate::page::target::FILES;
+use crate::request::head::Head;
+use crate::request::path::{Target, encode};
+use crate::request::time::rfc3339;
+use flotilla_file_space::{Operation, Permit, Problem};
+
+/// The maximum number of entries per page.
+const ENTRIES_MAX: usize = 500;
+/// The total length of the paths on one page. Each path appears several times, so a page with long paths has fewer entries.
+const PATHS_BYTES_MAX: usize = 64 << 10;
+/// A folder with more entries or a longer path counts as a large request.
+const SMALL_ENTRIES_MAX: usize = 50;
+const SMALL_PATH_BYTES_MAX: usize = 256;
+/// Entries that a search reads in one turn.
+const TURN_ENTRIES: usize = 2000;
+/// The number of nearest ancestor folders that get their own link.
+const ABOVE_MAX: usize = 32;
+
+const HIDDEN: &str = "You cannot see the files in this folder.";
+
+#[derive(Default, Deserialize)]
+struct BrowseQuery {
+    after: Option<String>,
+    /// A case-insensitive substring of the name.
+    #[serde(default)]
+    contains: String,
+}
+
+#[derive(Template)]
+#[template(path = "files.html")]
+struct FilesPage {
+    frame: Frame,
+    notice: Option<&'static str>,
+    /// The folder's path without a trailing slash; empty for the root.
+    folder: String,
+    /// Names and URLs of the folder's ancestors and of the folder itself.
+    above: Vec<(String, String)>,
+    may: May,
+    /// Text that the names must contain.
+    contains: String,
+    lines: Vec<Line>,
+    /// How much of the quota is in use.
+    room: Option<String>,
+    /// The link to the next page.
+    next: Option<String>,
+}
+
+impl FilesPage {
+    /// The page's URL without the search query.
+    fn address(&self) -> String {
+        folder_address(&self.folder)
+    }
+}
+
+/// Actions that the partner may take on the folder's contents. Other actions are not offered.
+struct May {
+    read: bool,
+    write: bool,
+    delete: bool,
+    rename: bool,
+}
+
+impl May {
+    fn of(session: &Session, folder: &str) -> Self {
+        let may = |right| session.state.allows(&session.account, right, folder);
+        let [read, write] = [Right::Read, Right::Write].map(may);
+        Self { read, write, delete: may(Right::Delete), rename: may(Right::Rename) }
+    }
+}
+
+struct Line {
+    name: String,
+    /// The full path.
+    path: String,
+    /// The address of a folder's page, or of the file itself.
+    address: String,
+    /// `None` for a folder.
+    file: Option<FileFacts>,
+}
+
+struct FileFacts {
+    size: String,
+    bytes: u64,
+    modified: String,
+    modified_shown: String,
+}
+
+pub(super) async fn browse(context: &Context, head: Head<'_>, session: Session) -> Result<HttpResponse, Problem> {
+    let raw = head.uri.path().strip_prefix("/web").unwrap_or_default();
+    let path = match Target::parse(raw)? {
+        Target::Folder(path) => path,
+        Target::File(path) => return Ok(super::frame::see_other(&folder_address(path.as_str()))),
+    };
+    let query = actix_web::web::Query::<BrowseQuery>::from_query(head.uri.query().unwrap_or_default());
+    let BrowseQuery { after, contains } = query.map_err(bad)?.into_inner();
+    let (frame, room) = (Frame::of(&session), room(&session));
+    let entered = Folder::of(session.caller.permit(Operation::Enter(path)).await?)?.permit;
+    let path = entered.path().to_owned();
+    let may = May::of(&session, &path);
+    let folder =
+        session.caller.authorise(entered.state().clone(), Operation::List(path.clone())).and_then(Folder::of).ok();
+    let is_long = |folder: &Folder| folder.entries(None).nth(SMALL_ENTRIES_MAX).is_some();
+    let is_large = path.len() > SMALL_PATH_BYTES_MAX || folder.as_ref().is_some_and(is_long);
+    let slot = if is_large { Some(context.large_requests.enter(&session.account).await?) } else { None };
+    let mut entries = match &folder {
+        Some(folder) => search(context, folder, after, contains.trim()).await?,
+        None => folders_with_rights(&entered),
+    };
+    let mut paths_bytes = 0;
+    let fits = |entry: &&Entry| {
+        paths_bytes += path.len() + entry.name.len();
+        paths_bytes <= PATHS_BYTES_MAX
+    };
+    let shown = entries.iter().take(ENTRIES_MAX).take_while(fits).count();
+    let has_more = entries.len() > shown;
+    entries.truncate(shown);
+    let next = entries.last().filter(|_| has_more);
+    let next = next.map(|last| {
+        format!("{}?after={}&contains={}", folder_address(&path), encode(&last.name), encode(contains.trim()))
+    });
+    let lines = entries.into_iter().map(|entry| Line::new(&path, entry)).collect();
+    let page = FilesPage {
+        frame,
+        notice: notice(head.uri.query()).or(folder.is_none().then_some(HIDDEN)),
+        above: above(&path),
+        folder: path,
+        may,
+        contains,
+        lines,
+        room,
+        next,
+    };
+    let response = html(StatusCode::OK, &page);
+    Ok(match slot {
+        Some(slot) => response.map_body(|_, body| in_pieces(body, slot)),
+        None => response,
+    })
+}
+
+/// The subfolders that a partner may enter, for a partner who may not list this folder.
+fn folders_with_rights(entered: &Permit) -> Vec<Entry> {
+    let (state, path) = (entered.state(), entered.path());
+    let (options, depth) = (state.options_of(entered.account()), path.split_terminator('/').count());
+    let ruled = options.rules_within(path).filter_map(|rule| rule.folder.split_terminator('/').nth(depth));
+    let shared = options.shared_folders().filter(|_| path.is_empty()).map(|share| share.name.as_str());
+    let entry = |name: &str| {
+        let permit = entered.caller().authorise(state.clone(), Operation::Enter(below(path, name))).ok()?;
+        let (name, folder) = (permit.path().rsplit('/').next()?.to_owned(), permit.entry().ok()?.folder()?);
+        Some((name.clone(), Entry { name, file: None, folder: Some(folder.record().clone()) }))
+    };
+    ruled.chain(shared).filter_map(entry).collect::<BTreeMap<_, _>>().into_values().collect()
+}
+
+/// Finds the first entries whose names contain the text. One extra entry signals that there is a next page.
+async fn search(
+    context: &Context,
+    folder: &Folder,
+    mut after: Option<String>,
+    text: &str,
+) -> Result<Vec<Entry>, Problem> {
+    let mut found = Vec::new();
+    loop {
+        let (folder, text, wanted) = (folder.clone(), text.to_lowercase(), ENTRIES_MAX + 1 - found.len());
+        let turn = move || {
+            let mut entries = folder.entries(after.as_deref());
+            let read = entries.by_ref().take(TURN_ENTRIES);
+            let mut last = None;
+            let matching = read.inspect(|entry| last = Some(entry.name.clone()));
+            let matching: Vec<_> =
+                matching.filter(|entry| entry.name.to_lowercase().contains(&text)).take(wanted).collect();
+            (matching, entries.next().and(last))
+        };
+        let (matching, next) = context.large_requests.run(turn).await?;
+        found.extend(matching);
+        if next.is_none() || found.len() > ENTRIES_MAX {
+            return Ok(found);
+        }
+        after = next;
+    }
+}
+
+/// Keeps the slot until the client has read the page. The connection would copy a whole body immediately.
+fn in_pieces(body: BoxBody, slot: Slot) -> BoxBody {
+    let mut rest = match body.try_into_bytes() {
+        Ok(bytes) => bytes,
+        Err(body) => return body,
+    };
+    let pieces = std::iter::from_fn(move || {
+        let _held = &slot;
+        (!rest.is_empty()).then(|| Ok::<Bytes, Infallible>(rest.split_to(rest.len().min(PIECE_BYTES))))
+    });
+    BoxBody::new(BodyStream::new(stream::iter(pieces)))
+}
+
+fn room(session: &Session) -> Option<String> {
+    let quota = session.state.quota_bytes(&session.account)?;
+    let used = session.state.usage(&session.account).bytes + session.state.partial_bytes(&session.account);
+    Some(format!("{} of {} left", size(quota.saturating_sub(used)), size(quota)))
+}
+
+/// The address of a folder's page.
+pub(super) fn folder_address(folder: &str) -> String {
+    if folder.is_empty() { FILES.to_owned() } else { format!("{FILES}{}/", encode(folder)) }
+}
+
+/// The folder that contains a file.
+pub(super) fn folder_of(path: &str) -> &str {
+    path.rsplit_once('/').map_or("", |(folder, _)| folder)
+}
+
+fn above(folder: &str) -> Vec<(String, String)> {
+    let mut above = vec![("Files".to_owned(), folder_address(""))];
+    let ends = folder.match_indices('/').map(|(at, _)| at).chain((!folder.is_empty()).then_some(folder.len()));
+    let (mut begin, joined) = (0, ends.clone().count().saturating_sub(ABOVE_MAX));
+    // Higher folders share one link.
+    for end in ends.skip(joined) {
+        above.push((folder[begin..end].to_owned(), folder_address(&folder[..end])));
+        begin = end + 1;
+    }
+    above
+}
+
+impl Line {
+    fn new(folder: &str, entry: Entry) -> Self {
+        let Entry { name, file, .. } = entry;
+        let path = if folder.is_empty() { name.clone() } else { format!("{folder}/{name}") };
+        let Some(file) = file else {
+            return Self { name, address: folder_address(&path), path, file: None };
+        };
+        let modified = rfc3339(file.modified_ms());
+        let modified_shown = modified.get(..16).map(|text| text.replace('T', " ") + " UTC").unwrap_or_default();
+        Self {
+            name,
+            address: format!("/files/{}?download", encode(&path)),
+            path,
+            file: Some(FileFacts { size: size(file.length), bytes: file.length, modified, modified_shown }),
+        }
+    }
+}
+
+/// `512 B`, `4.2 kB`, `13 MB`
+fn size(bytes: u64) -> String {
+    let units = ["B", "kB", "MB", "GB", "TB", "PB"];
+    let mut value = bytes as f64;
+    let mut unit = 0;
+    while value >= 999.5 && unit + 1 < units.len() {
+        value /= 1000.0;
+        unit += 1;
+    }
+    let digits = usize::from(unit > 0 && value < 9.95);
+    format!("{value:.digits$} {}", units[unit])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn sizes_are_human_readable() {
+        for (bytes, shown) in [
+            (0, "0 B"),
+            (999, "999 B"),
+            (1000, "1.0 kB"),
+            (12_345, "12 kB"),
+            (999_999, "1.0 MB"),
+            (u64::MAX, "18447 PB"),
+        ] {
+            assert_eq!(size(bytes), shown);
+        }
+    }
+
+    #[test]
+    fn breadcrumbs_link_to_the_ancestor_folders() {
+        let of = |folder: &str| above(folder).into_iter().map(|(name, at)| format!("{name} {at}")).collect::<Vec<_>>();
+        assert_eq!(of(""), ["Files /web/files/"]);
+        assert_eq!(of("a/b c"), ["Files /web/files/", "a /web/files/a/", "b c /web/files/a/b%20c/"]);
+        assert_eq!((folder_of("a/b/c"), folder_of("c")), ("a/b", ""));
+    }
+}

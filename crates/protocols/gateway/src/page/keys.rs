@@ -1,0 +1,168 @@
+//! The partner's SSH keys, for SFTP.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use actix_web::HttpResponse;
+use actix_web::http::StatusCode;
+use actix_web::web::Payload;
+use askama::Template;
+use flotilla_file_space::commit::{CommitError, Repeat, commit};
+use flotilla_file_space::{Problem, codes};
+use flotilla_model::{Command, EncodedCommand, Origin, Rejection, SshAccessChange, SshKey, State};
+use flotilla_ssh_keys::NewKeys;
+use serde::Deserialize;
+
+use crate::access::Session;
+use crate::context::{Context, now_ms};
+use crate::page::form::read_signed;
+use crate::page::frame::{Frame, html, notice, see_other};
+use crate::request::head::Head;
+use crate::request::time::date;
+
+const KEYS: &str = "/web/keys";
+/// The maximum number of distinct lines in a form: enough for all keys that an account may have, plus comments.
+const LINES_MAX: usize = 500;
+
+#[derive(Template)]
+#[template(path = "keys.html")]
+struct KeysPage {
+    frame: Frame,
+    notice: Option<&'static str>,
+    error: Option<String>,
+    keys: Vec<SshKey>,
+    /// The submitted text, if it was refused.
+    text: String,
+}
+
+impl KeysPage {
+    fn day(&self, at_ms: &u64) -> String {
+        date(*at_ms)
+    }
+}
+
+/// Adds keys, or removes the one with this fingerprint.
+#[derive(Deserialize)]
+struct Change {
+    #[serde(default)]
+    public_keys: String,
+    #[serde(default)]
+    label: String,
+    #[serde(default)]
+    remove: String,
+}
+
+fn keys_of(state: &State, session: &Session) -> Vec<SshKey> {
+    state.ssh_keys_of(&session.account).cloned().collect()
+}
+
+pub(super) fn show(head: Head<'_>, session: &Session) -> HttpResponse {
+    let (keys, notice) = (keys_of(&session.state, session), notice(head.uri.query()));
+    html(StatusCode::OK, &KeysPage { frame: Frame::of(session), notice, error: None, keys, text: String::new() })
+}
+
+pub(super) async fn change(
+    context: &Context,
+    head: Head<'_>,
+    session: Session,
+    payload: Payload,
+) -> Result<HttpResponse, Problem> {
+    let fields: Change = read_signed(context, head, &session, payload).await?;
+    let (text, is_removal) = (fields.public_keys.clone(), !fields.remove.is_empty());
+    let notice = if is_removal { "key-removed" } else { "key-added" };
+    match carry_out(context, head, &session, fields).await {
+        Ok(()) => Ok(see_other(&format!("{KEYS}?notice={notice}"))),
+        Err(problem) => {
+            let (frame, keys) = (Frame::of(&session), keys_of(&context.state(), &session));
+            let error = Some(problem.detail().to_owned());
+            Ok(html(problem.code().status, &KeysPage { frame, notice: None, error, keys, text }))
+        }
+    }
+}
+
+async fn carry_out(context: &Context, head: Head<'_>, session: &Session, fields: Change) -> Result<(), Problem> {
+    let (account, now_ms) = (session.account.clone(), now_ms());
+    let who = format!("partner {account}");
+    // Another node may have changed the keys a moment ago.
+    let state = context.log.latest().await.map_err(|error| CommitError::NotDone(error.to_string()))?.state;
+    let changes = if fields.remove.is_empty() {
+        let label = Some(fields.label.trim()).filter(|label| !label.is_empty());
+        let text = without_repeated_lines(&fields.public_keys)?;
+        let new = NewKeys { text: &text, label, added_by: &who, now_ms, ..NewKeys::default() };
+        let keys = new.read().map_err(|error| Problem::new(&codes::BAD_FORM, error))?;
+        let keys: BTreeMap<_, _> = keys.into_iter().map(|key| (key.fingerprint.clone(), key)).collect();
+        let mut changes = Vec::new();
+        for key in keys.into_values() {
+            let old = state.ssh_keys.get(&(account.clone(), key.fingerprint.clone()));
+            let key = within_limits_of(old, key)?;
+            if !old.is_some_and(|old| has_same_settings(old, &key)) {
+                changes.push(SshAccessChange::PutKey(key));
+            }
+        }
+        changes
+    } else {
+        vec![SshAccessChange::RemoveKey { fingerprint: fields.remove }]
+    };
+    let command = |change| Command::ChangeSshAccess { account: account.clone(), change, now_ms };
+    let commands: Vec<Command> = changes.into_iter().map(command).collect();
+    // A refusal in the middle would leave some of the keys, so all are tried on a copy of the state.
+    let mut trial = State::clone(&state);
+    commands.iter().try_for_each(|command| trial.apply(command).map(drop)).map_err(refusal)?;
+    let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();
+    for command in commands {
+        let command = Command::Attributed {
+            origin: Origin { who: who.clone(), remote: remote.clone() },
+            credential: "password".to_owned(),
+            command: EncodedCommand::new(&command),
+            now_ms,
+        };
+        commit(context, command, Repeat::Never).await.map_err(|error| match error {
+            CommitError::Rejected { rejection, .. } => refusal(rejection),
+            error => error.into(),
+        })?;
+    }
+    Ok(())
+}
+
+/// Blanks out repeated lines instead of removing them, so that errors report the right line number.
+fn without_repeated_lines(text: &str) -> Result<String, Problem> {
+    let (mut seen, mut kept) = (BTreeSet::new(), String::new());
+    for line in text.lines() {
+        if seen.insert(line) {
+            kept += line;
+        }
+        if seen.len() > LINES_MAX {
+            let detail = format!("the text has more than {LINES_MAX} lines: paste only the keys that you need");
+            return Err(Problem::new(&codes::BAD_FORM, detail));
+        }
+        kept.push('\n');
+    }
+    Ok(kept)
+}
+
+/// A partner can change only the label of a key that an administrator or a directory has set.
+fn within_limits_of(old: Option<&SshKey>, new: SshKey) -> Result<SshKey, Problem> {
+    let Some(old) = old.filter(|old| old.added_by != new.added_by) else { return Ok(new) };
+    let has_other_networks = !new.networks.is_empty() && new.networks != old.networks;
+    if has_other_networks || new.expires_ms.is_some_and(|expires_ms| Some(expires_ms) != old.expires_ms) {
+        let detail = format!("only an administrator can change the networks and the expiry of {}", old.fingerprint);
+        return Err(Problem::new(&codes::BAD_FORM, detail));
+    }
+    let label = if new.label.is_empty() { old.label.clone() } else { new.label };
+    Ok(SshKey { label, ..old.clone() })
+}
+
+fn has_same_settings(old: &SshKey, new: &SshKey) -> bool {
+    (&old.public, &old.label, &old.networks, old.expires_ms) == (&new.public, &new.label, &new.networks, new.expires_ms)
+}
+
+fn refusal(rejection: Rejection) -> Problem {
+    match rejection {
+        Rejection::TooManySshKeys { limit } => Problem::new(
+            &codes::BAD_FORM,
+            format!("an account may have at most {limit} keys: remove those that you do not need"),
+        ),
+        Rejection::SshKeyTooLong { .. } => Problem::new(&codes::BAD_FORM, rejection),
+        Rejection::NoSuchSshKey { .. } => Problem::new(&codes::NOT_FOUND, "the account has no such key"),
+        rejection => rejection.into(),
+    }
+}

@@ -1,0 +1,94 @@
+//! The partner's web page: log in, browse, download, upload, rename, delete, change the password. JavaScript is needed only for
+//! uploading folders, showing upload progress and resuming an interrupted upload.
+//!
+//! Pages get their data from the same functions as API responses. File names are escaped where they are shown and
+//! encoded where they are part of an address; a file itself is never served as part of a page.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `target` | addresses of pages |
+//! | `sign_on` | login at an OpenID provider |
+//! | `second_factor` | the code after the password |
+//! | `login`, `password`, `keys` | login and logout, change of the password and of SSH keys |
+//! | `browse` | the listing of a folder |
+//! | `send`, `fields` | upload by a form |
+//! | `change` | deleting, renaming and creating folders |
+//! | `archive`, `members` | several files as one download |
+//! | `form`, `frame`, `assets` | parts of all pages: form fields, layout, style sheet and script |
+
+mod archive;
+mod assets;
+mod browse;
+mod change;
+mod fields;
+mod form;
+mod frame;
+mod keys;
+mod login;
+mod members;
+mod password;
+mod second_factor;
+mod send;
+mod sign_on;
+mod target;
+
+use std::sync::Arc;
+
+use actix_web::HttpResponse;
+use actix_web::http::header;
+use actix_web::web::Payload;
+
+use crate::access::Session;
+use crate::context::Context;
+use crate::request::head::Head;
+use flotilla_file_space::Problem;
+use flotilla_file_space::codes;
+
+pub(crate) use target::Target;
+
+pub(crate) async fn answer(context: &Arc<Context>, head: Head<'_>, target: Target, payload: Payload) -> HttpResponse {
+    let answer = dispatch(context, head, target, payload).await;
+    let response = answer.unwrap_or_else(|problem| {
+        tracing::debug!(method = %head.method, path = head.uri.path(), ?problem, "a page was refused");
+        frame::problem(context, problem)
+    });
+    frame::guarded(response)
+}
+
+async fn dispatch(
+    context: &Arc<Context>,
+    head: Head<'_>,
+    target: Target,
+    payload: Payload,
+) -> Result<HttpResponse, Problem> {
+    let is_get = matches!(head.method.as_str(), "GET" | "HEAD");
+    match (target, is_get) {
+        (Target::Start, true) => return Ok(frame::see_other(target::FILES)),
+        (Target::Asset(asset), true) => return Ok(asset.answer()),
+        (Target::SignOn, _) => return sign_on::answer(context, head, payload).await,
+        (Target::Login, true) => return Ok(login::show(context, head)),
+        (Target::Login, false) if head.method == "POST" => return login::log_in(context, head, payload).await,
+        (Target::Code, true) => return Ok(frame::see_other(target::LOGIN)),
+        (Target::Code, false) if head.method == "POST" => return second_factor::check(context, head, payload).await,
+        _ => {}
+    }
+    let Some(session) = Session::of(context, head).await else { return Ok(login::first(head)) };
+    match (target, head.method.as_str()) {
+        (Target::Alive, "GET" | "HEAD") => Ok(HttpResponse::NoContent().finish()),
+        (Target::Files, "GET" | "HEAD") => browse::browse(context, head, session).await,
+        (Target::Password, "GET" | "HEAD") => Ok(password::show(context, &session)),
+        (Target::Password, "POST") => password::change(context, head, session, payload).await,
+        (Target::Keys, "GET" | "HEAD") => Ok(keys::show(head, &session)),
+        (Target::Keys, "POST") => keys::change(context, head, session, payload).await,
+        (Target::Logout, "POST") => login::log_out(context, head, session, payload).await,
+        (Target::Send, "POST") => send::send(context, head, session, payload).await,
+        (Target::Delete, "POST") => change::delete(context, head, session, payload).await,
+        (Target::Rename, "POST") => change::rename(context, head, session, payload).await,
+        (Target::MakeFolder, "POST") => change::make_folder(context, head, session, payload).await,
+        (Target::Archive, "POST") => archive::send(context, head, session, payload).await,
+        (_, other) => {
+            let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on this page"));
+            Err(problem.with(header::ALLOW, "GET, HEAD, POST"))
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! Lets partners change their password.
+
+use actix_web::HttpResponse;
+use actix_web::http::StatusCode;
+use actix_web::web::Payload;
+use askama::Template;
+use flotilla_credentials::{BasicCredentials, PasswordRules};
+use flotilla_model::{Command, DirectoryPerson, EncodedCommand, Origin, PutAccount, Rejection};
+use serde::Deserialize;
+use zeroize::Zeroizing;
+
+use crate::access::Session;
+use crate::context::{Context, now_ms};
+use crate::page::form::read_signed;
+use crate::page::frame::{Frame, html, sentence};
+use crate::page::login::left;
+use crate::request::head::Head;
+use flotilla_file_space::Problem;
+use flotilla_file_space::check_password;
+use flotilla_file_space::codes;
+use flotilla_file_space::commit::{CommitError, Repeat, commit};
+use flotilla_file_space::refusals::RETRY_AFTER_S;
+
+#[derive(Template)]
+#[template(path = "password.html")]
+struct PasswordPage {
+    frame: Frame,
+    characters_min: usize,
+    error: Option<String>,
+}
+
+impl PasswordPage {
+    fn new(context: &Context, session: &Session, error: Option<String>) -> Self {
+        let characters_min = context.parameters(&context.state()).password_characters_min();
+        Self { frame: Frame::of(session), characters_min, error }
+    }
+}
+
+#[derive(Deserialize)]
+struct Passwords {
+    old: String,
+    password: String,
+    again: String,
+}
+
+pub(super) fn show(context: &Context, session: &Session) -> HttpResponse {
+    html(StatusCode::OK, &PasswordPage::new(context, session, None))
+}
+
+/// Changing the password ends all of the account's sessions, including this one, so the login page follows.
+pub(super) async fn change(
+    context: &Context,
+    head: Head<'_>,
+    session: Session,
+    payload: Payload,
+) -> Result<HttpResponse, Problem> {
+    let fields: Passwords = read_signed(context, head, &session, payload).await?;
+    match set(context, head, &session, fields).await {
+        Ok(()) => Ok(left("password")),
+        Err(problem) => {
+            let error = if problem.is_of(&codes::UNAUTHORIZED) {
+                "The old password is wrong.".to_owned()
+            } else {
+                sentence(problem.detail())
+            };
+            Ok(html(problem.code().status, &PasswordPage::new(context, &session, Some(error))))
+        }
+    }
+}
+
+async fn set(context: &Context, head: Head<'_>, session: &Session, fields: Passwords) -> Result<(), Problem> {
+    if fields.password != fields.again {
+        return Err(Problem::new(&codes::PASSWORD_UNFIT, "the two new passwords differ"));
+    }
+    let credentials = BasicCredentials { name: session.account.to_string(), password: Zeroizing::new(fields.old) };
+    let (name, state) = check_password(context, &credentials, head.client()).await?;
+    let hash = state.accounts.get(&name).map(|row| row.password_hash.as_str()).unwrap_or_default();
+    if DirectoryPerson::read(hash).is_some() {
+        let reason = "your password is managed by your company's directory: change it there";
+        return Err(Problem::new(&codes::PASSWORD_UNFIT, reason));
+    }
+    let parameters = context.parameters(&state);
+    let rules = PasswordRules {
+        characters_min: parameters.password_characters_min(),
+        kinds_min: parameters.password_kinds_min(),
+    };
+    rules.check(&fields.password).map_err(|error| Problem::new(&codes::PASSWORD_UNFIT, error))?;
+    let hash = context.passwords.hash(&fields.password).await;
+    let hash = hash.map_err(|error| Problem::new(&codes::PASSWORDS_BUSY, error).retry_after_s(RETRY_AFTER_S))?;
+    let now_ms = now_ms();
+    let change = Command::PutAccount(PutAccount {
+        expected_version: state.accounts.get(&name).map(|row| row.version),
+        name: name.clone(),
+        password_hash: Some(hash),
+        enabled: None,
+        quota_bytes: None,
+        quota_files: None,
+        now_ms,
+    });
+    let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();
+    let command = Command::Attributed {
+        // The prefix keeps this name distinct from any administrator's.
+        origin: Origin { who: format!("partner {name}"), remote },
+        credential: "password".to_owned(),
+        command: EncodedCommand::new(&change),
+        now_ms,
+    };
+    match commit(context, command, Repeat::Never).await {
+        Ok(_) => Ok(()),
+        Err(CommitError::Rejected { rejection: Rejection::VersionConflict { .. }, .. }) => {
+            Err(Problem::new(&codes::ACCOUNT_CHANGED, "the account has changed in the meantime: try again"))
+        }
+        Err(error) => Err(error.into()),
+    }
+}

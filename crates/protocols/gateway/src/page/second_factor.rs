@@ -1,0 +1,136 @@
+//! The second step of a login: the one-time code that follows a correct password. Partners without an authenticator set one up here.
+
+use actix_web::HttpResponse;
+use actix_web::http::{StatusCode, header};
+use actix_web::web::Payload;
+use askama::Template;
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use flotilla_credentials::{Authenticator, qr_picture};
+use flotilla_file_space::second_factor::{check_code, enrol};
+use flotilla_file_space::{Problem, codes, shut_out};
+use flotilla_model::{AccountName, State};
+use flotilla_pki::Purpose;
+use serde::{Deserialize, Serialize};
+
+use crate::context::{Context, now_ms};
+use crate::page::form::read;
+use crate::page::frame::{Frame, html, see_other, sentence};
+use crate::page::login::{local, open_session, refuse_other_sites};
+use crate::page::target::LOGIN;
+use crate::request::head::Head;
+
+const CONTEXT: &[u8] = b"flotilla v1 partner's half log-in";
+/// Long enough to install an authenticator app.
+const LIFETIME_MS: u64 = 15 * 60_000;
+
+/// A half-completed login. The form carries it sealed, so any node can complete it.
+#[derive(Serialize, Deserialize)]
+struct Half {
+    account: AccountName,
+    /// The account's version when the password was checked.
+    version: u64,
+    next: String,
+    begun_ms: u64,
+}
+
+#[derive(Template)]
+#[template(path = "second_factor.html")]
+struct CodePage {
+    frame: Frame,
+    half: String,
+    /// A new authenticator and its QR code, for an account that has none yet.
+    authenticator: Option<(Authenticator, String)>,
+    error: Option<String>,
+}
+
+impl Half {
+    fn seal(&self, context: &Context) -> Option<String> {
+        let plain = serde_json::to_vec(self).ok()?;
+        let sealed = context.secrets.current().current().derive(Purpose::Cookies).seal(CONTEXT, &plain).ok()?;
+        Some(URL_SAFE_NO_PAD.encode(sealed))
+    }
+
+    fn open(context: &Context, text: &str) -> Option<Self> {
+        let sealed = URL_SAFE_NO_PAD.decode(text).ok()?;
+        let keys = context.secrets.current().keys(Purpose::Cookies);
+        let plain = keys.iter().find_map(|key| key.open(CONTEXT, &sealed).ok())?;
+        let half: Self = serde_json::from_slice(&plain).ok()?;
+        (now_ms() < half.begun_ms.saturating_add(LIFETIME_MS)).then_some(half)
+    }
+}
+
+/// Asks for the code after a correct password.
+pub(super) async fn ask(
+    context: &Context,
+    head: Head<'_>,
+    state: &State,
+    account: AccountName,
+    next: &str,
+) -> Result<HttpResponse, Problem> {
+    let version = state.accounts.get(&account).map_or(0, |row| row.version);
+    let half = Half { account, version, next: local(next).to_owned(), begun_ms: now_ms() };
+    show(context, head, state, &half, None).await
+}
+
+async fn show(
+    context: &Context,
+    head: Head<'_>,
+    state: &State,
+    half: &Half,
+    problem: Option<(StatusCode, String)>,
+) -> Result<HttpResponse, Problem> {
+    let internal = || Problem::new(&codes::INTERNAL, "the login cannot be sealed");
+    let authenticator = match state.partner_factor(&half.account) {
+        Some(_) => None,
+        None => {
+            let made = enrol(context, state, &half.account, head.client()).await?;
+            let picture = qr_picture(&made.uri);
+            Some((made, picture))
+        }
+    };
+    let (status, error) = problem.map_or((StatusCode::OK, None), |(status, error)| (status, Some(error)));
+    let half = half.seal(context).ok_or_else(internal)?;
+    Ok(html(status, &CodePage { frame: Frame::of_anybody(context), half, authenticator, error }))
+}
+
+#[derive(Deserialize)]
+struct Fields {
+    half: String,
+    code: String,
+}
+
+pub(super) async fn check(context: &Context, head: Head<'_>, payload: Payload) -> Result<HttpResponse, Problem> {
+    refuse_other_sites(head)?;
+    let fields: Fields = read(context, head, payload).await?;
+    let again = || see_other(&format!("{LOGIN}?notice=over"));
+    let Some(half) = Half::open(context, &fields.half) else { return Ok(again()) };
+    let state = context.latest_or_refuse().await?;
+    let row = state.accounts.get(&half.account).filter(|row| row.version == half.version);
+    let changed = "the account changed before the one-time code was entered";
+    if let Some(reason) = row.map_or(Some(changed), |row| shut_out(&state, row, head.client())) {
+        context.activity.refused(&half.account, head.client(), reason);
+        return Ok(again());
+    }
+    let factor = state.partner_factors.get(&half.account);
+    match check_code(context, (&half.account, head.client()), factor, &fields.code).await {
+        Ok(true) => {}
+        Ok(false) => {
+            let error = "This code is wrong or was used before. Type the one that the app shows now.".to_owned();
+            return show(context, head, &state, &half, Some((StatusCode::UNAUTHORIZED, error))).await;
+        }
+        Err(problem) if problem.is_of(&codes::TOO_MANY_ATTEMPTS) => {
+            let error = "There were too many wrong codes. Wait a few seconds and try again.".to_owned();
+            return show(context, head, &state, &half, Some((problem.code().status, error))).await;
+        }
+        Err(problem) => {
+            let error = (problem.code().status, sentence(problem.detail()));
+            return show(context, head, &state, &half, Some(error)).await;
+        }
+    }
+    let cookie = open_session(context, head, half.account, &state).await?;
+    let mut answer = see_other(local(&half.next));
+    let value = header::HeaderValue::from_str(&cookie).map_err(|error| Problem::new(&codes::INTERNAL, error))?;
+    answer.headers_mut().insert(header::SET_COOKIE, value);
+    Ok(answer)
+}

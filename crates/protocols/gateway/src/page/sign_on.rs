@@ -1,0 +1,113 @@
+//! Login at the company's OpenID provider.
+
+use std::sync::Arc;
+
+use actix_web::HttpResponse;
+use actix_web::http::{StatusCode, header};
+use actix_web::web::Payload;
+use askama::Template;
+use flotilla_model::{AccountName, State};
+use flotilla_oidc::{Side, SignOnError, SignOns};
+use serde::Deserialize;
+
+use crate::context::Context;
+use crate::page::form::{bad, read};
+use crate::page::frame::{Frame, html, see_other, sentence};
+use crate::page::login::{local, open_session};
+use crate::page::target::SIGN_ON;
+use crate::request::head::{Head, text};
+use flotilla_file_space::{Problem, codes, shut_out};
+
+/// A page that forwards to another page. Browsers send a new session's cookie only with requests from our own pages, and do not follow a
+/// form's redirect to another site.
+#[derive(Template)]
+#[template(path = "forward.html")]
+struct ForwardPage<'a> {
+    frame: Frame,
+    title: &'static str,
+    next: &'a str,
+}
+
+pub(super) fn forward(context: &Context, title: &'static str, next: &str) -> HttpResponse {
+    html(StatusCode::OK, &ForwardPage { frame: Frame::of_anybody(context), title, next })
+}
+
+#[derive(Default, Deserialize)]
+struct Wish {
+    #[serde(default)]
+    next: String,
+}
+
+#[derive(Deserialize)]
+struct Logout {
+    logout_token: String,
+}
+
+pub(super) async fn answer(context: &Context, head: Head<'_>, payload: Payload) -> Result<HttpResponse, Problem> {
+    let not_found = || Problem::new(&codes::NOT_FOUND, "there is no such provider");
+    let sign_ons = context.sign_ons.as_ref().ok_or_else(not_found)?;
+    let rest = head.uri.path().strip_prefix(SIGN_ON).unwrap_or_default();
+    if head.method == "POST" {
+        let name = rest.strip_suffix("/logout").and_then(|name| AccountName::parse(name).ok()).ok_or_else(not_found)?;
+        let Logout { logout_token } = read(context, head, payload).await?;
+        sign_ons.logged_out(&name, &logout_token).await.map_err(bad)?;
+        return Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).finish());
+    }
+    if rest == "callback" {
+        return finish(context, head, sign_ons).await;
+    }
+    let name = AccountName::parse(rest).map_err(|_| not_found())?;
+    let host = text(head.headers, header::HOST.as_str())?.or_else(|| head.uri.authority().map(ToString::to_string));
+    let host = host.ok_or_else(|| Problem::header("host", "the header is missing"))?;
+    let query = actix_web::web::Query::<Wish>::from_query(head.uri.query().unwrap_or_default());
+    let next = query.map(|wish| wish.into_inner().next).unwrap_or_default();
+    let redirect_uri = format!("https://{host}{SIGN_ON}callback");
+    let departure = sign_ons.begin(Side::Partners, &name, redirect_uri, local(&next)).await.map_err(told)?;
+    let mut answer = see_other(&departure.location);
+    set(&mut answer, &departure.cookies)?;
+    Ok(answer)
+}
+
+async fn finish(context: &Context, head: Head<'_>, sign_ons: &SignOns) -> Result<HttpResponse, Problem> {
+    let cookies = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok());
+    let arrival = sign_ons.finish(Side::Partners, cookies, head.uri.query().unwrap_or_default()).await;
+    let record = |name: Option<&str>, reason: &str| {
+        context.activity.refused_as(name, head.client(), &format!("sign-on: {reason}"), None);
+    };
+    let arrival = arrival.inspect_err(|error| record(error.name(), &error.to_string())).map_err(told)?;
+    let admitted = admit(context, head, &arrival.name).await;
+    let state = admitted.inspect_err(|problem| record(Some(arrival.name.as_str()), problem.detail()))?;
+    let cookie = open_session(context, head, arrival.name, &state).await?;
+    let mut answer = forward(context, "You are logged in", local(&arrival.next));
+    set(&mut answer, &[cookie])?;
+    set(&mut answer, &arrival.cookies)?;
+    Ok(answer)
+}
+
+/// Checks that the account may log in, and returns the state used for the check.
+async fn admit(context: &Context, head: Head<'_>, account: &AccountName) -> Result<Arc<State>, Problem> {
+    let state = context.latest_or_refuse().await?;
+    let row = state.accounts.get(account).ok_or_else(flotilla_file_space::refused)?;
+    match shut_out(&state, row, head.client()) {
+        Some(reason) => Err(Problem::new(&codes::ACCOUNT_DISABLED, reason)),
+        None => Ok(state),
+    }
+}
+
+pub(super) fn set(answer: &mut HttpResponse, cookies: &[String]) -> Result<(), Problem> {
+    for cookie in cookies {
+        let value = header::HeaderValue::from_str(cookie).map_err(|error| Problem::new(&codes::INTERNAL, error))?;
+        answer.headers_mut().append(header::SET_COOKIE, value);
+    }
+    Ok(())
+}
+
+fn told(error: SignOnError) -> Problem {
+    tracing::info!(%error, "a login through a provider failed");
+    let code = match &error {
+        SignOnError::Unknown => &codes::NOT_FOUND,
+        SignOnError::NotAdmitted { .. } | SignOnError::NoJourney => &codes::SIGN_ON_REFUSED,
+        _ => &codes::DIRECTORY_UNAVAILABLE,
+    };
+    Problem::new(code, sentence(&error.to_string()))
+}

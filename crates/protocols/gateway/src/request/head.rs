@@ -1,0 +1,67 @@
+//! The request head as the handlers see it, both for normal requests and for the `Expect` check.
+
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+
+use actix_web::http::header::{self, HeaderMap};
+use actix_web::http::{Method, Uri};
+
+use flotilla_credentials::Place;
+use flotilla_file_space::storage::Sender;
+use flotilla_file_space::{Client, Problem};
+use flotilla_model::Protocol;
+
+#[derive(Clone, Copy)]
+pub(crate) struct Head<'a> {
+    pub(crate) method: &'a Method,
+    pub(crate) uri: &'a Uri,
+    pub(crate) headers: &'a HeaderMap,
+    pub(crate) peer: Option<SocketAddr>,
+    /// The connection's slot among the unauthenticated connections.
+    pub(crate) place: Option<&'a Place>,
+}
+
+impl Head<'_> {
+    /// Stops counting the connection as unauthenticated.
+    pub(crate) fn note_login(&self) {
+        if let Some(place) = self.place {
+            place.leave();
+        }
+    }
+
+    pub(crate) fn address(&self) -> IpAddr {
+        self.peer.map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |peer| peer.ip())
+    }
+
+    pub(crate) fn client(&self) -> Client {
+        Client { address: self.address(), protocol: Protocol::Https }
+    }
+
+    /// The client as the sender of a file.
+    pub(crate) fn sender(&self) -> Sender {
+        // The standard requires a malformed header to be ignored.
+        let traceparent = self.headers.get("traceparent").and_then(|value| value.to_str().ok()).map(str::to_owned);
+        Sender { peer: self.peer, traceparent }
+    }
+
+    /// The announced length of the body.
+    pub(crate) fn content_length(&self) -> Result<Option<u64>, Problem> {
+        let Some(value) = text(self.headers, header::CONTENT_LENGTH.as_str())? else { return Ok(None) };
+        value.trim().parse().map(Some).map_err(|_| Problem::header("content-length", "not a number"))
+    }
+}
+
+/// A header's value. Repeated header lines are joined into a list.
+pub(crate) fn text(headers: &HeaderMap, name: &'static str) -> Result<Option<String>, Problem> {
+    let mut joined: Option<String> = None;
+    for value in headers.get_all(name) {
+        let value = value.to_str().map_err(|_| Problem::header(name, "only ASCII characters are allowed"))?;
+        match &mut joined {
+            Some(joined) => {
+                joined.push_str(", ");
+                joined.push_str(value);
+            }
+            None => joined = Some(value.to_owned()),
+        }
+    }
+    Ok(joined)
+}

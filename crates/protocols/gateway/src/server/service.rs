@@ -1,0 +1,149 @@
+//! Dispatches requests to their handlers and builds the responses.
+
+use crate::problem::response;
+use std::sync::Arc;
+
+use actix_http::{ConnectionType, Request};
+use actix_web::body::BoxBody;
+use actix_web::http::{Method, header};
+use actix_web::{HttpRequest, HttpResponse, web};
+use tokio_util::sync::CancellationToken;
+
+use crate::access;
+use crate::context::Context;
+use crate::events;
+use crate::files::{self, ALLOW, Placing};
+use crate::page;
+use crate::request::forwarded;
+use crate::request::head::Head;
+use crate::resumable;
+use crate::server::activity::Activity;
+use crate::server::answer_body::{AnswerBody, LongLived, Running};
+use crate::server::cross_origin::Origin;
+use crate::webdav;
+use flotilla_file_space::Problem;
+use flotilla_file_space::codes;
+
+/// Answers any request.
+pub(crate) async fn serve(
+    context: web::Data<Context>,
+    request: HttpRequest,
+    payload: web::Payload,
+) -> HttpResponse<AnswerBody> {
+    let busy = request.conn_data::<Activity>().map(Activity::begin);
+    let running = Running::new(context.metrics.clone(), request.method().clone(), busy);
+    let left = request.conn_data::<Activity>().map(Activity::left).unwrap_or_default();
+    let context = context.into_inner();
+    let peer = forwarded::client(&context.config.forwarded_for, request.peer_addr(), request.headers());
+    let place = request.conn_data::<Activity>().and_then(Activity::place);
+    let head = Head { method: request.method(), uri: request.uri(), headers: request.headers(), peer, place };
+    let origin = Origin::allowed(&context, head);
+    let mut response = match origin.as_ref().and_then(|origin| origin.preflight(head)) {
+        Some(response) => response,
+        None => dispatch(&context, head, payload, left).await.unwrap_or_else(|problem| refused(head, problem)),
+    };
+    if let Some(origin) = origin {
+        origin.mark(response.headers_mut());
+    }
+    if !response.headers().contains_key(header::SET_COOKIE)
+        && let Some(cookie) = access::renewed(&context, head)
+    {
+        response.headers_mut().insert(header::SET_COOKIE, cookie);
+    }
+    if context.leaving.is_cancelled() {
+        response.head_mut().set_connection_type(ConnectionType::Close);
+    }
+    let mut running = running.answered(response.status().as_u16());
+    if response.extensions().contains::<LongLived>() {
+        running = running.long_lived();
+    }
+    protected(response).map_body(|_, body| AnswerBody::new(body, running))
+}
+
+/// Checks a request before `100 Continue`, so that the client does not send a body that would be refused.
+pub(crate) async fn expected(
+    context: Arc<Context>,
+    request: Request,
+) -> Result<Request, actix_http::Response<BoxBody>> {
+    let busy = request.conn_data::<Activity>().map(Activity::begin);
+    let headers = &request.head().headers;
+    let peer = forwarded::client(&context.config.forwarded_for, request.head().peer_addr, headers);
+    let place = request.conn_data::<Activity>().and_then(Activity::place);
+    let head = Head { method: request.method(), uri: request.uri(), headers, peer, place };
+    if head.method != Method::PUT {
+        return Ok(request);
+    }
+    let running = Running::new(context.metrics.clone(), Method::PUT, busy);
+    let checked = match context.refuse_on_standby() {
+        Ok(()) => files::check_put(&context, head).await,
+        Err(problem) => Err(problem),
+    };
+    match checked {
+        Ok(()) => {
+            running.continued();
+            Ok(request)
+        }
+        Err(problem) => {
+            let response = refused(head, problem);
+            drop(running.answered(response.status().as_u16()));
+            Err(protected(response).into())
+        }
+    }
+}
+
+async fn dispatch(
+    context: &Arc<Context>,
+    head: Head<'_>,
+    mut payload: web::Payload,
+    client_left: CancellationToken,
+) -> Result<HttpResponse, Problem> {
+    let serves = context.refuse_on_standby();
+    if let Some(target) = resumable::Target::parse(head.uri.path()) {
+        return Ok(resumable::answer(context, head, serves.and(target), payload).await);
+    }
+    serves?;
+    if let Some(target) = events::Target::parse(head.uri.path()) {
+        return events::answer(context, head, target?, payload, client_left).await;
+    }
+    if let Some(target) = page::Target::parse(head) {
+        return Ok(page::answer(context, head, target, payload).await);
+    }
+    match head.method.as_str() {
+        "GET" | "HEAD" => files::get(context, head).await,
+        "PUT" => files::put(context, head, &mut payload).await,
+        "DELETE" => files::delete(context, head).await,
+        "OPTIONS" => Ok(webdav::options(context)),
+        "PROPFIND" => webdav::propfind(context, head, &mut payload).await,
+        "PROPPATCH" => webdav::proppatch(context, head, &mut payload).await,
+        "MKCOL" => files::make_folder(context, head).await,
+        "MOVE" => files::place(context, head, Placing::Move).await,
+        "COPY" => files::place(context, head, Placing::Copy).await,
+        "LOCK" => webdav::lock(context, head, &mut payload).await,
+        "UNLOCK" => webdav::unlock(context, head).await,
+        other => {
+            let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on files"));
+            Err(problem.with(header::ALLOW, ALLOW))
+        }
+    }
+}
+
+fn refused(head: Head<'_>, problem: Problem) -> HttpResponse {
+    tracing::debug!(method = %head.method, path = head.uri.path(), ?problem, "refused a request");
+    response(&problem)
+}
+
+/// Partners' files are served unmodified, so browsers must neither sniff their type nor execute their contents.
+fn protected(mut response: HttpResponse) -> HttpResponse {
+    let headers = response.headers_mut();
+    let fixed = header::HeaderValue::from_static;
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, fixed("nosniff"));
+    // Our own pages set their own policy.
+    if !headers.contains_key(header::CONTENT_SECURITY_POLICY) {
+        headers.insert(
+            header::CONTENT_SECURITY_POLICY,
+            fixed("default-src 'none'; frame-ancestors 'none'; sandbox allow-downloads"),
+        );
+    }
+    headers.insert(header::STRICT_TRANSPORT_SECURITY, fixed("max-age=31536000"));
+    response
+}

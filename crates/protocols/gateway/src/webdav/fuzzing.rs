@@ -1,0 +1,48 @@
+//! Entry points for the fuzz targets in `tests/fuzz`: the gateway's private parsers, with plain arguments and results.
+
+use actix_web::http::header::{self, HeaderMap, HeaderValue};
+use actix_web::http::{Method, Uri};
+use flotilla_model::{AccountName, LockToken, State};
+
+use super::body::{contents, names_of, parse};
+use super::condition::IfHeader;
+use super::property::element;
+use super::propfind::{FIRST, LAST};
+use crate::request::head::Head;
+use crate::request::path::{ROOT, Target, encode};
+
+const VALUE_BYTES_MAX: usize = 64 << 10;
+
+/// Parses a body and serialises the root's children the way a response shows stored properties. For tests.
+pub fn repeat_elements(body: &str) -> Option<String> {
+    let document = ["propfind", "propertyupdate", "lockinfo"].into_iter().find_map(|root| parse(body, root).ok())?;
+    let mut answer = FIRST.to_owned();
+    let nodes = || document.root_element().children().filter(|node| node.is_element());
+    for ((namespace, name), node) in names_of(nodes()).ok()?.iter().zip(nodes()) {
+        element(&mut answer, (namespace, name), &contents(node, VALUE_BYTES_MAX)?);
+    }
+    Some(answer + LAST)
+}
+
+/// Returns the locks that an `If` header names, and whether the header holds for the top folder. For tests.
+pub fn read_if_header(lines: &[&[u8]], state: &State, account: &AccountName) -> Option<(Vec<LockToken>, bool)> {
+    let mut headers = HeaderMap::new();
+    for line in lines {
+        headers.append(header::HeaderName::from_static("if"), HeaderValue::from_bytes(line).ok()?);
+    }
+    let head = Head { method: &Method::PUT, uri: &Uri::from_static(ROOT), headers: &headers, peer: None, place: None };
+    let header = IfHeader::parse(head).ok()?;
+    Some((header.tokens().collect(), header.holds(state, account, "")))
+}
+
+/// Returns the path that handlers derive from a URL, and the URL that responses use for that path. For tests.
+pub fn read_url_path(raw: &str, state: &State, account: &AccountName) -> Option<(String, String)> {
+    let (path, slash) = match Target::parse(raw).ok()? {
+        Target::File(path) => (path.as_str().to_owned(), ""),
+        Target::Folder(folder) if folder.is_empty() => (folder, ""),
+        Target::Folder(folder) => (folder, "/"),
+    };
+    let path = flotilla_file_space::spelled(state, account, &path);
+    let url = format!("{ROOT}{}{slash}", encode(&path));
+    Some((path, url))
+}

@@ -1,0 +1,235 @@
+//! Sends responses to the client.
+//!
+//! A dedicated task sends them, and the task that reads requests never waits for it. A client that requests a whole file in advance reads
+//! responses at its own pace, and its flow-control messages must still be read in the meantime. The amount of buffered file data is
+//! bounded.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use bytes::{BufMut, Bytes, BytesMut};
+use flotilla_file_space::partner::Attributes;
+use flotilla_file_space::{Counters, Problem, add, codes};
+use russh::ChannelWriteHalf;
+use russh::server::Msg;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+
+use crate::attributes::write;
+
+const VERSION: u8 = 2;
+const STATUS: u8 = 101;
+const HANDLE: u8 = 102;
+const DATA: u8 = 103;
+const NAME: u8 = 104;
+const ATTRIBUTES: u8 = 105;
+const EXTENDED_REPLY: u8 = 201;
+
+/// The limit on buffered file data per channel.
+const DATA_BYTES_MAX: usize = 4 << 20;
+/// The limit on other queued responses per channel. A client that does not read them is served no further.
+const WAITING_MAX: usize = 100_000;
+/// Small responses are batched up to this size.
+const TOGETHER_BYTES: usize = 32 << 10;
+
+/// The protocol's status codes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Status {
+    Ok = 0,
+    EndOfFile = 1,
+    NoSuchFile = 2,
+    PermissionDenied = 3,
+    Failure = 4,
+    BadMessage = 5,
+    Unsupported = 8,
+}
+
+struct Answer {
+    packet: Bytes,
+    /// Data sent after the packet, without copying.
+    data: Vec<Bytes>,
+    _room: Option<OwnedSemaphorePermit>,
+}
+
+/// The queue into which all tasks of a channel put their responses.
+#[derive(Clone)]
+pub(crate) struct Answers {
+    sender: mpsc::UnboundedSender<Answer>,
+    waiting: Arc<AtomicUsize>,
+    room: Arc<Semaphore>,
+}
+
+/// The receiving end of the queue, drained by a dedicated task.
+pub(crate) struct Outbox {
+    receiver: mpsc::UnboundedReceiver<Answer>,
+    waiting: Arc<AtomicUsize>,
+}
+
+pub(crate) fn answers() -> (Answers, Outbox) {
+    let (sender, receiver) = mpsc::unbounded_channel();
+    let (waiting, room) = (Arc::new(AtomicUsize::new(0)), Arc::new(Semaphore::new(DATA_BYTES_MAX)));
+    (Answers { sender, waiting: Arc::clone(&waiting), room }, Outbox { receiver, waiting })
+}
+
+/// Builds a packet that starts with its request id.
+fn packet(kind: u8, id: u32, fill: impl FnOnce(&mut BytesMut)) -> Bytes {
+    let mut out = BytesMut::with_capacity(64);
+    out.put_u32(0);
+    out.put_u8(kind);
+    out.put_u32(id);
+    fill(&mut out);
+    finished(out, 0)
+}
+
+fn finished(mut out: BytesMut, more_bytes: usize) -> Bytes {
+    let length = (out.len() - 4 + more_bytes) as u32;
+    out[..4].copy_from_slice(&length.to_be_bytes());
+    out.freeze()
+}
+
+fn put_text(out: &mut BytesMut, text: impl AsRef<[u8]>) {
+    out.put_u32(text.as_ref().len() as u32);
+    out.extend_from_slice(text.as_ref());
+}
+
+impl Answers {
+    fn send(&self, packet: Bytes, data: Vec<Bytes>, room: Option<OwnedSemaphorePermit>) {
+        self.waiting.fetch_add(1, Ordering::Relaxed);
+        // If the receiver is gone, the client has disconnected.
+        let _ = self.sender.send(Answer { packet, data, _room: room });
+    }
+
+    /// Whether the client keeps sending requests without reading the responses.
+    pub(crate) fn are_too_many(&self) -> bool {
+        self.waiting.load(Ordering::Relaxed) > WAITING_MAX
+    }
+
+    pub(crate) fn version(&self, extensions: &[(&str, &[u8])]) {
+        let mut out = BytesMut::new();
+        out.put_u32(0);
+        out.put_u8(VERSION);
+        out.put_u32(3);
+        for (name, data) in extensions {
+            put_text(&mut out, name);
+            put_text(&mut out, data);
+        }
+        self.send(finished(out, 0), Vec::new(), None);
+    }
+
+    pub(crate) fn status(&self, id: u32, status: Status, text: &str) {
+        let packet = packet(STATUS, id, |out| {
+            out.put_u32(status as u32);
+            put_text(out, text);
+            put_text(out, "en");
+        });
+        self.send(packet, Vec::new(), None);
+    }
+
+    pub(crate) fn ok(&self, id: u32) {
+        self.status(id, Status::Ok, "");
+    }
+
+    pub(crate) fn problem(&self, id: u32, problem: &Problem) {
+        self.status(id, status_of(problem), problem.detail());
+    }
+
+    pub(crate) fn done(&self, id: u32, result: Result<(), Problem>) {
+        match result {
+            Ok(()) => self.ok(id),
+            Err(problem) => self.problem(id, &problem),
+        }
+    }
+
+    pub(crate) fn handle(&self, id: u32, handle: u32) {
+        self.send(packet(HANDLE, id, |out| put_text(out, handle.to_be_bytes())), Vec::new(), None);
+    }
+
+    pub(crate) fn attributes(&self, id: u32, attributes: Attributes) {
+        self.send(packet(ATTRIBUTES, id, |out| write(attributes, out)), Vec::new(), None);
+    }
+
+    /// Sends names with their `ls -l` lines.
+    pub(crate) fn names(&self, id: u32, names: &[(String, String, Attributes)]) {
+        let packet = packet(NAME, id, |out| {
+            out.put_u32(names.len() as u32);
+            for (name, line, attributes) in names {
+                put_text(out, name);
+                put_text(out, line);
+                write(*attributes, out);
+            }
+        });
+        self.send(packet, Vec::new(), None);
+    }
+
+    pub(crate) fn extended(&self, id: u32, fill: impl FnOnce(&mut BytesMut)) {
+        self.send(packet(EXTENDED_REPLY, id, fill), Vec::new(), None);
+    }
+
+    /// Waits until there is buffer space for `bytes` bytes of file data.
+    pub(crate) async fn room(&self, bytes: usize) -> Option<OwnedSemaphorePermit> {
+        let bytes = u32::try_from(bytes.min(DATA_BYTES_MAX)).ok()?;
+        Arc::clone(&self.room).acquire_many_owned(bytes).await.ok()
+    }
+
+    pub(crate) fn data(&self, id: u32, data: Vec<Bytes>, room: Option<OwnedSemaphorePermit>) {
+        let length = data.iter().map(Bytes::len).sum::<usize>();
+        let mut out = BytesMut::with_capacity(13);
+        out.put_u32(0);
+        out.put_u8(DATA);
+        out.put_u32(id);
+        out.put_u32(length as u32);
+        self.send(finished(out, length), data, room);
+    }
+}
+
+/// The status code that clients act on, and often the only thing they display.
+fn status_of(problem: &Problem) -> Status {
+    let is_one_of = |codes: &[&codes::Code]| codes.iter().any(|code| problem.is_of(code));
+    if is_one_of(&[&codes::NOT_FOUND, &codes::FOLDER_MISSING, &codes::PARENT_IS_FILE]) {
+        Status::NoSuchFile
+    } else if is_one_of(&[
+        &codes::NO_RIGHT,
+        &codes::ACCOUNT_DISABLED,
+        &codes::ACCOUNT_CHANGED,
+        &codes::LOCKED,
+        &codes::TOP_FOLDER,
+    ]) {
+        Status::PermissionDenied
+    } else {
+        Status::Failure
+    }
+}
+
+impl Outbox {
+    /// Sends responses until all senders are dropped, then closes the channel.
+    pub(crate) async fn deliver(mut self, channel: ChannelWriteHalf<Msg>, counters: Arc<Counters>) {
+        let mut together = BytesMut::new();
+        while let Some(first) = self.receiver.recv().await {
+            let mut next = Some(first);
+            while let Some(answer) = next.take() {
+                self.waiting.fetch_sub(1, Ordering::Relaxed);
+                together.extend_from_slice(&answer.packet);
+                for piece in &answer.data {
+                    add(&counters.bytes_out, piece.len() as u64);
+                    if together.len() + piece.len() <= TOGETHER_BYTES {
+                        together.extend_from_slice(piece);
+                        continue;
+                    }
+                    let before = together.split().freeze();
+                    if channel.data_bytes(before).await.is_err() || channel.data_bytes(piece.clone()).await.is_err() {
+                        return;
+                    }
+                }
+                if together.len() < TOGETHER_BYTES {
+                    next = self.receiver.try_recv().ok();
+                }
+            }
+            if !together.is_empty() && channel.data_bytes(together.split().freeze()).await.is_err() {
+                return;
+            }
+        }
+        // Without an exit status, `scp` reports a failure.
+        let _ = channel.exit_status(0).await;
+        let _ = channel.eof().await;
+        let _ = channel.close().await;
+    }
+}

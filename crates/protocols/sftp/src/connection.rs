@@ -1,0 +1,352 @@
+//! One SSH connection: the login, and a session for each channel.
+
+use std::collections::HashMap;
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use flotilla_credentials::BasicCredentials;
+use flotilla_credentials::Place;
+use flotilla_file_space::second_factor::check_code;
+use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
+use flotilla_model::{AccountName, Protocol, State};
+use russh::client::GexParams;
+use russh::kex::dh::groups::{DH_GROUP14, DhGroup};
+use russh::keys::{Algorithm, Certificate, PublicKey};
+use russh::server::{Auth, ChannelOpenHandle, Handler, Msg, PublicKeyOffer, Response, Session, VerifiedPublicKey};
+use russh::{Channel, ChannelId, ChannelOpenFailure, Disconnect, MethodKind, MethodSet, Pty, Sig};
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+use zeroize::Zeroizing;
+
+use crate::algorithms::methods;
+use crate::legacy::Profile;
+use crate::login::{by_certificate, by_key};
+use crate::offers::Offers;
+use crate::server::Shared;
+use crate::session::{Partner, serve};
+
+/// Clients open one channel, and some open a second for listings.
+const CHANNELS_MAX: usize = 10;
+
+/// The credentials that the client has presented, and those still missing.
+struct Shown {
+    account: AccountName,
+    state: Arc<State>,
+    credential: Proof,
+}
+
+pub(crate) struct Connection {
+    shared: Arc<Shared>,
+    peer: SocketAddr,
+    profile: Profile,
+    /// The connection's slot among the unauthenticated connections, held until login.
+    place: Option<Place>,
+    /// An accepted key or password that still needs a one-time code.
+    half: Option<Shown>,
+    offers: Offers,
+    partner: Option<Arc<Partner>>,
+    /// Why the client must be disconnected even though it has logged in.
+    refusal: Option<Problem>,
+    /// Open channels that have not requested a subsystem yet.
+    channels: HashMap<ChannelId, Channel<Msg>>,
+    pub(crate) logged_in: CancellationToken,
+    pub(crate) sessions: TaskTracker,
+}
+
+impl Connection {
+    pub(crate) fn new(shared: Arc<Shared>, peer: SocketAddr, place: Place, profile: Profile) -> Self {
+        Self {
+            offers: Offers::new(Arc::clone(&shared.partners), Client { address: peer.ip(), protocol: Protocol::Sftp }),
+            shared,
+            peer,
+            profile,
+            place: Some(place),
+            half: None,
+            partner: None,
+            refusal: None,
+            channels: HashMap::new(),
+            logged_in: CancellationToken::new(),
+            sessions: TaskTracker::new(),
+        }
+    }
+
+    fn client(&self) -> Client {
+        Client { address: self.peer.ip(), protocol: Protocol::Sftp }
+    }
+
+    /// All methods remain available, since people mistype.
+    fn refused() -> Auth {
+        Auth::Reject { proceed_with_methods: Some(methods()), partial_success: false }
+    }
+
+    /// Logs in, unless a one-time code is missing.
+    fn accept(&mut self, shown: Shown) -> Auth {
+        if shown.state.asks_for_code(&shown.account, Protocol::Sftp) {
+            self.offers.code_expected(&shown.account, shown.credential.fingerprint());
+            self.half = Some(shown);
+            let rest = MethodSet::from([MethodKind::KeyboardInteractive].as_slice());
+            return Auth::Reject { proceed_with_methods: Some(rest), partial_success: true };
+        }
+        self.enter(shown);
+        Auth::Accept
+    }
+
+    fn enter(&mut self, shown: Shown) {
+        let Shown { account, state, credential } = shown;
+        self.offers.settle(&account);
+        self.offers.record();
+        let partners = &self.shared.partners;
+        let caller = Caller::new(partners, &state, account.clone(), self.client(), credential.clone());
+        match flotilla_file_space::partner::Partner::enter(caller, &state, self.peer) {
+            Ok(logged_in) => {
+                partners.activity.logged_in(&account, self.client(), credential.fingerprint());
+                let (shared, logged_in) = (Arc::clone(&self.shared), Arc::new(logged_in));
+                self.partner = Some(Arc::new(Partner { shared, logged_in }));
+            }
+            Err(problem) => {
+                let key = credential.fingerprint();
+                partners.activity.refused_as(Some(account.as_str()), self.client(), problem.detail(), key);
+                self.refusal = Some(problem);
+            }
+        }
+    }
+
+    /// Also checks the latest state, since the key may have just been added through another node.
+    async fn key(&self, user: &str, key: &PublicKey) -> Option<Shown> {
+        let account = self.shared.partners.known_name(AccountName::parse(user).ok()?);
+        let address = self.peer.ip();
+        let mut state = self.shared.partners.state();
+        let mut credential = by_key(&state, &account, key, address);
+        if credential.is_none() {
+            state = self.shared.partners.latest().await?;
+            credential = by_key(&state, &account, key, address);
+        }
+        if credential.is_none() && self.shared.partners.look_in_directories(&state, &account).await {
+            state = self.shared.partners.latest().await?;
+            credential = by_key(&state, &account, key, address);
+        }
+        Some(Shown { account, state, credential: credential? })
+    }
+
+    async fn password(&mut self, user: &str, password: &str) -> Result<Shown, Problem> {
+        self.offers.password();
+        let credentials = BasicCredentials { name: user.to_owned(), password: Zeroizing::new(password.to_owned()) };
+        let (account, state) = check_password(&self.shared.partners, &credentials, self.client()).await?;
+        Ok(Shown { credential: Proof::password(&state, &account), account, state })
+    }
+
+    async fn code(&mut self, code: &str) -> Auth {
+        let Some(half) = self.half.take() else { return Self::refused() };
+        self.offers.code(&half.account);
+        let factor = half.state.partner_factor(&half.account);
+        match check_code(&self.shared.partners, (&half.account, self.client()), factor, code).await {
+            Ok(true) => {
+                self.enter(half);
+                Auth::Accept
+            }
+            Ok(false) => Self::refused(),
+            Err(problem) => {
+                tracing::info!(account = %half.account, %problem, "a one-time code could not be checked");
+                Self::refused()
+            }
+        }
+    }
+
+    /// Clients show the name, the instructions and the question.
+    fn ask(question: &'static str, is_shown: bool) -> Auth {
+        Auth::Partial { name: "".into(), instructions: "".into(), prompts: vec![(question.into(), is_shown)].into() }
+    }
+}
+
+const CODE: &str = "One-time code: ";
+const PASSWORD: &str = "Password: ";
+
+impl Handler for Connection {
+    type Error = russh::Error;
+
+    /// The library would choose up to 8,192 bits, which costs seconds of CPU time.
+    async fn lookup_dh_gex_group(&mut self, wanted: &GexParams) -> Result<Option<DhGroup>, Self::Error> {
+        Ok((wanted.min_group_size() <= DH_GROUP14.bit_size()).then_some(DH_GROUP14))
+    }
+
+    async fn authentication_banner(&mut self) -> Result<Option<String>, Self::Error> {
+        let standby = self.shared.partners.refuse_on_standby();
+        Ok(standby.err().map(|problem| format!("This node is on standby: {}.\n", problem.detail())))
+    }
+
+    async fn auth_none(&mut self, user: &str) -> Result<Auth, Self::Error> {
+        self.offers.named(user);
+        Ok(Self::refused())
+    }
+
+    async fn auth_password(&mut self, user: &str, password: &str) -> Result<Auth, Self::Error> {
+        if self.shared.partners.refuse_on_standby().is_err() {
+            return Ok(Self::refused());
+        }
+        Ok(match self.password(user, password).await {
+            Ok(shown) => self.accept(shown),
+            Err(problem) => {
+                tracing::debug!(%problem, "a login was refused");
+                Self::refused()
+            }
+        })
+    }
+
+    async fn auth_publickey_offered(&mut self, user: &str, offer: PublicKeyOffer<'_>) -> Result<Auth, Self::Error> {
+        // Signatures with SHA-1 can be forged.
+        let is_too_weak = matches!(offer.algorithm, Algorithm::Rsa { hash: None }) && self.profile != Profile::Legacy;
+        let is_accepted = !is_too_weak && (self.key(user, offer.public_key).await.is_some() || self.has_authorities());
+        self.offers.key(user, offer.public_key, is_too_weak);
+        Ok(if is_accepted { Auth::Accept } else { Self::refused() })
+    }
+
+    async fn auth_publickey(&mut self, user: &str, key: VerifiedPublicKey<'_>) -> Result<Auth, Self::Error> {
+        if self.shared.partners.refuse_on_standby().is_err() {
+            return Ok(Self::refused());
+        }
+        let shown = self.key(user, key.public_key).await;
+        Ok(shown.map_or_else(Self::refused, |shown| self.accept(shown)))
+    }
+
+    async fn auth_openssh_certificate(&mut self, user: &str, certificate: &Certificate) -> Result<Auth, Self::Error> {
+        let partners = &self.shared.partners;
+        let Ok(account) = AccountName::parse(user) else { return Ok(Self::refused()) };
+        let account = partners.known_name(account);
+        let Some(state) = partners.latest().await else { return Ok(Self::refused()) };
+        let authorities = partners.parameters(&state).sftp_certificate_authorities();
+        Ok(match by_certificate(&state, &account, certificate, self.peer.ip(), &authorities) {
+            Ok(credential) if partners.refuse_on_standby().is_ok() => self.accept(Shown { account, state, credential }),
+            Ok(_) => Self::refused(),
+            Err(reason) => {
+                tracing::info!(%account, certificate = certificate.key_id(), reason, "a certificate was refused");
+                self.offers.certificate(user, certificate, reason);
+                Self::refused()
+            }
+        })
+    }
+
+    async fn auth_keyboard_interactive<'a>(
+        &'a mut self,
+        user: &str,
+        _: &str,
+        response: Option<Response<'a>>,
+    ) -> Result<Auth, Self::Error> {
+        if self.shared.partners.refuse_on_standby().is_err() {
+            return Ok(Self::refused());
+        }
+        self.offers.named(user);
+        // Credentials presented under another name do not count.
+        self.half = self.half.take().filter(|half| half.account.as_str() == user);
+        let answer = response.and_then(|mut response| response.next());
+        let Some(answer) = answer else {
+            return Ok(if self.half.is_some() { Self::ask(CODE, true) } else { Self::ask(PASSWORD, false) });
+        };
+        let Ok(text) = std::str::from_utf8(&answer) else { return Ok(Self::refused()) };
+        if self.half.is_some() {
+            return Ok(self.code(text).await);
+        }
+        Ok(match self.password(user, text).await {
+            Ok(shown) => match self.accept(shown) {
+                Auth::Accept => Auth::Accept,
+                _ => Self::ask(CODE, true),
+            },
+            Err(_) => Self::refused(),
+        })
+    }
+
+    async fn auth_succeeded(&mut self, session: &mut Session) -> Result<(), Self::Error> {
+        self.place = None;
+        self.logged_in.cancel();
+        match &self.refusal {
+            Some(problem) => session.disconnect(Disconnect::TooManyConnections, problem.detail(), ""),
+            None => Ok(()),
+        }
+    }
+
+    async fn channel_open_session(
+        &mut self,
+        channel: Channel<Msg>,
+        reply: ChannelOpenHandle,
+        _: &mut Session,
+    ) -> Result<(), Self::Error> {
+        if self.channels.len() + self.sessions.len() >= CHANNELS_MAX {
+            reply.reject(ChannelOpenFailure::ResourceShortage).await;
+            return Ok(());
+        }
+        self.channels.insert(channel.id(), channel);
+        reply.accept().await;
+        Ok(())
+    }
+
+    async fn channel_close(&mut self, channel: ChannelId, _: &mut Session) -> Result<(), Self::Error> {
+        self.channels.remove(&channel);
+        Ok(())
+    }
+
+    async fn subsystem_request(&mut self, id: ChannelId, name: &str, session: &mut Session) -> Result<(), Self::Error> {
+        match (name, &self.partner, self.channels.remove(&id)) {
+            ("sftp", Some(partner), Some(channel)) => {
+                session.channel_success(id)?;
+                // Ends with the channel.
+                self.sessions.spawn_on(serve(Arc::clone(partner), channel), &self.shared.runtime);
+                Ok(())
+            }
+            _ => session.channel_failure(id),
+        }
+    }
+
+    async fn exec_request(&mut self, id: ChannelId, _: &[u8], session: &mut Session) -> Result<(), Self::Error> {
+        session.channel_failure(id)
+    }
+
+    async fn shell_request(&mut self, id: ChannelId, session: &mut Session) -> Result<(), Self::Error> {
+        session.channel_failure(id)
+    }
+
+    async fn env_request(&mut self, id: ChannelId, _: &str, _: &str, session: &mut Session) -> Result<(), Self::Error> {
+        session.channel_failure(id)
+    }
+
+    async fn pty_request(
+        &mut self,
+        id: ChannelId,
+        _: &str,
+        _: u32,
+        _: u32,
+        _: u32,
+        _: u32,
+        _: &[(Pty, u32)],
+        session: &mut Session,
+    ) -> Result<(), Self::Error> {
+        session.channel_failure(id)
+    }
+
+    async fn x11_request(
+        &mut self,
+        id: ChannelId,
+        _: bool,
+        _: &str,
+        _: &str,
+        _: u32,
+        session: &mut Session,
+    ) -> Result<(), Self::Error> {
+        session.channel_failure(id)
+    }
+
+    async fn signal(&mut self, _: ChannelId, _: Sig, _: &mut Session) -> Result<(), Self::Error> {
+        Ok(())
+    }
+}
+
+impl Connection {
+    /// A certificate is offered by its key alone, so its validity is known only once it is presented.
+    fn has_authorities(&self) -> bool {
+        let partners = &self.shared.partners;
+        !partners.parameters(&partners.state()).sftp_certificate_authorities().is_empty()
+    }
+}
+
+/// The error for clients of a node that cannot serve them yet.
+pub(crate) fn not_ready() -> Problem {
+    Problem::new(&codes::UPGRADE_UNFINISHED, "SFTP is unavailable until the upgrade is finished")
+}

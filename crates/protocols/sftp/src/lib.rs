@@ -1,0 +1,35 @@
+//! SFTP, version 3, for partners (draft-ietf-secsh-filexfer-02, with OpenSSH's extensions).
+//!
+//! [`Sftp`] accepts SSH connections, and serves the `sftp` subsystem on them. Everything else that SSH can do is refused. Logins, the file
+//! space and uploads come from [`flotilla_file_space`], as for every protocol.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `server` | listening, host keys and the connection lifecycle |
+//! | `algorithms`, `legacy` | what the server offers for keys, ciphers and checksums, and the port for weak ones |
+//! | `connection` | one SSH connection: login and channels |
+//! | `login` | keys, certificates and one-time codes |
+//! | `offers` | refused keys, until it is known whether the login failed |
+//! | `session` | the request loop of one channel |
+//! | `wire`, `attributes`, `answers` | incoming and outgoing SFTP packets |
+//! | `download` | reading files |
+//! | `upload` | writing files |
+//! | `extensions` | what OpenSSH has added to the protocol |
+//! | `fuzzing` | entry points for the fuzz targets |
+
+mod algorithms;
+mod answers;
+mod attributes;
+mod connection;
+mod download;
+mod extensions;
+pub mod fuzzing;
+mod legacy;
+mod login;
+mod offers;
+mod server;
+mod session;
+mod upload;
+mod wire;
+
+pub use server::{Dependencies, Metrics, Sftp};

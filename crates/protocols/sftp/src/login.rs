@@ -1,0 +1,52 @@
+//! Logins with keys and certificates. Passwords are checked by the code that all protocols share.
+
+use std::net::IpAddr;
+
+use flotilla_file_space::{Client, Proof, is_from, shut_out};
+use flotilla_model::{Account, AccountName, Protocol, State};
+use flotilla_ssh_keys::PublicKey;
+use russh::keys::{Certificate, HashAlg};
+
+fn admitted<'a>(state: &'a State, account: &AccountName, address: IpAddr) -> Option<&'a Account> {
+    let client = Client { address, protocol: Protocol::Sftp };
+    state.accounts.get(account).filter(|account| shut_out(state, account, client).is_none())
+}
+
+/// Returns the proof if the account may log in with this key from this address.
+pub(crate) fn by_key(state: &State, account: &AccountName, key: &PublicKey, address: IpAddr) -> Option<Proof> {
+    admitted(state, account, address)?;
+    let proof = Proof::Key(key.fingerprint(HashAlg::Sha256).to_string());
+    proof.is_valid(state, account, Client { address, protocol: Protocol::Sftp }).then_some(proof)
+}
+
+/// Accepts a certificate that a trusted CA issued for the account. Its validity period and signature have already been checked.
+///
+/// `authorities` is a comma-separated list of public keys.
+pub(crate) fn by_certificate(
+    state: &State,
+    account: &AccountName,
+    certificate: &Certificate,
+    address: IpAddr,
+    authorities: &str,
+) -> Result<Proof, &'static str> {
+    admitted(state, account, address)
+        .ok_or("the account does not exist, or may not log in now or from this address")?;
+    let authorities = authorities.split(',').filter_map(|text| PublicKey::from_openssh(text.trim()).ok());
+    if !authorities.into_iter().any(|authority| authority.key_data() == certificate.signature_key()) {
+        return Err("the certificate's CA is not in Sftp.certificateAuthorities");
+    }
+    // OpenSSH accepts a certificate without principals for any account, which is rarely intended.
+    if !certificate.valid_principals().iter().any(|name| name == account.as_str()) {
+        return Err("the certificate does not name the account as a principal");
+    }
+    for (option, value) in certificate.critical_options().iter() {
+        match option.as_str() {
+            "source-address" if is_from(address, value.split(',')) => {}
+            "source-address" => return Err("the certificate is for another address"),
+            "force-command" if value.starts_with("internal-sftp") => {}
+            _ => return Err("the certificate has a critical option that this server does not support"),
+        }
+    }
+    let fingerprint = certificate.public_key().fingerprint(HashAlg::Sha256).to_string();
+    Ok(Proof::Certificate { expires_s: certificate.valid_before(), fingerprint })
+}

@@ -1,0 +1,491 @@
+//! Processes the requests of one channel in order.
+//!
+//! Namespace changes happen in the order requested. Open files are read and written by separate tasks, so a client with several open files
+//! is not blocked by any of them. Only a request for the same name waits for an upload to end.
+
+use std::collections::HashMap;
+use std::ops::Deref;
+use std::sync::Arc;
+
+use flotilla_file_space::partner::{self, Attributes, Listing, Mode, below_the_top, resolve, resolve_file};
+use flotilla_file_space::{Problem, add, codes, now_ms};
+use flotilla_model::Replaces;
+use russh::server::Msg;
+use russh::{Channel, ChannelMsg};
+use tokio::task::JoinHandle;
+
+use crate::answers::{Answers, Status, answers};
+use crate::attributes::Wanted;
+use crate::download::Download;
+use crate::extensions::{OFFERED, limits, space};
+use crate::server::Shared;
+use crate::upload::Upload;
+use crate::wire::{self, Fields, Malformed, Packet, Packets};
+
+/// The maximum number of open files and folders per channel.
+const HANDLES_MAX: usize = 1000;
+
+const FOR_READING: u32 = 0x1;
+const FOR_WRITING: u32 = 0x2;
+const APPEND: u32 = 0x4;
+const CREATE: u32 = 0x8;
+const TRUNCATE: u32 = 0x10;
+const EXCLUSIVE: u32 = 0x20;
+
+/// A partner who is logged in.
+pub(crate) struct Partner {
+    pub(crate) shared: Arc<Shared>,
+    pub(crate) logged_in: Arc<partner::Partner>,
+}
+
+impl Deref for Partner {
+    type Target = partner::Partner;
+
+    fn deref(&self) -> &partner::Partner {
+        &self.logged_in
+    }
+}
+
+#[derive(Default)]
+struct Open {
+    download: Option<Download>,
+    upload: Option<Upload>,
+    listing: Option<Listing>,
+}
+
+struct Session {
+    partner: Arc<Partner>,
+    answers: Answers,
+    handles: HashMap<u32, Open>,
+    last_handle: u32,
+    /// Uploads whose CLOSE has not been answered yet.
+    closing: Vec<(String, JoinHandle<()>)>,
+}
+
+/// Serves a channel until the client ends it, the connection breaks, or the server stops.
+pub(crate) async fn serve(partner: Arc<Partner>, channel: Channel<Msg>) {
+    let (mut incoming, outgoing) = channel.split();
+    let (answers, outbox) = answers();
+    let counters = Arc::clone(&partner.shared.partners.counters);
+    // The task ends when all senders are dropped.
+    let delivering = tokio::spawn(outbox.deliver(outgoing, counters));
+    let (draining, cut) = (partner.shared.port.draining.clone(), partner.shared.port.cut.clone());
+    let mut session = Session { partner, answers, handles: HashMap::new(), last_handle: 0, closing: Vec::new() };
+    let mut packets = Packets::default();
+    'channel: loop {
+        let message = tokio::select! {
+            message = incoming.wait() => message,
+            () = draining.cancelled(), if session.handles.is_empty() => break,
+            () = cut.cancelled() => break,
+        };
+        match message {
+            Some(ChannelMsg::Data { data }) => packets.push(data),
+            Some(ChannelMsg::Eof | ChannelMsg::Close) | None => break,
+            Some(_) => continue,
+        }
+        loop {
+            match packets.next() {
+                Ok(Some(packet)) => session.answer(packet).await,
+                Ok(None) => break,
+                Err(error) => {
+                    tracing::debug!(account = %session.partner.account, %error, "a channel sent data that is not SFTP");
+                    break 'channel;
+                }
+            }
+        }
+        if session.answers.are_too_many() {
+            tracing::info!(account = %session.partner.account, "a client keeps sending requests without reading the responses");
+            break;
+        }
+    }
+    for (_, closing) in session.closing.drain(..) {
+        let _ = closing.await;
+    }
+    drop(session);
+    let _ = delivering.await;
+}
+
+/// Whether the paths are equal or one contains the other.
+fn are_related(one: &str, other: &str) -> bool {
+    let is_below = |path: &str, folder: &str| {
+        folder.is_empty() || path.strip_prefix(folder).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+    };
+    is_below(one, other) || is_below(other, one)
+}
+
+impl Session {
+    async fn answer(&mut self, packet: Packet) {
+        let permitted = self.partner.check(&self.partner.shared.partners.state());
+        match packet {
+            Packet::Write(write) => {
+                self.partner.shared.metrics.count("write");
+                match (permitted, self.handles.get(&write.handle).and_then(|open| open.upload.as_ref())) {
+                    (Err(problem), upload) => {
+                        // Fail the upload too: access might be restored before the CLOSE, and these bytes would then be missing.
+                        upload.inspect(|upload| upload.refuse(problem.clone()));
+                        self.answers.problem(write.id, &problem);
+                    }
+                    (Ok(()), Some(upload)) => upload.write(write).await,
+                    (Ok(()), None) => {
+                        self.answers.status(write.id, Status::Failure, "the handle is not open for writing")
+                    }
+                }
+            }
+            Packet::Other(wire::INIT, _) => self.answers.version(OFFERED),
+            Packet::Other(kind, mut fields) => {
+                // A request without an id cannot be answered.
+                let Ok(id) = fields.u32() else { return };
+                let answered = match permitted {
+                    Ok(()) => self.request(kind, id, &mut fields).await,
+                    Err(problem) => Ok(Err(problem)),
+                };
+                match answered {
+                    Ok(Ok(())) => {}
+                    Ok(Err(problem)) => {
+                        tracing::debug!(account = %self.partner.account, kind, %problem, "refused a request");
+                        self.answers.problem(id, &problem);
+                    }
+                    Err(Malformed) => self.answers.status(id, Status::BadMessage, "the request is malformed"),
+                }
+            }
+        }
+    }
+
+    /// Answers a request, or returns the reason for refusing it.
+    async fn request(&mut self, kind: u8, id: u32, fields: &mut Fields) -> Result<Result<(), Problem>, Malformed> {
+        self.partner.shared.metrics.count(operation(kind));
+        match kind {
+            wire::CLOSE | wire::READ | wire::FSTAT | wire::FSETSTAT | wire::READDIR => {
+                self.request_by_handle(kind, id, fields).await
+            }
+            wire::EXTENDED => self.extended(id, fields).await,
+            _ => self.request_by_path(kind, id, fields).await,
+        }
+    }
+
+    async fn request_by_handle(
+        &mut self,
+        kind: u8,
+        id: u32,
+        fields: &mut Fields,
+    ) -> Result<Result<(), Problem>, Malformed> {
+        let handle = fields.handle()?;
+        match kind {
+            wire::CLOSE => self.close(id, handle),
+            wire::READ => {
+                let (offset, length) = (fields.u64()?, fields.u32()?);
+                match self.handles.get(&handle).and_then(|open| open.download.as_ref()) {
+                    Some(download) if download.read(id, offset, length) => {}
+                    Some(_) => self.answers.status(id, Status::Failure, "too many pending requests"),
+                    None => self.answers.status(id, Status::Failure, "the handle is not open for reading"),
+                }
+            }
+            wire::FSTAT => match self.handles.get(&handle).and_then(Open::attributes) {
+                Some(attributes) => self.answers.attributes(id, attributes),
+                None => self.unknown_handle(id),
+            },
+            wire::FSETSTAT => {
+                let wanted = Wanted::read(fields)?;
+                return Ok(self.set_attributes(id, handle, wanted).await);
+            }
+            _ => match self.handles.get_mut(&handle).and_then(|open| open.listing.as_mut()) {
+                Some(listing) if listing.permit().check().is_err() => return Ok(listing.permit().check()),
+                Some(listing) => match listing.next_entries() {
+                    entries if entries.is_empty() => self.answers.status(id, Status::EndOfFile, ""),
+                    entries => {
+                        let (owner, now_ms) = (self.partner.account.as_str(), now_ms());
+                        let line = |(name, attributes): (String, Attributes)| {
+                            let line = attributes.line(owner, &name, now_ms);
+                            (name, line, attributes)
+                        };
+                        self.answers.names(id, &entries.into_iter().map(line).collect::<Vec<_>>());
+                    }
+                },
+                None => self.unknown_handle(id),
+            },
+        }
+        Ok(Ok(()))
+    }
+
+    async fn request_by_path(
+        &mut self,
+        kind: u8,
+        id: u32,
+        fields: &mut Fields,
+    ) -> Result<Result<(), Problem>, Malformed> {
+        match kind {
+            wire::OPEN => {
+                let (path, flags) = (fields.string()?, fields.u32()?);
+                let wanted = Wanted::read(fields)?;
+                return Ok(self.open(id, &path, flags, wanted).await);
+            }
+            wire::LSTAT | wire::STAT => return Ok(self.stat(id, &fields.string()?).await),
+            wire::OPENDIR => return Ok(self.open_folder(id, &fields.string()?).await),
+            wire::REALPATH => return Ok(self.real_path(id, &fields.string()?)),
+            wire::SETSTAT => {
+                let (path, wanted) = (fields.string()?, Wanted::read(fields)?);
+                return Ok(self.set_attributes_by_name(id, &path, wanted).await);
+            }
+            wire::REMOVE | wire::MKDIR | wire::RMDIR => return Ok(self.change(kind, id, &fields.string()?).await),
+            wire::RENAME => {
+                let (from, to) = (fields.string()?, fields.string()?);
+                return Ok(self.rename(id, &from, &to, Replaces::Nothing).await);
+            }
+            _ => self.answers.status(id, Status::Unsupported, "this server does not support that operation"),
+        }
+        Ok(Ok(()))
+    }
+
+    async fn extended(&mut self, id: u32, fields: &mut Fields) -> Result<Result<(), Problem>, Malformed> {
+        let name = fields.string()?;
+        match name.as_ref() {
+            b"limits@openssh.com" => limits(&self.answers, id),
+            b"posix-rename@openssh.com" => {
+                let (from, to) = (fields.string()?, fields.string()?);
+                return Ok(self.rename(id, &from, &to, Replaces::File).await);
+            }
+            // The data is synced on CLOSE, which reports the result.
+            b"fsync@openssh.com" => {
+                let handle = fields.handle()?;
+                if self.handles.contains_key(&handle) { self.answers.ok(id) } else { self.unknown_handle(id) }
+            }
+            b"statvfs@openssh.com" => {
+                let path = resolve(&fields.string()?).unwrap_or_default();
+                return Ok(space(&self.partner, &path, &self.answers, id));
+            }
+            b"fstatvfs@openssh.com" => {
+                let upload = self.handles.get(&fields.handle()?).and_then(|open| open.upload.as_ref());
+                return Ok(space(&self.partner, upload.map_or("", |upload| &upload.path), &self.answers, id));
+            }
+            b"lsetstat@openssh.com" => return self.request_by_path(wire::SETSTAT, id, fields).await,
+            b"expand-path@openssh.com" => {
+                let path = fields.string()?;
+                return Ok(self.real_path(id, &path));
+            }
+            b"copy-data" => {
+                let (from, offset, length) = (fields.handle()?, fields.u64()?, fields.u64()?);
+                let (to, to_offset) = (fields.handle()?, fields.u64()?);
+                let original = self.handles.get(&from).and_then(|open| open.download.as_ref());
+                let original = original.filter(|file| [0, file.record.length].contains(&length));
+                let copy = self.handles.get(&to).and_then(|open| open.upload.as_ref());
+                match (original, copy) {
+                    (Some(original), Some(copy)) if offset == 0 && to_offset == 0 && copy.is_new() => {
+                        match below_the_top(&original.path) {
+                            Ok(path) => copy.copy_from(path),
+                            Err(problem) => return Ok(Err(problem)),
+                        }
+                        self.answers.ok(id);
+                    }
+                    _ => {
+                        let problem = Problem::new(
+                            &codes::PARTIAL_PUT,
+                            "only whole files can be copied, and only into new files",
+                        );
+                        copy.inspect(|copy| copy.refuse(problem.clone()));
+                        return Ok(Err(problem));
+                    }
+                }
+            }
+            _ => self.answers.status(id, Status::Unsupported, "this server does not support that extension"),
+        }
+        Ok(Ok(()))
+    }
+
+    fn unknown_handle(&self, id: u32) {
+        self.answers.status(id, Status::Failure, "the handle does not exist");
+    }
+
+    /// Waits for uploads whose outcome affects a request for this path.
+    async fn settle(&mut self, path: &str) {
+        let (related, others) = self.closing.drain(..).partition(|(closing, _)| are_related(closing, path));
+        self.closing = others;
+        let related: Vec<(String, JoinHandle<()>)> = related;
+        for (_, closing) in related {
+            let _ = closing.await;
+        }
+    }
+
+    /// Resolves a request's path, after waiting for the uploads that affect it.
+    async fn settled(&mut self, raw: &[u8]) -> Result<String, Problem> {
+        let path = resolve(raw)?;
+        self.settle(&self.spelled(&path)).await;
+        Ok(path)
+    }
+
+    fn spelled(&self, path: &str) -> String {
+        flotilla_file_space::spelled(&self.partner.partners.state(), &self.partner.account, path)
+    }
+
+    fn add(&mut self, id: u32, open: Open) {
+        self.last_handle = self.last_handle.wrapping_add(1);
+        self.handles.insert(self.last_handle, open);
+        self.answers.handle(id, self.last_handle);
+    }
+
+    fn close(&mut self, id: u32, handle: u32) {
+        let Some(open) = self.handles.remove(&handle) else { return self.unknown_handle(id) };
+        match (open.upload, open.download) {
+            (Some(upload), _) => {
+                let path = upload.path.clone();
+                self.closing.retain(|(_, closing)| !closing.is_finished());
+                self.closing.push((path, upload.close(id)));
+            }
+            (None, Some(download)) => download.close(id),
+            (None, None) => self.answers.ok(id),
+        }
+    }
+
+    async fn stat(&mut self, id: u32, raw: &[u8]) -> Result<(), Problem> {
+        let path = self.settled(raw).await?;
+        let (_, attributes) = self.partner.stat(&path).await?;
+        self.answers.attributes(id, attributes);
+        Ok(())
+    }
+
+    fn real_path(&self, id: u32, raw: &[u8]) -> Result<(), Problem> {
+        let path = format!("/{}", resolve(raw)?);
+        self.answers.names(id, &[(path.clone(), path, Attributes::folder(0))]);
+        Ok(())
+    }
+
+    async fn rename(&mut self, id: u32, from: &[u8], to: &[u8], replaces: Replaces) -> Result<(), Problem> {
+        let (from, to) = (self.settled(from).await?, self.settled(to).await?);
+        self.partner.rename(&from, &to, replaces).await?;
+        self.answers.ok(id);
+        Ok(())
+    }
+
+    async fn change(&mut self, kind: u8, id: u32, raw: &[u8]) -> Result<(), Problem> {
+        let path = self.settled(raw).await?;
+        match kind {
+            wire::REMOVE => self.partner.remove_file(&path).await?,
+            wire::MKDIR => self.partner.make_folder(&path).await?,
+            _ => self.partner.remove_folder(&path).await?,
+        }
+        self.answers.ok(id);
+        Ok(())
+    }
+
+    async fn set_attributes_by_name(&mut self, id: u32, raw: &[u8], wanted: Wanted) -> Result<(), Problem> {
+        let path = self.settled(raw).await?;
+        let spelled = self.spelled(&path);
+        // Some clients set the times by name while the file is still open.
+        match self.handles.values().filter_map(|open| open.upload.as_ref()).find(|upload| upload.path == spelled) {
+            Some(upload) => upload.set(wanted),
+            None => drop(self.partner.set_attributes(&path, wanted.length, wanted.modified_ms).await?),
+        }
+        self.answers.ok(id);
+        Ok(())
+    }
+
+    async fn set_attributes(&mut self, id: u32, handle: u32, wanted: Wanted) -> Result<(), Problem> {
+        let Some(open) = self.handles.get(&handle) else {
+            self.unknown_handle(id);
+            return Ok(());
+        };
+        if let Some(upload) = &open.upload {
+            upload.set(wanted);
+        } else if let Some(download) = &open.download {
+            self.partner.set_attributes(&download.path, wanted.length, wanted.modified_ms).await?;
+        }
+        self.answers.ok(id);
+        Ok(())
+    }
+
+    fn check_room(&self) -> Result<(), Problem> {
+        if self.handles.len() < HANDLES_MAX {
+            return Ok(());
+        }
+        Err(Problem::new(&codes::UPLOADS_FULL, format!("{HANDLES_MAX} files are open: close some first")))
+    }
+
+    async fn open_folder(&mut self, id: u32, raw: &[u8]) -> Result<(), Problem> {
+        self.check_room()?;
+        let path = self.settled(raw).await?;
+        let listing = self.partner.list(&path).await?;
+        self.add(id, Open { listing: Some(listing), ..Open::default() });
+        Ok(())
+    }
+
+    async fn open(&mut self, id: u32, raw: &[u8], flags: u32, wanted: Wanted) -> Result<(), Problem> {
+        self.check_room()?;
+        let path = self.settled(raw).await?;
+        let mut open = Open::default();
+        if flags & (FOR_WRITING | APPEND) == 0 {
+            open.download = Some(self.open_for_reading(&path).await?);
+        } else {
+            if flags & (FOR_READING | TRUNCATE) == FOR_READING {
+                open.download = self.open_for_reading(&path).await.ok();
+            }
+            open.upload = Some(self.open_for_writing(&resolve_file(raw)?, flags, wanted).await?);
+        }
+        self.add(id, open);
+        Ok(())
+    }
+
+    async fn open_for_reading(&self, path: &str) -> Result<Download, Problem> {
+        let (permit, record) = self.partner.readable(path).await?;
+        add(&self.partner.shared.metrics.downloads, 1);
+        Ok(Download::begin(&self.partner, &self.answers, permit, record))
+    }
+
+    async fn open_for_writing(&self, path: &str, flags: u32, wanted: Wanted) -> Result<Upload, Problem> {
+        let mode = Mode {
+            is_append: flags & APPEND != 0,
+            is_truncate: flags & TRUNCATE != 0,
+            is_exclusive: flags & EXCLUSIVE != 0,
+            must_exist: flags & CREATE == 0,
+            has_offsets: true,
+            offset: 0,
+            length: wanted.length,
+        };
+        let upload = self.partner.logged_in.begin_upload(path, mode).await?;
+        add(&self.partner.shared.metrics.uploads, 1);
+        Ok(Upload::begin(&self.partner, &self.answers, upload, mode))
+    }
+}
+
+impl Open {
+    fn attributes(&self) -> Option<Attributes> {
+        match self {
+            Self { upload: Some(upload), .. } => Some(upload.shown.attributes()),
+            Self { download: Some(download), .. } => {
+                Some(Attributes::file(download.record.length, download.record.modified_ms()))
+            }
+            Self { listing: Some(_), .. } => Some(Attributes::folder(now_ms())),
+            _ => None,
+        }
+    }
+}
+
+/// The name under which the metrics count a request.
+fn operation(kind: u8) -> &'static str {
+    match kind {
+        wire::OPEN => "open",
+        wire::CLOSE => "close",
+        wire::READ => "read",
+        wire::LSTAT | wire::STAT | wire::FSTAT | wire::REALPATH => "stat",
+        wire::OPENDIR | wire::READDIR => "list",
+        wire::SETSTAT | wire::FSETSTAT | wire::REMOVE | wire::MKDIR | wire::RMDIR | wire::RENAME => "change",
+        _ => "other",
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_related_when_one_contains_the_other() {
+        for (one, other, expected) in [
+            ("a", "a", true),
+            ("a/b", "a", true),
+            ("a", "a/b/c", true),
+            ("", "a", true),
+            ("a", "ab", false),
+            ("a/b", "a/c", false),
+        ] {
+            assert_eq!(are_related(one, other), expected, "{one} {other}");
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! Uploads. CLOSE is the receipt: it succeeds once the file is synced on enough nodes and committed.
+//!
+//! Each open file has a task. It handles the client's messages in order and feeds the bytes to the upload pipeline as one stream. For a
+//! resuming client, the stream starts with the bytes that the cluster already has. A broken connection or a long pause leaves
+//! an unfinished upload with all bytes but the last, because OpenSSH resumes only files that are shorter than its own.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `inbox` | the client's messages, and their bytes in file order |
+//! | `receiving` | the task of an open file |
+
+mod inbox;
+mod receiving;
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use flotilla_file_space::Problem;
+use flotilla_file_space::partner::{self, Mode, Shown};
+use flotilla_model::FilePath;
+use tokio::sync::{Semaphore, mpsc};
+use tokio::task::JoinHandle;
+
+use crate::answers::Answers;
+use crate::attributes::Wanted;
+use crate::session::Partner;
+use crate::wire::Write;
+use inbox::{Inbox, Message};
+use receiving::Receiving;
+
+/// The limit on bytes per file that are waiting for disks and other nodes. OpenSSH sends 16 MiB without a response. Beyond this limit the
+/// connection is not read.
+const WAITING_BYTES_MAX: usize = 32 << 20;
+
+/// The session's handle to a file that is open for writing.
+pub(crate) struct Upload {
+    pub(crate) path: String,
+    messages: mpsc::UnboundedSender<Message>,
+    room: Arc<Semaphore>,
+    pub(crate) shown: Arc<Shown>,
+    task: JoinHandle<()>,
+}
+
+impl Upload {
+    pub(crate) fn begin(partner: &Partner, answers: &Answers, upload: partner::Upload, mode: Mode) -> Self {
+        let (messages, receiver) = mpsc::unbounded_channel();
+        let (shown, path) = (upload.shown(), upload.permit().path().to_owned());
+        let counters = Arc::clone(&partner.shared.partners.counters);
+        let inbox = Inbox::new(receiver, answers.clone(), upload.stop(), Arc::clone(&shown), counters, mode.is_append);
+        let receiving = Receiving { upload, mode, inbox };
+        // The task ends on the file's CLOSE or after the connection closes. The server waits for it at shutdown.
+        let task = partner.shared.port.tasks.spawn(receiving.run());
+        Self { path, messages, room: Arc::new(Semaphore::new(WAITING_BYTES_MAX)), shown, task }
+    }
+
+    pub(crate) fn is_new(&self) -> bool {
+        self.shown.length.load(Ordering::Relaxed) == 0
+    }
+
+    fn send(&self, message: Message) {
+        // The task reads until CLOSE.
+        let _ = self.messages.send(message);
+    }
+
+    pub(crate) async fn write(&self, write: Write) {
+        let bytes = write.length.min(WAITING_BYTES_MAX) as u32;
+        let room = Arc::clone(&self.room).acquire_many_owned(bytes).await.ok();
+        self.send(Message::Write(write, room));
+    }
+
+    pub(crate) fn set(&self, wanted: Wanted) {
+        if let Some(length) = wanted.length {
+            self.shown.length.store(length, Ordering::Relaxed);
+        }
+        if let Some(modified_ms) = wanted.modified_ms {
+            self.shown.modified_ms.store(modified_ms, Ordering::Relaxed);
+        }
+        self.send(Message::Set(wanted));
+    }
+
+    /// Fails the upload because one of its requests was refused, which would leave the file incomplete.
+    pub(crate) fn refuse(&self, problem: Problem) {
+        self.send(Message::Refuse(problem));
+    }
+
+    /// Makes the file a copy of another one.
+    pub(crate) fn copy_from(&self, original: FilePath) {
+        self.send(Message::CopyFrom(original));
+    }
+
+    /// The task answers the request. The returned handle completes once it has.
+    pub(crate) fn close(self, id: u32) -> JoinHandle<()> {
+        self.send(Message::Close(id));
+        self.task
+    }
+}

@@ -1,0 +1,113 @@
+//! The task that receives an open file, from its first byte to its end.
+
+use flotilla_file_space::partner::{Mode, Received, Seen, Upload};
+use flotilla_file_space::{Problem, codes};
+use futures::stream;
+
+use crate::upload::inbox::{End, First, Inbox};
+
+pub(super) struct Receiving {
+    pub(super) upload: Upload,
+    pub(super) mode: Mode,
+    pub(super) inbox: Inbox,
+}
+
+fn incomplete(detail: String) -> Problem {
+    Problem::new(&codes::BODY_CUT_OFF, detail)
+}
+
+impl Receiving {
+    pub(super) async fn run(mut self) {
+        let ended = self.receive().await;
+        let Self { mut upload, mut inbox, .. } = self;
+        if let Err(problem) = &ended {
+            upload.fail(problem).await;
+        }
+        drop(upload);
+        match (ended, inbox.end) {
+            (Ok(()), Some(End::Closed(id))) => inbox.answers.ok(id),
+            // The connection may still be alive if another one has taken over the upload.
+            (Ok(()), _) => inbox.refuse(&incomplete("another connection has resumed the upload".to_owned())).await,
+            (Err(problem), _) => inbox.refuse(&problem).await,
+        }
+    }
+
+    async fn receive(&mut self) -> Result<(), Problem> {
+        let bytes_before = match self.inbox.first().await? {
+            First::Write(write) => {
+                let started = self.upload.start_at(write.offset).await;
+                let bytes_before = started.inspect_err(|problem| self.inbox.answers.problem(write.id, problem))?;
+                // In a new file, bytes that arrive early wait for the preceding ones.
+                let is_ahead = bytes_before == 0 && !self.mode.is_append;
+                self.inbox.begin_at(if is_ahead { 0 } else { write.offset }, bytes_before);
+                self.inbox.accept(write)?;
+                bytes_before
+            }
+            First::Close(id) => {
+                self.inbox.end = Some(End::Closed(id));
+                let Some(bytes_before) = self.unwritten().await? else { return Ok(()) };
+                bytes_before
+            }
+            First::Gone if self.mode.is_truncate => return self.upload.break_off(None).await.map(drop),
+            First::Gone => return Ok(()),
+        };
+        loop {
+            let bytes = stream::unfold(&mut self.inbox, |inbox| async { Some((inbox.next().await?, inbox)) });
+            let received = self.upload.receive(bytes).await?;
+            match self.inbox.end {
+                Some(End::Closed(_)) => return self.finish(received, bytes_before).await,
+                Some(End::Paused) => self.upload.pause(received).await?,
+                Some(End::Broken) | None => return self.upload.break_off(Some(received)).await.map(drop),
+            }
+            self.inbox.end = None;
+            match self.inbox.first().await? {
+                First::Write(write) => self.inbox.accept(write)?,
+                First::Close(id) => self.inbox.end = Some(End::Closed(id)),
+                First::Gone => return self.upload.break_off(None).await.map(drop),
+            }
+        }
+    }
+
+    /// Handles a file that was opened and closed without any write. Returns the length of the file to store, if any.
+    async fn unwritten(&mut self) -> Result<Option<u64>, Problem> {
+        if let Some(original) = self.inbox.original.take() {
+            return self.upload.finish_as_copy(original).await.map(|()| None);
+        }
+        match (self.upload.former(), self.inbox.declared) {
+            _ if self.mode.is_truncate => {}
+            (Seen::File(file), Some(length)) if length < file.length => self.upload.shorten_to(length),
+            (Seen::File(file), Some(length)) if length > file.length => {
+                return Err(incomplete(format!("{length} bytes were announced, but {} arrived", file.length)));
+            }
+            (Seen::File(_), _) => return self.upload.date(self.inbox.modified_ms).await.map(|()| None),
+            (Seen::Part(part), _) => {
+                return Err(incomplete(format!(
+                    "the upload was interrupted after {} bytes: resume it",
+                    part.parts_bytes()
+                )));
+            }
+            _ => {}
+        }
+        self.upload.start_at(0).await.map(Some)
+    }
+
+    /// Creates the file if it matches what the client declared.
+    async fn finish(&mut self, received: Received, bytes_before: u64) -> Result<(), Problem> {
+        let total = received.length();
+        let problem = match (self.inbox.declared, self.upload.former()) {
+            (Some(length), _) if length > total => {
+                incomplete(format!("{length} bytes were announced, but {total} arrived"))
+            }
+            // The client overwrote the start of a longer file, which would leave a mixture of the two.
+            (None, Seen::File(file)) if !self.mode.is_truncate && bytes_before == 0 && file.length > total => {
+                let detail = format!("{total} bytes arrived, but the existing file is longer: send the whole file");
+                Problem::new(&codes::PARTIAL_PUT, detail)
+            }
+            (declared, _) => {
+                return self.upload.finish(received, declared.unwrap_or(total), self.inbox.modified_ms).await;
+            }
+        };
+        self.upload.discard(received).await;
+        Err(problem)
+    }
+}
