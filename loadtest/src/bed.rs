@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{ClusterStatus, NodeRole};
+use flotilla_api::{ClusterStatus, NodeRole};
 use flotilla_client::{Client, LocalToken, Login};
 use flotilla_local_cluster::{
     LocalCluster, LocalNode, Place, free_base_port, https_client, tls_client_config, wait_until,

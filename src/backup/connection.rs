@@ -6,8 +6,8 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use flotilla_api::{BackupContent, BackupContentsRequest, BackupStateRequest};
 use flotilla_backup::{ArchiveError, ContentName, StateFile, read_parts};
-use flotilla_client::api::{BackupContent, BackupContentsRequest, BackupStateRequest};
 use flotilla_client::{AnswerReader, Client, ClientError};
 use flotilla_model::{BlobId, BlobRecord, NodeId};
 use tokio::runtime::Handle;

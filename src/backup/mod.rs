@@ -16,8 +16,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
+use flotilla_api::from_ms;
 use flotilla_backup::{ArchiveWriter, ContentName, End, Meter, StateFile};
-use flotilla_client::api::from_ms;
 use flotilla_clock::now_ms;
 use flotilla_files::{MissingFiles, is_nowhere};
 use flotilla_model::{BlobId, State};

@@ -2,8 +2,8 @@
 
 use anyhow::{Result, ensure};
 use clap::{Args, Subcommand};
+use flotilla_api::{AccountChange, AccountView};
 use flotilla_client::Client;
-use flotilla_client::api::{AccountChange, AccountView};
 
 use super::added::Added;
 use super::partner_access::{AccessArguments, describe, list as list_of, words};

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::{PartnerSessionView, UploadView};
+use flotilla_api::{PartnerSessionView, UploadView};
 
 use super::call;
 use crate::cli::ConnectionArguments;

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
+use flotilla_api::{ActivityQuery, ActivityView, Page};
 use flotilla_client::Client;
-use flotilla_client::api::{ActivityQuery, ActivityView, Page};
 use jiff::Timestamp;
 
 use super::call;

@@ -2,8 +2,8 @@
 
 use anyhow::{Result, bail};
 use clap::Subcommand;
+use flotilla_api::{AdministratorChange, AdministratorView, Done, LoginState, SourceKind};
 use flotilla_client::ClientError;
-use flotilla_client::api::{AdministratorChange, AdministratorView, Done, LoginState, SourceKind};
 use flotilla_model::AdministratorRole;
 use serde::Deserialize;
 use serde::de::IntoDeserializer;

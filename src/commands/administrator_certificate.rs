@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 use clap::Subcommand;
-use flotilla_client::api::{AdministratorCertificateRequest, AdministratorCertificateView};
+use flotilla_api::{AdministratorCertificateRequest, AdministratorCertificateView};
 use flotilla_pki::{CertificateError, certificates_to_pem, read_certificates};
 
 use super::call;

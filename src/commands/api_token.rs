@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::{ApiTokenRequest, ApiTokenView};
+use flotilla_api::{ApiTokenRequest, ApiTokenView};
 
 use super::administrator::named_role;
 use super::call;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::{AuditQuery, AuditView, Page};
+use flotilla_api::{AuditQuery, AuditView, Page};
 use jiff::Timestamp;
 
 use super::audit_chain::{Verified, export, verify_cluster, verify_file};

@@ -4,8 +4,8 @@ use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
+use flotilla_api::AuditView;
 use flotilla_client::Client;
-use flotilla_client::api::AuditView;
 use flotilla_model::ChainCheck;
 use serde::Serialize;
 

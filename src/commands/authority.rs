@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use clap::Subcommand;
-use flotilla_client::api::{AuthorityView, GenerateAuthority, RenewAuthority};
+use flotilla_api::{AuthorityView, GenerateAuthority, RenewAuthority};
 use flotilla_pki::{KeyAlgorithm, certificates_to_pem, read_certificates};
 use serde_json::json;
 

@@ -7,8 +7,8 @@ use std::sync::atomic::AtomicU64;
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
+use flotilla_api::{BackupPermission, from_ms};
 use flotilla_backup::{ArchiveWriter, Beginning, FORMAT_VERSION, Meter, Password, Source};
-use flotilla_client::api::{BackupPermission, from_ms};
 use flotilla_client::{Client, ClientError};
 use flotilla_clock::now_ms;
 use flotilla_files::MissingFiles;

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_client::api::{IntegrationRequest, RouteChange, StepChange, from_ms};
-use flotilla_client::settings::without_defaults;
+use flotilla_api::settings::without_defaults;
+use flotilla_api::{IntegrationRequest, RouteChange, StepChange, from_ms};
 use flotilla_openpgp::PublicKey;
 use flotilla_pki::{CertificateInfo, read_certificates};
 use serde_json::{Map, Value, json};

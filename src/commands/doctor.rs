@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Args;
-use flotilla_client::api::{Diagnosis, NodeId};
+use flotilla_api::{Diagnosis, NodeId};
 
 use super::call;
 use crate::cli::{ConnectionArguments, WatchArguments};

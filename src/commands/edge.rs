@@ -6,7 +6,7 @@ use std::str::FromStr;
 
 use anyhow::{Context, Result, ensure};
 use clap::{Args, Subcommand};
-use flotilla_client::api::{IntegrationRequest, Password};
+use flotilla_api::{IntegrationRequest, Password};
 use flotilla_config::{
     EdgeNetwork, EdgePort, EdgeService, EdgeSettings, HostPort, LogFormat, Mismatch, parse_duration,
 };

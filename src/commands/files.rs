@@ -2,8 +2,8 @@
 
 use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
+use flotilla_api::{FileList, FileName, FileQuery, FileView};
 use flotilla_client::Client;
-use flotilla_client::api::{FileList, FileName, FileQuery, FileView};
 use serde::Serialize;
 
 use super::call;

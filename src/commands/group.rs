@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
-use flotilla_client::api::{AccessView, GroupChange, GroupView, SharedFolderView};
+use flotilla_api::{AccessView, GroupChange, GroupView, SharedFolderView};
 
 use super::call;
 use super::partner_access::{AccessArguments, describe, list};

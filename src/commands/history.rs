@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Args;
-use flotilla_client::api::{History, HistoryQuery, NodeHistory, NodeId, Sample};
+use flotilla_api::{History, HistoryQuery, NodeHistory, NodeId, Sample};
 use jiff::{SignedDuration, Timestamp};
 
 use super::call;
@@ -95,7 +95,7 @@ fn line(sample: &Sample) -> [String; 14] {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_client::api::{ProcessSample, QueueStatus, from_ms};
+    use flotilla_api::{ProcessSample, QueueStatus, from_ms};
 
     use super::*;
 

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use anyhow::{Result, bail};
 use clap::{Args, Subcommand, ValueEnum};
-use flotilla_client::api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password, SiteHabits, SiteProbe};
+use flotilla_api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password, SiteHabits, SiteProbe};
 use flotilla_config::{DirectoryKind, DirectorySettings, Mismatch, SignOnSettings};
 
 use super::{call, service, settings};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::Args;
+use flotilla_api::{LogLineView, LogSourceView, NodeId, ServerLog, ServerLogQuery};
 use flotilla_client::Client;
-use flotilla_client::api::{LogLineView, LogSourceView, NodeId, ServerLog, ServerLogQuery};
 use jiff::Timestamp;
 
 use super::call;
@@ -152,7 +152,7 @@ fn complain(nodes: &[LogSourceView], missing: &mut BTreeMap<NodeId, bool>) {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_client::api::LogLevel;
+    use flotilla_api::LogLevel;
     use jiff::Timestamp;
 
     use super::*;

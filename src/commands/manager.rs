@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
+use flotilla_api::{ManagerState, ManagerView, NodeId};
 use flotilla_client::Client;
-use flotilla_client::api::{ManagerState, ManagerView, NodeId};
 
 use super::call;
 use super::member::member_if_named;

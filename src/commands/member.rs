@@ -1,8 +1,8 @@
 //! The member that a command names.
 
 use anyhow::Result;
+use flotilla_api::{NodeId, ServerView};
 use flotilla_client::Client;
-use flotilla_client::api::{NodeId, ServerView};
 
 use super::call;
 use crate::cli::NodeName;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
 use clap::Args;
-use flotilla_client::api::Page;
+use flotilla_api::Page;
 use serde::Serialize;
 
 use super::call;

@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
-use flotilla_client::api::{AccessView, FolderRightsView};
+use flotilla_api::{AccessView, FolderRightsView};
 use flotilla_model::Protocol;
 use jiff::civil::{DateTime, Time};
 use jiff::tz::TimeZone;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use clap::Subcommand;
-use flotilla_client::api::{IntegrationRequest, IntegrationView, Password, Service};
+use flotilla_api::{IntegrationRequest, IntegrationView, Password, Service};
 use flotilla_config::{PgpKeySettings, text};
 use flotilla_model::Integration;
 use flotilla_openpgp::{PrivateKey, PublicKey, is_private_key};

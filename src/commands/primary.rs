@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::{PrimaryView, PromotionView};
+use flotilla_api::{PrimaryView, PromotionView};
 
 use super::call;
 use super::member::member_if_named;

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::QuarantineView;
+use flotilla_api::QuarantineView;
 
 use super::call;
 use crate::cli::ConnectionArguments;

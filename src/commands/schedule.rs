@@ -2,7 +2,7 @@
 
 use anyhow::{Context, Result};
 use clap::{ArgGroup, Args, Subcommand};
-use flotilla_client::api::{Action, Deletions, DryRunRequest, RouteChange, ScheduleView, StepChange};
+use flotilla_api::{Action, Deletions, DryRunRequest, RouteChange, ScheduleView, StepChange};
 use flotilla_model::KindPattern;
 
 use super::route::arguments::StepArguments;

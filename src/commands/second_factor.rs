@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::SecondFactorEnrolment;
+use flotilla_api::SecondFactorEnrolment;
 
 use super::call;
 use crate::cli::ConnectionArguments;

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use clap::Subcommand;
+use flotilla_api::{LeavingView, NodeId, ServerView, ServersImport, ServersPlan};
 use flotilla_client::Client;
-use flotilla_client::api::{LeavingView, NodeId, ServerView, ServersImport, ServersPlan};
 use flotilla_config::servers::{Server, render};
 
 use super::call;
@@ -226,7 +226,7 @@ fn planned(plan: &ServersPlan, dry_run: bool) -> String {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_client::api::from_ms;
+    use flotilla_api::from_ms;
 
     use super::*;
 

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use flotilla_client::Client;
-use flotilla_client::api::{
+use flotilla_api::settings::Settings;
+use flotilla_api::{
     Done, IntegrationPatch, IntegrationRequest, IntegrationView, Password, SecretChanges, SecretPart, Service,
 };
-use flotilla_client::settings::Settings;
+use flotilla_client::Client;
 use flotilla_config::text;
 use flotilla_model::Integration;
 

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::SessionView;
+use flotilla_api::SessionView;
 
 use super::call;
 use crate::cli::{ConnectionArguments, WatchArguments};

@@ -1,7 +1,7 @@
 //! `KEY=VALUE` settings of steps and services, and their help.
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::settings::{FieldKind, Settings};
+use flotilla_api::settings::{FieldKind, Settings};
 use serde_json::{Value, json};
 
 use crate::output::{Format, answer};

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use anyhow::{Result, ensure};
 use clap::{Args, Subcommand};
+use flotilla_api::{Password, SshHostKeyRequest, SshHostKeyView, SshKeyView, SshKeysRequest};
 use flotilla_client::Client;
-use flotilla_client::api::{Password, SshHostKeyRequest, SshHostKeyView, SshKeyView, SshKeysRequest};
 use jiff::Timestamp;
 
 use super::call;

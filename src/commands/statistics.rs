@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Args;
-use flotilla_client::api::{EventCounts, Statistics, StatisticsQuery, TransferStatistics};
+use flotilla_api::{EventCounts, Statistics, StatisticsQuery, TransferStatistics};
 use jiff::Timestamp;
 
 use super::call;

@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use clap::Args;
+use flotilla_api::{ClusterNode, ClusterStatus, FindingLevel, NodeStatus};
 use flotilla_client::Client;
-use flotilla_client::api::{ClusterNode, ClusterStatus, FindingLevel, NodeStatus};
 use serde::Serialize;
 
 use super::{call, queue};

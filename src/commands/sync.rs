@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::{DigestView, NodeId, SyncStatus, SyncView, Verification};
+use flotilla_api::{DigestView, NodeId, SyncStatus, SyncView, Verification};
 
 use super::call;
 use crate::cli::{ConnectionArguments, WatchArguments, exit_codes};

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
+use flotilla_api::{SecretExport, SecretView};
 use flotilla_client::Client;
-use flotilla_client::api::{SecretExport, SecretView};
 use flotilla_node::setup::{export_secret, folder_secret, import_secret};
 
 use super::call;

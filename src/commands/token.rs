@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::{JoinTokenAnswer, JoinTokenRequest};
+use flotilla_api::{JoinTokenAnswer, JoinTokenRequest};
 
 use super::call;
 use crate::cli::{ConnectionArguments, units};

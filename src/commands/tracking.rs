@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::FeedQuery;
+use flotilla_api::FeedQuery;
 use serde_json::Value;
 
 use super::call;

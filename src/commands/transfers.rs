@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::{Args, Subcommand};
-use flotilla_client::api::{Page, TransferQuery, TransferView};
+use flotilla_api::{Page, TransferQuery, TransferView};
 use jiff::Timestamp;
 
 use super::call;

@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use clap::Subcommand;
-use flotilla_client::api::{OlderNode, UpgradeView};
+use flotilla_api::{OlderNode, UpgradeView};
 
 use super::call;
 use crate::cli::{ConnectionArguments, WatchArguments};

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use flotilla_client::api::{AccountView, ClusterStatus, NodeRole, TransferView};
+use flotilla_api::{AccountView, ClusterStatus, NodeRole, TransferView};
 use flotilla_credentials::random_password;
 use flotilla_local_cluster::{LocalCluster, LocalNode, wait_until};
 use serde::{Deserialize, Serialize};
@@ -187,7 +187,7 @@ async fn wait_processed(cluster: &LocalCluster, transfer: u64) -> Result<Transfe
 }
 
 fn rows(cluster: &LocalCluster, status: &ClusterStatus) -> Vec<NodeRow> {
-    let row = |node: &flotilla_client::api::ClusterNode| NodeRow {
+    let row = |node: &flotilla_api::ClusterNode| NodeRow {
         node: node.node.0,
         name: node.name.clone(),
         role: node.role,

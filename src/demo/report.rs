@@ -1,6 +1,6 @@
 //! The demo's report.
 
-use flotilla_client::api::{NodeRole, TransferView};
+use flotilla_api::{NodeRole, TransferView};
 use serde::Serialize;
 
 use crate::output::{bytes, list, or_dash, table};

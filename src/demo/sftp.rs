@@ -6,7 +6,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::PathBuf;
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{SshHostKeyView, SshKeyView};
+use flotilla_api::{SshHostKeyView, SshKeyView};
 use flotilla_local_cluster::{LocalCluster, LocalNode};
 use flotilla_ssh_keys::begin_client_key;
 

@@ -4,7 +4,7 @@ use std::io::IsTerminal;
 use std::time::Duration;
 
 use anyhow::Result;
-use flotilla_client::api::ClusterStatus;
+use flotilla_api::ClusterStatus;
 use flotilla_local_cluster::LocalCluster;
 use indicatif::{ProgressBar, ProgressStyle};
 

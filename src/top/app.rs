@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use flotilla_client::api::Diagnosis;
+use flotilla_api::Diagnosis;
 
 use super::keys::Key;
 use super::picture;

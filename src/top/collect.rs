@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use flotilla_client::api::{ClusterNode, LaneQuery, NodeId, NodeStatus};
+use flotilla_api::{ClusterNode, LaneQuery, NodeId, NodeStatus};
 use flotilla_client::{Client, ClientError};
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinSet;

@@ -3,11 +3,11 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_client::alerts;
-use flotilla_client::api::{
+use flotilla_api::{
     ClusterNode, ClusterStatus, Diagnosis, EventStatistics, Finding, FindingLevel, LaneView, ManagerState, ManagerView,
     NodeId, NodeRole, NodeStatus,
 };
+use flotilla_client::alerts;
 use jiff::Timestamp;
 
 #[derive(Debug, Clone, PartialEq, Eq)]

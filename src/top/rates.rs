@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Instant;
 
-use flotilla_client::api::{GatewayStatus, LaneView, NodeId, NodeStatus};
+use flotilla_api::{GatewayStatus, LaneView, NodeId, NodeStatus};
 
 use super::picture::Picture;
 

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use flotilla_client::api::{ClusterNode, LaneView};
+use flotilla_api::{ClusterNode, LaneView};
 
 use super::picture::Picture;
 use super::rates::Rates;

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{CurrentSession, SecondFactorEnrolment, SecretView};
+use flotilla_api::{CurrentSession, SecondFactorEnrolment, SecretView};
 use flotilla_local_cluster::wait_until;
 use reqwest::{Method, Response, StatusCode};
 use serde_json::{Value, json};

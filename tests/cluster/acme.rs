@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{AcmeCertificateView, NodeId};
+use flotilla_api::{AcmeCertificateView, NodeId};
 use flotilla_local_cluster::wait_until;
 use flotilla_pki::Fingerprint;
 use reqwest::tls::TlsInfo;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::AuditView;
+use flotilla_api::AuditView;
 use flotilla_local_cluster::{NodePorts, wait_until};
 use reqwest::StatusCode;
 use serde_json::Value;

@@ -5,7 +5,7 @@ use std::process::{Command, Output};
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{AuthorityView, CertificateView, NodeStatus, RevocationView};
+use flotilla_api::{AuthorityView, CertificateView, NodeStatus, RevocationView};
 use flotilla_local_cluster::{https_client, tls_client_config, wait_until};
 use flotilla_pki::Fingerprint;
 use reqwest::tls::TlsInfo;

@@ -6,7 +6,7 @@ use std::process::Output;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::BASE_PATH;
+use flotilla_api::BASE_PATH;
 use flotilla_local_cluster::wait_until;
 use flotilla_pki::{
     Alias, Authority, AuthorityParameters, IssueParameters, KeyAlgorithm, TrustStore, shown_client_config,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{ClusterStatus, EventStatistics, NodeRole, NodeStatus, Page, TransferView};
+use flotilla_api::{ClusterStatus, EventStatistics, NodeRole, NodeStatus, Page, TransferView};
 use flotilla_local_cluster::{LocalCluster, Namespaces, Place, free_base_port, wait_until};
 use reqwest::{Response, StatusCode};
 use serde::de::DeserializeOwned;

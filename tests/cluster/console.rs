@@ -22,7 +22,7 @@ mod without_mouse;
 mod work;
 
 use anyhow::{Result, ensure};
-use flotilla_client::api::NodeRole;
+use flotilla_api::NodeRole;
 use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 

@@ -1,7 +1,7 @@
 //! A delegate, on the command line and in the console of real nodes.
 
 use anyhow::{Result, ensure};
-use flotilla_client::api::{AccountView, EventView, Page, TransferView};
+use flotilla_api::{AccountView, EventView, Page, TransferView};
 use serde::de::DeserializeOwned;
 
 use crate::browser::Browser;

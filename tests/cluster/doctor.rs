@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::{Command, Output};
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{Diagnosis, FindingLevel};
+use flotilla_api::{Diagnosis, FindingLevel};
 use flotilla_local_cluster::{NodePorts, wait_until};
 
 use crate::common::{DEADLINE, Scene, binary};

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use flotilla_client::api::NodeRole;
+use flotilla_api::NodeRole;
 use flotilla_local_cluster::wait_until;
 use parking_lot::Mutex;
 use reqwest::StatusCode;

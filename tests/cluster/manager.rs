@@ -1,7 +1,7 @@
 //! Stopping and starting Transaction Managers, and the cluster's modes.
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{ManagerState, ManagerView};
+use flotilla_api::{ManagerState, ManagerView};
 use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 

@@ -1,7 +1,7 @@
 //! An operator's work with parameters: importing them from a file atomically, and reverting them.
 
 use anyhow::{Context, Result};
-use flotilla_client::api::ParameterView;
+use flotilla_api::ParameterView;
 
 use crate::common::Scene;
 

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{CertificateStatus, CertificateView, PortCertificate};
+use flotilla_api::{CertificateStatus, CertificateView, PortCertificate};
 use flotilla_local_cluster::{tls_client_config, wait_until};
 use flotilla_pki::{Authority, AuthorityParameters, Fingerprint, IssueParameters, KeyAlgorithm};
 use reqwest::StatusCode;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{HandOverAnswer, PrimaryView};
+use flotilla_api::{HandOverAnswer, PrimaryView};
 use flotilla_local_cluster::wait_until;
 
 use crate::common::{DEADLINE, Scene};

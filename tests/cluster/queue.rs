@@ -1,7 +1,7 @@
 //! Operating the queue: dead letters, lanes, steps with an unknown outcome, and events whose nodes die.
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{EventView, LaneView, Page, TransferView};
+use flotilla_api::{EventView, LaneView, Page, TransferView};
 use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 use serde_json::Value;

@@ -1,7 +1,7 @@
 //! The REST API's guarantees to scripts when a node dies: repeated requests, conditional requests, live changes.
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{BASE_PATH, Change, ChangeKind};
+use flotilla_api::{BASE_PATH, Change, ChangeKind};
 use flotilla_local_cluster::wait_until;
 use reqwest::header::HeaderValue;
 use reqwest::{Method, RequestBuilder, Response, StatusCode};

@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::Verification;
+use flotilla_api::Verification;
 use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 

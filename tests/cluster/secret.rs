@@ -5,7 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::SecretView;
+use flotilla_api::SecretView;
 use flotilla_local_cluster::wait_until;
 
 use crate::common::{DEADLINE, Scene, flotilla};

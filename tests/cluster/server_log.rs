@@ -1,7 +1,7 @@
 //! The logs of all nodes, read through any of them.
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{BASE_PATH, LogLevel, LogLineView, LogSourceView, ServerLog};
+use flotilla_api::{BASE_PATH, LogLevel, LogLineView, LogSourceView, ServerLog};
 use flotilla_local_cluster::wait_until;
 use reqwest::Response;
 

@@ -1,7 +1,7 @@
 //! The `servers` list: growing and shrinking a cluster under load, replacing a dead node, and refused changes.
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{FileList, ServerView};
+use flotilla_api::{FileList, ServerView};
 use flotilla_local_cluster::wait_until;
 
 use crate::common::{DEADLINE, Scene};

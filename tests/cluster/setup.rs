@@ -3,7 +3,7 @@
 use std::process::{Command, Output};
 
 use anyhow::{Result, ensure};
-use flotilla_client::api::CertificateView;
+use flotilla_api::CertificateView;
 use flotilla_local_cluster::NodePorts;
 use flotilla_pki::ClusterSecret;
 use serde_json::Value;

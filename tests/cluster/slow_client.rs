@@ -4,7 +4,7 @@ use std::io::Error;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::ServerLog;
+use flotilla_api::ServerLog;
 use flotilla_local_cluster::wait_until;
 use futures::{StreamExt, stream};
 use reqwest::{Body, StatusCode};

@@ -1,7 +1,7 @@
 //! Statistics: traffic per account, as reported by any node, and the history of each node.
 
 use anyhow::{Result, ensure};
-use flotilla_client::api::{History, Statistics};
+use flotilla_api::{History, Statistics};
 use flotilla_local_cluster::wait_until;
 
 use crate::common::{DEADLINE, Scene};
@@ -54,8 +54,7 @@ async fn any_node_reports_the_last_hour_of_every_node() -> Result<()> {
     scene.ended(0, transfer).await?;
     let found = wait_until("all nodes have seen the upload", DEADLINE, async || {
         let found = history(&scene, 2, &[]).await?;
-        let has_seen =
-            |one: &flotilla_client::api::NodeHistory| one.samples.iter().any(|sample| sample.completed_per_s > 0.0);
+        let has_seen = |one: &flotilla_api::NodeHistory| one.samples.iter().any(|sample| sample.completed_per_s > 0.0);
         Ok((found.nodes.len() == 3 && found.nodes.iter().all(has_seen)).then_some(found))
     })
     .await?;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{Diagnosis, Repaired, SyncStatus, Verification};
+use flotilla_api::{Diagnosis, Repaired, SyncStatus, Verification};
 use flotilla_local_cluster::wait_until;
 use flotilla_model::{Command, State};
 

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{EventView, Page, TransferView};
+use flotilla_api::{EventView, Page, TransferView};
 use flotilla_local_cluster::wait_until;
 use flotilla_model::NodeId;
 use opentelemetry_proto::tonic::trace::v1::status::StatusCode;

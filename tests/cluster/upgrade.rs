@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::UpgradeView;
+use flotilla_api::UpgradeView;
 use flotilla_local_cluster::{Layout, LocalCluster, NodePorts, free_base_port, wait_until};
 use reqwest::{StatusCode, header};
 

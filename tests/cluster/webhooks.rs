@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{Diagnosis, EventView, Finding, FindingLevel, LogLineView, Page, ServerLog, TransferView};
+use flotilla_api::{Diagnosis, EventView, Finding, FindingLevel, LogLineView, Page, ServerLog, TransferView};
 use flotilla_local_cluster::wait_until;
 use flotilla_pki::{
     Authority, AuthorityParameters, Credentials, CredentialsHandle, CredentialsParts, IssueParameters, KeyAlgorithm,

@@ -1,7 +1,7 @@
 //! Two full nodes and a witness: the cluster keeps working when one of the full nodes is lost.
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{ManagerState, ManagerView, NodeRole};
+use flotilla_api::{ManagerState, ManagerView, NodeRole};
 use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 

@@ -12,7 +12,7 @@ use flotilla_actors::gmp::PoolStatus;
 use flotilla_actors::ports::{LinkLevel, LinkView, MeshLinks};
 use flotilla_actors::supervision::{ActorState, Observer, Supervisor};
 use flotilla_actors::ticker::TickerStatus;
-use flotilla_client::api::{
+use flotilla_api::{
     ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GatewayStatus, GmpStatus,
     LinkStatus, NodeRole, NodeStatus, PortCertificate, ReadyStatus, from_ms,
 };

@@ -5,7 +5,7 @@
 use std::time::{Duration, Instant};
 
 use flotilla_actors::ports::CpuLoad;
-use flotilla_client::api::ProcessStatus;
+use flotilla_api::ProcessStatus;
 use parking_lot::Mutex;
 use rustix::time::{ClockId, clock_gettime};
 

@@ -5,8 +5,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use flotilla_api::EventStatistics;
 use flotilla_client::Client;
-use flotilla_client::api::EventStatistics;
 use flotilla_local_cluster::{wait_closely, wait_until};
 
 use crate::bed::{ACCOUNT, Bed};

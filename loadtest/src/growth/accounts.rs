@@ -1,7 +1,7 @@
 //! Creates a large number of accounts.
 
 use anyhow::Result;
-use flotilla_client::api::AccountChange;
+use flotilla_api::AccountChange;
 use flotilla_credentials::{Limits, Passwords};
 
 use super::shares::share_out;

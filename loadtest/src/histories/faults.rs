@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
-use flotilla_client::api::NodeRole;
+use flotilla_api::NodeRole;
 use flotilla_local_cluster::wait_until;
 use rand::seq::SliceRandom;
 use rand::{Rng, SeedableRng};

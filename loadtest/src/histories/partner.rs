@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use flotilla_client::api::AccountChange;
+use flotilla_api::AccountChange;
 use parking_lot::Mutex;
 
 use super::clients::{Answer, Client, Failure, Way};

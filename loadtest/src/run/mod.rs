@@ -27,8 +27,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use flotilla_api::EventStatistics;
 use flotilla_client::Client;
-use flotilla_client::api::EventStatistics;
 use futures::future::join_all;
 use tokio::sync::watch;
 use tokio::task::JoinSet;

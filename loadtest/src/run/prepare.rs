@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{AccountChange, RouteChange, StepChange};
+use flotilla_api::{AccountChange, RouteChange, StepChange};
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::client::{EVENT_KIND, LoadClient};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
-use flotilla_client::api::NodeRole;
+use flotilla_api::NodeRole;
 use flotilla_client::{Client, Login};
 use flotilla_local_cluster::{LocalCluster, Place, free_base_port, tls_client_config, wait_until};
 use tokio::sync::watch;

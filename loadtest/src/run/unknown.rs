@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use anyhow::Result;
-use flotilla_client::api::{EventQuery, Resolution};
+use flotilla_api::{EventQuery, Resolution};
 
 use super::client::LoadClient;
 use super::target::Target;

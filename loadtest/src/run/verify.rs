@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::Result;
+use flotilla_api::EventStatistics;
 use flotilla_client::Client;
-use flotilla_client::api::EventStatistics;
 use futures::{StreamExt, stream};
 
 use super::client::LoadClient;

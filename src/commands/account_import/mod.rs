@@ -18,7 +18,7 @@ use std::path::PathBuf;
 
 use anyhow::{Result, bail, ensure};
 use clap::Args;
-use flotilla_client::api::{AccountImport, AccountToImport, ImportResult, ImportedAccount};
+use flotilla_api::{AccountImport, AccountToImport, ImportResult, ImportedAccount};
 use flotilla_client::{Client, ClientError};
 use flotilla_credentials::{Limits, Passwords, random_password};
 use tokio::task::JoinSet;

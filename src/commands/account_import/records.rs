@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_client::api::AccountChange;
+use flotilla_api::AccountChange;
 use flotilla_credentials::{check_hash, check_password};
 use flotilla_model::AccountName;
 use flotilla_ssh_keys::{network, parse_authorized_keys};

@@ -1,6 +1,6 @@
 //! The output of an import or its dry run.
 
-use flotilla_client::api::{AccessView, ImportResult, ImportedAccount, LoginState};
+use flotilla_api::{AccessView, ImportResult, ImportedAccount, LoginState};
 use serde::Serialize;
 
 use super::records::Record;

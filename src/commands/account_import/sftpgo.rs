@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_client::api::{AccountChange, FolderRightsView};
+use flotilla_api::{AccountChange, FolderRightsView};
 use flotilla_model::{Protocol, Right};
 use jiff::Timestamp;
 use serde::Deserialize;

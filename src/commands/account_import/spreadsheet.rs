@@ -1,6 +1,6 @@
 //! Reads accounts from a CSV table as saved by a spreadsheet.
 
-use flotilla_client::api::{AccountChange, FolderRightsView};
+use flotilla_api::{AccountChange, FolderRightsView};
 use flotilla_config::parse_size;
 
 use super::cells::{self, Row};

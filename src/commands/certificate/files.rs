@@ -6,7 +6,7 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{Hidden, Password};
+use flotilla_api::{Hidden, Password};
 use flotilla_pki::CERTIFICATES_MAX_BYTES;
 use zeroize::Zeroizing;
 

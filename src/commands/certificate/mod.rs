@@ -8,7 +8,7 @@ mod views;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{
+use flotilla_api::{
     CertificateView, ExportCertificate, ExportFormat, ExportedCertificate, GenerateCertificate, ImportCertificate,
     ImportReply, RequestCertificate, RevokeCertificate,
 };
@@ -114,11 +114,11 @@ fn import_password(
     (file, contents): (&Path, &[u8]),
     password: &PasswordArguments,
     no_password: bool,
-) -> Result<Option<flotilla_client::api::Password>> {
+) -> Result<Option<flotilla_api::Password>> {
     if no_password {
         // PKCS#12 always has a password. Some CAs and tools leave it empty.
         let is_pem = contents.windows(10).any(|window| window == b"-----BEGIN");
-        return Ok((!is_pem).then(|| flotilla_client::api::Password::new("")));
+        return Ok((!is_pem).then(|| flotilla_api::Password::new("")));
     }
     if let Some(file) = &password.file_password {
         return files::password_in(file).map(Some);

@@ -1,11 +1,11 @@
 //! One interface to both certificate locations: the nodes of a cluster, and the folder of a stopped node.
 
 use anyhow::Result;
-use flotilla_client::Client;
-use flotilla_client::api::{
+use flotilla_api::{
     AuthorityView, CertificateView, ExportCertificate, ExportedCertificate, GenerateAuthority, GenerateCertificate,
     ImportCertificate, ImportReply, NodeId, RenewAuthority, RequestCertificate, RequestView,
 };
+use flotilla_client::Client;
 use flotilla_node::setup::FolderPki;
 use flotilla_rest::nodes::{NodeProblem, PkiAnswer, PkiRequest};
 

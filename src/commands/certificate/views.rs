@@ -1,6 +1,6 @@
 //! Human-readable output for certificates.
 
-use flotilla_client::api::{CertificateView, RequestView, RevocationView};
+use flotilla_api::{CertificateView, RequestView, RevocationView};
 use flotilla_config::parameters::TlsPort;
 
 use crate::output::{list, or_dash, table};

@@ -1,8 +1,8 @@
 //! The history of a parameter, and rollback to an earlier value.
 
 use anyhow::Result;
+use flotilla_api::{NodeId, ParameterVersionView};
 use flotilla_client::Client;
-use flotilla_client::api::{NodeId, ParameterVersionView};
 
 use super::{Change, set};
 use crate::commands::call;

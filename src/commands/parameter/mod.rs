@@ -5,8 +5,8 @@ mod history;
 mod transfer;
 
 use anyhow::Result;
+use flotilla_api::{Done, NodeId, ParameterView};
 use flotilla_client::Client;
-use flotilla_client::api::{Done, NodeId, ParameterView};
 
 use super::call;
 use crate::commands::parameter::arguments::ParameterCommand;

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{CHANGED_EVENTS_MAX, EventView, EventsChanged, RefusedEvent, Resolution, StepChange};
+use flotilla_api::{CHANGED_EVENTS_MAX, EventView, EventsChanged, RefusedEvent, Resolution, StepChange};
 use flotilla_client::{Client, ClientError};
 use indicatif::{ProgressBar, ProgressStyle};
 use serde::Serialize;

@@ -1,6 +1,6 @@
 //! `flotilla queue causes`
 
-use flotilla_client::api::{CauseView, Page};
+use flotilla_api::{CauseView, Page};
 
 use crate::output::{or_dash, table};
 

@@ -3,8 +3,8 @@
 use std::cmp::Reverse;
 
 use anyhow::Result;
+use flotilla_api::{LaneQuery, LaneView};
 use flotilla_client::Client;
-use flotilla_client::api::{LaneQuery, LaneView};
 use serde::Serialize;
 
 use super::call;

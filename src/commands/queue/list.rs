@@ -1,8 +1,8 @@
 //! `flotilla queue list`
 
 use anyhow::Result;
+use flotilla_api::{EventQuery, EventView, Page};
 use flotilla_client::Client;
-use flotilla_client::api::{EventQuery, EventView, Page};
 
 use super::call;
 use crate::output::{or_dash, table};

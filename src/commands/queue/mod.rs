@@ -17,7 +17,7 @@ mod show;
 mod stats;
 
 use anyhow::Result;
-use flotilla_client::api::{LaneChange, Resolution};
+use flotilla_api::{LaneChange, Resolution};
 
 use super::route::read_steps;
 use super::{call, route};

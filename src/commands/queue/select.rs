@@ -1,8 +1,8 @@
 //! Selects the events that a command applies to.
 
 use anyhow::Result;
+use flotilla_api::{EventQuery, from_ms};
 use flotilla_client::Client;
-use flotilla_client::api::{EventQuery, from_ms};
 
 use super::call;
 use crate::commands::queue::arguments::FilterArguments;

@@ -1,6 +1,6 @@
 //! `flotilla queue show`
 
-use flotilla_client::api::{EventView, StepRunView};
+use flotilla_api::{EventView, StepRunView};
 use flotilla_client::json_text::lay_out;
 
 use super::route::steps_table;

@@ -1,6 +1,6 @@
 //! `flotilla queue stats`
 
-use flotilla_client::api::{EventStatistics, RoomStatus};
+use flotilla_api::{EventStatistics, RoomStatus};
 
 use crate::output::bytes;
 

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
+use flotilla_api::settings::without_defaults;
+use flotilla_api::{IntegrationRequest, IntegrationView, RouteChange, Service, StepChange};
 use flotilla_client::Client;
-use flotilla_client::api::{IntegrationRequest, IntegrationView, RouteChange, Service, StepChange};
-use flotilla_client::settings::without_defaults;
 use flotilla_model::KindPattern;
 use serde::{Deserialize, Serialize};
 

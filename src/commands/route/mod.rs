@@ -7,8 +7,8 @@ mod protected;
 use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
+use flotilla_api::{Action, Deletions, DryRun, DryRunRequest, RouteChange, RouteView, StepChange, StepView};
 use flotilla_client::Client;
-use flotilla_client::api::{Action, Deletions, DryRun, DryRunRequest, RouteChange, RouteView, StepChange, StepView};
 use flotilla_model::{EventId, KindPattern, TransferId};
 use flotilla_pki::ReceiverAuthorities;
 
@@ -92,7 +92,7 @@ pub(super) async fn set(
     account: &str,
     kind: &str,
     change: RouteChange,
-) -> Result<(flotilla_client::api::Done, Option<Deletions>)> {
+) -> Result<(flotilla_api::Done, Option<Deletions>)> {
     let RouteChange { mut steps, lane, priority } = change;
     let former = former_steps(client, account, kind, &steps).await?;
     keep_known_keys(&former, &mut steps);

@@ -3,7 +3,7 @@
 //! They decide who receives the files, and they differ between a test cluster and production.
 
 use anyhow::Result;
-use flotilla_client::api::{IntegrationRequest, Service};
+use flotilla_api::{IntegrationRequest, Service};
 use flotilla_openpgp::PublicKey;
 use serde_json::json;
 

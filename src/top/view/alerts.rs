@@ -1,6 +1,6 @@
 //! The pane of alerts that need an operator's attention.
 
-use flotilla_client::api::FindingLevel;
+use flotilla_api::FindingLevel;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::style::Style;

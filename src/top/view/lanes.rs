@@ -1,6 +1,6 @@
 //! The lanes that have events or are paused.
 
-use flotilla_client::api::LaneView;
+use flotilla_api::LaneView;
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::style::Style;

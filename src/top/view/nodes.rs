@@ -1,6 +1,6 @@
 //! The nodes.
 
-use flotilla_client::api::{ClusterNode, NodeRole};
+use flotilla_api::{ClusterNode, NodeRole};
 use ratatui::Frame;
 use ratatui::layout::Rect;
 use ratatui::style::{Modifier, Style};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use flotilla_client::api::{
+use flotilla_api::{
     CertificateStatus, ClusterNode, ClusterStatus, ConsensusStatus, Diagnosis, EventStatistics, FilesStatus, Finding,
     FindingLevel, GatewayStatus, GmpStatus, LaneView, LinkStatus, NodeId, NodeRole, NodeStatus, ProcessStatus,
     QueueStatus, RoomStatus, from_ms,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::ScheduleView;
+use flotilla_api::ScheduleView;
 use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::{moto::Moto, nginx::Nginx, sshd::Sshd};
 

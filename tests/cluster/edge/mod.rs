@@ -8,7 +8,7 @@ use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{ActivityView, Page};
+use flotilla_api::{ActivityView, Page};
 use flotilla_local_cluster::{Namespaces, free_base_port, wait_until};
 use serde_json::Value;
 use tempfile::TempDir;

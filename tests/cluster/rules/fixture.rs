@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::FileList;
+use flotilla_api::FileList;
 use flotilla_local_cluster::{LocalNode, tls_client_config};
 use flotilla_model::Right;
 use reqwest::Method;

@@ -5,7 +5,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::TransferView;
+use flotilla_api::TransferView;
 use flotilla_local_cluster::wait_until;
 use tempfile::TempDir;
 use tokio::io::AsyncWriteExt;

@@ -3,7 +3,7 @@
 use std::process::Stdio;
 
 use anyhow::{Context, Result};
-use flotilla_client::api::{ActivityView, Page};
+use flotilla_api::{ActivityView, Page};
 use flotilla_clock::machine_ms;
 use flotilla_local_cluster::wait_until;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

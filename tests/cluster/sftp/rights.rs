@@ -1,7 +1,7 @@
 //! Partner rights, networks and expiry, which work the same over SFTP and HTTPS.
 
 use anyhow::Result;
-use flotilla_client::api::{ActivityView, Page};
+use flotilla_api::{ActivityView, Page};
 use flotilla_local_cluster::wait_until;
 use reqwest::{Method, StatusCode};
 

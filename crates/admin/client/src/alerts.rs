@@ -6,7 +6,9 @@ use std::collections::BTreeMap;
 use flotilla_model::Integration;
 use jiff::Timestamp;
 
-use crate::api::{ClusterNode, ClusterStatus, Finding, FindingLevel, IntegrationProblem, NodeRole, NodeStatus, to_ms};
+use flotilla_api::{
+    ClusterNode, ClusterStatus, Finding, FindingLevel, IntegrationProblem, NodeRole, NodeStatus, to_ms,
+};
 
 /// The number of log entries by which a node may lag before it triggers an alert.
 const LAG_ENTRIES_MAX: u64 = 10_000;
@@ -276,7 +278,7 @@ mod tests {
     use flotilla_model::NodeId;
 
     use super::*;
-    use crate::api::{LinkStatus, QueueStatus, RoomStatus, from_ms};
+    use flotilla_api::{LinkStatus, QueueStatus, RoomStatus, from_ms};
 
     fn node(id: u64, name: &str) -> ClusterNode {
         ClusterNode {

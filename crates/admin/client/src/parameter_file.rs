@@ -18,7 +18,7 @@ use flotilla_model::NodeId;
 use serde::Serialize;
 use toml::Value;
 
-use crate::api::{BulkParameterChange, ParameterView};
+use flotilla_api::{BulkParameterChange, ParameterView};
 
 /// Values by name.
 type Values = BTreeMap<String, String>;

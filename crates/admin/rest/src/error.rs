@@ -3,7 +3,7 @@
 use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderValue};
 use actix_web::{HttpResponse, ResponseError};
-use flotilla_client::api::Problem;
+use flotilla_api::Problem;
 use flotilla_config::parameters::ParameterError;
 use flotilla_credentials::CredentialError;
 use flotilla_model::Rejection;
@@ -165,8 +165,8 @@ fn code_of(rejection: &Rejection) -> Code {
     }
 }
 
-impl From<flotilla_client::settings::SettingError> for ApiError {
-    fn from(error: flotilla_client::settings::SettingError) -> Self {
+impl From<flotilla_api::settings::SettingError> for ApiError {
+    fn from(error: flotilla_api::settings::SettingError) -> Self {
         Self::invalid(error.field, error.message)
     }
 }

@@ -1,6 +1,6 @@
 //! Collects performance samples from all nodes concurrently.
 
-use flotilla_client::api::{History, NodeHistory, SAMPLE_EVERY_MS, Sample, to_ms};
+use flotilla_api::{History, NodeHistory, SAMPLE_EVERY_MS, Sample, to_ms};
 use flotilla_model::NodeId;
 use futures::future::join_all;
 

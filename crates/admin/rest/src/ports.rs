@@ -6,7 +6,7 @@ use std::pin::Pin;
 
 use actix_web::web::Bytes;
 use async_trait::async_trait;
-use flotilla_client::api::{LinkStatus, NodeRole, NodeStatus, ReadyStatus};
+use flotilla_api::{LinkStatus, NodeRole, NodeStatus, ReadyStatus};
 use flotilla_model::{BlobId, NodeId, Sha256};
 use futures::Stream;
 use prometheus_client::registry::Registry;

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use flotilla_client::api::NodeStatus;
+use flotilla_api::NodeStatus;
 use flotilla_model::NodeId;
 use futures::future::join_all;
 use parking_lot::Mutex;

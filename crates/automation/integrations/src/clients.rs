@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
-use flotilla_client::api::{SecretPart, Service};
+use flotilla_api::{SecretPart, Service};
 use flotilla_ldap::HealthOfAll;
 use flotilla_mail::Mailer;
 use flotilla_model::{AccountName, Integration, NodeId};

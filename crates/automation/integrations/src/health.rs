@@ -6,7 +6,7 @@ use std::error::Error;
 use std::fmt::Display;
 use std::time::{Duration, Instant};
 
-use flotilla_client::api::{Service, from_ms};
+use flotilla_api::{Service, from_ms};
 use flotilla_clock::now_ms;
 use flotilla_ldap::{Check, Health};
 use flotilla_model::{AccountName, Feature, Integration};

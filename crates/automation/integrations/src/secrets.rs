@@ -5,8 +5,8 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_client::api::{Password, SecretChanges, SecretPart, Service, from_ms};
-use flotilla_client::settings::SettingError;
+use flotilla_api::settings::SettingError;
+use flotilla_api::{Password, SecretChanges, SecretPart, Service, from_ms};
 use flotilla_ldap::secret_context;
 use flotilla_model::{AccountName, Integration};
 use flotilla_pki::{ClientIdentity, ClientIdentityError, Purpose, SecretSet};

@@ -1,8 +1,8 @@
 //! Validates service settings before they are stored, and describes them for display.
 
-use flotilla_client::api::{Action, Service, from_ms};
-use flotilla_client::settings::SettingError;
-use flotilla_client::stored_times::check_months;
+use flotilla_api::settings::SettingError;
+use flotilla_api::stored_times::check_months;
+use flotilla_api::{Action, Service, from_ms};
 use flotilla_clock::now_ms;
 use flotilla_model::{AccountName, Feature, Integration, State};
 use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};

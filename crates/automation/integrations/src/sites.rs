@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_client::api::{Service, SiteHabits, from_ms};
+use flotilla_api::{Service, SiteHabits, from_ms};
 use flotilla_clock::now_ms;
 use flotilla_model::{AccountName, Command, Feature, Integration, Rejection, SiteNews, SiteState};
 use flotilla_replicated_log::ProposalError;

@@ -1,8 +1,8 @@
 //! Validates steps when a route is set, so that mistakes surface before the first file arrives.
 
-use flotilla_client::api::{Action, OnFailureStep, ScanStep, Service, WhenStep};
-use flotilla_client::settings::{SettingError, without_defaults};
-use flotilla_client::stored_times::{check_months, read_stored};
+use flotilla_api::settings::{SettingError, without_defaults};
+use flotilla_api::stored_times::{check_months, read_stored};
+use flotilla_api::{Action, OnFailureStep, ScanStep, Service, WhenStep};
 use flotilla_model::{
     AccountName, ActionKind, BlobId, Feature, FilePath, FileSubject, Integration, KindPattern, RUN_FILES_MAX, Release,
     Selector, Sha256, State, Step, TimeWindow, TransferId, WorkFile,

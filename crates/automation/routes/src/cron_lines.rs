@@ -2,8 +2,8 @@
 //!
 //! An earlier release accepted ambiguous lines. Their schedules keep their times, and can still be paused and edited.
 
-use flotilla_client::api::{Action, ScheduleStep};
-use flotilla_client::settings::SettingError;
+use flotilla_api::settings::SettingError;
+use flotilla_api::{Action, ScheduleStep};
 use flotilla_model::{Feature, Release, Step};
 use flotilla_timetable::{CronAmbiguity, Holidays, Timetable};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_client::api::{Action, Deletions};
+use flotilla_api::{Action, Deletions};
 use flotilla_model::{AccountName, State, Step};
 
 use crate::{Plan, action_of};

@@ -1,7 +1,7 @@
 //! The settings of `fetch` that name files and folders at the site: markers, and the folder for fetched files.
 
-use flotilla_client::api::FetchStep;
-use flotilla_client::settings::SettingError;
+use flotilla_api::FetchStep;
+use flotilla_api::settings::SettingError;
 
 const PLACEHOLDERS: [&str; 2] = ["{name}", "{stem}"];
 

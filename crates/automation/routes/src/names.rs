@@ -1,6 +1,6 @@
 //! Where the results of a step go.
 
-use flotilla_client::api::{Action, CompressionFormat};
+use flotilla_api::{Action, CompressionFormat};
 use flotilla_model::FilePath;
 
 use crate::Placeholders;

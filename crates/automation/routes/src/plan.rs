@@ -1,6 +1,6 @@
 //! The dry run of actions: which files each would work on, and under which names.
 
-use flotilla_client::api::Action;
+use flotilla_api::Action;
 use flotilla_model::{AccountName, FileSubject, State, WorkFile};
 
 use crate::{Naming, Placeholders, Selection, awaited, selected};

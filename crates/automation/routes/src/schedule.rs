@@ -1,7 +1,7 @@
 //! When a schedule runs, and how missed runs are handled.
 
-use flotilla_client::api::{Action, MissedRuns, ScheduleStep, Service};
-use flotilla_client::settings::SettingError;
+use flotilla_api::settings::SettingError;
+use flotilla_api::{Action, MissedRuns, ScheduleStep, Service};
 use flotilla_model::{AccountName, Firing, Route, State, Step};
 use flotilla_timetable::{Holidays, Timetable, Zone};
 

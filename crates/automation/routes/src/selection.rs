@@ -3,7 +3,7 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_client::api::{SelectStep, WaitForStep};
+use flotilla_api::{SelectStep, WaitForStep};
 use flotilla_model::{AccountName, BlobId, Entry, FilePath, FileRecord, State, WorkFile, matches_pattern};
 
 use crate::Placeholders;

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, ensure};
 use async_trait::async_trait;
 use flotilla_actors::ports::{ProposalError, ReplicatedLog};
-use flotilla_client::api::Service;
+use flotilla_api::Service;
 use flotilla_clock::now_ms;
 use flotilla_config::StoreSettings;
 use flotilla_files::{ChunkStream, ObjectSource, StreamError};

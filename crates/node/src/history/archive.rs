@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use flotilla_client::api::{ProcessSample, QueueStatus, Sample, to_ms};
+use flotilla_api::{ProcessSample, QueueStatus, Sample, to_ms};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
@@ -125,7 +125,7 @@ fn mean(samples: &[Sample]) -> Option<Sample> {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_client::api::from_ms;
+    use flotilla_api::from_ms;
 
     use super::*;
 

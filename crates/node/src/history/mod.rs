@@ -10,7 +10,7 @@ mod ring;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_client::api::{SAMPLE_EVERY_MS, Sample};
+use flotilla_api::{SAMPLE_EVERY_MS, Sample};
 use flotilla_clock::now_ms;
 use flotilla_rest::NodeFacts;
 use tokio::time::{MissedTickBehavior, interval};

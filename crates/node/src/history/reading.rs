@@ -1,6 +1,6 @@
 //! A reading of the node's counters and gauges at one instant, and the sample computed for the interval between two readings. Pure.
 
-use flotilla_client::api::{
+use flotilla_api::{
     FilesStatus, GatewayStatus, MachineSample, NodeStatus, ProcessSample, ProcessStatus, QueueStatus, Sample, from_ms,
 };
 use flotilla_model::State;

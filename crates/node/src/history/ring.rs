@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use flotilla_client::api::{SAMPLE_EVERY_MS, Sample, to_ms};
+use flotilla_api::{SAMPLE_EVERY_MS, Sample, to_ms};
 use parking_lot::Mutex;
 
 /// One hour of samples: about 60 KiB in memory, or 150 KiB of JSON between nodes. The oldest sample is dropped first.
@@ -29,7 +29,7 @@ impl Ring {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_client::api::{QueueStatus, from_ms};
+    use flotilla_api::{QueueStatus, from_ms};
 
     use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flotilla_client::api::IntegrationProblem;
+use flotilla_api::IntegrationProblem;
 use flotilla_edge::Edges;
 use flotilla_integrations::Services;
 use flotilla_ldap::{Directories, Health};

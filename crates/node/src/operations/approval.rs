@@ -1,7 +1,7 @@
 //! Checks whether a certificate may replace one that this node presents. The other nodes must accept it, and operators must keep their
 //! access.
 
-use flotilla_client::api::RenewAuthority;
+use flotilla_api::RenewAuthority;
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::NodeId;
 use flotilla_pki::{Credentials, CredentialsParts, Fingerprint, HttpsChain, KeyAlgorithm, LocalCertificate};

@@ -1,6 +1,6 @@
 //! The last lines of this node's log.
 
-use flotilla_client::api::LogLevel;
+use flotilla_api::LogLevel;
 use flotilla_rest::nodes::{LogLines, LogRequest, NodeAnswer, NodeLogLine};
 use flotilla_telemetry::{LogLine, LogSpan};
 use tracing::Level;

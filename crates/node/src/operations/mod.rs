@@ -13,7 +13,7 @@ use std::sync::Arc;
 use flotilla_actors::config_sync::ConfigSyncStatus;
 use flotilla_actors::gmp::PoolStatus;
 use flotilla_actors::supervision::Observer;
-use flotilla_client::api::IntegrationCheck;
+use flotilla_api::IntegrationCheck;
 use flotilla_consensus::Consensus;
 use flotilla_edge::Edges;
 use flotilla_files::DiskProbe;
@@ -107,7 +107,7 @@ impl Operations {
             let took_ms = started.elapsed().as_millis() as u64;
             return NodeAnswer::IntegrationTested { checks: vec![check(row.urls.join(" "), result, took_ms)] };
         }
-        let service = state.integrations.get(name).filter(|row| flotilla_client::api::Service::of(row).is_some());
+        let service = state.integrations.get(name).filter(|row| flotilla_api::Service::of(row).is_some());
         let checks = match (service, self.directories.named(name)) {
             (Some(row), _) => self.services.test(name, row).await,
             (None, Ok(directory)) => directory.test().await,

@@ -1,7 +1,7 @@
 //! Adds a node to a cluster. The node presents its token and its CA to a member, and receives its id, the cluster secret and the other
 //! nodes' CAs.
 
-use flotilla_client::api::JoinRequest;
+use flotilla_api::JoinRequest;
 use flotilla_client::{Client, ClientError, LocalToken, LocalTokenError, Login};
 use flotilla_model::{MemberRole, NodeId};
 use flotilla_pki::{Store, StoreError, pinned_client_config, trusting_client_config};

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use flotilla_actors::ports::{
     CredentialReport, CredentialStore, OwnAuthority, StoredCertificate, StoredCredentials, Trust,
 };
-use flotilla_client::api::{ExportCertificate, ExportFormat};
+use flotilla_api::{ExportCertificate, ExportFormat};
 use flotilla_clock::machine_ms;
 use flotilla_mesh::Mesh;
 use flotilla_model::{Authority as AuthorityRow, CertificateRecord, NodeId};

@@ -35,7 +35,7 @@ impl NodeOperations for AnyNode {
 pub(super) async fn ask_other(mesh: &Mesh, node: NodeId, request: &NodeRequest) -> Result<NodeAnswer, NodeProblem> {
     let body = encode_json(request).map_err(|error| NodeProblem::internal(error.to_string()))?;
     let deadline = if matches!(request, NodeRequest::TestIntegration { .. }) {
-        flotilla_client::api::IntegrationCheck::DEADLINE
+        flotilla_api::IntegrationCheck::DEADLINE
     } else {
         DEADLINE
     };

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
+use flotilla_api::{ClusterStatus, NodeId};
 use flotilla_client::Client;
-use flotilla_client::api::{ClusterStatus, NodeId};
 use flotilla_local_cluster::{LocalNode, wait_until};
 
 use super::{Doer, ORDER_DEADLINE};

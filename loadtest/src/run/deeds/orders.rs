@@ -3,8 +3,8 @@
 use std::sync::atomic::Ordering;
 
 use anyhow::{Context, Result, ensure};
+use flotilla_api::{LaneChange, RenewAuthority};
 use flotilla_client::Client;
-use flotilla_client::api::{LaneChange, RenewAuthority};
 use flotilla_local_cluster::wait_until;
 
 use super::{Doer, ORDER_DEADLINE};

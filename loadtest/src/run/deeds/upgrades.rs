@@ -1,7 +1,7 @@
 //! Downgrades, finishes an upgrade, and tries features that must wait until the upgrade is finished.
 
 use anyhow::{Context, Result, anyhow, ensure};
-use flotilla_client::api::{AccountChange, SshKeysRequest};
+use flotilla_api::{AccountChange, SshKeysRequest};
 use flotilla_client::{Client, ClientError};
 use flotilla_local_cluster::wait_until;
 

@@ -1,7 +1,7 @@
 //! Logins with a wrong secret on servers that lock the account after three rejections.
 
 use anyhow::Result;
-use flotilla_client::api::{EventView, Page};
+use flotilla_api::{EventView, Page};
 use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::habits::{HabitServer, ServerKind};
 use reqwest::Method;

@@ -17,7 +17,7 @@ mod repeats;
 mod rule;
 
 use anyhow::{Context, Result, ensure};
-use flotilla_client::api::{EventView, FileList, Page, TransferView};
+use flotilla_api::{EventView, FileList, Page, TransferView};
 use flotilla_test_servers::habits::{Habit, HabitServer};
 use futures::future::try_join_all;
 use reqwest::Method;

@@ -1,6 +1,6 @@
 //! The verdict on a case, from the server's ledger and the node's records.
 
-use flotilla_client::api::{EventView, FileView, TransferView};
+use flotilla_api::{EventView, FileView, TransferView};
 use flotilla_test_servers::habits::{Habit, Ledger, Operation};
 use ring::digest::{SHA256, digest};
 

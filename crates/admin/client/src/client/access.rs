@@ -4,7 +4,7 @@ use reqwest::Method;
 
 use super::calls::segment;
 use super::{Client, ClientError};
-use crate::api::{
+use flotilla_api::{
     AdministratorCertificateRequest, AdministratorCertificateView, ApiTokenAnswer, ApiTokenRequest, ApiTokenView, Done,
     Page, PartnerFactorEnrolment, SecondFactorConfirmation, SecondFactorEnrolment, SessionView, SshHostKeyRequest,
     SshHostKeyView, SshKeyView, SshKeysRequest,

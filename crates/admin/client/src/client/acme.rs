@@ -4,7 +4,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Method;
 
 use super::{Client, ClientError};
-use crate::api::{AcmeCertificateRequest, AcmeCertificateView, Done, Page};
+use flotilla_api::{AcmeCertificateRequest, AcmeCertificateView, Done, Page};
 
 fn path_of(alias: &str) -> String {
     format!("acmeCertificates/{}", utf8_percent_encode(alias, NON_ALPHANUMERIC))

@@ -4,7 +4,7 @@ use reqwest::Method;
 
 use super::calls::segment;
 use super::{Client, ClientError};
-use crate::api::{Done, FeedPage, FeedQuery, Page, QuarantineView, ScheduleView, SchedulesQuery};
+use flotilla_api::{Done, FeedPage, FeedQuery, Page, QuarantineView, ScheduleView, SchedulesQuery};
 
 impl Client {
     pub async fn schedules(&self, account: Option<String>) -> Result<Vec<ScheduleView>, ClientError> {

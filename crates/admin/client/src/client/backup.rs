@@ -14,7 +14,7 @@ use tokio::runtime::Handle;
 use tokio::time::timeout;
 
 use super::{Answer, Client, ClientError, collect, success};
-use crate::api::{BackupContentsRequest, BackupPermission, BackupStateRequest, LOG_INDEX_HEADER};
+use flotilla_api::{BackupContentsRequest, BackupPermission, BackupStateRequest, LOG_INDEX_HEADER};
 
 /// The timeout for a whole response. It is long because a content may be large and the link slow.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(7 * 86_400);

@@ -7,7 +7,7 @@ use reqwest::Method;
 use reqwest::header::CONTENT_TYPE;
 
 use super::{Client, ClientError, Login, decode};
-use crate::api::{
+use flotilla_api::{
     AccountChange, AccountImport, AccountView, ActivityQuery, ActivityView, AdministratorChange, AdministratorView,
     AuditExportQuery, AuditQuery, AuditView, BulkParameterChange, ClusterStatus, Done, DryRun, DryRunRequest,
     GroupChange, GroupView, ImportedAccount, IntegrationCheck, IntegrationPatch, IntegrationRequest, IntegrationView,
@@ -212,8 +212,8 @@ impl Client {
     pub async fn probe_site(
         &self,
         name: &str,
-        probe: &crate::api::SiteProbe,
-    ) -> Result<crate::api::SiteHabits, ClientError> {
+        probe: &flotilla_api::SiteProbe,
+    ) -> Result<flotilla_api::SiteHabits, ClientError> {
         let path = format!("integrations/{}/probe", segment(name));
         self.read(self.request(Method::POST, &path).json(probe).timeout(IntegrationCheck::DEADLINE + self.patience))
             .await

@@ -4,7 +4,7 @@ use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use reqwest::Method;
 
 use super::{Client, ClientError};
-use crate::api::{
+use flotilla_api::{
     AuthorityView, CertificateQuery, CertificateView, Done, ExportCertificate, ExportedCertificate, GenerateAuthority,
     GenerateCertificate, ImportAuthorities, ImportCertificate, ImportReply, NodeId, Page, RemoveAuthorityQuery,
     RenewAuthority, RequestCertificate, RequestView, RevocationView, RevokeCertificate,

@@ -4,7 +4,7 @@ use flotilla_model::NodeId;
 use reqwest::Method;
 
 use super::{Client, ClientError};
-use crate::api::{
+use flotilla_api::{
     Diagnosis, DoctorQuery, Done, HandOverAnswer, HandOverRequest, History, HistoryQuery, ManagerOperation,
     ManagerView, Page, PrimaryView, RepairRequest, Repaired, RotationFinish, RotationRequest, SecretExport, SecretView,
     ServerInvitation, ServerInvited, ServerLog, ServerLogQuery, ServerMove, ServersImport, ServersPlan, Statistics,

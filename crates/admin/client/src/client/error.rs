@@ -2,7 +2,7 @@
 
 use thiserror::Error;
 
-use crate::api::Problem;
+use flotilla_api::Problem;
 
 /// The code with which the partner port refuses unknown accounts. The admin API never uses it.
 const CODE_OF_PARTNERS_PORT: &str = "unauthorized";

@@ -4,7 +4,7 @@ use reqwest::Method;
 
 use super::calls::segment;
 use super::{Client, ClientError};
-use crate::api::{Done, FileList, FileName, FileQuery, Page, PartnerSessionView, UploadView};
+use flotilla_api::{Done, FileList, FileName, FileQuery, Page, PartnerSessionView, UploadView};
 
 impl Client {
     /// Returns one page, sorted by account and path.

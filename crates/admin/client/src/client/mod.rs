@@ -36,9 +36,9 @@ pub use backup::AnswerReader;
 pub use endpoints::Endpoints;
 pub use error::ClientError;
 
-use crate::api::{BASE_PATH, MERGE_PATCH, Problem, SYSTEM_USER_HEADER};
 use crate::{LocalToken, MemberLogin};
 use endpoints::Nodes;
+use flotilla_api::{BASE_PATH, MERGE_PATCH, Problem, SYSTEM_USER_HEADER};
 
 /// The largest response is a page of 1000 transfers with all their steps.
 const ANSWER_BYTES_MAX: usize = 64 << 20;

@@ -5,7 +5,7 @@ use reqwest::Method;
 
 use super::calls::segment;
 use super::{Client, ClientError};
-use crate::api::{
+use flotilla_api::{
     CauseView, Done, EventQuery, EventSelection, EventStatistics, EventView, EventsChanged, LaneChange, LaneQuery,
     LaneView, Page, Resolution, ResolveManyRequest, ResolveRequest, RetryManyRequest, StepChange,
 };
@@ -57,7 +57,7 @@ impl Client {
         self.send(Method::POST, &format!("events/{id}/operations/resolve"), request, None).await
     }
 
-    /// Retries up to [`CHANGED_EVENTS_MAX`](crate::api::CHANGED_EVENTS_MAX) events. If steps are given, they run from the beginning instead
+    /// Retries up to [`CHANGED_EVENTS_MAX`](flotilla_api::CHANGED_EVENTS_MAX) events. If steps are given, they run from the beginning instead
     /// of the events' own.
     pub async fn retry_events(
         &self,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_client::api::{CertificateView, from_ms};
+use flotilla_api::{CertificateView, from_ms};
 use flotilla_config::parameters::{Parameters, TlsPort};
 use flotilla_model::{CertificateRecord, NodeId, State};
 use flotilla_pki::{CertificateInfo, HttpsChain, TrustStore, parse_chain_pem};

@@ -2,7 +2,7 @@
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use flotilla_client::api::ChangeKind;
+use flotilla_api::ChangeKind;
 use flotilla_model::State;
 
 /// One number per kind of resource, which changes whenever a resource of that kind changes.

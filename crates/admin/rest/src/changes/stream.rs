@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use actix_web::web::Bytes;
-use flotilla_client::api::{Change, ChangeKind, NodeStanding, QueueStatus};
+use flotilla_api::{Change, ChangeKind, NodeStanding, QueueStatus};
 use flotilla_replicated_log::View;
 use futures::Stream;
 use futures::stream::unfold;

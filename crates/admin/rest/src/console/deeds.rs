@@ -1,6 +1,6 @@
 //! Turns rows of the audit log into sentences.
 
-use flotilla_client::api::AuditView;
+use flotilla_api::AuditView;
 
 /// The sentence for each operation; `{}` is replaced by the subject.
 const DEEDS: &[(&str, &str)] = &[
@@ -111,7 +111,7 @@ pub(super) fn operations() -> impl Iterator<Item = &'static str> {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_client::api::from_ms;
+    use flotilla_api::from_ms;
 
     use super::*;
 

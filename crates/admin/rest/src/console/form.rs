@@ -9,7 +9,7 @@ use actix_web::http::header::CONTENT_TYPE;
 use actix_web::web::{self, Bytes};
 use actix_web::{FromRequest, HttpMessage, HttpRequest};
 use askama::Template;
-use flotilla_client::settings::{Field, FieldKind, Settings};
+use flotilla_api::settings::{Field, FieldKind, Settings};
 use flotilla_config::text::{self, SecretTextError};
 use flotilla_config::{Mismatch, parse_seconds};
 use flotilla_credentials::random_bytes;

@@ -2,8 +2,8 @@
 
 use actix_web::web;
 use askama::Template;
+use flotilla_api::{ClusterNode, ClusterStatus, FindingLevel, NodeRole, NodeStatus, from_ms};
 use flotilla_client::alerts::{self, Alert, NO_MAJORITY};
-use flotilla_client::api::{ClusterNode, ClusterStatus, FindingLevel, NodeRole, NodeStatus, from_ms};
 
 use super::{Answer, Tone, Visitor, page};
 use crate::resources::cluster;

@@ -1,6 +1,6 @@
 //! Notices shown after a successful form submission. The URL holds only the notice's name, so a link cannot inject text into the page.
 
-use flotilla_client::api::ClusterStatus;
+use flotilla_api::ClusterStatus;
 use flotilla_model::{LaneName, NodeId, State};
 
 /// The notices, keyed by the value of `?done=`.

@@ -1,8 +1,6 @@
 //! The colour of a state on a page, as a CSS class: `ok`, `busy`, `warn`, `bad` or none.
 
-use flotilla_client::api::{
-    ClusterNode, Finding, FindingLevel, LogLevel, ManagerState, ManagerView, NodeRole, TransferView,
-};
+use flotilla_api::{ClusterNode, Finding, FindingLevel, LogLevel, ManagerState, ManagerView, NodeRole, TransferView};
 
 /// A node that lags by more than this many entries is shown in the warning colour.
 const LAG_ENTRIES_MAX: u64 = 10_000;

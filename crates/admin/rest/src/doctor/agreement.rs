@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_client::api::Finding;
+use flotilla_api::Finding;
 use flotilla_model::NodeId;
 
 use super::{Examined, failed, fine, warning};

@@ -1,6 +1,6 @@
 //! Findings about restored clusters: the isolation of a copy, and Edges that two clusters dial.
 
-use flotilla_client::api::{Finding, IntegrationProblem};
+use flotilla_api::{Finding, IntegrationProblem};
 use flotilla_model::{NodeId, State};
 
 use super::warning;

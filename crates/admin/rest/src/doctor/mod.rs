@@ -23,7 +23,7 @@ mod states;
 mod storage;
 mod targets;
 
-use flotilla_client::api::{Finding, FindingLevel};
+use flotilla_api::{Finding, FindingLevel};
 use flotilla_model::NodeId;
 
 pub(crate) use copies::{edge_problems, isolation};

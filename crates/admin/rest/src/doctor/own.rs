@@ -1,6 +1,6 @@
 //! Findings about a node's own clock, disk and certificates.
 
-use flotilla_client::api::{Finding, FindingLevel, from_ms};
+use flotilla_api::{Finding, FindingLevel, from_ms};
 use flotilla_model::NodeId;
 
 use super::{Examined, failed, fine, warning};

@@ -1,6 +1,6 @@
 //! Certificates that the cluster orders from public CAs.
 
-use flotilla_client::api::{Finding, from_ms};
+use flotilla_api::{Finding, from_ms};
 use flotilla_model::{AcmeCertificate, NodeId, State};
 
 use super::{failed, fine, warning};
@@ -39,7 +39,7 @@ mod tests {
     use flotilla_model::{AcmeFailure, AcmeIssue, Sealed};
 
     use super::*;
-    use flotilla_client::api::FindingLevel;
+    use flotilla_api::FindingLevel;
 
     #[test]
     fn severity_of_a_refusal_depends_on_the_remaining_validity() {

@@ -1,6 +1,6 @@
 //! Finds folder rules that an earlier release stored but that have no effect.
 
-use flotilla_client::api::{Finding, check_rule_folder};
+use flotilla_api::{Finding, check_rule_folder};
 use flotilla_model::{NodeId, State};
 
 use super::warning;

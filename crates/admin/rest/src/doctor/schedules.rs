@@ -1,6 +1,6 @@
 //! Finds ambiguous cron lines that an earlier release stored. Different schedulers interpret such lines differently.
 
-use flotilla_client::api::Finding;
+use flotilla_api::Finding;
 use flotilla_model::{NodeId, State};
 
 use super::warning;

@@ -1,6 +1,6 @@
 //! Findings about sites whose last use has failed. The port of a site answers even if the site rejects the login.
 
-use flotilla_client::api::{Finding, IntegrationProblem};
+use flotilla_api::{Finding, IntegrationProblem};
 use flotilla_model::{Integration, NodeId};
 
 use super::warning;

@@ -1,6 +1,6 @@
 //! Findings about a node's memory, its snapshots, and files without contents.
 
-use flotilla_client::api::{Finding, FindingLevel};
+use flotilla_api::{Finding, FindingLevel};
 use flotilla_model::NodeId;
 
 use super::{failed, finding, fine, warning};

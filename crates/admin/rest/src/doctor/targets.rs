@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use flotilla_client::api::Finding;
+use flotilla_api::Finding;
 use flotilla_model::NodeId;
 
 use super::{failed, fine, warning};

@@ -1,7 +1,7 @@
 //! Table-driven tests that map facts to findings.
 
-use flotilla_client::api::FindingLevel::{Failed, Warning};
-use flotilla_client::api::{Finding, FindingLevel, ProcessStatus};
+use flotilla_api::FindingLevel::{Failed, Warning};
+use flotilla_api::{Finding, FindingLevel, ProcessStatus};
 use flotilla_model::NodeId;
 
 use super::{Examined, diagnose};

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 
 use actix_web::http::{Method, StatusCode};
 use actix_web::web::Bytes;
-use flotilla_client::api::Problem;
+use flotilla_api::Problem;
 use serde_json::Value;
 use utoipa::openapi::extensions::ExtensionsBuilder;
 use utoipa::openapi::path::{HttpMethod, Operation as Described};
@@ -62,7 +62,7 @@ fn operations() -> Vec<Operation> {
 
 /// Adds the actions as further variants of a step, because the derived schemas omit them.
 fn add_actions(tree: &mut Value) {
-    use flotilla_client::api::Action;
+    use flotilla_api::Action;
     for kind in Action::KINDS {
         let mut schema = serde_json::json!(Action::schema(kind));
         schema["properties"]["type"] = serde_json::json!({"type": "string", "enum": [kind]});

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use actix_web::http::Method;
 use actix_web::http::header::{ALLOW, HeaderValue};
 use actix_web::{FromRequest, Handler, HttpRequest, HttpResponse, Responder, ResponseError, Route, web};
-use flotilla_client::api::BASE_PATH;
+use flotilla_api::BASE_PATH;
 
 use super::{Answer, Input, Operation, Tag};
 use crate::error::ApiError;

@@ -27,7 +27,7 @@ pub(crate) fn seal_secret(token: &TokenSecret, secret: &ClusterSecret) -> Result
     Ok(STANDARD.encode(key.seal(CONTEXT, text.as_bytes())?))
 }
 
-/// Unseals the cluster secret in [`flotilla_client::api::JoinAnswer::sealed_secret`].
+/// Unseals the cluster secret in [`flotilla_api::JoinAnswer::sealed_secret`].
 pub fn open_secret(token: &TokenSecret, sealed: &str) -> Result<ClusterSecret, OpenError> {
     let sealed = STANDARD.decode(sealed).map_err(|_| OpenError::Sealed)?;
     let key = key(token).map_err(|_| OpenError::Sealed)?;
@@ -48,7 +48,7 @@ mod tests {
 
     use super::*;
     use crate::join::JoinToken;
-    use flotilla_client::api::from_ms;
+    use flotilla_api::from_ms;
 
     #[test]
     fn a_secret_can_be_unsealed_only_with_its_token() {

@@ -8,7 +8,7 @@ use std::str::FromStr;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use flotilla_client::api::{from_ms, to_ms};
+use flotilla_api::{from_ms, to_ms};
 use flotilla_credentials::random_bytes;
 use flotilla_model::Sha256;
 use flotilla_pki::{ClusterSecret, Fingerprint, Purpose};

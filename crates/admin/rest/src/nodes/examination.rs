@@ -1,6 +1,6 @@
 //! The facts that a node collects about itself and its surroundings. `crate::doctor` evaluates them.
 
-use flotilla_client::api::ProcessStatus;
+use flotilla_api::ProcessStatus;
 use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_client::api::LogLevel;
+use flotilla_api::LogLevel;
 use serde::{Deserialize, Serialize};
 
 /// Selects log lines. Lines before a given time are returned newest first, and lines after a given time oldest first.

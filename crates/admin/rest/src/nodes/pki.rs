@@ -1,6 +1,6 @@
 //! Requests to a node's own store of keys and certificates.
 
-use flotilla_client::api::{
+use flotilla_api::{
     ExportCertificate, ExportedCertificate, GenerateAuthority, GenerateCertificate, Hidden, ImportCertificate,
     ImportReply, RenewAuthority, RequestCertificate, RequestView,
 };

@@ -1,6 +1,6 @@
 //! The requests and their responses. Both types may only be extended, never changed.
 
-use flotilla_client::api::{IntegrationCheck, NodeStatus, Sample, SiteHabits};
+use flotilla_api::{IntegrationCheck, NodeStatus, Sample, SiteHabits};
 use flotilla_model::{AccountName, NodeId};
 use serde::{Deserialize, Serialize};
 

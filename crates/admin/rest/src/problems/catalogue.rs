@@ -1,7 +1,7 @@
 //! The catalogue of error codes.
 
 use actix_web::http::StatusCode;
-use flotilla_client::api::BASE_PATH;
+use flotilla_api::BASE_PATH;
 
 /// Each entry has the code, its statuses (the default first), its title, the remedy, and the manual page with more detail.
 macro_rules! codes {

@@ -1,7 +1,7 @@
 //! The description of one operation: its method and path, inputs and responses.
 
 use askama::Template;
-use flotilla_client::api::Problem;
+use flotilla_api::Problem;
 use serde_json::Value;
 
 use super::filters;

@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 
 use askama::Template;
-use flotilla_client::api::BASE_PATH;
+use flotilla_api::BASE_PATH;
 use serde_json::Value;
 
 use super::filters;

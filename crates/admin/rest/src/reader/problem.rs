@@ -3,7 +3,7 @@
 use std::fmt::Write;
 
 use askama::Template;
-use flotilla_client::api::BASE_PATH;
+use flotilla_api::BASE_PATH;
 
 use super::filters;
 use super::page::{STYLE_PATH, rendered};

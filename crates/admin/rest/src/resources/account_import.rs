@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use actix_web::web;
-use flotilla_client::api::{AccountImport, AccountToImport, ImportResult, ImportedAccount, Page};
+use flotilla_api::{AccountImport, AccountToImport, ImportResult, ImportedAccount, Page};
 use flotilla_credentials::{PasswordRules, random_bytes};
 use flotilla_model::{Account, AccountName, Command, EncodedCommand, NewAccount, Protocol, PutAccount, State};
 use flotilla_replicated_log::ProposalError;

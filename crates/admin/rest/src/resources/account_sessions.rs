@@ -1,7 +1,7 @@
 //! `accounts/NAME/sessions`: partners who are logged in with a browser.
 
 use actix_web::web;
-use flotilla_client::api::{Done, Page, PartnerSessionView, from_ms};
+use flotilla_api::{Done, Page, PartnerSessionView, from_ms};
 use flotilla_model::{Command, LoginSessionId};
 
 use super::{accounts, done, name_in_path};

@@ -1,7 +1,7 @@
 //! `accounts/NAME/uploads`: resumable uploads.
 
 use actix_web::web;
-use flotilla_client::api::{Done, Page, UploadView, from_ms};
+use flotilla_api::{Done, Page, UploadView, from_ms};
 use flotilla_model::{Command, LENGTH_UNKNOWN, PartialUpload, UploadId};
 
 use super::{accounts, done, name_in_path};

@@ -1,7 +1,7 @@
 //! `accounts`: the partners.
 
 use actix_web::web;
-use flotilla_client::api::{AccountChange, AccountView, AccountsQuery, Done, Page, from_ms};
+use flotilla_api::{AccountChange, AccountView, AccountsQuery, Done, Page, from_ms};
 use flotilla_credentials::check_hash;
 use flotilla_model::{Account, AccountName, AccountOption, Command, EncodedCommand, PutAccount, State, VersionedRow};
 
@@ -68,7 +68,7 @@ pub(crate) fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_name: &str, 
     select(rows, part, |row, column| match column {
         "files" => SortKey::Number(row.used_files),
         "size" => SortKey::Number(row.used_bytes),
-        "time" => SortKey::Number(flotilla_client::api::to_ms(row.created_at)),
+        "time" => SortKey::Number(flotilla_api::to_ms(row.created_at)),
         _ => SortKey::Text(&row.name),
     })
 }

@@ -1,7 +1,7 @@
 //! `acmeCertificates`: certificates that the cluster orders from public CAs and renews.
 
 use actix_web::web;
-use flotilla_client::api::{AcmeCertificateRequest, AcmeCertificateView, Done, Page};
+use flotilla_api::{AcmeCertificateRequest, AcmeCertificateView, Done, Page};
 use flotilla_config::parameters::Parameters;
 use flotilla_model::{AcmeChange, Command, Feature, State};
 use flotilla_pki::{Alias, AliasError};

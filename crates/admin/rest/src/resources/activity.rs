@@ -2,7 +2,7 @@
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
-use flotilla_client::api::{ActivityQuery, ActivityView, Page, from_ms, to_ms};
+use flotilla_api::{ActivityQuery, ActivityView, Page, from_ms, to_ms};
 use flotilla_model::{Activity, ActivityKind};
 
 use super::{checked_limit, page_size};

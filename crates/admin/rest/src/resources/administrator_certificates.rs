@@ -1,7 +1,7 @@
 //! `administrators/NAME/certificates`: client certificates with which administrators and their programs authenticate.
 
 use actix_web::web;
-use flotilla_client::api::{AdministratorCertificateRequest, AdministratorCertificateView, Done, Page, from_ms};
+use flotilla_api::{AdministratorCertificateRequest, AdministratorCertificateView, Done, Page, from_ms};
 use flotilla_model::{AccountName, AddAdministratorCertificate, AdministratorCertificate, Command, Sha256, State};
 use flotilla_pki::{CertificateInfo, read_certificates};
 

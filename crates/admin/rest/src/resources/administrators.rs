@@ -1,7 +1,7 @@
 //! `administrators`: the users of this API.
 
 use actix_web::web;
-use flotilla_client::api::{AdministratorChange, AdministratorView, Done, Page, from_ms};
+use flotilla_api::{AdministratorChange, AdministratorView, Done, Page, from_ms};
 use flotilla_model::{AccountName, Administrator, AdministratorRole, Command, DirectoryPerson, State, VersionedRow};
 
 use super::new_password::hash_chosen;

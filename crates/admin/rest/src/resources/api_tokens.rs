@@ -1,7 +1,7 @@
 //! `api-tokens`: credentials that administrators create for programs.
 
 use actix_web::web;
-use flotilla_client::api::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView, Done, Page, from_ms};
+use flotilla_api::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView, Done, Page, from_ms};
 use flotilla_model::{AccountName, ApiToken, Command, CreateApiToken};
 
 use super::{done, name_in_path};

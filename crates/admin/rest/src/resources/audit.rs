@@ -2,7 +2,7 @@
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
-use flotilla_client::api::{AuditExportQuery, AuditQuery, AuditView, Page, from_ms, to_ms};
+use flotilla_api::{AuditExportQuery, AuditQuery, AuditView, Page, from_ms, to_ms};
 use flotilla_model::{AuditId, AuditRecord};
 
 use super::{SCANNED_ROWS_MAX, checked_limit, page_size};

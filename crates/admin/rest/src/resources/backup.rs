@@ -2,7 +2,7 @@
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
-use flotilla_client::api::{
+use flotilla_api::{
     BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest, LOG_INDEX_HEADER, from_ms,
 };
 use flotilla_model::{Command, Sha256};

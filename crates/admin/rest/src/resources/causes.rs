@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use actix_web::web;
-use flotilla_client::api::{CauseView, Page, from_ms};
+use flotilla_api::{CauseView, Page, from_ms};
 use flotilla_model::{AccountName, EventId, EventRecord, EventState, State};
 
 use super::steps;

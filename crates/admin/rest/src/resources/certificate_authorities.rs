@@ -1,7 +1,7 @@
 //! `certificateAuthorities`: the CAs that the cluster trusts, including the nodes' own.
 
 use actix_web::web;
-use flotilla_client::api::{
+use flotilla_api::{
     AuthorityView, Done, GenerateAuthority, ImportAuthorities, Page, RemoveAuthorityQuery, RenewAuthority, from_ms,
 };
 use flotilla_model::{Authority, CertificateRecord, Command, State};

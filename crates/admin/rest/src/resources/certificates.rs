@@ -1,7 +1,7 @@
 //! `certificates`: the certificates that the nodes have reported, and operations on one node's store.
 
 use actix_web::web;
-use flotilla_client::api::{
+use flotilla_api::{
     CertificateQuery, CertificateView, Done, ExportCertificate, ExportedCertificate, GenerateCertificate,
     ImportCertificate, ImportReply, Page, RequestCertificate, RequestView, RevocationView, RevokeCertificate, from_ms,
 };

@@ -1,7 +1,7 @@
 //! `changes`: live change notifications.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use flotilla_client::api::Change;
+use flotilla_api::Change;
 
 use crate::Admin;
 use crate::changes::{STREAMS_MAX, stream};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use actix_web::web;
-use flotilla_client::api::{ClusterNode, ClusterStatus, NodeRole, NodeStanding, NodeStatus, from_ms};
+use flotilla_api::{ClusterNode, ClusterStatus, NodeRole, NodeStanding, NodeStatus, from_ms};
 use flotilla_config::parameters::Parameters;
 use flotilla_model::{Member, MemberRole, NodeId};
 use flotilla_replicated_log::View;

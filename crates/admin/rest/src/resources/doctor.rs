@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use actix_web::web;
-use flotilla_client::api::{Diagnosis, DoctorQuery, FindingLevel};
+use flotilla_api::{Diagnosis, DoctorQuery, FindingLevel};
 use flotilla_model::NodeId;
 use futures::future::join_all;
 

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use actix_web::web;
-use flotilla_client::api::{DryRun, DryRunRequest, DryStep};
+use flotilla_api::{DryRun, DryRunRequest, DryStep};
 use flotilla_model::{
     AccountName, Arrival, BlobId, EventId, EventKind, FilePath, FileSubject, KindPattern, LaneName, Payload, Protocol,
     Route, Sha256, State, Step, TransferId,

@@ -1,7 +1,7 @@
 //! Lets a restored cluster take over an Edge from the cluster that was backed up.
 
 use actix_web::web;
-use flotilla_client::api::Done;
+use flotilla_api::Done;
 use flotilla_edge::EdgeError;
 
 use super::{done, name_in_path};

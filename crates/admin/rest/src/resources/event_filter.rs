@@ -1,6 +1,6 @@
 //! Event filters and searches. A search examines a bounded number of events at a time, and uses an index where possible.
 
-use flotilla_client::api::{EventQuery, to_ms};
+use flotilla_api::{EventQuery, to_ms};
 use flotilla_model::{AccountName, EventId, EventRecord, EventState, KindPattern, LaneName, State};
 
 use super::SCANNED_ROWS_MAX;

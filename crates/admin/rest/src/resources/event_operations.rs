@@ -1,7 +1,7 @@
 //! `events/…/operations`: operator actions on one event or on many.
 
 use actix_web::web;
-use flotilla_client::api::{
+use flotilla_api::{
     CHANGED_EVENTS_MAX, Done, EventSelection, EventsChanged, RefusedEvent, Resolution, ResolveManyRequest,
     ResolveRequest, RetryManyRequest,
 };

@@ -2,7 +2,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use flotilla_client::api::{EventView, from_ms};
+use flotilla_api::{EventView, from_ms};
 use flotilla_model::{EventRecord, EventState, State};
 use serde_json::value::RawValue;
 

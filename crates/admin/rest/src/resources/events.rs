@@ -1,7 +1,7 @@
 //! `events`: the contents of the queue.
 
 use actix_web::web;
-use flotilla_client::api::{EventQuery, EventStatistics, EventView, Page, from_ms};
+use flotilla_api::{EventQuery, EventStatistics, EventView, Page, from_ms};
 use flotilla_model::{EventEnd, EventId, EventRecord, State};
 use jiff::Timestamp;
 

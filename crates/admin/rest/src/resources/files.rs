@@ -1,7 +1,7 @@
 //! `files`: lets administrators list and delete the files of accounts. File contents are not served here.
 
 use actix_web::web;
-use flotilla_client::api::{Done, FileList, FileName, FileQuery, FileView, from_ms};
+use flotilla_api::{Done, FileList, FileName, FileQuery, FileView, from_ms};
 use flotilla_model::{AccountName, Command, FilePath, FileRecord, Sha256, State};
 
 use super::{SCANNED_ROWS_MAX, done, name_in_path, page_size};

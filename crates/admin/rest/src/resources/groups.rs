@@ -1,7 +1,7 @@
 //! `groups`: settings that several partners share.
 
 use actix_web::web;
-use flotilla_client::api::{Done, GroupChange, GroupView, Page, from_ms};
+use flotilla_api::{Done, GroupChange, GroupView, Page, from_ms};
 use flotilla_model::{AccountName, AccountOption, Command, PartnerGroup, PutPartnerGroup, State};
 
 use super::partner_access::{AccessChange, read_shared_folders, show_rights, show_shared_folder};

@@ -2,7 +2,7 @@
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
-use flotilla_client::api::ReadyStatus;
+use flotilla_api::ReadyStatus;
 
 use crate::Admin;
 use crate::interface::{Routes, Tag};

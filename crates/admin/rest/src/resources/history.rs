@@ -1,7 +1,7 @@
 //! `statistics/history`: the performance history of the nodes.
 
 use actix_web::web;
-use flotilla_client::api::{History, HistoryQuery, to_ms};
+use flotilla_api::{History, HistoryQuery, to_ms};
 
 use crate::Admin;
 use crate::error::ApiError;

@@ -1,7 +1,7 @@
 //! Changes to individual settings of an integration, and to individual parts of its secret.
 
 use actix_web::web;
-use flotilla_client::api::{Done, IntegrationPatch, IntegrationRequest, SecretPart, Service};
+use flotilla_api::{Done, IntegrationPatch, IntegrationRequest, SecretPart, Service};
 use flotilla_integrations::{NewSecrets, SecretParts};
 use flotilla_ldap::secret_context;
 use flotilla_model::{AccountName, Feature, Integration, Sealed, State};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actix_web::web;
-use flotilla_client::api::{
+use flotilla_api::{
     Done, IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Page, Password, SecretPart,
     Service,
 };
@@ -108,7 +108,7 @@ pub(crate) async fn change(
             let secret = new.unnamed.as_ref().map(Password::as_str);
             flotilla_integrations::check_service(&state, &mut service, &urls, secret, former)?;
             check_endpoint(&state, &name, &service).await?;
-            (service.kind(), urls, serde_json::to_string(&flotilla_client::settings::without_defaults(&service)))
+            (service.kind(), urls, serde_json::to_string(&flotilla_api::settings::without_defaults(&service)))
         }
         _ => {
             return Err(ApiError::invalid(

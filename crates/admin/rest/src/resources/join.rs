@@ -6,7 +6,7 @@
 use std::time::Instant;
 
 use actix_web::{HttpRequest, web};
-use flotilla_client::api::{JoinAnswer, JoinMember, JoinRequest};
+use flotilla_api::{JoinAnswer, JoinMember, JoinRequest};
 use flotilla_config::parameters::Parameters;
 use flotilla_config::{HostPort, check_host, check_https_url};
 use flotilla_model::{AdmitMember, Authority, Command, Member, NodeId, Outcome, Rejection, State};

@@ -1,7 +1,7 @@
 //! `POST join-tokens`: a one-time, expiring permission to join.
 
 use actix_web::web;
-use flotilla_client::api::{JoinTokenAnswer, JoinTokenRequest, from_ms};
+use flotilla_api::{JoinTokenAnswer, JoinTokenRequest, from_ms};
 use flotilla_model::{Command, State};
 use flotilla_pki::Fingerprint;
 

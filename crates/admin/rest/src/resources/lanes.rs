@@ -1,7 +1,7 @@
 //! `lanes`: the lanes that share the queue's capacity.
 
 use actix_web::web;
-use flotilla_client::api::{Done, LaneChange, LaneQuery, LaneView, Page};
+use flotilla_api::{Done, LaneChange, LaneQuery, LaneView, Page};
 use flotilla_model::{Command, Lane, LaneCounts, LaneId, LaneName, State, VersionedRow};
 
 use super::{SCANNED_ROWS_MAX, done, if_version, page_size};

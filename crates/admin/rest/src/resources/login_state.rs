@@ -1,6 +1,6 @@
 //! The source and the current state of accounts and administrators, for access reviews.
 
-use flotilla_client::api::{LoginSource, LoginState, SourceKind};
+use flotilla_api::{LoginSource, LoginState, SourceKind};
 use flotilla_ldap::REFUSALS_MAX;
 use flotilla_model::{Account, AccountName, Administrator, DirectoryPerson, State};
 

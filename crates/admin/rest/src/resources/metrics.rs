@@ -2,7 +2,7 @@
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
-use flotilla_client::api::{CertificateStatus, GmpStatus, NodeStatus, to_ms};
+use flotilla_api::{CertificateStatus, GmpStatus, NodeStatus, to_ms};
 use flotilla_replicated_log::View;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::encoding::{EncodeGaugeValue, EncodeLabelSet};

@@ -80,7 +80,7 @@ pub(crate) mod transfers;
 mod upgrade;
 
 use actix_web::{HttpRequest, web};
-use flotilla_client::api::Done;
+use flotilla_api::Done;
 use flotilla_model::{AccountName, Command, EncodedCommand, Outcome, Rejection, State, VersionedRow};
 use flotilla_replicated_log::{Committed, ProposalError};
 

@@ -1,8 +1,8 @@
 //! `configurations/options`: the parameter catalogue with the effective values.
 
 use actix_web::web;
-use flotilla_client::api;
-use flotilla_client::api::{
+use flotilla_api;
+use flotilla_api::{
     BulkParameterChange, Done, NodeParameterView, Page, ParameterQuery, ParameterVersionView, ParameterView,
     ParametersChange, from_ms,
 };

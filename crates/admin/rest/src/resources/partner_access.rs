@@ -1,6 +1,6 @@
 //! Settings that accounts and groups have in common, converted between API documents and log options.
 
-use flotilla_client::api::{AccessView, FolderRightsView, SharedFolderView, check_rule_folder, from_ms, to_ms};
+use flotilla_api::{AccessView, FolderRightsView, SharedFolderView, check_rule_folder, from_ms, to_ms};
 use flotilla_model::{
     AccountName, AccountOption, AccountOptions, FilePath, FolderRights, Protocol, SharedFolder, State,
 };

@@ -1,7 +1,7 @@
 //! `accounts/NAME/second-factor`: one-time codes that follow a partner's key or password in an SFTP login.
 
 use actix_web::web;
-use flotilla_client::api::{Done, PartnerFactorEnrolment, SecondFactorConfirmation};
+use flotilla_api::{Done, PartnerFactorEnrolment, SecondFactorConfirmation};
 use flotilla_credentials::{CODE_SECRET_BYTES, authenticator, code_step, random_bytes};
 use flotilla_model::{AccountName, Command, Sealed, SshAccessChange};
 use flotilla_pki::Purpose;

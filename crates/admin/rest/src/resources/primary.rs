@@ -1,7 +1,7 @@
 //! `cluster/primary`: the current primary, and the handover of its role.
 
 use actix_web::web;
-use flotilla_client::api::{HandOverAnswer, HandOverRequest, NodeStatus, PrimaryView, PromotionView};
+use flotilla_api::{HandOverAnswer, HandOverRequest, NodeStatus, PrimaryView, PromotionView};
 use flotilla_config::parameters::Parameters;
 use flotilla_model::{Command, Member, MemberRole, NodeId};
 

@@ -1,7 +1,7 @@
 //! `quarantine`: files that a virus scanner has rejected. For administrators only.
 
 use actix_web::web;
-use flotilla_client::api::{Done, Page, QuarantineView, from_ms};
+use flotilla_api::{Done, Page, QuarantineView, from_ms};
 use flotilla_model::{BlobId, Command, QuarantinedFile};
 
 use super::done;

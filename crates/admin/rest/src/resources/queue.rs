@@ -1,6 +1,6 @@
 //! Statistics of the event queue, computed from the state.
 
-use flotilla_client::api::{EventStatistics, RoomStatus};
+use flotilla_api::{EventStatistics, RoomStatus};
 use flotilla_model::{Room, State};
 
 pub(super) fn room(state: &State) -> RoomStatus {

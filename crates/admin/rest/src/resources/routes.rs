@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actix_web::web;
-use flotilla_client::api::{Done, Page, RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery, StepChange};
+use flotilla_api::{Done, Page, RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery, StepChange};
 use flotilla_model::{AccountName, Command, EventKind, KindPattern, LaneName, Priority, Rejection, Route, State, Step};
 
 use super::dry_run::dry_run;

@@ -1,7 +1,7 @@
 //! `schedules`: routes that run at fixed times. They are set and removed as routes.
 
 use actix_web::web;
-use flotilla_client::api::{Page, ScheduleRunView, ScheduleView, SchedulesQuery, from_ms};
+use flotilla_api::{Page, ScheduleRunView, ScheduleView, SchedulesQuery, from_ms};
 use flotilla_model::{AccountName, Command, EventEnd, Firing, KindPattern, ScheduleRun, State, StepReport, StepResult};
 use flotilla_routes::Times;
 

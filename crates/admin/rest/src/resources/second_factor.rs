@@ -1,7 +1,7 @@
 //! `administrators/NAME/second-factor`: one-time codes in addition to the password.
 
 use actix_web::web;
-use flotilla_client::api::{Done, SecondFactorConfirmation, SecondFactorEnrolment};
+use flotilla_api::{Done, SecondFactorConfirmation, SecondFactorEnrolment};
 use flotilla_model::{AccountName, Command};
 
 use super::{done, name_in_path};

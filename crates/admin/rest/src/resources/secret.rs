@@ -1,7 +1,7 @@
 //! `cluster/secret`: its fingerprint, export, and rotation while the cluster is running.
 
 use actix_web::web;
-use flotilla_client::api::{Done, RotationFinish, RotationRequest, RotationView, SecretExport, SecretView, from_ms};
+use flotilla_api::{Done, RotationFinish, RotationRequest, RotationView, SecretExport, SecretView, from_ms};
 use flotilla_model::{Command, NodeId, Sealed, SecretRotation, State};
 use flotilla_pki::ClusterSecret;
 

@@ -1,9 +1,7 @@
 //! `serverLog`: the latest log lines of all nodes, merged.
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use flotilla_client::api::{
-    LogLevel, LogLineView, LogSourceView, ServerLog, ServerLogQuery, ServerLogStreamQuery, to_us,
-};
+use flotilla_api::{LogLevel, LogLineView, LogSourceView, ServerLog, ServerLogQuery, ServerLogStreamQuery, to_us};
 use flotilla_model::NodeId;
 
 use super::page_size;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use actix_web::http::StatusCode;
 use actix_web::http::header::ACCEPT;
 use actix_web::{HttpRequest, HttpResponse, web};
-use flotilla_client::api::{
+use flotilla_api::{
     Done, LeavingView, Page, ServerInvitation, ServerInvited, ServerMove, ServerView, ServersImport, ServersPlan,
     from_ms,
 };

@@ -3,7 +3,7 @@
 use actix_web::http::StatusCode;
 use actix_web::http::header::{SET_COOKIE, USER_AGENT};
 use actix_web::{HttpRequest, HttpResponse, web};
-use flotilla_client::api::{CurrentSession, Done, Page, SessionRequest, SessionView, from_ms};
+use flotilla_api::{CurrentSession, Done, Page, SessionRequest, SessionView, from_ms};
 use flotilla_config::parameters::Parameters;
 use flotilla_credentials::random_bytes;
 use flotilla_model::{Administrator, Command, FactorProof, LoginSession, LoginSessionId, OpenLoginSession, Rejection};

@@ -1,6 +1,6 @@
 //! Keeps a shared certificate shared when it is renewed manually: every node that had the old certificate gets the new one.
 
-use flotilla_client::api::{ExportCertificate, ExportFormat};
+use flotilla_api::{ExportCertificate, ExportFormat};
 use flotilla_model::{NodeId, State};
 
 use super::certificates::{ask, note, strange};

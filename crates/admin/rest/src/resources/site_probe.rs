@@ -1,7 +1,7 @@
 //! `integrations/NAME/probe`: uses a probe file to find out how a site's server behaves.
 
 use actix_web::web;
-use flotilla_client::api::{SiteHabits, SiteProbe};
+use flotilla_api::{SiteHabits, SiteProbe};
 use flotilla_model::{Command, Integration};
 
 use super::name_in_path;

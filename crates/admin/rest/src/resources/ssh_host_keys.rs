@@ -1,7 +1,7 @@
 //! `sshHostKeys`: the keys by which SFTP clients recognise the cluster.
 
 use actix_web::web;
-use flotilla_client::api::{Done, Page, SshHostKeyRequest, SshHostKeyView, from_ms};
+use flotilla_api::{Done, Page, SshHostKeyRequest, SshHostKeyView, from_ms};
 use flotilla_model::{Command, SshHostKeyChange};
 use flotilla_ssh_keys::import_host_key;
 

@@ -1,7 +1,7 @@
 //! `accounts/NAME/ssh-keys`: public keys with which a partner logs in over SFTP.
 
 use actix_web::web;
-use flotilla_client::api::{Done, Page, SshKeyView, SshKeysRequest, from_ms, to_ms};
+use flotilla_api::{Done, Page, SshKeyView, SshKeysRequest, from_ms, to_ms};
 use flotilla_model::{AccountName, Command, SshAccessChange, SshKey, State};
 use flotilla_ssh_keys::{NewKeys, NewKeysError};
 

@@ -1,7 +1,7 @@
 //! `statistics`: the files and events that accounts have sent, and their outcomes, by hour or day.
 
 use actix_web::web;
-use flotilla_client::api::{Statistics, StatisticsQuery, from_ms, to_ms};
+use flotilla_api::{Statistics, StatisticsQuery, from_ms, to_ms};
 use flotilla_model::AccountName;
 
 use super::name_in_path;

@@ -1,7 +1,7 @@
 //! `GET status`: the full status of the responding node.
 
 use actix_web::web;
-use flotilla_client::api::NodeStatus;
+use flotilla_api::NodeStatus;
 
 use crate::Admin;
 use crate::interface::{Routes, Tag};

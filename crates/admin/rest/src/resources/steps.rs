@@ -1,7 +1,7 @@
 //! Converts route steps from the API form to the stored form, and back without their secrets.
 
-use flotilla_client::api::{Action, StepChange, StepView};
-use flotilla_client::settings::SettingError;
+use flotilla_api::settings::SettingError;
+use flotilla_api::{Action, StepChange, StepView};
 use flotilla_model::{AccountName, Sealed, State, Step, Webhook};
 use flotilla_pki::{Purpose, ReceiverAuthorities, SecretHandle};
 use flotilla_routes::{action_of, check_release, references, step_of};

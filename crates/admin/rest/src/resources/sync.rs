@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use actix_web::web;
-use flotilla_client::api::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verification, from_ms};
+use flotilla_api::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verification, from_ms};
 use flotilla_model::{Command, NodeId, State};
 use futures::future::join_all;
 use tokio::time::Instant;

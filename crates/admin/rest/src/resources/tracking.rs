@@ -4,7 +4,7 @@ use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use actix_web::{HttpRequest, HttpResponse, web};
-use flotilla_client::api::{FeedPage, FeedQuery};
+use flotilla_api::{FeedPage, FeedQuery};
 use flotilla_model::State;
 use flotilla_tracking::{Lineage, cloud_event, gap_event};
 use serde_json::Value;

@@ -2,7 +2,7 @@
 //! files, and serves partners and administrators.
 
 use actix_web::web;
-use flotilla_client::api::{Done, ManagerOperation, ManagerState, ManagerView, Page, from_ms};
+use flotilla_api::{Done, ManagerOperation, ManagerState, ManagerView, Page, from_ms};
 use flotilla_config::parameters::Parameters;
 use flotilla_model::{Command, Member, State};
 use futures::future::join_all;

@@ -1,6 +1,6 @@
 //! The filter for searches in the transfer log.
 
-use flotilla_client::api::{TransferQuery, to_ms};
+use flotilla_api::{TransferQuery, to_ms};
 use flotilla_model::{AccountName, KnownName, NamePlace, State, StepReport, StepResult, Transfer, TransferState};
 
 use crate::error::ApiError;

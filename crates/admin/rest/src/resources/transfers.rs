@@ -1,9 +1,7 @@
 //! `logs/transfers`: the transfer log, newest first.
 
 use actix_web::web;
-use flotilla_client::api::{
-    DeliveryView, NameView, Page, Resubmitted, StepRunView, TransferQuery, TransferView, from_ms,
-};
+use flotilla_api::{DeliveryView, NameView, Page, Resubmitted, StepRunView, TransferQuery, TransferView, from_ms};
 use flotilla_model::{Command, KnownName, NamePlace, Outcome, StepReport, StepResult, Transfer, TransferId};
 
 use super::page_size;

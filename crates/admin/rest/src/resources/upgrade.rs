@@ -1,7 +1,7 @@
 //! `cluster/upgrade`: the progress of an upgrade, and the operation that finishes it.
 
 use actix_web::web;
-use flotilla_client::api::{OlderNode, UpgradeView, from_ms, to_ms};
+use flotilla_api::{OlderNode, UpgradeView, from_ms, to_ms};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
 use flotilla_model::{Member, Release, State};

@@ -178,7 +178,7 @@ pub(super) async fn read_to_its_end(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use flotilla_client::api::{ParameterChange, RouteChange};
+    use flotilla_api::{ParameterChange, RouteChange};
 
     #[test]
     fn errors_name_the_field() {

@@ -5,7 +5,7 @@ use std::pin::Pin;
 
 use actix_web::dev::Payload;
 use actix_web::{FromRequest, HttpRequest};
-use flotilla_client::api::MERGE_PATCH;
+use flotilla_api::MERGE_PATCH;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -52,7 +52,7 @@ fn parse<T: Patch>(body: &[u8]) -> Result<T, ApiError> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use flotilla_client::api::AccountChange;
+    use flotilla_api::AccountChange;
 
     #[test]
     fn only_optional_members_can_be_removed() {

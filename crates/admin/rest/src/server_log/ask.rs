@@ -1,6 +1,6 @@
 //! Queries all nodes concurrently. A node that does not respond in time is reported in place of its lines.
 
-use flotilla_client::api::{LogLevel, LogSourceView, ServerLog, from_us};
+use flotilla_api::{LogLevel, LogSourceView, ServerLog, from_us};
 use flotilla_clock::machine_ms;
 use flotilla_model::NodeId;
 use futures::future::join_all;

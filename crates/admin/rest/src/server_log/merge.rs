@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::fmt;
 
-use flotilla_client::api::{LogLineView, from_us};
+use flotilla_api::{LogLineView, from_us};
 use flotilla_model::NodeId;
 
 use crate::nodes::{LogLines, NodeLogLine};

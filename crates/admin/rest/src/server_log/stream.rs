@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use actix_web::web::Bytes;
-use flotilla_client::api::{LogSourceView, ServerLog};
+use flotilla_api::{LogSourceView, ServerLog};
 use flotilla_clock::machine_ms;
 use futures::Stream;
 use futures::stream::unfold;
@@ -127,7 +127,7 @@ mod tests {
     use flotilla_model::NodeId;
 
     use super::*;
-    use flotilla_client::api::{LogLevel, LogLineView, from_us};
+    use flotilla_api::{LogLevel, LogLineView, from_us};
 
     fn log(messages: &[&str], failure: Option<&str>) -> ServerLog {
         let line = |message: &&str| LogLineView {

@@ -1,6 +1,6 @@
 //! Totals of transfers and events, to which single rows or other totals can be added.
 
-use flotilla_client::api::{EventCounts, TransferStatistics};
+use flotilla_api::{EventCounts, TransferStatistics};
 use flotilla_model::{EventEnd, JournalEntry, Transfer, TransferState};
 
 /// A run without files counts only until a retry succeeds: the files that it then fetches have rows of their own.

@@ -6,7 +6,7 @@ mod counts;
 
 use std::collections::BTreeMap;
 
-use flotilla_client::api::{EventCounts, Statistics, StatisticsView, TransferStatistics, from_ms};
+use flotilla_api::{EventCounts, Statistics, StatisticsView, TransferStatistics, from_ms};
 use flotilla_model::{AccountName, EventState, JournalEntry, State, Transfer, TransferId};
 
 pub(crate) use arrivals::{Arrivals, arrivals};

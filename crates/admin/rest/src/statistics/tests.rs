@@ -91,7 +91,7 @@ fn counted(state: &State, per: Per, since_ms: u64, until_ms: u64) -> Statistics 
 
 fn rows(statistics: &Statistics) -> Vec<(u64, &str, u64, u64)> {
     let rows = statistics.items.iter().map(|row| {
-        let hours = (flotilla_client::api::to_ms(row.begins_at) - DAY_MS) / HOUR_MS;
+        let hours = (flotilla_api::to_ms(row.begins_at) - DAY_MS) / HOUR_MS;
         (hours, row.account.as_str(), row.transfers.count, row.events.published)
     });
     rows.collect()

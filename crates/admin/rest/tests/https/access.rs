@@ -1,7 +1,7 @@
 //! Authentication, and the permissions of each role.
 
+use flotilla_api::{AccountChange, AdministratorChange, ApiTokenRequest, BASE_PATH};
 use flotilla_client::Login;
-use flotilla_client::api::{AccountChange, AdministratorChange, ApiTokenRequest, BASE_PATH};
 use flotilla_model::AdministratorRole;
 
 use crate::harness::{Harness, PASSWORD, code};

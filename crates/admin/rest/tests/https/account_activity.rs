@@ -1,6 +1,6 @@
 //! The activity of account holders: their browser sessions and their partial uploads.
 
-use flotilla_client::api::AuditQuery;
+use flotilla_api::AuditQuery;
 use flotilla_model::{
     AccountName, AppendToUpload, BlobId, Command, FilePath, LoginSessionId, NodeId, OpenPartnerSession, OpenUpload,
     PutCondition, Sha256, UploadId,

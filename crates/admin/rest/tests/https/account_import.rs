@@ -1,6 +1,6 @@
 //! Account imports: the dry run performs every check, and the import is atomic.
 
-use flotilla_client::api::{AccountImport, ImportResult};
+use flotilla_api::{AccountImport, ImportResult};
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_model::AccountName;
 use flotilla_replicated_log::Trouble;

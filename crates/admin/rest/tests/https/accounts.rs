@@ -1,6 +1,6 @@
 //! Accounts and their routes.
 
-use flotilla_client::api::{AccountChange, AdministratorChange, RouteChange, StepChange, StepView};
+use flotilla_api::{AccountChange, AdministratorChange, RouteChange, StepChange, StepView};
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_model::AccountName;
 

@@ -1,6 +1,6 @@
 //! API tokens: what they permit, and when they stop working.
 
-use flotilla_client::api::{AdministratorChange, ApiTokenRequest, AuditQuery};
+use flotilla_api::{AdministratorChange, ApiTokenRequest, AuditQuery};
 use flotilla_client::{Client, Login};
 use flotilla_model::AdministratorRole::{self, Administrator, Auditor, Operator};
 use flotilla_model::{AccountName, Command};
@@ -17,7 +17,7 @@ async fn token(harness: &Harness, owner: &str, name: &str, role: AdministratorRo
     harness.client(Login::Token(answer.token.into()))
 }
 
-async fn set(client: &Client) -> Result<flotilla_client::api::Done, flotilla_client::ClientError> {
+async fn set(client: &Client) -> Result<flotilla_api::Done, flotilla_client::ClientError> {
     client.set_parameter("Files.replicas", Some("1"), None).await
 }
 

@@ -1,6 +1,6 @@
 //! The audit log, and the history of parameters.
 
-use flotilla_client::api::{AuditError, AuditQuery, AuditView, BASE_PATH, BulkParameterChange, NodeId};
+use flotilla_api::{AuditError, AuditQuery, AuditView, BASE_PATH, BulkParameterChange, NodeId};
 use flotilla_model::{AuditId, ChainCheck, ChainError};
 
 use crate::harness::{Harness, PASSWORD, code};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_client::api::{
+use flotilla_api::{
     BulkParameterChange, ExportCertificate, GenerateCertificate, Hidden, ImportCertificate, NodeId, Password,
     RenewAuthority, RevokeCertificate,
 };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_client::api::{AdministratorChange, ApiTokenRequest, BASE_PATH, Change, ChangeKind, Problem};
+use flotilla_api::{AdministratorChange, ApiTokenRequest, BASE_PATH, Change, ChangeKind, Problem};
 use flotilla_model::AdministratorRole;
 use reqwest::Response;
 

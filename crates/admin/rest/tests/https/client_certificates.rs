@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_client::api::{AdministratorCertificateRequest, AdministratorChange, ApiTokenRequest, BASE_PATH};
+use flotilla_api::{AdministratorCertificateRequest, AdministratorChange, ApiTokenRequest, BASE_PATH};
 use flotilla_client::{Client, ClientError, Login};
 use flotilla_model::AdministratorRole;
 use flotilla_pki::{Alias, Fingerprint, IssueParameters, KeyAlgorithm, LocalCertificate, shown_client_config};

@@ -1,6 +1,6 @@
 //! Conditional requests and merge patches.
 
-use flotilla_client::api::{BASE_PATH, Done, Problem};
+use flotilla_api::{BASE_PATH, Done, Problem};
 use reqwest::{Method, Response};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flotilla_client::api::AccountChange;
+use flotilla_api::AccountChange;
 use flotilla_consensus::disk::DirectoryDisk;
 use flotilla_consensus::{Config, Consensus, Lane, PeerAddress, Transport, TransportError};
 use flotilla_model::{Command, NodeId};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_client::api::{RouteChange, StepChange};
+use flotilla_api::{RouteChange, StepChange};
 use flotilla_model::{Account, AccountName, Command, FilePath, FileStored, PutAccount};
 use reqwest::{Response, StatusCode};
 

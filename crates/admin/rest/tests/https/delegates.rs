@@ -1,9 +1,9 @@
 //! The permissions of delegates: they see and change the resources of their own accounts, and nothing else.
 
-use flotilla_client::Client;
-use flotilla_client::api::{
+use flotilla_api::{
     AccountChange, AdministratorChange, ApiTokenRequest, EventQuery, StatisticsQuery, StepChange, TransferQuery,
 };
+use flotilla_client::Client;
 use flotilla_model::{
     AccountName, AdministratorRole, BlobId, Command, FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256,
     TransferId,
@@ -61,7 +61,7 @@ async fn lists_show_only_the_accounts_of_the_delegate() {
     assert!(!events.is_empty() && events.iter().all(|row| row.account == "ann"), "{events:?}");
     let routes = dora.routes(None).await.unwrap();
     assert!(!routes.is_empty() && routes.iter().all(|row| row.account == "ann"), "{routes:?}");
-    let of_all_times = StatisticsQuery { since: Some(flotilla_client::api::from_ms(1)), ..StatisticsQuery::default() };
+    let of_all_times = StatisticsQuery { since: Some(flotilla_api::from_ms(1)), ..StatisticsQuery::default() };
     let counted = dora.statistics(&of_all_times);
     let counted = counted.await.unwrap();
     assert!(counted.transfers.count == 1 && counted.items.iter().all(|row| row.account == "ann"), "{counted:?}");

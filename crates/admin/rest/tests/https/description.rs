@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_client::api::{ApiTokenRequest, BASE_PATH, Problem};
+use flotilla_api::{ApiTokenRequest, BASE_PATH, Problem};
 use flotilla_model::AdministratorRole;
 use reqwest::Method;
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! Manual operations on events, singly and in bulk.
 
-use flotilla_client::api::{EventQuery, Resolution, ResolveRequest, StepChange};
+use flotilla_api::{EventQuery, Resolution, ResolveRequest, StepChange};
 use flotilla_model::{EventId, Step, WorkEnd};
 
 use crate::harness::{Harness, PASSWORD, code};

@@ -1,7 +1,7 @@
 //! Event filters, pagination, and the number of events that a search examines.
 
+use flotilla_api::{EventQuery, from_ms};
 use flotilla_client::Client;
-use flotilla_client::api::{EventQuery, from_ms};
 use flotilla_model::{NewEvent, Priority, WorkEnd};
 
 use crate::harness::{Harness, NOW_MS, code};

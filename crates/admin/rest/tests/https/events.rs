@@ -1,6 +1,6 @@
 //! The event queue and the transfer log.
 
-use flotilla_client::api::{ActivityQuery, EventQuery, Resolution, ResolveRequest, TransferQuery};
+use flotilla_api::{ActivityQuery, EventQuery, Resolution, ResolveRequest, TransferQuery};
 use flotilla_model::{
     AccountName, Activity, ActivityKind, BlobId, Command, EventId, FilePath, FileStored, NodeId, Outcome, Protocol,
     PutAccount, PutCondition, Release, Sha256, Step, WorkEnd, WorkResult, WorkerId,

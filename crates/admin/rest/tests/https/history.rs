@@ -1,7 +1,7 @@
 //! The performance history when no node is reachable, and invalid requests for it.
 
+use flotilla_api::{HistoryQuery, SAMPLE_EVERY_MS};
 use flotilla_client::Login;
-use flotilla_client::api::{HistoryQuery, SAMPLE_EVERY_MS};
 use flotilla_model::NodeId;
 
 use crate::harness::{Harness, PASSWORD, code};

@@ -1,6 +1,6 @@
 //! Joining the cluster with a token.
 
-use flotilla_client::api::{JoinRequest, JoinTokenRequest};
+use flotilla_api::{JoinRequest, JoinTokenRequest};
 use flotilla_client::{Client, ClientError, Login};
 use flotilla_model::{AdmitMember, Command, MemberRole, NodeId, Sealed, SessionId};
 use flotilla_rest::join::{JoinToken, TokenSecret, open_secret};
@@ -73,7 +73,7 @@ async fn a_used_token_is_valid_only_until_its_node_has_run() {
 #[actix_web::test]
 async fn permissions_stay_valid_when_the_log_time_is_ahead() {
     let harness = Harness::start().await;
-    let ahead_ms = flotilla_client::api::to_ms(jiff::Timestamp::now()) + 30 * 86_400_000;
+    let ahead_ms = flotilla_api::to_ms(jiff::Timestamp::now()) + 30 * 86_400_000;
     harness.log.apply(Command::Tick { now_ms: ahead_ms });
     let plain = token(&harness).await;
     harness.local().invite_server("node-4", None).await.unwrap();
@@ -103,7 +103,7 @@ async fn a_used_token_still_expires() {
 #[actix_web::test]
 async fn a_permission_from_the_previous_secret_does_not_reveal_the_new_one() {
     let harness = Harness::start().await;
-    let (now_ms, plain) = (flotilla_client::api::to_ms(jiff::Timestamp::now()), token(&harness).await);
+    let (now_ms, plain) = (flotilla_api::to_ms(jiff::Timestamp::now()), token(&harness).await);
     let by_hand = JoinToken { secret: TokenSecret::by_hand(&harness.secret, "node-4"), ..plain.clone() };
     harness.local().invite_server("node-4", None).await.unwrap();
     harness.log.apply(Command::Tick { now_ms: now_ms + 10_000 });

@@ -2,7 +2,7 @@
 
 use crate::harness::{Harness, code};
 use crate::queue::{account, add_account};
-use flotilla_client::api::{RouteChange, StepChange, StepView};
+use flotilla_api::{RouteChange, StepChange, StepView};
 
 fn webhook() -> StepChange {
     StepChange::Webhook {

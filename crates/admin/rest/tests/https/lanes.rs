@@ -1,6 +1,6 @@
 //! Lanes: listing, weights, pausing and metrics.
 
-use flotilla_client::api::{LaneChange, LaneQuery};
+use flotilla_api::{LaneChange, LaneQuery};
 use flotilla_model::WorkEnd;
 
 use crate::harness::{Harness, PASSWORD, code};

@@ -1,7 +1,7 @@
 //! Lockout after repeated password guesses.
 
+use flotilla_api::{AuditQuery, to_ms};
 use flotilla_client::Login;
-use flotilla_client::api::{AuditQuery, to_ms};
 use flotilla_model::{AccountName, Command, State};
 
 use crate::harness::{Harness, PASSWORD, code, wait_until};
@@ -53,7 +53,7 @@ async fn failures_lock_a_name_without_revealing_the_lock() {
 async fn api_tokens_and_the_local_token_work_while_a_name_is_locked() {
     let harness = start().await;
     let root = harness.with_password("root", PASSWORD);
-    let request = flotilla_client::api::ApiTokenRequest {
+    let request = flotilla_api::ApiTokenRequest {
         name: "x".to_owned(),
         role: flotilla_model::AdministratorRole::Auditor,
         lifetime_s: None,

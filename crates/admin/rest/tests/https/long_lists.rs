@@ -2,7 +2,7 @@
 
 use std::time::Instant;
 
-use flotilla_client::api::{AccountView, Page, RouteView};
+use flotilla_api::{AccountView, Page, RouteView};
 use flotilla_model::{
     AccountName, BlobId, Command, FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256, Step, WorkEnd,
     WorkResult, WorkerId,

@@ -1,6 +1,6 @@
 //! Reading and changing parameters.
 
-use flotilla_client::api::NodeId;
+use flotilla_api::NodeId;
 use flotilla_replicated_log::Trouble;
 
 use crate::harness::{Harness, code};

@@ -1,6 +1,6 @@
 //! Ambiguous partner settings are refused, and lists show each user's source and state.
 
-use flotilla_client::api::{IntegrationRequest, LoginState};
+use flotilla_api::{IntegrationRequest, LoginState};
 use flotilla_model::{AccountName, Command, DirectoryPerson, FilePath, PutAccount, Release};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

@@ -1,7 +1,7 @@
 //! Read-only endpoints: the cluster, one node, health, metrics, the servers list.
 
+use flotilla_api::NodeRole;
 use flotilla_client::Login;
-use flotilla_client::api::NodeRole;
 use flotilla_model::{Command, NodeId};
 
 use crate::harness::{Harness, NOW_MS, PASSWORD, SESSION};
@@ -70,7 +70,7 @@ async fn the_servers_list_is_available_as_json_and_as_a_servers_file() {
     let harness = Harness::start().await;
     let servers = harness.local().servers().await.unwrap();
     assert_eq!((servers[1].position, servers[1].host.as_str()), (1, "node-2"));
-    let url = format!("{}{}/servers", harness.url(), flotilla_client::api::BASE_PATH);
+    let url = format!("{}{}/servers", harness.url(), flotilla_api::BASE_PATH);
     let request = harness.raw().get(url).bearer_auth(harness.token.expose()).header("accept", "text/plain");
     let text = request.send().await.unwrap().text().await.unwrap();
     assert_eq!(text, "node-1\thttps://node-1:8444\nnode-2\thttps://node-2:8444\n");
@@ -82,7 +82,7 @@ async fn the_servers_list_is_available_as_json_and_as_a_servers_file() {
 async fn head_responds_like_get_without_a_body() {
     let harness = Harness::start().await;
     let ask = async |method: reqwest::Method, path: &str| {
-        let url = format!("{}{}/{path}", harness.url(), flotilla_client::api::BASE_PATH);
+        let url = format!("{}{}/{path}", harness.url(), flotilla_api::BASE_PATH);
         harness.raw().request(method, url).basic_auth("root", Some(PASSWORD)).send().await.unwrap()
     };
     for path in ["cluster", "administrators/root", "administrators/nobody", "openapi.json", "logs/audit/export"] {

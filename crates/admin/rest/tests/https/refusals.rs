@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_client::api::{ActivityQuery, AdministratorCertificateRequest, AdministratorChange, BASE_PATH};
+use flotilla_api::{ActivityQuery, AdministratorCertificateRequest, AdministratorChange, BASE_PATH};
 use flotilla_client::{Client, Login};
 use flotilla_model::{AdministratorRole, Command, Protocol, Release};
 use flotilla_replicated_log::{RefusalKind, RefusalLog, RefusedAttempt};
@@ -22,7 +22,7 @@ async fn every_kind_of_credential_is_recorded_without_its_secret() {
     upgrade(&harness);
     let (local, root) = (harness.local(), harness.with_password("root", PASSWORD));
     let refused = async |client: Client| assert_eq!(code(client.cluster().await), "bad-credentials");
-    let request = flotilla_client::api::ApiTokenRequest {
+    let request = flotilla_api::ApiTokenRequest {
         name: "nightly".to_owned(),
         role: AdministratorRole::Auditor,
         lifetime_s: Some(3600),

@@ -1,6 +1,6 @@
 //! Dry runs of routes, and resubmission of transfers.
 
-use flotilla_client::api::{DryRunRequest, StepChange};
+use flotilla_api::{DryRunRequest, StepChange};
 use flotilla_model::{
     AccountName, BlobId, Command, FilePath, FileStored, NodeId, Outcome, Protocol, PutCondition, Sha256, Step,
     TransferId,

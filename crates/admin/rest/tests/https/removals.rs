@@ -1,6 +1,6 @@
 //! Members are removed only if the others can do without them.
 
-use flotilla_client::api::ServersImport;
+use flotilla_api::ServersImport;
 use flotilla_model::{BlobId, CertificateRecord, Command, NodeId, SessionId, Sha256};
 
 use crate::delegates::stored;

@@ -1,6 +1,6 @@
 //! Malformed requests.
 
-use flotilla_client::api::{BASE_PATH, Problem};
+use flotilla_api::{BASE_PATH, Problem};
 use reqwest::Method;
 
 use crate::harness::{Harness, wait_for};

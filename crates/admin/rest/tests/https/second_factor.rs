@@ -1,6 +1,6 @@
 //! The second factor: enrolment, confirmation, login, single use of codes, and reset.
 
-use flotilla_client::api::{AuditQuery, BASE_PATH, SecondFactorEnrolment};
+use flotilla_api::{AuditQuery, BASE_PATH, SecondFactorEnrolment};
 use flotilla_model::AccountName;
 use reqwest::Response;
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! The server log when no node is reachable, and invalid requests for it.
 
-use flotilla_client::api::{BASE_PATH, ServerLogQuery};
+use flotilla_api::{BASE_PATH, ServerLogQuery};
 use flotilla_client::{ClientError, Login};
 use flotilla_model::NodeId;
 

@@ -1,6 +1,6 @@
 //! Sessions: what a cookie permits, and when it stops working.
 
-use flotilla_client::api::{AdministratorChange, AuditQuery, BASE_PATH, CurrentSession, Page, SessionView};
+use flotilla_api::{AdministratorChange, AuditQuery, BASE_PATH, CurrentSession, Page, SessionView};
 use flotilla_model::{AdministratorRole, Command, OpenLoginSession};
 use flotilla_pki::{ClusterSecret, SecretSet};
 use reqwest::{Method, Response};

@@ -1,7 +1,7 @@
 //! Permissions and refusals for members, the primary role, the secret, Transaction Managers, synchronisation and the doctor.
 
+use flotilla_api::{NodeId, ServersImport};
 use flotilla_client::ClientError;
-use flotilla_client::api::{NodeId, ServersImport};
 
 use crate::harness::{Harness, PASSWORD, code};
 

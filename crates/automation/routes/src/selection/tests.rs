@@ -1,7 +1,7 @@
 //! Selection in a state with the 0.8 formats, where a move can create paths of any length.
 
-use flotilla_client::api::Action;
-use flotilla_client::settings::Settings;
+use flotilla_api::Action;
+use flotilla_api::settings::Settings;
 use flotilla_model::{
     AdmitMember, Authority, Command, FileStored, MemberRole, MoveEntry, NodeId, Protocol, PutAccount, PutCondition,
     Replaces, Sha256, parameter_names,

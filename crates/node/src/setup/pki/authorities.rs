@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_client::api::{GenerateAuthority, RenewAuthority};
+use flotilla_api::{GenerateAuthority, RenewAuthority};
 use flotilla_pki::{Authority, AuthorityParameters, Store};
 use flotilla_rest::nodes::{NodeProblem, PkiAnswer};
 

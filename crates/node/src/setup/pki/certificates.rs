@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_client::api::{
+use flotilla_api::{
     ExportCertificate, ExportFormat, ExportedCertificate, GenerateCertificate, Hidden, ImportCertificate,
 };
 use flotilla_pki::{

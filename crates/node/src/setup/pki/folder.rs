@@ -3,7 +3,7 @@
 use std::fs::File;
 use std::path::Path;
 
-use flotilla_client::api::{AuthorityView, CertificateView, NodeId, from_ms};
+use flotilla_api::{AuthorityView, CertificateView, NodeId, from_ms};
 use flotilla_clock::machine_ms;
 use flotilla_config::NodeConfig;
 use flotilla_config::parameters::TlsPort;

@@ -1,6 +1,6 @@
 //! Certificates from an external CA: creating a request, keeping it pending, and importing the reply.
 
-use flotilla_client::api::{ImportReply, RequestCertificate, RequestView};
+use flotilla_api::{ImportReply, RequestCertificate, RequestView};
 use flotilla_pki::{Alias, CertificateRequest, Store, StoreError};
 use flotilla_rest::nodes::{NodeProblem, PkiAnswer};
 

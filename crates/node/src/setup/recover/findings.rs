@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_client::api::from_ms;
+use flotilla_api::from_ms;
 use flotilla_consensus::Replayed;
 use flotilla_model::{AccountName, BlobId, FilePath, State};
 use serde::Serialize;

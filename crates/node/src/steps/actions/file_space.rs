@@ -1,6 +1,6 @@
 //! Steps that work only on file names. Each is a single command.
 
-use flotilla_client::api::{PlaceStep, SelectStep, WaitForStep};
+use flotilla_api::{PlaceStep, SelectStep, WaitForStep};
 use flotilla_clock::now_ms;
 use flotilla_model::{AccountName, FilePath, Rejection, RunChange, WorkFile};
 use flotilla_routes::{Selection, awaited, selected};

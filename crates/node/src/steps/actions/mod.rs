@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_actors::ports::{Progress, ProposalError};
-use flotilla_client::api::{Action, PlaceStep};
+use flotilla_api::{Action, PlaceStep};
 use flotilla_clock::now_ms;
 use flotilla_model::{
     ChangeRun, Command, EventRecord, FilePath, RunChange, State, Step, StepProgress, Subject, WorkFile, WorkItem,

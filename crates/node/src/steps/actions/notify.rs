@@ -1,6 +1,6 @@
 //! The `notify` step. A repeated mail has the same `Message-ID`, so mail programs show it once.
 
-use flotilla_client::api::NotifyStep;
+use flotilla_api::NotifyStep;
 use flotilla_model::RunChange;
 use flotilla_routes::Placeholders;
 

@@ -1,6 +1,6 @@
 //! The `scan` step. A file is clean only if the scanner has read its last byte. The scanner's settings decide all other cases.
 
-use flotilla_client::api::Service;
+use flotilla_api::Service;
 use flotilla_config::ScannerSettings;
 use flotilla_model::{AccountName, FileSubject, RunChange};
 use flotilla_scanner::{ScanError, Verdict};

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_client::api::SendStep;
+use flotilla_api::SendStep;
 use flotilla_clock::now_ms;
 use flotilla_integrations::ConnectError;
 use flotilla_model::{FilePath, RunChange};

@@ -4,10 +4,8 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use flotilla_api::{CompressStep, CompressionFormat, DecompressStep, DecryptStep, EncryptStep, SignStep, VerifyStep};
 use flotilla_archives::{Format, Input, Limits};
-use flotilla_client::api::{
-    CompressStep, CompressionFormat, DecompressStep, DecryptStep, EncryptStep, SignStep, VerifyStep,
-};
 use flotilla_clock::now_ms;
 use flotilla_model::{FilePath, Inputs, RUN_FILES_MAX};
 use flotilla_openpgp::{Opened, PrivateKey, PublicKey, ReadOptions};

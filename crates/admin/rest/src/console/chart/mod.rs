@@ -7,7 +7,7 @@ mod scale;
 use std::fmt::Write;
 
 use askama::Template;
-use flotilla_client::api::{from_ms, to_ms};
+use flotilla_api::{from_ms, to_ms};
 use jiff::Timestamp;
 
 use super::filters;

@@ -1,6 +1,6 @@
 //! The period that a chart covers, divided into steps that are wide enough to be visible.
 
-use flotilla_client::api::to_ms;
+use flotilla_api::to_ms;
 use jiff::Timestamp;
 
 const MINUTE_MS: u64 = 60_000;

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{ActivityQuery, ActivityView};
+use flotilla_api::{ActivityQuery, ActivityView};
 use flotilla_model::ActivityKind;
 use serde::Deserialize;
 

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{CauseView, to_ms};
+use flotilla_api::{CauseView, to_ms};
 
 pub(super) use super::bulk::digest;
 use crate::console::listed::{ListRequest, Pager, table};

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{AuditQuery, AuditView};
+use flotilla_api::{AuditQuery, AuditView};
 use serde::Deserialize;
 
 use super::time;

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{
+use flotilla_api::{
     CHANGED_EVENTS_MAX, EventQuery, EventSelection, EventsChanged, RefusedEvent, Resolution, ResolveManyRequest,
     RetryManyRequest,
 };

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{ManagerOperation, ManagerView};
+use flotilla_api::{ManagerOperation, ManagerView};
 use flotilla_model::NodeId;
 use serde::Deserialize;
 

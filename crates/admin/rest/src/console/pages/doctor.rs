@@ -2,8 +2,8 @@
 
 use actix_web::web;
 use askama::Template;
+use flotilla_api::{Diagnosis, DoctorQuery, Finding, FindingLevel};
 use flotilla_client::alerts::is_closed_port_of_dead_node;
-use flotilla_client::api::{Diagnosis, DoctorQuery, Finding, FindingLevel};
 
 use crate::console::{Answer, Frame, Section, Tone, Visitor, page};
 use crate::resources::{cluster, doctor};

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{EventView, Resolution, ResolveRequest};
+use flotilla_api::{EventView, Resolution, ResolveRequest};
 use flotilla_client::json_text::lay_out;
 use serde::Deserialize;
 

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{EventView, TransferView, to_ms};
+use flotilla_api::{EventView, TransferView, to_ms};
 use serde::Deserialize;
 
 use crate::console::{Answer, Form, Frame, Section, Tone, Visitor, filters, page, see_other};
@@ -52,7 +52,7 @@ impl Live {
     fn ahead(&self) -> Vec<(&'static str, String)> {
         let Some(event) = &self.event else { return Vec::new() };
         let tried = event.runs.iter().map(|run| run.step + 1).max().unwrap_or(0).max(event.next_step);
-        event.steps.iter().skip(tried as usize).map(flotilla_client::api::StepView::summary).collect()
+        event.steps.iter().skip(tried as usize).map(flotilla_api::StepView::summary).collect()
     }
 
     /// The time since the file was stored.

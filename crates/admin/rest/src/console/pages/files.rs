@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{TransferQuery, TransferView, from_ms};
+use flotilla_api::{TransferQuery, TransferView, from_ms};
 use flotilla_model::TransferState;
 use jiff::Timestamp;
 use serde::Deserialize;

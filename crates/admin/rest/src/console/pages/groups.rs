@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{GroupChange, GroupView, SharedFolderView};
+use flotilla_api::{GroupChange, GroupView, SharedFolderView};
 use serde::Deserialize;
 
 use super::accounts::{Limits, last_day, lines, quota, read_rules};

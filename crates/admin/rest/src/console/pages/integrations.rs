@@ -4,7 +4,7 @@ use std::str::FromStr;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password};
+use flotilla_api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password};
 use flotilla_config::{DirectoryKind, DirectorySettings, EdgeSettings, Mismatch, SignOnSettings};
 use serde::Deserialize;
 

@@ -2,7 +2,7 @@
 
 use actix_web::{HttpRequest, web};
 use askama::Template;
-use flotilla_client::api::{LogLineView, LogSourceView, NodeId, ServerLogQuery};
+use flotilla_api::{LogLineView, LogSourceView, NodeId, ServerLogQuery};
 use serde::Deserialize;
 
 use crate::console::form::filled;

@@ -4,7 +4,7 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{COOKIE, SET_COOKIE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use askama::Template;
-use flotilla_client::api::SessionRequest;
+use flotilla_api::SessionRequest;
 use flotilla_model::AccountName;
 use flotilla_oidc::Side;
 use serde::Deserialize;

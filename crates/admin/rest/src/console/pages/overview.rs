@@ -2,10 +2,10 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::alerts::{Alert, span};
-use flotilla_client::api::{
+use flotilla_api::{
     AuditQuery, AuditView, ClusterNode, History, NodeRole, NodeStatus, TransferQuery, TransferView, from_ms,
 };
+use flotilla_client::alerts::{Alert, span};
 use jiff::Timestamp;
 
 use super::attention::{self, Cause};

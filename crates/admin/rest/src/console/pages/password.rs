@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::AdministratorChange;
+use flotilla_api::AdministratorChange;
 use serde::Deserialize;
 
 use crate::console::{Answer, Form, Frame, Section, Visitor, page, see_other};

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{QuarantineView, to_ms};
+use flotilla_api::{QuarantineView, to_ms};
 use serde::Deserialize;
 
 use crate::console::listed::{ListRequest, Pager, table};

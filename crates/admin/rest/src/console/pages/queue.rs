@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{EventQuery, EventStatistics, EventView, LaneChange, LaneView, Sample, from_ms};
+use flotilla_api::{EventQuery, EventStatistics, EventView, LaneChange, LaneView, Sample, from_ms};
 use jiff::Timestamp;
 use serde::Deserialize;
 

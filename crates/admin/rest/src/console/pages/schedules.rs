@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{Deletions, DryRunRequest, ScheduleView, SchedulesQuery, to_ms};
+use flotilla_api::{Deletions, DryRunRequest, ScheduleView, SchedulesQuery, to_ms};
 use serde::Deserialize;
 
 use super::routes::steps_text;

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{AccountView, ParameterView, TransferQuery, TransferView};
+use flotilla_api::{AccountView, ParameterView, TransferQuery, TransferView};
 use serde::Deserialize;
 
 use crate::console::frame::MENU;

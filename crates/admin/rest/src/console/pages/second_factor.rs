@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{SecondFactorConfirmation, SecondFactorEnrolment};
+use flotilla_api::{SecondFactorConfirmation, SecondFactorEnrolment};
 use flotilla_credentials::qr_picture;
 use serde::Deserialize;
 

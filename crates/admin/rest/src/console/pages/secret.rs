@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{RotationFinish, RotationRequest, SecretView};
+use flotilla_api::{RotationFinish, RotationRequest, SecretView};
 use serde::Deserialize;
 
 use crate::console::download::download;

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{
+use flotilla_api::{
     IntegrationCheck, IntegrationRequest, IntegrationView, Password, SecretChanges, SecretPart, Service,
 };
 use flotilla_model::Integration;

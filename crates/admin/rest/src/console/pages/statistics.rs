@@ -2,9 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{
-    History, NodeHistory, Sample, Statistics, StatisticsQuery, StatisticsView, from_ms, label, to_ms,
-};
+use flotilla_api::{History, NodeHistory, Sample, Statistics, StatisticsQuery, StatisticsView, from_ms, label, to_ms};
 use serde::Deserialize;
 
 use crate::console::chart::{Chart, Line, PERIODS, Period, Point, Subject, Unit};

@@ -24,7 +24,7 @@ use crate::problems::Code;
 use actix_web::http::Method;
 use actix_web::http::header::{self, HeaderValue};
 use actix_web::{HttpRequest, web};
-use flotilla_client::api::SYSTEM_USER_HEADER;
+use flotilla_api::SYSTEM_USER_HEADER;
 use flotilla_client::member_of;
 use flotilla_model::ApiToken;
 use flotilla_sessions::{SITE_HEADER, is_from_other_site};
@@ -74,7 +74,7 @@ pub(crate) async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> R
 
 pub(crate) fn new_password_first(name: &str) -> ApiError {
     let detail = format!("the password of {name} is temporary");
-    let path = flotilla_client::api::BASE_PATH;
+    let path = flotilla_api::BASE_PATH;
     let mend = format!(
         "set a new one: 'flotilla admin password {name}', or PUT {path}/administrators/{name} with only the password"
     );
@@ -147,7 +147,7 @@ pub(crate) fn bad_credentials() -> ApiError {
 
 /// Whether the request is allowed with a temporary password, which permits only setting a new password and logging out.
 fn is_open_before_new_password(request: &HttpRequest, name: &str) -> bool {
-    let Some(resource) = request.path().strip_prefix(flotilla_client::api::BASE_PATH) else {
+    let Some(resource) = request.path().strip_prefix(flotilla_api::BASE_PATH) else {
         return [PASSWORD_PATH, LOGOUT_PATH].contains(&request.path());
     };
     match resource.strip_prefix("/administrators/") {

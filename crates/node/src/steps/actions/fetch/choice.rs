@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_client::api::FetchStep;
+use flotilla_api::FetchStep;
 use flotilla_model::TemporaryNames;
 use flotilla_routes::{Marker, matches_any};
 use flotilla_sites::{Listing, RemoteFile, SiteError, readable};

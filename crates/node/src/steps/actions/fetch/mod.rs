@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_client::api::FetchStep;
+use flotilla_api::FetchStep;
 use flotilla_clock::now_ms;
 use flotilla_model::{EventId, EventKind, EventRecord, EventState};
 use flotilla_routes::{Naming, Times, archive_of};

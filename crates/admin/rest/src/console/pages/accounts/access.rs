@@ -1,6 +1,6 @@
 //! The form for the contact, networks, expiry and folder permissions of an account or a group.
 
-use flotilla_client::api::{AccountChange, FolderRightsView};
+use flotilla_api::{AccountChange, FolderRightsView};
 use flotilla_model::Protocol;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;

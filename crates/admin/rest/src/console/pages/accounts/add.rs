@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::AccountChange;
+use flotilla_api::AccountChange;
 use flotilla_credentials::random_password;
 use serde::Deserialize;
 

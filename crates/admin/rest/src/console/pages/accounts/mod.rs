@@ -7,7 +7,7 @@ pub(super) mod quota;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::AccountView;
+use flotilla_api::AccountView;
 use serde::Deserialize;
 
 use crate::console::listed::{ListRequest, Pager, table};

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{
+use flotilla_api::{
     AccountChange, AccountView, ActivityQuery, ActivityView, FileName, FileView, PartnerSessionView, RouteView,
     RoutesQuery, SshKeyView, SshKeysRequest, UploadView,
 };

@@ -1,7 +1,7 @@
 //! Adding and removing the client certificates with which administrators and their programs authenticate.
 
 use actix_web::web;
-use flotilla_client::api::{AdministratorCertificateRequest, AdministratorCertificateView, AdministratorView};
+use flotilla_api::{AdministratorCertificateRequest, AdministratorCertificateView, AdministratorView};
 use flotilla_pki::{certificates_to_pem, read_certificates};
 use serde::Deserialize;
 

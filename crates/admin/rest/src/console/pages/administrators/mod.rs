@@ -7,7 +7,7 @@ mod tokens;
 
 use actix_web::{HttpRequest, web};
 use askama::Template;
-use flotilla_client::api::{AdministratorChange, AdministratorView, ApiTokenView, SessionView};
+use flotilla_api::{AdministratorChange, AdministratorView, ApiTokenView, SessionView};
 use flotilla_model::AdministratorRole;
 use serde::Deserialize;
 

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{AdministratorChange, AdministratorView};
+use flotilla_api::{AdministratorChange, AdministratorView};
 use flotilla_model::AdministratorRole;
 use serde::Deserialize;
 

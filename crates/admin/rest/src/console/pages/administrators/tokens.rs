@@ -1,8 +1,8 @@
 //! Creating and revoking the visitor's API tokens. A new token is shown only once.
 
 use actix_web::web;
+use flotilla_api::{ApiTokenRequest, from_ms};
 use flotilla_client::alerts::span;
-use flotilla_client::api::{ApiTokenRequest, from_ms};
 use flotilla_model::AdministratorRole;
 use serde::Deserialize;
 

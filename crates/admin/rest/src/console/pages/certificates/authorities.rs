@@ -1,7 +1,7 @@
 //! Importing, exporting, renewing and removing the CAs that the cluster trusts.
 
 use actix_web::web;
-use flotilla_client::api::{Hidden, ImportAuthorities, RemoveAuthorityQuery, RenewAuthority};
+use flotilla_api::{Hidden, ImportAuthorities, RemoveAuthorityQuery, RenewAuthority};
 use flotilla_model::NodeId;
 use serde::Deserialize;
 

@@ -1,7 +1,7 @@
 //! Generating certificates on a node, and importing them.
 
 use actix_web::web;
-use flotilla_client::api::{GenerateCertificate, Hidden, ImportCertificate, Password};
+use flotilla_api::{GenerateCertificate, Hidden, ImportCertificate, Password};
 use serde::Deserialize;
 
 use super::{PATH, node_of};
@@ -85,7 +85,7 @@ async fn import(Upload { visitor, fields, file }: Upload<Import>) -> Answer {
 }
 
 /// The path of the resulting certificate's page.
-fn of_view(made: &flotilla_client::api::CertificateView, done: &str) -> String {
+fn of_view(made: &flotilla_api::CertificateView, done: &str) -> String {
     match made.node {
         Some(node) => format!("{PATH}/{node}/{}?done={done}", made.alias),
         None => format!("{PATH}?done={done}"),

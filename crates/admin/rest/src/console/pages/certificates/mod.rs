@@ -8,7 +8,7 @@ mod timeline;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{AuthorityView, CertificateQuery, CertificateView, ClusterNode, RevocationView, from_ms};
+use flotilla_api::{AuthorityView, CertificateQuery, CertificateView, ClusterNode, RevocationView, from_ms};
 use flotilla_model::NodeId;
 use flotilla_pki::Fingerprint;
 use jiff::Timestamp;

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{CertificateView, ExportCertificate, ExportFormat, Password, RevokeCertificate};
+use flotilla_api::{CertificateView, ExportCertificate, ExportFormat, Password, RevokeCertificate};
 use flotilla_model::NodeId;
 use flotilla_pki::Fingerprint;
 use serde::Deserialize;

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{CertificateQuery, ClusterNode, Hidden, ImportReply, RequestCertificate, RequestView};
+use flotilla_api::{CertificateQuery, ClusterNode, Hidden, ImportReply, RequestCertificate, RequestView};
 use flotilla_model::NodeId;
 use serde::Deserialize;
 

@@ -1,6 +1,6 @@
 //! Expiry dates of certificates and CAs, drawn as bars on one scale: fine at the start, where days matter, and coarse at the end.
 
-use flotilla_client::api::{AuthorityView, CertificateView};
+use flotilla_api::{AuthorityView, CertificateView};
 
 use super::{days_until, tone_of};
 

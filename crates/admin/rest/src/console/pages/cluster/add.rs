@@ -2,8 +2,8 @@
 
 use actix_web::web;
 use askama::Template;
+use flotilla_api::{JoinTokenRequest, ServerInvitation, from_ms};
 use flotilla_client::alerts::span;
-use flotilla_client::api::{JoinTokenRequest, ServerInvitation, from_ms};
 use flotilla_config::check_host;
 use serde::Deserialize;
 

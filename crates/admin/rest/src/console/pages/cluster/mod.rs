@@ -6,10 +6,10 @@ mod sync;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::alerts::span;
-use flotilla_client::api::{
+use flotilla_api::{
     ClusterNode, ClusterStatus, HandOverRequest, NodeRole, NodeStatus, PrimaryView, ServerMove, from_ms,
 };
+use flotilla_client::alerts::span;
 use flotilla_model::NodeId;
 use serde::Deserialize;
 

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{ClusterNode, LeavingView, NodeStatus};
+use flotilla_api::{ClusterNode, LeavingView, NodeStatus};
 use flotilla_model::NodeId;
 use serde::Deserialize;
 

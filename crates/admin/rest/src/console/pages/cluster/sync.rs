@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{RepairRequest, Repaired, SyncStatus, Verification};
+use flotilla_api::{RepairRequest, Repaired, SyncStatus, Verification};
 use flotilla_model::NodeId;
 use serde::Deserialize;
 

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{BulkParameterChange, ParametersChange};
+use flotilla_api::{BulkParameterChange, ParametersChange};
 use flotilla_client::parameter_file::{ParameterFile, PlannedParameter};
 use serde::Deserialize;
 

@@ -4,7 +4,7 @@ mod file;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{ParameterChange, ParameterQuery, ParameterVersionView, ParameterView};
+use flotilla_api::{ParameterChange, ParameterQuery, ParameterVersionView, ParameterView};
 use flotilla_config::parameters::{Kind, find};
 use serde::Deserialize;
 

@@ -1,6 +1,6 @@
 //! The draft of a route in the form. It holds the user's input, valid or not, until the route is saved.
 
-use flotilla_client::api::{Action, RouteView, StepChange, StepView};
+use flotilla_api::{Action, RouteView, StepChange, StepView};
 use flotilla_config::parse_milliseconds;
 
 use super::arguments;

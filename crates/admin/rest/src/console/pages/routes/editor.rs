@@ -4,7 +4,7 @@
 use actix_web::http::StatusCode;
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{
+use flotilla_api::{
     AccountView, Deletions, DryRun, DryRunRequest, EventQuery, RouteChange, RouteQuery, StepChange, TransferQuery,
 };
 use flotilla_model::{EventId, EventKind, KindPattern, TransferId};

@@ -6,7 +6,7 @@ mod editor;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{AccountView, AccountsQuery, RouteView, StepView};
+use flotilla_api::{AccountView, AccountsQuery, RouteView, StepView};
 use serde::Deserialize;
 
 use crate::console::listed::{ListRequest, Pager, table};

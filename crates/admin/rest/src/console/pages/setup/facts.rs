@@ -1,7 +1,7 @@
 //! The cluster facts from which the status of each set-up step is determined.
 
 use actix_web::web;
-use flotilla_client::api::{
+use flotilla_api::{
     AuthorityView, CertificateQuery, CertificateView, ClusterStatus, ManagerView, ParameterView, SecretView, SyncStatus,
 };
 

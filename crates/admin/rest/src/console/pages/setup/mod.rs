@@ -6,7 +6,7 @@ mod steps;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_client::api::{Diagnosis, DoctorQuery, FindingLevel};
+use flotilla_api::{Diagnosis, DoctorQuery, FindingLevel};
 use serde::Deserialize;
 
 use crate::console::{Answer, Frame, Section, Visitor, page};

@@ -1,6 +1,6 @@
 //! Evaluates the set-up steps. Each result describes the current status and names the nodes concerned.
 
-use flotilla_client::api::{CertificateView, ClusterNode, ManagerState, NodeRole};
+use flotilla_api::{CertificateView, ClusterNode, ManagerState, NodeRole};
 use flotilla_config::parameters::{CLUSTER_CRYPTO_ALIAS, TlsPort};
 
 use super::facts::Facts;

@@ -40,7 +40,7 @@ pub fn check_months(pairs: &[(String, String)], formats: Release) -> Result<(), 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::{Action, Service};
+    use crate::{Action, Service};
 
     #[test]
     fn a_stored_capital_m_stays_minutes_and_a_new_one_is_refused() {

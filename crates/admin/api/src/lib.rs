@@ -14,6 +14,8 @@
 //! | `certificate`, `authority`, `acme`, `secret` | keys and trust |
 //! | `status`, `doctor`, `statistics`, `history` | monitoring |
 //! | `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
+//! | `settings` | settings of steps and services as users type them |
+//! | `stored_times` | times in stored settings, which release 0.8 reads differently |
 
 mod account;
 mod account_import;
@@ -51,9 +53,11 @@ mod secret;
 mod server_log;
 mod servers;
 mod session;
+pub mod settings;
 mod ssh;
 mod statistics;
 mod status;
+pub mod stored_times;
 mod sync;
 mod time;
 mod transaction_manager;

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use utoipa::PartialSchema;
 use utoipa::openapi::{RefOr, Schema};
 
-use crate::api::{Action, Service};
+use crate::{Action, Service};
 
 /// The settings of one kind of step or service.
 #[derive(Debug, Clone, PartialEq, Eq)]
