@@ -15,9 +15,33 @@ use crate::journal::{self, Prioritised};
 /// error. A user's filter that names these libraries takes precedence.
 const QUIET: &str = "openraft=error,openraft::raft::raft_inner=off,actix_server=warn,russh=error";
 
+/// Crates that had another name up to release 0.9. Operators' filters may still use the first name.
+const RENAMED: [(&str, &str); 10] = [
+    ("flotilla_adapters", "flotilla_actor_ports"),
+    ("flotilla_admin", "flotilla_rest"),
+    ("flotilla_directory", "flotilla_ldap"),
+    ("flotilla_local", "flotilla_local_cluster"),
+    ("flotilla_log", "flotilla_replicated_log"),
+    ("flotilla_loops", "flotilla_supervised_tasks"),
+    ("flotilla_partners", "flotilla_file_space"),
+    ("flotilla_remote", "flotilla_sites"),
+    ("flotilla_services", "flotilla_integrations"),
+    ("flotilla_sign_on", "flotilla_oidc"),
+];
+
+fn with_current_names(filter: &str) -> String {
+    let translate = |directive: &str| {
+        let directive = directive.trim();
+        let (name, rest) = directive.split_at(directive.find([':', '[', '=']).unwrap_or(directive.len()));
+        let current = RENAMED.iter().find(|(former, _)| *former == name).map_or(name, |(_, current)| current);
+        format!("{current}{rest}")
+    };
+    filter.split(',').map(translate).collect::<Vec<_>>().join(",")
+}
+
 /// Sends logs of `level` (a level, or a filter such as `info,flotilla_mesh=debug`) to standard error, and returns the in-memory log.
 pub(crate) fn start(format: LogFormat, level: &str) -> Result<ProcessLog> {
-    let filter = format!("{QUIET},{level}");
+    let filter = format!("{QUIET},{}", with_current_names(level));
     let filter = EnvFilter::try_new(filter).with_context(|| format!("log.level {level:?} is not a log filter"))?;
     let log = ProcessLog::default();
     let is_for_journal = journal::reads_standard_error();
@@ -33,4 +57,17 @@ pub(crate) fn start(format: LogFormat, level: &str) -> Result<ProcessLog> {
     };
     tracing_subscriber::registry().with(filter).with(written).with(log.recent_lines.layer()).init();
     Ok(log)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_filter_may_use_the_former_name_of_a_crate() {
+        assert_eq!(
+            with_current_names("info, flotilla_remote::sftp=debug,flotilla_admin=off,flotilla_loadtest=warn"),
+            "info,flotilla_sites::sftp=debug,flotilla_rest=off,flotilla_loadtest=warn"
+        );
+    }
 }

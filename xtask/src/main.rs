@@ -57,7 +57,7 @@ enum Chore {
     },
     /// Run clippy on all targets, with warnings denied
     Lint,
-    /// Check rules that clippy cannot: long functions, public ones that only tests use, comments without a noun, folders without a table
+    /// Check rules that clippy cannot: long functions, public ones that only tests use, comments without a noun, folders without a table, layers
     Tidy,
     /// Run linters and type checkers on new JavaScript, Python and shell files
     Scripts,

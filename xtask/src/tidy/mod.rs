@@ -1,8 +1,18 @@
 //! Rules of this repository that clippy cannot check.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `comments` | comments that do not begin with their subject |
+//! | `folders` | large folders without a table of their files |
+//! | `functions` | long functions, and public ones that only tests use |
+//! | `layers` | the direction of dependencies between crates |
+//! | `profiles` | exceptions in Cargo's profiles |
+//! | `source` | the tokens of a Rust file |
 
 mod comments;
 mod folders;
 mod functions;
+mod layers;
 mod profiles;
 mod source;
 
@@ -57,6 +67,7 @@ pub(crate) fn check() -> Result<()> {
         folders::without_table(&files),
         functions::too_long(&files),
         functions::only_tested(&files, &templates),
+        layers::wrong_directions()?,
         profiles::too_many_exceptions(&std::fs::read_to_string("Cargo.toml")?)?,
     ];
     let lines: Vec<_> =

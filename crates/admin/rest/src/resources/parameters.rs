@@ -1,7 +1,6 @@
 //! `configurations/options`: the parameter catalogue with the effective values.
 
 use actix_web::web;
-use flotilla_api;
 use flotilla_api::{
     BulkParameterChange, Done, NodeParameterView, Page, ParameterQuery, ParameterVersionView, ParameterView,
     ParametersChange, from_ms,
@@ -66,7 +65,7 @@ pub(crate) async fn change(
     name: web::Path<String>,
     query: web::Query<ParameterQuery>,
     Precondition(expected_version): Precondition,
-    Body(change): Body<api::ParameterChange>,
+    Body(change): Body<flotilla_api::ParameterChange>,
 ) -> Result<Versioned<Done>, ApiError> {
     let parameter = find(&name)?;
     check_node(parameter, query.node)?;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use flotilla_api::{self, LinkStatus, NodeRole, NodeStatus, ReadyStatus};
+use flotilla_api::{self as api, LinkStatus, NodeRole, NodeStatus, ReadyStatus};
 use flotilla_client::{Client, LocalToken, Login};
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_model::{
