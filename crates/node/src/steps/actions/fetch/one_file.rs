@@ -36,7 +36,7 @@ impl From<StepFailure> for Setback {
     }
 }
 
-/// What a download has done to the file at the site.
+/// The effect of a download on the file at the site.
 enum After {
     /// The size is the same, but the time is new. Some servers stamp each download, so only the contents identify the file.
     Touched(RemoteFile),

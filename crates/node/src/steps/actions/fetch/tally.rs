@@ -1,4 +1,4 @@
-//! What one attempt of `fetch` has done with each file, and how it is reported.
+//! The outcome of one attempt of `fetch` for each file, and its report.
 
 use flotilla_sites::readable;
 
