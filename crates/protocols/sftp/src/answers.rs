@@ -10,19 +10,13 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use bytes::{BufMut, Bytes, BytesMut};
 use flotilla_file_space::partner::Attributes;
 use flotilla_file_space::{Counters, Problem, add, codes};
+use flotilla_sftp_codec::kind::{ATTRS, DATA, EXTENDED_REPLY, HANDLE, NAME, STATUS, VERSION};
+use flotilla_sftp_codec::{begin_packet, finish_packet, put_string, status};
 use russh::ChannelWriteHalf;
 use russh::server::Msg;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use crate::attributes::write;
-
-const VERSION: u8 = 2;
-const STATUS: u8 = 101;
-const HANDLE: u8 = 102;
-const DATA: u8 = 103;
-const NAME: u8 = 104;
-const ATTRIBUTES: u8 = 105;
-const EXTENDED_REPLY: u8 = 201;
 
 /// The limit on buffered file data per channel.
 const DATA_BYTES_MAX: usize = 4 << 20;
@@ -31,16 +25,17 @@ const WAITING_MAX: usize = 100_000;
 /// Small responses are batched up to this size.
 const TOGETHER_BYTES: usize = 32 << 10;
 
-/// The protocol's status codes.
+/// The status codes that this server sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[repr(u32)]
 pub(crate) enum Status {
-    Ok = 0,
-    EndOfFile = 1,
-    NoSuchFile = 2,
-    PermissionDenied = 3,
-    Failure = 4,
-    BadMessage = 5,
-    Unsupported = 8,
+    Ok = status::OK,
+    EndOfFile = status::EOF,
+    NoSuchFile = status::NO_SUCH_FILE,
+    PermissionDenied = status::PERMISSION_DENIED,
+    Failure = status::FAILURE,
+    BadMessage = status::BAD_MESSAGE,
+    Unsupported = status::UNSUPPORTED,
 }
 
 struct Answer {
@@ -72,23 +67,9 @@ pub(crate) fn answers() -> (Answers, Outbox) {
 
 /// Builds a packet that starts with its request id.
 fn packet(kind: u8, id: u32, fill: impl FnOnce(&mut BytesMut)) -> Bytes {
-    let mut out = BytesMut::with_capacity(64);
-    out.put_u32(0);
-    out.put_u8(kind);
-    out.put_u32(id);
+    let mut out = begin_packet(kind, id);
     fill(&mut out);
-    finished(out, 0)
-}
-
-fn finished(mut out: BytesMut, more_bytes: usize) -> Bytes {
-    let length = (out.len() - 4 + more_bytes) as u32;
-    out[..4].copy_from_slice(&length.to_be_bytes());
-    out.freeze()
-}
-
-fn put_text(out: &mut BytesMut, text: impl AsRef<[u8]>) {
-    out.put_u32(text.as_ref().len() as u32);
-    out.extend_from_slice(text.as_ref());
+    finish_packet(out, 0)
 }
 
 impl Answers {
@@ -104,22 +85,19 @@ impl Answers {
     }
 
     pub(crate) fn version(&self, extensions: &[(&str, &[u8])]) {
-        let mut out = BytesMut::new();
-        out.put_u32(0);
-        out.put_u8(VERSION);
-        out.put_u32(3);
+        let mut out = begin_packet(VERSION, 3);
         for (name, data) in extensions {
-            put_text(&mut out, name);
-            put_text(&mut out, data);
+            put_string(&mut out, name);
+            put_string(&mut out, data);
         }
-        self.send(finished(out, 0), Vec::new(), None);
+        self.send(finish_packet(out, 0), Vec::new(), None);
     }
 
     pub(crate) fn status(&self, id: u32, status: Status, text: &str) {
         let packet = packet(STATUS, id, |out| {
             out.put_u32(status as u32);
-            put_text(out, text);
-            put_text(out, "en");
+            put_string(out, text);
+            put_string(out, "en");
         });
         self.send(packet, Vec::new(), None);
     }
@@ -140,11 +118,11 @@ impl Answers {
     }
 
     pub(crate) fn handle(&self, id: u32, handle: u32) {
-        self.send(packet(HANDLE, id, |out| put_text(out, handle.to_be_bytes())), Vec::new(), None);
+        self.send(packet(HANDLE, id, |out| put_string(out, handle.to_be_bytes())), Vec::new(), None);
     }
 
     pub(crate) fn attributes(&self, id: u32, attributes: Attributes) {
-        self.send(packet(ATTRIBUTES, id, |out| write(attributes, out)), Vec::new(), None);
+        self.send(packet(ATTRS, id, |out| write(attributes, out)), Vec::new(), None);
     }
 
     /// Sends names with their `ls -l` lines.
@@ -152,8 +130,8 @@ impl Answers {
         let packet = packet(NAME, id, |out| {
             out.put_u32(names.len() as u32);
             for (name, line, attributes) in names {
-                put_text(out, name);
-                put_text(out, line);
+                put_string(out, name);
+                put_string(out, line);
                 write(*attributes, out);
             }
         });
@@ -172,12 +150,9 @@ impl Answers {
 
     pub(crate) fn data(&self, id: u32, data: Vec<Bytes>, room: Option<OwnedSemaphorePermit>) {
         let length = data.iter().map(Bytes::len).sum::<usize>();
-        let mut out = BytesMut::with_capacity(13);
-        out.put_u32(0);
-        out.put_u8(DATA);
-        out.put_u32(id);
+        let mut out = begin_packet(DATA, id);
         out.put_u32(length as u32);
-        self.send(finished(out, length), data, room);
+        self.send(finish_packet(out, length), data, room);
     }
 }
 

@@ -1,15 +1,8 @@
-//! File attributes in the SFTP wire format.
+//! The file attributes that the server accepts and reports.
 
-use bytes::{BufMut, BytesMut};
+use bytes::BytesMut;
 use flotilla_file_space::partner::Attributes;
-
-use crate::wire::{Fields, Malformed};
-
-const SIZE: u32 = 0x1;
-const OWNER: u32 = 0x2;
-const PERMISSIONS: u32 = 0x4;
-const TIMES: u32 = 0x8;
-const EXTENDED: u32 = 0x8000_0000;
+use flotilla_sftp_codec::{Fields, Malformed, SftpAttributes};
 
 /// Partners have no system users. Clients display the numeric ids, so use one that is not root's.
 const OWNER_ID: u32 = 1000;
@@ -26,39 +19,19 @@ pub(crate) struct Wanted {
 impl Wanted {
     /// Owner and mode have no meaning here and are skipped.
     pub(crate) fn read(fields: &mut Fields) -> Result<Self, Malformed> {
-        let flags = fields.u32()?;
-        let mut wanted = Self::default();
-        if flags & SIZE != 0 {
-            wanted.length = Some(fields.u64()?);
-        }
-        if flags & OWNER != 0 {
-            fields.u64()?;
-        }
-        if flags & PERMISSIONS != 0 {
-            fields.u32()?;
-        }
-        if flags & TIMES != 0 {
-            fields.u32()?;
-            wanted.modified_ms = Some(u64::from(fields.u32()?) * 1000);
-        }
-        if flags & EXTENDED != 0 {
-            for _ in 0..fields.u32()? {
-                fields.string()?;
-                fields.string()?;
-            }
-        }
-        Ok(wanted)
+        let SftpAttributes { length, modified_seconds, .. } = SftpAttributes::read(fields)?;
+        Ok(Self { length, modified_ms: modified_seconds.map(|seconds| u64::from(seconds) * 1000) })
     }
 }
 
 pub(crate) fn write(attributes: Attributes, out: &mut BytesMut) {
-    out.put_u32(SIZE | OWNER | PERMISSIONS | TIMES);
-    out.put_u64(attributes.length);
-    out.put_u32(OWNER_ID);
-    out.put_u32(OWNER_ID);
-    out.put_u32(if attributes.is_folder { FOLDER_MODE } else { FILE_MODE });
-    out.put_u32(attributes.modified_s());
-    out.put_u32(attributes.modified_s());
+    let sent = SftpAttributes {
+        length: Some(attributes.length),
+        owner: Some((OWNER_ID, OWNER_ID)),
+        mode: Some(if attributes.is_folder { FOLDER_MODE } else { FILE_MODE }),
+        modified_seconds: Some(attributes.modified_s()),
+    };
+    sent.write(out);
 }
 
 #[cfg(test)]

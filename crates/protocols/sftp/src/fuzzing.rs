@@ -1,9 +1,10 @@
 //! Entry points for the fuzz targets in `tests/fuzz`: the server's private parsers, with plain arguments and results.
 
 use bytes::Bytes;
+use flotilla_sftp_codec::{Fields, Malformed, kind};
 
 use crate::attributes::Wanted;
-use crate::wire::{self, Fields, Malformed, Packet, Packets};
+use crate::wire::{Packet, Packets};
 
 /// The fields of one request. A field is `None` if the request does not have it, or is malformed before its end.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -25,7 +26,7 @@ pub fn read_requests<'a>(pieces: impl Iterator<Item = &'a [u8]>) -> Vec<FuzzedRe
             let mut request = FuzzedRequest::default();
             match packets.next() {
                 Ok(Some(Packet::Write(write))) => {
-                    (request.kind, request.id) = (wire::WRITE, Some(write.id));
+                    (request.kind, request.id) = (kind::WRITE, Some(write.id));
                     request.subject = Some(write.pieces.concat());
                 }
                 Ok(Some(Packet::Other(kind, fields))) => {
@@ -45,10 +46,10 @@ pub fn read_requests<'a>(pieces: impl Iterator<Item = &'a [u8]>) -> Vec<FuzzedRe
 fn read_fields(request: &mut FuzzedRequest, mut fields: Fields) -> Result<(), Malformed> {
     request.id = Some(fields.u32()?);
     request.subject = Some(fields.string()?.to_vec());
-    if request.kind == wire::OPEN {
+    if request.kind == kind::OPEN {
         fields.u32()?;
     }
-    if matches!(request.kind, wire::OPEN | wire::SETSTAT | wire::FSETSTAT) {
+    if matches!(request.kind, kind::OPEN | kind::SETSTAT | kind::FSETSTAT) {
         let wanted = Wanted::read(&mut fields)?;
         request.attributes = Some((wanted.length, wanted.modified_ms));
     }

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use flotilla_file_space::partner::{self, Attributes, Listing, Mode, below_the_top, resolve, resolve_file};
 use flotilla_file_space::{Problem, add, codes, now_ms};
 use flotilla_model::Replaces;
+use flotilla_sftp_codec::{Fields, Malformed, kind, open};
 use russh::server::Msg;
 use russh::{Channel, ChannelMsg};
 use tokio::task::JoinHandle;
@@ -20,17 +21,10 @@ use crate::download::Download;
 use crate::extensions::{OFFERED, limits, space};
 use crate::server::Shared;
 use crate::upload::Upload;
-use crate::wire::{self, Fields, Malformed, Packet, Packets};
+use crate::wire::{Packet, Packets, read_handle};
 
 /// The maximum number of open files and folders per channel.
 const HANDLES_MAX: usize = 1000;
-
-const FOR_READING: u32 = 0x1;
-const FOR_WRITING: u32 = 0x2;
-const APPEND: u32 = 0x4;
-const CREATE: u32 = 0x8;
-const TRUNCATE: u32 = 0x10;
-const EXCLUSIVE: u32 = 0x20;
 
 /// A partner who is logged in.
 pub(crate) struct Partner {
@@ -131,7 +125,7 @@ impl Session {
                     }
                 }
             }
-            Packet::Other(wire::INIT, _) => self.answers.version(OFFERED),
+            Packet::Other(kind::INIT, _) => self.answers.version(OFFERED),
             Packet::Other(kind, mut fields) => {
                 // A request without an id cannot be answered.
                 let Ok(id) = fields.u32() else { return };
@@ -155,10 +149,10 @@ impl Session {
     async fn request(&mut self, kind: u8, id: u32, fields: &mut Fields) -> Result<Result<(), Problem>, Malformed> {
         self.partner.shared.metrics.count(operation(kind));
         match kind {
-            wire::CLOSE | wire::READ | wire::FSTAT | wire::FSETSTAT | wire::READDIR => {
+            kind::CLOSE | kind::READ | kind::FSTAT | kind::FSETSTAT | kind::READDIR => {
                 self.request_by_handle(kind, id, fields).await
             }
-            wire::EXTENDED => self.extended(id, fields).await,
+            kind::EXTENDED => self.extended(id, fields).await,
             _ => self.request_by_path(kind, id, fields).await,
         }
     }
@@ -169,10 +163,10 @@ impl Session {
         id: u32,
         fields: &mut Fields,
     ) -> Result<Result<(), Problem>, Malformed> {
-        let handle = fields.handle()?;
+        let handle = read_handle(fields)?;
         match kind {
-            wire::CLOSE => self.close(id, handle),
-            wire::READ => {
+            kind::CLOSE => self.close(id, handle),
+            kind::READ => {
                 let (offset, length) = (fields.u64()?, fields.u32()?);
                 match self.handles.get(&handle).and_then(|open| open.download.as_ref()) {
                     Some(download) if download.read(id, offset, length) => {}
@@ -180,11 +174,11 @@ impl Session {
                     None => self.answers.status(id, Status::Failure, "the handle is not open for reading"),
                 }
             }
-            wire::FSTAT => match self.handles.get(&handle).and_then(Open::attributes) {
+            kind::FSTAT => match self.handles.get(&handle).and_then(Open::attributes) {
                 Some(attributes) => self.answers.attributes(id, attributes),
                 None => self.unknown_handle(id),
             },
-            wire::FSETSTAT => {
+            kind::FSETSTAT => {
                 let wanted = Wanted::read(fields)?;
                 return Ok(self.set_attributes(id, handle, wanted).await);
             }
@@ -214,20 +208,20 @@ impl Session {
         fields: &mut Fields,
     ) -> Result<Result<(), Problem>, Malformed> {
         match kind {
-            wire::OPEN => {
+            kind::OPEN => {
                 let (path, flags) = (fields.string()?, fields.u32()?);
                 let wanted = Wanted::read(fields)?;
                 return Ok(self.open(id, &path, flags, wanted).await);
             }
-            wire::LSTAT | wire::STAT => return Ok(self.stat(id, &fields.string()?).await),
-            wire::OPENDIR => return Ok(self.open_folder(id, &fields.string()?).await),
-            wire::REALPATH => return Ok(self.real_path(id, &fields.string()?)),
-            wire::SETSTAT => {
+            kind::LSTAT | kind::STAT => return Ok(self.stat(id, &fields.string()?).await),
+            kind::OPENDIR => return Ok(self.open_folder(id, &fields.string()?).await),
+            kind::REALPATH => return Ok(self.real_path(id, &fields.string()?)),
+            kind::SETSTAT => {
                 let (path, wanted) = (fields.string()?, Wanted::read(fields)?);
                 return Ok(self.set_attributes_by_name(id, &path, wanted).await);
             }
-            wire::REMOVE | wire::MKDIR | wire::RMDIR => return Ok(self.change(kind, id, &fields.string()?).await),
-            wire::RENAME => {
+            kind::REMOVE | kind::MKDIR | kind::RMDIR => return Ok(self.change(kind, id, &fields.string()?).await),
+            kind::RENAME => {
                 let (from, to) = (fields.string()?, fields.string()?);
                 return Ok(self.rename(id, &from, &to, Replaces::Nothing).await);
             }
@@ -246,7 +240,7 @@ impl Session {
             }
             // The data is synced on CLOSE, which reports the result.
             b"fsync@openssh.com" => {
-                let handle = fields.handle()?;
+                let handle = read_handle(fields)?;
                 if self.handles.contains_key(&handle) { self.answers.ok(id) } else { self.unknown_handle(id) }
             }
             b"statvfs@openssh.com" => {
@@ -254,17 +248,17 @@ impl Session {
                 return Ok(space(&self.partner, &path, &self.answers, id));
             }
             b"fstatvfs@openssh.com" => {
-                let upload = self.handles.get(&fields.handle()?).and_then(|open| open.upload.as_ref());
+                let upload = self.handles.get(&read_handle(fields)?).and_then(|open| open.upload.as_ref());
                 return Ok(space(&self.partner, upload.map_or("", |upload| &upload.path), &self.answers, id));
             }
-            b"lsetstat@openssh.com" => return self.request_by_path(wire::SETSTAT, id, fields).await,
+            b"lsetstat@openssh.com" => return self.request_by_path(kind::SETSTAT, id, fields).await,
             b"expand-path@openssh.com" => {
                 let path = fields.string()?;
                 return Ok(self.real_path(id, &path));
             }
             b"copy-data" => {
-                let (from, offset, length) = (fields.handle()?, fields.u64()?, fields.u64()?);
-                let (to, to_offset) = (fields.handle()?, fields.u64()?);
+                let (from, offset, length) = (read_handle(fields)?, fields.u64()?, fields.u64()?);
+                let (to, to_offset) = (read_handle(fields)?, fields.u64()?);
                 let original = self.handles.get(&from).and_then(|open| open.download.as_ref());
                 let original = original.filter(|file| [0, file.record.length].contains(&length));
                 let copy = self.handles.get(&to).and_then(|open| open.upload.as_ref());
@@ -358,8 +352,8 @@ impl Session {
     async fn change(&mut self, kind: u8, id: u32, raw: &[u8]) -> Result<(), Problem> {
         let path = self.settled(raw).await?;
         match kind {
-            wire::REMOVE => self.partner.remove_file(&path).await?,
-            wire::MKDIR => self.partner.make_folder(&path).await?,
+            kind::REMOVE => self.partner.remove_file(&path).await?,
+            kind::MKDIR => self.partner.make_folder(&path).await?,
             _ => self.partner.remove_folder(&path).await?,
         }
         self.answers.ok(id);
@@ -411,10 +405,10 @@ impl Session {
         self.check_room()?;
         let path = self.settled(raw).await?;
         let mut open = Open::default();
-        if flags & (FOR_WRITING | APPEND) == 0 {
+        if flags & (open::WRITE | open::APPEND) == 0 {
             open.download = Some(self.open_for_reading(&path).await?);
         } else {
-            if flags & (FOR_READING | TRUNCATE) == FOR_READING {
+            if flags & (open::READ | open::TRUNCATE) == open::READ {
                 open.download = self.open_for_reading(&path).await.ok();
             }
             open.upload = Some(self.open_for_writing(&resolve_file(raw)?, flags, wanted).await?);
@@ -431,10 +425,10 @@ impl Session {
 
     async fn open_for_writing(&self, path: &str, flags: u32, wanted: Wanted) -> Result<Upload, Problem> {
         let mode = Mode {
-            is_append: flags & APPEND != 0,
-            is_truncate: flags & TRUNCATE != 0,
-            is_exclusive: flags & EXCLUSIVE != 0,
-            must_exist: flags & CREATE == 0,
+            is_append: flags & open::APPEND != 0,
+            is_truncate: flags & open::TRUNCATE != 0,
+            is_exclusive: flags & open::EXCLUSIVE != 0,
+            must_exist: flags & open::CREATE == 0,
             has_offsets: true,
             offset: 0,
             length: wanted.length,
@@ -461,12 +455,12 @@ impl Open {
 /// The name under which the metrics count a request.
 fn operation(kind: u8) -> &'static str {
     match kind {
-        wire::OPEN => "open",
-        wire::CLOSE => "close",
-        wire::READ => "read",
-        wire::LSTAT | wire::STAT | wire::FSTAT | wire::REALPATH => "stat",
-        wire::OPENDIR | wire::READDIR => "list",
-        wire::SETSTAT | wire::FSETSTAT | wire::REMOVE | wire::MKDIR | wire::RMDIR | wire::RENAME => "change",
+        kind::OPEN => "open",
+        kind::CLOSE => "close",
+        kind::READ => "read",
+        kind::LSTAT | kind::STAT | kind::FSTAT | kind::REALPATH => "stat",
+        kind::OPENDIR | kind::READDIR => "list",
+        kind::SETSTAT | kind::FSETSTAT | kind::REMOVE | kind::MKDIR | kind::RMDIR | kind::RENAME => "change",
         _ => "other",
     }
 }

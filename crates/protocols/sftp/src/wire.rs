@@ -1,37 +1,15 @@
-//! Splits a channel's bytes into SFTP packets and reads them field by field. The data of a WRITE is not copied.
+//! Splits a channel's bytes into SFTP packets. The data of a WRITE is not copied.
 
 use std::collections::VecDeque;
 
-use bytes::{Buf, Bytes, BytesMut};
+use bytes::{Bytes, BytesMut};
+use flotilla_sftp_codec::kind::WRITE;
+use flotilla_sftp_codec::{Fields, Malformed};
 
 /// The largest accepted packet. Clients are told 256 KiB, and some go slightly beyond.
 const PACKET_BYTES_MAX: usize = 512 << 10;
 /// The length of the handles that this server issues.
 const HANDLE_BYTES: usize = 4;
-
-pub(crate) const INIT: u8 = 1;
-pub(crate) const OPEN: u8 = 3;
-pub(crate) const CLOSE: u8 = 4;
-pub(crate) const READ: u8 = 5;
-pub(crate) const WRITE: u8 = 6;
-pub(crate) const LSTAT: u8 = 7;
-pub(crate) const FSTAT: u8 = 8;
-pub(crate) const SETSTAT: u8 = 9;
-pub(crate) const FSETSTAT: u8 = 10;
-pub(crate) const OPENDIR: u8 = 11;
-pub(crate) const READDIR: u8 = 12;
-pub(crate) const REMOVE: u8 = 13;
-pub(crate) const MKDIR: u8 = 14;
-pub(crate) const RMDIR: u8 = 15;
-pub(crate) const REALPATH: u8 = 16;
-pub(crate) const STAT: u8 = 17;
-pub(crate) const RENAME: u8 = 18;
-pub(crate) const EXTENDED: u8 = 200;
-
-/// The bytes are not a valid SFTP packet.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("the packet is malformed")]
-pub(crate) struct Malformed;
 
 /// A complete packet.
 #[derive(Debug)]
@@ -85,7 +63,7 @@ impl Packets {
             return Err(Malformed);
         }
         let mut head = Fields::new(self.take(HEAD_BYTES));
-        let (id, handle, offset) = (head.u32()?, head.handle()?, head.u64()?);
+        let (id, handle, offset) = (head.u32()?, read_handle(&mut head)?, head.u64()?);
         let (length, rest) = (head.u32()? as usize, length - 1 - HEAD_BYTES);
         if length > rest {
             return Err(Malformed);
@@ -130,33 +108,10 @@ impl Packets {
     }
 }
 
-/// The fields of a packet, read one after the other.
-#[derive(Clone, Debug)]
-pub(crate) struct Fields(Bytes);
-
-impl Fields {
-    pub(crate) fn new(bytes: Bytes) -> Self {
-        Self(bytes)
-    }
-
-    pub(crate) fn u32(&mut self) -> Result<u32, Malformed> {
-        if self.0.len() < 4 { Err(Malformed) } else { Ok(self.0.get_u32()) }
-    }
-
-    pub(crate) fn u64(&mut self) -> Result<u64, Malformed> {
-        if self.0.len() < 8 { Err(Malformed) } else { Ok(self.0.get_u64()) }
-    }
-
-    pub(crate) fn string(&mut self) -> Result<Bytes, Malformed> {
-        let length = self.u32()? as usize;
-        if self.0.len() < length { Err(Malformed) } else { Ok(self.0.split_to(length)) }
-    }
-
-    /// Reads a handle issued by this server.
-    pub(crate) fn handle(&mut self) -> Result<u32, Malformed> {
-        let bytes = self.string()?;
-        <[u8; HANDLE_BYTES]>::try_from(bytes.as_ref()).map(u32::from_be_bytes).map_err(|_| Malformed)
-    }
+/// Reads a handle issued by this server.
+pub(crate) fn read_handle(fields: &mut Fields) -> Result<u32, Malformed> {
+    let bytes = fields.string()?;
+    <[u8; HANDLE_BYTES]>::try_from(bytes.as_ref()).map(u32::from_be_bytes).map_err(|_| Malformed)
 }
 
 #[cfg(test)]

@@ -2,12 +2,14 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use ring::signature::{self, RsaPublicKeyComponents, UnparsedPublicKey};
+use jsonwebtoken::{Algorithm, DecodingKey, crypto};
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
 /// The tolerated clock skew between the provider and this node.
 const LEEWAY_S: u64 = 60;
+/// The library accepts RSA keys of any size.
+const RSA_MODULUS_BYTES_MIN: usize = 2048 / 8;
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum TokenError {
@@ -60,7 +62,7 @@ impl Keys {
         let (signed, signature) = token.rsplit_once('.').ok_or(TokenError::Malformed)?;
         let (header, body) = signed.split_once('.').ok_or(TokenError::Malformed)?;
         let header: Header = serde_json::from_slice(&decode(header)?).map_err(|_| TokenError::Malformed)?;
-        let signature = decode(signature)?;
+        decode(signature)?;
         let is_meant = |key: &&Key| {
             let is_named = header.kid.is_none() || key.kid.is_none() || key.kid == header.kid;
             is_named && key.purpose.as_deref().is_none_or(|purpose| purpose == "sig") && key.fits(&header.alg)
@@ -70,7 +72,7 @@ impl Keys {
             let is_known = Key::ALGORITHMS.contains(&header.alg.as_str());
             return Err(if is_known { TokenError::UnknownKey } else { TokenError::Algorithm(header.alg) });
         }
-        if !keys.any(|key| key.has_signed(&header.alg, signed.as_bytes(), &signature)) {
+        if !keys.any(|key| key.has_signed(&header.alg, signed.as_bytes(), signature.trim_end_matches('='))) {
             return Err(TokenError::Signature);
         }
         serde_json::from_slice(&decode(body)?).map_err(|_| TokenError::Malformed)
@@ -90,27 +92,23 @@ impl Key {
         }
     }
 
-    fn has_signed(&self, algorithm: &str, signed: &[u8], signature: &[u8]) -> bool {
-        let rsa = |how: &signature::RsaParameters| {
-            let (Ok(n), Ok(e)) = (decode(&self.n), decode(&self.e)) else { return false };
-            RsaPublicKeyComponents { n: &n, e: &e }.verify(how, signed, signature).is_ok()
-        };
-        let curve = |how: &'static dyn signature::VerificationAlgorithm, prefix: &[u8]| {
-            let (Ok(x), Ok(y)) = (decode(&self.x), decode(&self.y)) else { return false };
-            UnparsedPublicKey::new(how, [prefix, &x, &y].concat()).verify(signed, signature).is_ok()
-        };
-        match algorithm {
-            "RS256" => rsa(&signature::RSA_PKCS1_2048_8192_SHA256),
-            "RS384" => rsa(&signature::RSA_PKCS1_2048_8192_SHA384),
-            "RS512" => rsa(&signature::RSA_PKCS1_2048_8192_SHA512),
-            "PS256" => rsa(&signature::RSA_PSS_2048_8192_SHA256),
-            "PS384" => rsa(&signature::RSA_PSS_2048_8192_SHA384),
-            "PS512" => rsa(&signature::RSA_PSS_2048_8192_SHA512),
-            // The prefix 4 marks an uncompressed point.
-            "ES256" => curve(&signature::ECDSA_P256_SHA256_FIXED, &[4]),
-            "ES384" => curve(&signature::ECDSA_P384_SHA384_FIXED, &[4]),
-            "EdDSA" => curve(&signature::ED25519, &[]),
-            _ => false,
+    fn has_signed(&self, algorithm: &str, signed: &[u8], signature: &str) -> bool {
+        let (Some(key), Ok(algorithm)) = (self.for_library(), algorithm.parse::<Algorithm>()) else { return false };
+        crypto::verify(signature, signed, &key, algorithm).unwrap_or(false)
+    }
+
+    /// The library's own JWK type would refuse a whole set for one key with padding or an unknown field value.
+    fn for_library(&self) -> Option<DecodingKey> {
+        let (x, y) = (self.x.trim_end_matches('='), self.y.trim_end_matches('='));
+        match self.kty.as_str() {
+            "EC" => DecodingKey::from_ec_components(x, y).ok(),
+            "OKP" if decode(x).ok()?.len() == 32 => DecodingKey::from_ed_components(x).ok(),
+            "RSA" => {
+                let (modulus, exponent) = (decode(&self.n).ok()?, decode(&self.e).ok()?);
+                let bytes = modulus.iter().skip_while(|byte| **byte == 0).count();
+                (bytes >= RSA_MODULUS_BYTES_MIN).then(|| DecodingKey::from_rsa_raw_components(&modulus, &exponent))
+            }
+            _ => None,
         }
     }
 }
@@ -207,6 +205,13 @@ mod tests {
         for cut in ["", ".", "..", &format!("{head}.{body}"), &format!("{head}.{body}.")] {
             assert!(signer.keys().open(cut).is_err(), "{cut}");
         }
+    }
+
+    #[test]
+    fn a_short_rsa_key_is_not_used() {
+        let key =
+            |bytes: usize| Key { kty: "RSA".into(), n: encode(vec![0xff; bytes]), e: "AQAB".into(), ..Key::default() };
+        assert!(key(255).for_library().is_none() && key(256).for_library().is_some());
     }
 
     #[test]

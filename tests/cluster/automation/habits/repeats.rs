@@ -43,13 +43,13 @@ async fn a_run_with_a_lost_file_fails_until_the_file_comes() -> Result<()> {
     let answer = FaultAnswer::Disconnect;
     let cut = Habit::Fault(Fault { operation: Operation::Read, after: 0, times: 1, takes_effect: false, answer });
     let mailbox = monitor(&scene, "message", &[Habit::VanishesAtOpening, cut]).await?;
-    for command in ["schedule run alice message", "queue retry --all"] {
+    for command in ["schedule run alice message", "queue retry --all --yes"] {
         scene.run(command).await?;
         let dead = dead_letters(&scene).await?;
         assert!(dead.contains("ask the partner to provide it again"), "{command}: {dead}");
     }
     mailbox.put("box/message", "again");
-    scene.run("queue retry --all").await?;
+    scene.run("queue retry --all --yes").await?;
     assert!(!dead_letters(&scene).await?.contains("message"));
     assert_eq!(scene.paths("alice").await?, ["message"]);
     Ok(())

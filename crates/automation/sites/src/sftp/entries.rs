@@ -1,7 +1,9 @@
 //! Folder entries. Type, size and time are optional in SFTP, so any that a listing lacks are requested separately.
 
+use flotilla_sftp_codec::{SftpAttributes, kind};
+
 use super::SftpClient;
-use super::packets::{SftpAttributes, SftpRequest, kind};
+use super::packets::SftpRequest;
 use crate::RemoteFile;
 use crate::error::{Result, SiteError};
 use crate::names::{PATH_BYTES_MAX, from_bytes, is_plain, join};
@@ -138,7 +140,7 @@ impl SftpClient {
             EntryType::Folder => SftpAttributes { mode: Some(0o040_000), ..attributes },
             // The size and time of a link say nothing about its target.
             EntryType::File if examined.is_none() && listed.entry_type == Some(EntryType::Link) => {
-                SftpAttributes { length: None, mode: None, modified_seconds: None }
+                SftpAttributes::default()
             }
             _ => attributes,
         };

@@ -5,10 +5,11 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
+use flotilla_sftp_codec::kind;
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::entries::version_of;
-use super::packets::{AwaitedAnswer, SftpChannel, SftpRequest, kind};
+use super::packets::{AwaitedAnswer, SftpChannel, SftpRequest};
 use crate::error::{Result, SiteError};
 use crate::flow::Pieces;
 

@@ -10,12 +10,13 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use flotilla_sftp_codec::{SftpAttributes, kind, open};
 
 use self::entries::{EntryType, describe};
 use self::handle::SftpHandle;
 pub(crate) use self::host_keys::TrustedHostKeys;
 pub use self::packets::fuzzing;
-use self::packets::{SftpAttributes, SftpChannel, SftpRequest, kind};
+use self::packets::{SftpChannel, SftpRequest};
 use self::ssh::SshConnection;
 pub(crate) use self::ssh::check_older_algorithms;
 use crate::RemoteFile;
@@ -25,11 +26,6 @@ use crate::names::{join, readable, to_bytes};
 use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode};
 use crate::site::SiteContext;
 
-const OPEN_READ: u32 = 0x01;
-const OPEN_WRITE: u32 = 0x02;
-const OPEN_CREATE: u32 = 0x08;
-const OPEN_TRUNCATE: u32 = 0x10;
-const OPEN_EXCLUSIVE: u32 = 0x20;
 const NO_ATTRIBUTES: u32 = 0;
 const POSIX_RENAME: &str = "posix-rename@openssh.com";
 
@@ -123,11 +119,11 @@ impl SiteProtocol for SftpClient {
     }
 
     async fn open(&self, file: &RemoteFile, range: Range<u64>) -> Result<Incoming> {
-        Ok(Incoming::new(self.open_file(&file.path, OPEN_READ).await?.read(range, self.ordered_reads), None))
+        Ok(Incoming::new(self.open_file(&file.path, open::READ).await?.read(range, self.ordered_reads), None))
     }
 
     async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        let (handle, last_version) = (self.open_file(&file.path, OPEN_READ).await?, Arc::default());
+        let (handle, last_version) = (self.open_file(&file.path, open::READ).await?, Arc::default());
         let pieces = handle.read_to_end(offset, file.length, Arc::clone(&last_version), self.ordered_reads);
         Ok(Incoming { pieces, sha256: None, last_version, announced_end: None })
     }
@@ -156,11 +152,11 @@ impl FileTree for SftpClient {
 
     async fn write(&self, path: &str, mode: WriteMode, _: u64, pieces: Pieces) -> Result<()> {
         let (flags, offset) = match mode {
-            WriteMode::Create => (OPEN_CREATE | OPEN_EXCLUSIVE, 0),
-            WriteMode::Replace => (OPEN_CREATE | OPEN_TRUNCATE, 0),
+            WriteMode::Create => (open::CREATE | open::EXCLUSIVE, 0),
+            WriteMode::Replace => (open::CREATE | open::TRUNCATE, 0),
             WriteMode::ResumeAt(offset) => (0, offset),
         };
-        self.open_file(path, OPEN_WRITE | flags).await?.write(offset, pieces).await.map_err(SiteError::after_opening)
+        self.open_file(path, open::WRITE | flags).await?.write(offset, pieces).await.map_err(SiteError::after_opening)
     }
 
     async fn rename(&self, from: &str, to: &str, replaces: bool) -> Result<()> {

@@ -6,7 +6,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{Buf, BufMut, Bytes};
+use bytes::{BufMut, Bytes, BytesMut};
+use flotilla_sftp_codec::{Fields, SftpAttributes, begin_packet, finish_packet, kind, put_string, set_id, status};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinHandle;
@@ -14,41 +15,6 @@ use tokio::task::JoinHandle;
 use super::ssh::SshConnection;
 use crate::error::{Result, SiteError, printable};
 use crate::flow::within;
-
-pub(super) mod kind {
-    pub(crate) const INIT: u8 = 1;
-    pub(crate) const VERSION: u8 = 2;
-    pub(crate) const OPEN: u8 = 3;
-    pub(crate) const CLOSE: u8 = 4;
-    pub(crate) const READ: u8 = 5;
-    pub(crate) const WRITE: u8 = 6;
-    pub(crate) const LSTAT: u8 = 7;
-    pub(crate) const FSTAT: u8 = 8;
-    pub(crate) const OPENDIR: u8 = 11;
-    pub(crate) const READDIR: u8 = 12;
-    pub(crate) const REMOVE: u8 = 13;
-    pub(crate) const MKDIR: u8 = 14;
-    pub(crate) const STAT: u8 = 17;
-    pub(crate) const RENAME: u8 = 18;
-    pub(crate) const READLINK: u8 = 19;
-    pub(crate) const STATUS: u8 = 101;
-    pub(crate) const HANDLE: u8 = 102;
-    pub(crate) const DATA: u8 = 103;
-    pub(crate) const NAME: u8 = 104;
-    pub(crate) const ATTRS: u8 = 105;
-    pub(crate) const EXTENDED: u8 = 200;
-}
-
-mod status {
-    pub(super) const OK: u32 = 0;
-    pub(super) const EOF: u32 = 1;
-    pub(super) const NO_SUCH_FILE: u32 = 2;
-    pub(super) const PERMISSION_DENIED: u32 = 3;
-    pub(super) const NO_CONNECTION: u32 = 6;
-    pub(super) const CONNECTION_LOST: u32 = 7;
-    pub(super) const UNSUPPORTED: u32 = 8;
-    pub(super) const NO_SUCH_PATH: u32 = 10;
-}
 
 /// The same limit as in OpenSSH.
 const PACKET_BYTES_MAX: u32 = 256 * 1024;
@@ -62,17 +28,16 @@ fn lost<E>(_: E) -> SiteError {
 }
 
 /// A request, with room for its length and id.
-pub(super) struct SftpRequest(Vec<u8>);
+pub(super) struct SftpRequest(BytesMut);
 
 impl SftpRequest {
     /// Starts a request with its path, handle or extension name.
     pub(super) fn new(kind: u8, subject: impl AsRef<[u8]>) -> Self {
-        Self(vec![0, 0, 0, 0, kind, 0, 0, 0, 0]).string(subject)
+        Self(begin_packet(kind, 0)).string(subject)
     }
 
     pub(super) fn string(mut self, bytes: impl AsRef<[u8]>) -> Self {
-        self.0.put_u32(bytes.as_ref().len() as u32);
-        self.0.put_slice(bytes.as_ref());
+        put_string(&mut self.0, bytes);
         self
     }
 
@@ -89,14 +54,7 @@ impl SftpRequest {
 
 pub(super) struct SftpAnswer {
     kind: u8,
-    rest: Bytes,
-}
-
-#[derive(Clone, Copy)]
-pub(super) struct SftpAttributes {
-    pub length: Option<u64>,
-    pub mode: Option<u32>,
-    pub modified_seconds: Option<u32>,
+    rest: Fields,
 }
 
 impl SftpAnswer {
@@ -107,35 +65,24 @@ impl SftpAnswer {
         }
         let mut packet = vec![0; length as usize];
         stream.read_exact(&mut packet).await.map_err(lost)?;
-        let mut rest = Bytes::from(packet);
-        Ok(Self { kind: rest.try_get_u8().map_err(malformed)?, rest })
+        let mut rest = Fields::new(packet.into());
+        Ok(Self { kind: rest.u8().map_err(malformed)?, rest })
     }
 
     pub(super) fn u32(&mut self) -> Result<u32> {
-        self.rest.try_get_u32().map_err(malformed)
+        self.rest.u32().map_err(malformed)
     }
 
     pub(super) fn string(&mut self) -> Result<Bytes> {
-        let length = self.u32()? as usize;
-        if length <= self.rest.len() { Ok(self.rest.split_to(length)) } else { Err(malformed(())) }
+        self.rest.string().map_err(malformed)
     }
 
     pub(super) fn attributes(&mut self) -> Result<SftpAttributes> {
-        let flags = self.u32()?;
-        let has = |bit: u32| flags & (1 << bit) != 0;
-        let length = has(0).then(|| self.rest.try_get_u64().map_err(malformed)).transpose()?;
-        let _owner_and_group = has(1).then(|| self.u32().and_then(|_| self.u32())).transpose()?;
-        let mode = has(2).then(|| self.u32()).transpose()?;
-        let modified_seconds = has(3).then(|| self.u32().and_then(|_accessed| self.u32())).transpose()?;
-        let extensions = if has(31) { self.u32()? } else { 0 };
-        for _ in 0..extensions {
-            self.string().and_then(|_| self.string())?;
-        }
-        Ok(SftpAttributes { length, mode, modified_seconds })
+        SftpAttributes::read(&mut self.rest).map_err(malformed)
     }
 
     pub(super) fn is_end(&self) -> bool {
-        self.kind == kind::STATUS && self.rest.starts_with(&status::EOF.to_be_bytes())
+        self.kind == kind::STATUS && self.rest.clone().u32() == Ok(status::EOF)
     }
 
     /// Requires the given response type, and turns a reported failure into an error about the path.
@@ -176,7 +123,7 @@ impl Drop for SftpChannel {
 impl SftpChannel {
     pub(super) async fn start(mut ssh: SshConnection, timeout: Duration) -> Result<Arc<Self>> {
         let mut stream = ssh.start_sftp().await?;
-        stream.write_all(&[0, 0, 0, 5, kind::INIT, 0, 0, 0, 3]).await.map_err(lost)?;
+        stream.write_all(&finish_packet(begin_packet(kind::INIT, 3), 0)).await.map_err(lost)?;
         let mut answer = SftpAnswer::read(&mut stream).await?.require(kind::VERSION, "")?;
         if answer.u32()? != 3 {
             return Err(SiteError::Refused("the server does not support SFTP version 3".into()));
@@ -231,11 +178,9 @@ async fn exchange(stream: impl AsyncRead + AsyncWrite, mut queue: mpsc::Unbounde
         let mut id = 0_u32;
         while let Some((SftpRequest(mut packet), sender)) = queue.recv().await {
             id = id.wrapping_add(1);
-            let length = packet.len() as u32 - 4;
-            packet[..4].copy_from_slice(&length.to_be_bytes());
-            packet[5..9].copy_from_slice(&id.to_be_bytes());
+            set_id(&mut packet, id);
             open.lock().insert(id, sender);
-            if writer.write_all(&packet).await.is_err() {
+            if writer.write_all(&finish_packet(packet, 0)).await.is_err() {
                 break;
             }
         }
