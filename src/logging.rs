@@ -33,6 +33,14 @@ fn with_current_names(filter: &str) -> String {
     let translate = |directive: &str| {
         let directive = directive.trim();
         let (name, rest) = directive.split_at(directive.find([':', '[', '=']).unwrap_or(directive.len()));
+        // The steps were a module of the node's crate.
+        if name == "flotilla_node" {
+            match rest.strip_prefix("::steps") {
+                Some(below) => return format!("flotilla_steps{below}"),
+                None if !rest.starts_with(':') => return format!("{directive},flotilla_steps{rest}"),
+                None => {}
+            }
+        }
         let current = RENAMED.iter().find(|(former, _)| *former == name).map_or(name, |(_, current)| current);
         format!("{current}{rest}")
     };
@@ -68,6 +76,10 @@ mod tests {
         assert_eq!(
             with_current_names("info, flotilla_remote::sftp=debug,flotilla_admin=off,flotilla_loadtest=warn"),
             "info,flotilla_sites::sftp=debug,flotilla_rest=off,flotilla_loadtest=warn"
+        );
+        assert_eq!(
+            with_current_names("flotilla_node=debug,flotilla_node::steps::webhook=trace,flotilla_node::run=off"),
+            "flotilla_node=debug,flotilla_steps=debug,flotilla_steps::webhook=trace,flotilla_node::run=off"
         );
     }
 }

@@ -6,7 +6,7 @@
 //! | `run`, `assembly`, `shutdown`, `signals`, `service_manager` | a node's lifecycle |
 //! | `data_dir`, `addresses`, `damage` | its data folder |
 //! | `wiring`, `credentials`, `tls_ports` | ports between crates, and the certificates that they use |
-//! | `steps`, `content_source`, `automation` | steps of routes, and work that starts by itself |
+//! | `automation` | schedules, the tracking feed and object stores |
 //! | `background`, `replication`, `rescue`, `directories`, `dead_letters` | background loops other than actors |
 //! | `operations`, `removal`, `upgrade`, `standby` | its part in the cluster |
 //! | `facts`, `metrics`, `history`, `fitness`, `usage`, `memory_limit` | its status and measurements |
@@ -17,7 +17,6 @@ mod assembly;
 mod automation;
 mod background;
 mod bootstrap;
-mod content_source;
 mod credentials;
 mod damage;
 mod data_dir;
@@ -38,7 +37,6 @@ pub mod setup;
 mod shutdown;
 mod signals;
 mod standby;
-mod steps;
 #[cfg(test)]
 mod testing;
 mod tls_ports;
@@ -46,10 +44,15 @@ mod upgrade;
 mod usage;
 mod wiring;
 
+pub use flotilla_steps::GUARD_ARGUMENT;
 pub use flotilla_telemetry::ProcessLog;
 
 pub use addresses::OtherMembers;
 pub use data_dir::{DataDir, DataDirError, Identity, Seed};
 pub use run::{RunEnd, run};
 pub use signals::is_hang_up_ignored;
-pub use steps::{GUARD_ARGUMENT, guard_commands};
+
+/// Runs the process that guards the programs of `command` steps. A node starts it with [`GUARD_ARGUMENT`].
+pub fn guard_commands() -> std::process::ExitCode {
+    flotilla_steps::guard_commands(signals::Signals::new)
+}

@@ -1,4 +1,4 @@
-//! Test support: a replicated log of several nodes in one process, with disk and network faults, and credentials for a node.
+//! Test support: a replicated log of several nodes in one process, with disk and network faults.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,10 +7,6 @@ use std::time::Duration;
 use flotilla_consensus::sim::{SimDisk, SimNetwork};
 use flotilla_consensus::{Config, Consensus, PeerAddress, Role};
 use flotilla_model::{Command, NodeId};
-use flotilla_pki::{
-    Authority, AuthorityParameters, Credentials, CredentialsHandle, CredentialsParts, IssueParameters, KeyAlgorithm,
-    RevokedSerials, TrustStore,
-};
 
 pub(crate) struct Cluster {
     pub(crate) network: SimNetwork,
@@ -50,24 +46,4 @@ pub(crate) async fn wait_until(what: &str, predicate: impl Fn() -> bool) {
         }
     };
     assert!(tokio::time::timeout(Duration::from_secs(20), poll).await.is_ok(), "waited in vain until {what}");
-}
-
-/// The credentials of a node that trusts only its own CA.
-pub(crate) fn credentials() -> CredentialsHandle {
-    let day = Duration::from_secs(86_400);
-    let algorithm = KeyAlgorithm::default();
-    let parameters = AuthorityParameters { common_name: "CA 1".to_owned(), lifetime: 100 * day, algorithm };
-    let authority = Authority::generate(&parameters).unwrap();
-    let parameters = IssueParameters {
-        common_name: "ft1".to_owned(),
-        names: vec!["ft1".to_owned()],
-        node_id: Some(1),
-        lifetime: 10 * day,
-        algorithm,
-    };
-    let local = authority.issue("cluster".parse().unwrap(), &parameters).unwrap();
-    let mut trust = TrustStore::new();
-    trust.add(authority.certificate().clone()).unwrap();
-    let parts = CredentialsParts { local, trust, revoked: RevokedSerials::default() };
-    CredentialsHandle::new(Credentials::new(parts).unwrap())
 }

@@ -10,7 +10,7 @@ use flotilla_consensus::{Consensus, Role};
 use flotilla_mesh::Mesh;
 use flotilla_model::{Command, Feature, Release, State, parameter_names};
 
-use crate::steps::quoted_from;
+use flotilla_steps::quoted_from;
 
 /// An upgrade takes minutes.
 const LOOK_EVERY: Duration = Duration::from_secs(1);

@@ -1,13 +1,13 @@
 //! One interface to both certificate locations: the nodes of a cluster, and the folder of a stopped node.
 
 use anyhow::Result;
+use flotilla_api::nodes::{NodeProblem, PkiAnswer, PkiRequest};
 use flotilla_api::{
     AuthorityView, CertificateView, ExportCertificate, ExportedCertificate, GenerateAuthority, GenerateCertificate,
     ImportCertificate, ImportReply, NodeId, RenewAuthority, RequestCertificate, RequestView,
 };
 use flotilla_client::Client;
 use flotilla_node::setup::FolderPki;
-use flotilla_rest::nodes::{NodeProblem, PkiAnswer, PkiRequest};
 
 use crate::cli::StorePlace;
 use crate::commands::call;

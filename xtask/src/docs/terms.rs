@@ -31,6 +31,12 @@ const RULES: &[Rule] = &[
     Rule { sources: METRICS.0, around: ("register(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "`") },
     Rule { sources: MEASURED, around: ("counter(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "_total`") },
     Rule { sources: MEASURED, around: ("register(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "") },
+    Rule {
+        sources: "crates/automation/steps/src",
+        around: ("register(\"", "\""),
+        page: METRICS.1,
+        shown: ("`flotilla_", ""),
+    },
     Rule { sources: MEASURED, around: ("encode_descriptor(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "`") },
     Rule {
         sources: "docs/reference/openapi.json",

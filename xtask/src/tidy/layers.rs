@@ -17,7 +17,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     // Pure crates.
     ("config", &[]),
     (MODEL, &[]),
-    (API, &["config", MODEL, "crates/security/pki"]),
+    (API, &["config", MODEL, "crates/security/pki", "crates/security/credentials"]),
     ("crates/automation/routes", &[MODEL, API, "crates/automation/timetable"]),
     // The groups.
     (BASE, &[BASE, MODEL]),
@@ -36,6 +36,20 @@ const LAYERS: &[(&str, &[&str])] = &[
             "crates/cluster/files",
             "crates/protocols/file-space",
             "crates/automation/archives",
+        ],
+    ),
+    (
+        "crates/automation/steps",
+        &[
+            "config",
+            "actors",
+            BASE,
+            MODEL,
+            SECURITY,
+            API,
+            AUTOMATION,
+            "crates/cluster/files",
+            "crates/protocols/file-space",
         ],
     ),
     (AUTOMATION, &["config", BASE, MODEL, LOG, SECURITY, API, AUTOMATION]),

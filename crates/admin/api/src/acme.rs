@@ -87,3 +87,12 @@ pub struct AcmeFailureView {
     pub failed_at: Timestamp,
     pub next_try_at: Timestamp,
 }
+
+/// The profile is stored as the fragment of the directory URL. This keeps the row's format unchanged, and a new profile starts a new order.
+pub const ACME_PROFILE_MARK: &str = "#profile=";
+
+/// Splits the stored URL into the CA's directory URL and the profile.
+pub fn acme_directory_and_profile(settings: &flotilla_model::AcmeSettings) -> (&str, Option<&str>) {
+    let stored = settings.directory_url.as_str();
+    stored.split_once(ACME_PROFILE_MARK).map_or((stored, None), |(url, profile)| (url, Some(profile)))
+}

@@ -14,6 +14,8 @@
 //! | `certificate`, `authority`, `acme`, `secret` | keys and trust |
 //! | `status`, `doctor`, `statistics`, `history` | monitoring |
 //! | `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
+//! | `nodes` | requests from one node to another |
+//! | `join_token`, `sealing`, `webhook` | formats that the admin server and the rest of a node share |
 //! | `settings` | settings of steps and services as users type them |
 //! | `stored_times` | times in stored settings, which release 0.8 reads differently |
 
@@ -40,7 +42,9 @@ mod history;
 mod integration;
 mod integration_change;
 mod join;
+pub mod join_token;
 mod login_state;
+pub mod nodes;
 mod page;
 mod parameter;
 mod partner_access;
@@ -49,6 +53,7 @@ mod queue;
 mod route;
 mod rule_text;
 mod schemas;
+mod sealing;
 mod secret;
 mod server_log;
 mod servers;
@@ -62,13 +67,15 @@ mod sync;
 mod time;
 mod transaction_manager;
 mod transfer;
+mod webhook;
 
 pub use flotilla_model::NodeId;
 
 pub use account::{AccountChange, AccountView, AccountsQuery, PartnerSessionView, UploadView};
 pub use account_import::{AccountImport, AccountToImport, ImportResult, ImportedAccount};
 pub use acme::{
-    AcmeCertificateRequest, AcmeCertificateView, AcmeChallengeName, AcmeExternalAccountRequest, AcmeFailureView,
+    ACME_PROFILE_MARK, AcmeCertificateRequest, AcmeCertificateView, AcmeChallengeName, AcmeExternalAccountRequest,
+    AcmeFailureView, acme_directory_and_profile,
 };
 pub use action::{
     Action, CompressStep, CompressionFormat, DecompressStep, DecryptStep, DeleteStep, EncryptStep, FetchStep,
@@ -120,6 +127,7 @@ pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
 pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery, StepChange, StepView};
 pub use rule_text::check_rule_folder;
+pub use sealing::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 pub use secret::{RotationFinish, RotationRequest, RotationView, SecretExport, SecretView};
 pub use server_log::{LogLevel, LogLineView, LogSourceView, ServerLog, ServerLogQuery, ServerLogStreamQuery};
 pub use servers::{LeavingView, ServerInvitation, ServerInvited, ServerMove, ServerView, ServersImport, ServersPlan};
@@ -134,6 +142,7 @@ pub use sync::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verifi
 pub use time::{from_ms, from_us, to_ms, to_us};
 pub use transaction_manager::{ManagerOperation, ManagerState, ManagerView};
 pub use transfer::{DeliveryView, NameView, Resubmitted, StepRunView, TransferQuery, TransferView};
+pub use webhook::webhook_notice;
 
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;

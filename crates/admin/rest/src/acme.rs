@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use flotilla_api::{ACME_PROFILE_MARK, acme_context, acme_directory_and_profile};
 use flotilla_api::{
     AcmeCertificateRequest, AcmeCertificateView, AcmeChallengeName, AcmeExternalAccountRequest, AcmeFailureView,
     from_ms,
@@ -17,19 +18,6 @@ use crate::error::ApiError;
 const NAMES_MAX: usize = 100;
 const CONTACTS_MAX: usize = 8;
 const PROFILE_BYTES_MAX: usize = 64;
-/// The profile is stored as the fragment of the directory URL. This keeps the row's format unchanged, and a new profile starts a new order.
-const PROFILE_MARK: &str = "#profile=";
-
-/// The context for sealing the values in a certificate's row. A value that is moved to another row can no longer be unsealed.
-pub fn acme_context(alias: &str) -> Vec<u8> {
-    [b"flotilla v1 acme certificate ", alias.as_bytes()].concat()
-}
-
-/// Splits the stored URL into the CA's directory URL and the profile.
-pub fn acme_directory_and_profile(settings: &AcmeSettings) -> (&str, Option<&str>) {
-    let stored = settings.directory_url.as_str();
-    stored.split_once(PROFILE_MARK).map_or((stored, None), |(url, profile)| (url, Some(profile)))
-}
 
 fn stored_address(mut directory_url: reqwest::Url, profile: Option<&str>) -> Result<String, ApiError> {
     directory_url.set_fragment(None);
@@ -38,7 +26,7 @@ fn stored_address(mut directory_url: reqwest::Url, profile: Option<&str>) -> Res
         return Err(ApiError::invalid("profile", format!("{profile:?} is not a valid profile name"))
             .mend("use a profile that the CA lists, such as shortlived"));
     }
-    Ok(format!("{directory_url}{PROFILE_MARK}{profile}"))
+    Ok(format!("{directory_url}{ACME_PROFILE_MARK}{profile}"))
 }
 
 /// Validates a request and converts it to the ACME settings that the log stores.

@@ -5,7 +5,7 @@ use flotilla_model::NodeId;
 use futures::future::join_all;
 
 use crate::Admin;
-use crate::nodes::{NodeAnswer, NodeRequest};
+use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 
 /// The maximum number of averages in one node's response, about 400 kB.
 const MEANS_MAX: u64 = 1000;

@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 
 use crate::Admin;
-use crate::nodes::{NodeAnswer, NodeRequest};
+use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 
 const ASK_EVERY: Duration = Duration::from_secs(3);
 /// The time that the first page waits for the statuses.

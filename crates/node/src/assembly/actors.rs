@@ -20,9 +20,9 @@ use tokio::sync::watch;
 
 use super::ground::{Core, Ground};
 use crate::fitness::Health;
-use crate::steps::{CpuPool, Guard, Steps, Watch};
 use crate::usage::ProcStat;
 use crate::wiring::{AcmeProtocol, NodeCredentials, Secrets};
+use flotilla_steps::{CpuPool, Guard, Steps, Watch};
 
 /// How long events are reserved for the node that received the file. A claim takes a few milliseconds.
 const STEAL_AFTER_MS: u64 = 200;

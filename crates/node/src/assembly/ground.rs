@@ -19,9 +19,9 @@ use crate::damage::Damaged;
 use crate::data_dir::{DataDir, Identity};
 use crate::setup::random_number;
 use crate::setup::restore::check_finished;
-use crate::steps::HttpClients;
 use crate::tls_ports::PortCredentials;
 use crate::wiring::{MeshHandler, MeshTransport};
+use flotilla_steps::HttpClients;
 
 /// The node's settings, identity and keys, as read from disk before anything runs.
 pub(super) struct Ground {

@@ -38,9 +38,9 @@ use crate::replication::Replication;
 use crate::replication::carried::carried;
 use crate::rescue::Rescues;
 use crate::standby::standby;
-use crate::steps::Watch;
 use crate::wiring::{AnyNode, Contents, Replicas};
 use crate::{directories, upgrade};
+use flotilla_steps::Watch;
 
 /// A node that has opened only its mesh port so far.
 pub(super) struct Parts {

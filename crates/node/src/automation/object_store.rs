@@ -21,7 +21,7 @@ use futures::TryStreamExt;
 use ring::digest;
 
 use super::{Automation, LOOK_EVERY};
-use crate::content_source::ContentReader;
+use flotilla_steps::ContentReader;
 
 const KEEP_LOCAL_MS: u64 = 3_600_000;
 /// Running downloads and backups may still be reading the object of a deleted file.

@@ -3,7 +3,6 @@
 //! | file | subject |
 //! |---|---|
 //! | `gateway`, `sftp`, `ftps` | partners' requests |
-//! | `work` | steps of routes |
 //! | `edges` | partners' connections to the Edges |
 //! | `mesh` | links to the other nodes |
 //! | `integrations` | the company's services |
@@ -16,12 +15,12 @@ mod integrations;
 mod mesh;
 mod sftp;
 mod traces;
-mod work;
 
 use std::sync::Arc;
 
 use flotilla_gateway::Metrics;
 use flotilla_mesh::Mesh;
+use flotilla_steps::WorkMetrics;
 use flotilla_telemetry::Telemetry;
 use prometheus_client::registry::Registry;
 
@@ -31,7 +30,6 @@ pub(crate) use integrations::IntegrationMetrics;
 use mesh::MeshMetrics;
 use sftp::SftpMetrics;
 use traces::TraceMetrics;
-pub(crate) use work::WorkMetrics;
 
 /// All of the node's metrics.
 pub(crate) struct Measured {

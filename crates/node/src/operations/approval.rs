@@ -2,10 +2,10 @@
 //! access.
 
 use flotilla_api::RenewAuthority;
+use flotilla_api::nodes::NodeProblem;
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::NodeId;
 use flotilla_pki::{Credentials, CredentialsParts, Fingerprint, HttpsChain, KeyAlgorithm, LocalCertificate};
-use flotilla_rest::nodes::NodeProblem;
 use reqwest::Url;
 
 use crate::tls_ports::PortCredentials;

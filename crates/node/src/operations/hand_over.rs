@@ -2,9 +2,9 @@
 
 use std::time::{Duration, Instant};
 
+use flotilla_api::nodes::{NodeAnswer, NodeProblem};
 use flotilla_consensus::{Role, Status};
 use flotilla_model::{NodeId, State};
-use flotilla_rest::nodes::{NodeAnswer, NodeProblem};
 
 use super::Operations;
 

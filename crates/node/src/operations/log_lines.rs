@@ -1,7 +1,7 @@
 //! The last lines of this node's log.
 
 use flotilla_api::LogLevel;
-use flotilla_rest::nodes::{LogLines, LogRequest, NodeAnswer, NodeLogLine};
+use flotilla_api::nodes::{LogLines, LogRequest, NodeAnswer, NodeLogLine};
 use flotilla_telemetry::{LogLine, LogSpan};
 use tracing::Level;
 

@@ -14,6 +14,7 @@ use flotilla_actors::config_sync::ConfigSyncStatus;
 use flotilla_actors::gmp::PoolStatus;
 use flotilla_actors::supervision::Observer;
 use flotilla_api::IntegrationCheck;
+use flotilla_api::nodes::{NodeAnswer, NodeProblem, NodeRequest};
 use flotilla_consensus::Consensus;
 use flotilla_edge::Edges;
 use flotilla_files::DiskProbe;
@@ -23,14 +24,13 @@ use flotilla_model::{AccountName, NodeId};
 use flotilla_oidc::SignOns;
 use flotilla_pki::SecretHandle;
 use flotilla_rest::NodeFacts;
-use flotilla_rest::nodes::{NodeAnswer, NodeProblem, NodeRequest};
 use flotilla_telemetry::RecentLines;
 
 pub(crate) use self::pki::Keys;
 use crate::facts::Facts;
 use crate::history::History;
 use crate::removal::Removal;
-use crate::steps::HttpClients;
+use flotilla_steps::HttpClients;
 
 /// The components that operations use.
 pub(crate) struct Operations {

@@ -4,11 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_actors::certificates::alias_in_force;
+use flotilla_api::nodes::{NodeProblem, PkiAnswer, PkiRequest};
 use flotilla_clock::machine_ms;
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::{NodeId, State};
 use flotilla_pki::{Fingerprint, LocalCertificate, Store};
-use flotilla_rest::nodes::{NodeProblem, PkiAnswer, PkiRequest};
 use tokio::sync::watch;
 
 use super::Operations;

@@ -2,9 +2,9 @@
 
 use std::io::BufReader;
 
+use flotilla_api::nodes::{NodeAnswer, NodeProblem};
 use flotilla_consensus::{ReplaceError, Role};
 use flotilla_model::{NodeId, State};
-use flotilla_rest::nodes::{NodeAnswer, NodeProblem};
 use futures::stream;
 use tokio::runtime::Handle;
 use tokio_util::io::{StreamReader, SyncIoBridge};

@@ -2,10 +2,10 @@
 //! nodes' CAs.
 
 use flotilla_api::JoinRequest;
+use flotilla_api::join_token::{JoinToken, OpenError, TokenError, TokenSecret, open_secret};
 use flotilla_client::{Client, ClientError, LocalToken, LocalTokenError, Login};
 use flotilla_model::{MemberRole, NodeId};
 use flotilla_pki::{Store, StoreError, pinned_client_config, trusting_client_config};
-use flotilla_rest::join::{JoinToken, OpenError, TokenError, TokenSecret, open_secret};
 
 use super::Place;
 use super::preflight::{self, Obstacles};

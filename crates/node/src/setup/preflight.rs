@@ -10,7 +10,7 @@ use flotilla_tcp::{Dialler, listen, look_up};
 use reqwest::Url;
 
 use super::Place;
-use crate::steps::refused_certificate;
+use flotilla_steps::refused_certificate;
 
 /// The timeout for each address of the primary.
 const CONNECT_DEADLINE: Duration = Duration::from_secs(5);

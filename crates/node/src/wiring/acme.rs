@@ -8,6 +8,7 @@ use flotilla_acme::{Answer, ChallengeKind, ExternalAccount, Issued, Keeping, Ord
 use flotilla_actors::certificates::alias_in_force;
 use flotilla_actors::failover::Beats;
 use flotilla_actors::ports::{CertificateOrders, Clock, OrderRefusal, ReplicatedLog};
+use flotilla_api::{acme_context, acme_directory_and_profile};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::Consensus;
@@ -15,7 +16,6 @@ use flotilla_model::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeIssue, Command, NodeId, Rejection, Sealed, State,
 };
 use flotilla_pki::{Alias, LocalCertificate, Purpose, Replace, SecretHandle, Store};
-use flotilla_rest::{acme_context, acme_directory_and_profile};
 use futures::StreamExt;
 use ring::digest::{SHA256, digest};
 use tokio::sync::watch;

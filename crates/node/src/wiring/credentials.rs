@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use flotilla_actors::ports::{
     CredentialReport, CredentialStore, OwnAuthority, StoredCertificate, StoredCredentials, Trust,
 };
+use flotilla_api::nodes::{NodeAnswer, NodeRequest, PkiAnswer, PkiRequest};
 use flotilla_api::{ExportCertificate, ExportFormat};
 use flotilla_clock::machine_ms;
 use flotilla_mesh::Mesh;
@@ -12,7 +13,6 @@ use flotilla_pki::{
     Alias, Bundle, CertificateInfo, Credentials, CredentialsParts, IssueParameters, Replace, RevokedSerials,
     SerialNumber, Store, StoreError, TrustStore,
 };
-use flotilla_rest::nodes::{NodeAnswer, NodeRequest, PkiAnswer, PkiRequest};
 
 use super::operations::ask_other;
 use crate::setup::CLUSTER_ALIAS;

@@ -22,7 +22,7 @@ use crate::operations::Operations;
 /// The first byte of a request on the control lane selects its handler.
 pub(super) const CONSENSUS: u8 = 1;
 pub(super) const REMOVE_BLOB: u8 = 2;
-/// Followed by JSON: see [`flotilla_rest::nodes`].
+/// Followed by JSON: see [`flotilla_api::nodes`].
 pub(super) const OPERATION: u8 = 3;
 /// The first byte of a stream's header.
 const FORMAT_VERSION: u8 = 1;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use flotilla_api::nodes::{NodeAnswer, NodeOperations, NodeProblem, NodeRequest};
 use flotilla_mesh::{CallError, Lane, Mesh};
 use flotilla_model::NodeId;
-use flotilla_rest::nodes::{NodeAnswer, NodeOperations, NodeProblem, NodeRequest};
 
 use super::mesh_handler::{CODE_MALFORMED, CODE_STARTING, OPERATION, encode_json};
 use super::transport::tagged;

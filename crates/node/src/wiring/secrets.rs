@@ -2,6 +2,7 @@
 
 use async_trait::async_trait;
 use flotilla_actors::ports::SecretStore;
+use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
 use flotilla_ldap::secret_context;
 use flotilla_model::{
@@ -9,7 +10,6 @@ use flotilla_model::{
     State, Step,
 };
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
-use flotilla_rest::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_ssh_keys::{host_key_context, partner_factor_context};
 
 /// The secrets on disk, and the handle of the active ones.

@@ -6,7 +6,7 @@ use flotilla_api::Finding;
 use flotilla_model::NodeId;
 
 use super::{Examined, failed, fine, warning};
-use crate::nodes::Examination;
+use flotilla_api::nodes::Examination;
 
 pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
     let known: Vec<(NodeId, &Examination)> =

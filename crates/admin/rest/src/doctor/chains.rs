@@ -6,7 +6,7 @@ use flotilla_api::Finding;
 use flotilla_model::NodeId;
 
 use super::{Examined, failed};
-use crate::nodes::MemberCertificate;
+use flotilla_api::nodes::MemberCertificate;
 
 /// The nodes that accept one member's certificate, and those that refuse it.
 #[derive(Default)]

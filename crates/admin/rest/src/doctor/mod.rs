@@ -32,7 +32,7 @@ pub(crate) use rules::misread_rules;
 pub(crate) use schedules::ambiguous_schedules;
 pub(crate) use sites::site_problems;
 
-use crate::nodes::Examination;
+use flotilla_api::nodes::Examination;
 
 /// One node's facts, or the reason why they are missing.
 pub(crate) struct Examined {

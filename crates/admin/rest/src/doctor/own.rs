@@ -4,7 +4,7 @@ use flotilla_api::{Finding, FindingLevel, from_ms};
 use flotilla_model::NodeId;
 
 use super::{Examined, failed, fine, warning};
-use crate::nodes::{CertificateFacts, DiskFacts, Examination, PortFacts};
+use flotilla_api::nodes::{CertificateFacts, DiskFacts, Examination, PortFacts};
 
 const DAY_MS: u64 = 86_400_000;
 /// Retries, expiry and leases use the primary's clock. A skew of seconds is harmless, but minutes confuse people.

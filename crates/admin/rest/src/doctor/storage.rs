@@ -4,7 +4,7 @@ use flotilla_api::{Finding, FindingLevel};
 use flotilla_model::NodeId;
 
 use super::{failed, finding, fine, warning};
-use crate::nodes::{ContentFacts, Examination};
+use flotilla_api::nodes::{ContentFacts, Examination};
 
 pub(super) fn judge(node: NodeId, found: &Examination, findings: &mut Vec<Finding>) {
     if let Some((level, used)) = found.process.and_then(|process| process.memory_use()) {

@@ -6,7 +6,7 @@ use flotilla_api::Finding;
 use flotilla_model::NodeId;
 
 use super::{failed, fine, warning};
-use crate::nodes::{TargetFacts, TargetKind};
+use flotilla_api::nodes::{TargetFacts, TargetKind};
 
 pub(super) fn judge(node: NodeId, targets: &[TargetFacts], findings: &mut Vec<Finding>) {
     let (mut names, mut ports) = (0, 0);

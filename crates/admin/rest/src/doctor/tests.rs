@@ -5,7 +5,7 @@ use flotilla_api::{Finding, FindingLevel, ProcessStatus};
 use flotilla_model::NodeId;
 
 use super::{Examined, diagnose};
-use crate::nodes::{
+use flotilla_api::nodes::{
     CertificateFacts, ContentFacts, DiskFacts, Examination, MemberCertificate, PortFacts, TargetFacts, TargetKind,
 };
 

@@ -12,9 +12,9 @@ use super::done;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::nodes::{PkiAnswer, PkiRequest};
 use crate::problems::Code;
 use crate::server::{Administer, Body, Caller, Read, now_ms};
+use flotilla_api::nodes::{PkiAnswer, PkiRequest};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Authorities);

@@ -15,9 +15,9 @@ use crate::Admin;
 use crate::certificates::{UNKNOWN_END, Verdicts};
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::nodes::{NodeAnswer, NodeRequest, PkiAnswer, PkiRequest};
 use crate::problems::Code;
 use crate::server::{Administer, Body, Caller, IfFingerprint, Read, Tagged, now_ms};
+use flotilla_api::nodes::{NodeAnswer, NodeRequest, PkiAnswer, PkiRequest};
 
 /// The error codes for an invalid certificate file.
 const FILE: &[Code] = &[

@@ -13,10 +13,10 @@ use crate::doctor::{
 };
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::nodes::{NodeAnswer, NodeRequest};
 use crate::problems::Code;
 use crate::server::{Operate, now_ms};
 use crate::{Admin, statuses};
+use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use actix_web::web;
+use flotilla_api::webhook_notice;
 use flotilla_api::{DryRun, DryRunRequest, DryStep};
 use flotilla_model::{
     AccountName, Arrival, BlobId, EventId, EventKind, FilePath, FileSubject, KindPattern, LaneName, Payload, Protocol,
@@ -12,9 +13,9 @@ use flotilla_model::{
 use flotilla_routes::{Plan, action_of, deletions};
 
 use super::{name_in_path, steps};
+use crate::Admin;
 use crate::error::ApiError;
 use crate::server::{Body, Read, now_ms};
-use crate::{Admin, webhook_notice};
 
 /// The maximum amount of data that a dry run shows.
 const SHOWN_BYTES_MAX: usize = 16 * 1024;

@@ -19,9 +19,9 @@ use super::{changed, done, integration_changes, mappings, name_in_path};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::nodes::{NodeAnswer, NodeRequest};
 use crate::problems::Code;
 use crate::server::{Administer, Body, IfMatch, Operate, Precondition, Read, Tagged, Versioned, now_ms};
+use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 
 /// The integration kind under which the state stores directories.
 pub(super) const DIRECTORY: &str = "directory";

@@ -15,9 +15,9 @@ use flotilla_pki::TrustStore;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Access, Routes, Tag};
-use crate::join::{TokenSecret, seal_secret};
 use crate::problems::Code;
 use crate::server::{Body, Caller, now_ms, remote_address};
+use flotilla_api::join_token::{TokenSecret, seal_secret};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Servers);

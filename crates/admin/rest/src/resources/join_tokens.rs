@@ -8,8 +8,8 @@ use flotilla_pki::Fingerprint;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::join::JoinToken;
 use crate::server::{Administer, Body, IdempotencyKey, Making, now_ms};
+use flotilla_api::join_token::JoinToken;
 
 const LIFETIME_S_DEFAULT: u64 = 3600;
 /// A minute to a week.

@@ -8,9 +8,9 @@ use flotilla_model::{Command, Member, MemberRole, NodeId};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::nodes::{NodeAnswer, NodeRequest};
 use crate::problems::Code;
 use crate::server::{Body, Operate, Read};
+use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);

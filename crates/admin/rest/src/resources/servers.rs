@@ -20,10 +20,10 @@ use crate::Admin;
 use crate::certificates::check_departure;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::join::TokenSecret;
-use crate::nodes::NodeRequest;
 use crate::problems::Code;
 use crate::server::{Administer, Body, Caller, IfMatch, Read, now_ms, tag};
+use flotilla_api::join_token::TokenSecret;
+use flotilla_api::nodes::NodeRequest;
 
 /// One day is enough to set up a host.
 const LIFETIME_S_DEFAULT: u64 = 86_400;

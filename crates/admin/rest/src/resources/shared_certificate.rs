@@ -6,8 +6,8 @@ use flotilla_model::{NodeId, State};
 use super::certificates::{ask, note, strange};
 use crate::Admin;
 use crate::error::ApiError;
-use crate::nodes::{PkiAnswer, PkiRequest};
 use crate::server::Caller;
+use flotilla_api::nodes::{PkiAnswer, PkiRequest};
 
 /// The other nodes that have the same certificate under this alias.
 pub(super) fn sharers(state: &State, node: NodeId, alias: &str) -> Vec<NodeId> {

@@ -8,9 +8,9 @@ use super::name_in_path;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::Routes;
-use crate::nodes::{NodeAnswer, NodeRequest};
 use crate::problems::Code;
 use crate::server::{Body, Operate};
+use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 
 pub(super) fn add(routes: &mut Routes) {
     routes

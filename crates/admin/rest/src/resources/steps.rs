@@ -6,8 +6,8 @@ use flotilla_model::{AccountName, Sealed, State, Step, Webhook};
 use flotilla_pki::{Purpose, ReceiverAuthorities, SecretHandle};
 use flotilla_routes::{action_of, check_release, references, step_of};
 
-use crate::WEBHOOK_KEY_CONTEXT;
 use crate::error::ApiError;
+use flotilla_api::WEBHOOK_KEY_CONTEXT;
 
 const URL_BYTES_MAX: usize = 2048;
 const KEY_BYTES_MAX: usize = 1024;

@@ -12,9 +12,9 @@ use tokio::time::Instant;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::nodes::{NodeAnswer, NodeRequest};
 use crate::problems::Code;
 use crate::server::{Administer, Body, Operate, Read};
+use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 
 /// Nodes reach an index at different times, so they are polled until all have a digest for the same index.
 const VERIFY_PATIENCE: Duration = Duration::from_secs(5);

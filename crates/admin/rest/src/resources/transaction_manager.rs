@@ -11,9 +11,9 @@ use super::done;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::nodes::{NodeAnswer, NodeRequest};
 use crate::problems::Code;
 use crate::server::{Body, Caller, Operate, Read, now_ms};
+use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Work);

@@ -3,17 +3,13 @@
 
 mod enrolment;
 
+use flotilla_api::second_factor_context;
 use flotilla_credentials::{code_step, random_recovery_code};
 use flotilla_model::{AccountName, FactorProof, Sealed, SecondFactor, Sha256};
 use flotilla_pki::{Purpose, SecretSet};
 use ring::digest::{SHA256, digest};
 
 pub(crate) use enrolment::Enrolment;
-
-/// The context for sealing an administrator's secret. A secret that is moved to another row can no longer be unsealed.
-pub fn second_factor_context(name: &AccountName) -> Vec<u8> {
-    [b"flotilla v1 second factor ", name.as_str().as_bytes()].concat()
-}
 
 /// Returns the time step for which the sealed secret produces this code, if it is close to the current time.
 pub(crate) fn step_of(

@@ -20,9 +20,9 @@ use crate::api_token::LastUse;
 use crate::changes::STREAMS_MAX;
 use crate::error::ApiError;
 use crate::login_guard::LoginGuard;
-use crate::nodes::{NodeAnswer, NodeOperations, NodeRequest};
 use crate::ports::{ContentSource, NodeFacts};
 use crate::statuses::Statuses;
+use flotilla_api::nodes::{NodeAnswer, NodeOperations, NodeRequest};
 
 /// The rate limit for join requests on one node: an initial burst, then five per second.
 const JOIN_RATE: Rate = Rate { burst: 20, recover: Duration::from_millis(200) };

@@ -8,7 +8,7 @@ use futures::future::join_all;
 use super::merge::{Cursor, newest, oldest};
 use super::position::Position;
 use crate::Admin;
-use crate::nodes::{LogLines, LogRequest, NodeAnswer, NodeRequest};
+use flotilla_api::nodes::{LogLines, LogRequest, NodeAnswer, NodeRequest};
 
 /// The filter for log lines.
 #[derive(Debug, Clone, Default)]

@@ -6,7 +6,7 @@ use std::fmt;
 use flotilla_api::{LogLineView, from_us};
 use flotilla_model::NodeId;
 
-use crate::nodes::{LogLines, NodeLogLine};
+use flotilla_api::nodes::{LogLines, NodeLogLine};
 
 /// A position in the merged log. It is unique per line, because a node never uses a timestamp twice. As text: `1795861442838123-2`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -7,6 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use flotilla_api::nodes::{NodeAnswer, NodeOperations, NodeProblem, NodeRequest};
 use flotilla_api::{self as api, LinkStatus, NodeRole, NodeStatus, ReadyStatus};
 use flotilla_client::{Client, LocalToken, Login};
 use flotilla_credentials::{Limits, Passwords};
@@ -19,7 +20,6 @@ use flotilla_pki::{
     IssueParameters, KeyAlgorithm, Purpose, RevokedSerials, SecretHandle, SecretSet, TrustStore,
 };
 use flotilla_replicated_log::{MemoryLog, ReplicatedLog};
-use flotilla_rest::nodes::{NodeAnswer, NodeOperations, NodeProblem, NodeRequest};
 use flotilla_rest::{
     Admin, AdminParts, AdminServer, ContentSource, ContentStream, NodeFacts, PeerFacts, SyncFacts, WantedContent,
 };

@@ -1,9 +1,9 @@
 //! Joining the cluster with a token.
 
+use flotilla_api::join_token::{JoinToken, TokenSecret, open_secret};
 use flotilla_api::{JoinRequest, JoinTokenRequest};
 use flotilla_client::{Client, ClientError, Login};
 use flotilla_model::{AdmitMember, Command, MemberRole, NodeId, Sealed, SessionId};
-use flotilla_rest::join::{JoinToken, TokenSecret, open_secret};
 
 use crate::harness::{Harness, NOW_MS, admit, authority, code, started};
 

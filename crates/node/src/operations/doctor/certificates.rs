@@ -1,10 +1,10 @@
 //! Verifies the members' certificates as this node's TLS would in the next handshake.
 
 use flotilla_actors::certificates::alias_in_force;
+use flotilla_api::nodes::MemberCertificate;
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::{NodeId, State};
 use flotilla_pki::{Credentials, PeerSide, parse_chain_pem};
-use flotilla_rest::nodes::MemberCertificate;
 use rustls::pki_types::{CertificateDer, UnixTime};
 
 /// Verifies this node's active certificate, and the other members' certificates as reported to the log.

@@ -3,10 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use flotilla_api::nodes::ContentFacts;
 use flotilla_consensus::Consensus;
 use flotilla_files::{BlobStore, MissingFiles, is_nowhere};
 use flotilla_model::{BlobId, NodeId, State};
-use flotilla_rest::nodes::ContentFacts;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 

@@ -9,10 +9,10 @@ mod targets;
 use std::time::Duration;
 
 use flotilla_actors::certificates::alias_in_force;
+use flotilla_api::nodes::{CertificateFacts, DiskFacts, Examination, PortFacts};
 use flotilla_clock::machine_ms;
 use flotilla_config::parameters::TlsPort;
 use flotilla_pki::{CertificateInfo, HttpsChain};
-use flotilla_rest::nodes::{CertificateFacts, DiskFacts, Examination, PortFacts};
 use rustls::pki_types::UnixTime;
 use tokio::time::timeout;
 

@@ -4,14 +4,14 @@
 use std::net::IpAddr;
 use std::time::{Duration, Instant};
 
+use flotilla_api::nodes::{TargetFacts, TargetKind};
 use flotilla_config::HostPort;
-use flotilla_rest::nodes::{TargetFacts, TargetKind};
 use futures::future::join_all;
 use tokio::time::timeout;
 
 use super::receivers::{Receiver, Unreached};
 use super::targets::Target;
-use crate::steps::HttpClients;
+use flotilla_steps::HttpClients;
 
 /// The timeout for a reverse lookup. It allows for one unresponsive name server and one that answers.
 const REVERSE_DEADLINE: Duration = Duration::from_secs(8);

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use hyper_util::client::proxy::matcher::Matcher;
 use tower::{BoxError, Layer, Service};
 
-use crate::steps::{ClientError, HttpClients, causes, refused_certificate};
+use flotilla_steps::{ClientError, HttpClients, causes, refused_certificate};
 
 /// The timeout for name resolution, the connection, the proxy's response and the TLS handshake together.
 const DEADLINE: Duration = Duration::from_secs(5);

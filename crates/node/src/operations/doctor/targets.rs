@@ -2,9 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use flotilla_api::nodes::TargetKind;
 use flotilla_config::{DirectoryServer, HostPort};
 use flotilla_model::{Integration, NodeId, State, Step, Webhook};
-use flotilla_rest::nodes::TargetKind;
 
 use super::receivers::Receiver;
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
+use flotilla_api::nodes::{NodeProblem, PkiAnswer};
 use flotilla_api::{GenerateAuthority, RenewAuthority};
 use flotilla_pki::{Authority, AuthorityParameters, Store};
-use flotilla_rest::nodes::{NodeProblem, PkiAnswer};
 
 use super::Surroundings;
 use super::problems::of_store;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use flotilla_api::nodes::{NodeProblem, PkiAnswer};
 use flotilla_api::{
     ExportCertificate, ExportFormat, ExportedCertificate, GenerateCertificate, Hidden, ImportCertificate,
 };
@@ -9,7 +10,6 @@ use flotilla_pki::{
     Alias, Bundle, Fingerprint, IssueParameters, LocalCertificate, Pkcs12Error, Pkcs12Profile, Replace, Store,
     StoreError,
 };
-use flotilla_rest::nodes::{NodeProblem, PkiAnswer};
 
 use super::Surroundings;
 use super::problems::{of_alias, of_authority, of_bundle, of_store};

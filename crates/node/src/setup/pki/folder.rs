@@ -3,6 +3,7 @@
 use std::fs::File;
 use std::path::Path;
 
+use flotilla_api::nodes::{NodeProblem, PkiAnswer, PkiRequest};
 use flotilla_api::{AuthorityView, CertificateView, NodeId, from_ms};
 use flotilla_clock::machine_ms;
 use flotilla_config::NodeConfig;
@@ -10,7 +11,6 @@ use flotilla_config::parameters::TlsPort;
 use flotilla_pki::{
     Alias, CertificateInfo, Credentials, CredentialsParts, RevokedSerials, Store, StoreError, StoredAuthority,
 };
-use flotilla_rest::nodes::{NodeProblem, PkiAnswer, PkiRequest};
 
 use super::problems::{of_alias, of_store};
 use super::{Surroundings, carry_out};

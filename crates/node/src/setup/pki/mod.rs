@@ -7,8 +7,8 @@ mod folder;
 mod problems;
 mod requests;
 
+use flotilla_api::nodes::{NodeProblem, PkiAnswer, PkiRequest};
 use flotilla_pki::{Fingerprint, LocalCertificate, Store};
-use flotilla_rest::nodes::{NodeProblem, PkiAnswer, PkiRequest};
 
 pub use folder::{FolderPki, FolderPkiError};
 

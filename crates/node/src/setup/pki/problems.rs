@@ -1,9 +1,9 @@
 //! Maps the PKI store's errors to problems with the error codes that clients see.
 
+use flotilla_api::nodes::NodeProblem;
 use flotilla_pki::{
     AliasError, AuthorityError, BundleError, EncryptedKeyError, Pkcs12Error, StoreError, UnusableCertificate,
 };
-use flotilla_rest::nodes::NodeProblem;
 
 pub(super) fn of_alias(error: AliasError) -> NodeProblem {
     NodeProblem::invalid(error.to_string())

@@ -1,8 +1,8 @@
 //! Certificates from an external CA: creating a request, keeping it pending, and importing the reply.
 
+use flotilla_api::nodes::{NodeProblem, PkiAnswer};
 use flotilla_api::{ImportReply, RequestCertificate, RequestView};
 use flotilla_pki::{Alias, CertificateRequest, Store, StoreError};
-use flotilla_rest::nodes::{NodeProblem, PkiAnswer};
 
 use super::Surroundings;
 use super::certificates::keep;

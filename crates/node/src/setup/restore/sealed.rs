@@ -1,9 +1,9 @@
 //! Checks whether an archive's secrets decrypt the sealed values in its state.
 
+use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_ldap::secret_context;
 use flotilla_model::{Route, Sealed, State};
 use flotilla_pki::{ClusterSecret, Key, Purpose};
-use flotilla_rest::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 
 /// Describes each sealed value in the state that none of `secrets` can decrypt.
 pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Vec<String> {

@@ -1,0 +1,79 @@
+//! The requests and their responses. Both types may only be extended, never changed.
+
+use crate::{IntegrationCheck, NodeStatus, Sample, SiteHabits};
+use flotilla_model::{AccountName, NodeId};
+use serde::{Deserialize, Serialize};
+
+use super::examination::Examination;
+use super::{LogLines, LogRequest, PkiAnswer, PkiRequest};
+
+/// A request to one node.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum NodeRequest {
+    /// Asks the primary to hand its role over, to the given node or to the first node of the `servers` list that has caught up.
+    HandOver { to: Option<NodeId> },
+    /// Asks for the status of the node's worker pool.
+    Workers,
+    /// Tells the node that it is about to be removed from the cluster, or (`false`) that the removal is cancelled.
+    ExpectRemoval { is_expected: bool },
+    /// Asks for the digests of the node's state at the latest log indexes.
+    Digests,
+    /// Asks the node to rebuild its state from another node's.
+    Rebuild { from: NodeId },
+    /// Asks the node to examine itself and its environment.
+    Examine,
+    /// An operation on the node's keys and certificates.
+    Pki(PkiRequest),
+    /// Asks for the latest lines of the node's log.
+    LogLines(LogRequest),
+    /// Asks for performance samples from the last hour, or since a time in milliseconds since the Unix epoch.
+    History { since_ms: Option<u64> },
+    /// Asks for averages of those samples over a longer period, up to 30 days.
+    Trend { since_ms: u64, every_ms: u64 },
+    /// Asks for the node's full status.
+    Status,
+    /// Asks the node to log in to every server of an integration.
+    TestIntegration { name: AccountName },
+    /// Asks the node to send a probe file to a folder on a site.
+    ProbeSite { name: AccountName, folder: String },
+}
+
+/// A node's response.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub enum NodeAnswer {
+    HandedOver {
+        from: NodeId,
+        to: NodeId,
+        /// The time from the request until the new primary was confirmed.
+        took_ms: u64,
+    },
+    Workers {
+        workers: u64,
+        busy: u64,
+        is_claiming: bool,
+        /// The node holds no event, and every result is recorded.
+        is_drained: bool,
+    },
+    Done,
+    Examined {
+        examination: Box<Examination>,
+    },
+    Digests {
+        /// Pairs of log index and digest, sorted by index.
+        digests: Vec<(u64, String)>,
+    },
+    Rebuilt {
+        from: NodeId,
+        index: u64,
+        digest: String,
+    },
+    Pki(PkiAnswer),
+    LogLines(LogLines),
+    /// Oldest first.
+    History(Vec<Sample>),
+    Status(Box<NodeStatus>),
+    IntegrationTested {
+        checks: Vec<IntegrationCheck>,
+    },
+    SiteProbed(Result<SiteHabits, String>),
+}

@@ -1,0 +1,117 @@
+//! The node's end of the pipe to the guard process.
+
+use std::io::{self, Write};
+use std::os::unix::process::CommandExt;
+use std::process::{Child, ChildStdin, Command, Stdio};
+use std::time::Duration;
+
+use flotilla_actors::ports::Fence;
+use parking_lot::Mutex;
+
+use super::{GUARD_ARGUMENT, Order, monotonic_ms};
+
+/// The running executable, even if its file has been replaced since.
+const OWN_PROGRAM: &str = "/proc/self/exe";
+/// How often a program's deadline is extended at the guard.
+const TELL_EVERY: Duration = Duration::from_millis(250);
+/// The node gets this long to stop its programs itself, so that it can record the reason.
+const GRACE_MS: u64 = 100;
+
+/// Starts the guard on first use.
+#[derive(Default)]
+pub struct Guard(Mutex<Option<Running>>);
+
+struct Running {
+    process: Child,
+    /// Never blocks. An order is shorter than the pipe's atomic write size, so it is written completely or not at all.
+    orders: ChildStdin,
+}
+
+/// Programs may run while this node's fence is open.
+#[derive(Clone, Copy)]
+pub(crate) struct Limit<'a> {
+    pub(crate) guard: &'a Guard,
+    pub(crate) fence: &'a Fence,
+}
+
+impl Running {
+    fn start() -> io::Result<Self> {
+        let mut command = Command::new(OWN_PROGRAM);
+        // Use a separate process group, so that signals for the node's group do not reach the guard.
+        command.arg(GUARD_ARGUMENT).current_dir("/").env_clear().process_group(0);
+        let mut process = command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
+        let orders = process.stdin.take().ok_or(io::ErrorKind::BrokenPipe)?;
+        rustix::io::ioctl_fionbio(&orders, true)?;
+        Ok(Self { process, orders })
+    }
+
+    fn tell(&self, order: Order) -> io::Result<()> {
+        (&self.orders).write(order.line().as_bytes()).map(drop)
+    }
+}
+
+impl Guard {
+    fn tell(&self, order: Order) {
+        let mut running = self.0.lock();
+        if let Err(error) = tell(&mut running, order) {
+            tracing::warn!(%error, "the guard process is unavailable: programs would keep running if this node were killed or frozen");
+            if let Some(mut former) = running.take() {
+                // The guard process has exited or accepts no more input. The next order starts a new one.
+                let _ = former.process.kill();
+                let _ = former.process.wait();
+            }
+        }
+    }
+}
+
+fn tell(running: &mut Option<Running>, order: Order) -> io::Result<()> {
+    let running = match running {
+        Some(running) => running,
+        None => running.insert(Running::start()?),
+    };
+    running.tell(order)
+}
+
+/// A program that is guarded until this is dropped.
+pub(crate) struct Guarded<'a> {
+    limit: Limit<'a>,
+    group: i32,
+}
+
+impl<'a> Limit<'a> {
+    /// Starts guarding `group`, which has just been started.
+    pub(crate) fn begin(self, group: i32) -> Guarded<'a> {
+        let guarded = Guarded { limit: self, group };
+        guarded.tell();
+        guarded
+    }
+}
+
+impl Guarded<'_> {
+    fn tell(&self) {
+        // Read the clock first, so that a process that freezes in between sends an earlier deadline.
+        let now_ms = monotonic_ms();
+        let left_ms = u64::try_from(self.limit.fence.left().as_millis()).unwrap_or(u64::MAX);
+        let until_ms = now_ms.saturating_add(left_ms).saturating_add(GRACE_MS);
+        self.limit.guard.tell(Order { group: self.group, until_ms });
+    }
+
+    /// Extends the deadline while the fence is open. Never returns.
+    pub(crate) async fn keep(&self) -> std::convert::Infallible {
+        loop {
+            tokio::time::sleep(TELL_EVERY).await;
+            self.tell();
+        }
+    }
+}
+
+impl Drop for Guarded<'_> {
+    fn drop(&mut self) {
+        // Never start a guard here, because the runtime may be shutting down.
+        if let Some(running) = &*self.limit.guard.0.lock() {
+            let ended = Order { group: self.group, until_ms: 0 };
+            // If the write fails, the guard has either exited or will kill a group that no longer exists.
+            let _ = running.tell(ended);
+        }
+    }
+}

@@ -1,0 +1,57 @@
+//! Kills the programs of a node that was itself killed or frozen. Other nodes restart its events, and the old programs must not still be
+//! running.
+//!
+//! The guard is a small companion process that starts with the first repeatable program. For each such program, the node regularly writes a
+//! deadline derived from its fence. When the deadline passes, or the pipe closes because the node is gone, the guard kills the program and
+//! everything that it started. Programs that must not be repeated are not guarded, because no other node starts them while their outcome is
+//! unknown.
+
+mod handle;
+mod process;
+
+pub use handle::Guard;
+pub(crate) use handle::{Guarded, Limit};
+pub use process::guard_commands;
+
+/// The argument that runs the node's executable as the guard.
+pub const GUARD_ARGUMENT: &str = "guard-commands";
+
+/// A process group and its deadline on the system-wide monotonic clock. A deadline of 0 means that the group has ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Order {
+    group: i32,
+    until_ms: u64,
+}
+
+impl Order {
+    /// A line is shorter than the pipe's atomic write size, so lines from several threads do not interleave.
+    fn line(self) -> String {
+        format!("{} {}\n", self.group, self.until_ms)
+    }
+
+    fn parse(line: &str) -> Option<Self> {
+        let (group, until_ms) = line.split_once(' ')?;
+        // The ids 0 and 1 would target unrelated processes.
+        let group = group.parse().ok().filter(|group| *group > 1)?;
+        Some(Self { group, until_ms: until_ms.parse().ok()? })
+    }
+}
+
+fn monotonic_ms() -> u64 {
+    let time = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
+    time.tv_sec.unsigned_abs() * 1_000 + time.tv_nsec.unsigned_abs() / 1_000_000
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn orders_survive_a_round_trip() {
+        let order = Order { group: 4711, until_ms: 86_400_000 };
+        assert_eq!(Order::parse(order.line().trim_end()), Some(order));
+        for line in ["", "7", "1 5", "0 5", "-7 5", "x 5", "7 x", "7 5 3"] {
+            assert_eq!(Order::parse(line), None, "{line:?}");
+        }
+    }
+}

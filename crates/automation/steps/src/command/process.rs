@@ -1,0 +1,297 @@
+//! Runs a program in its own process group: feeds its input, waits for it, and kills everything that it started.
+
+use std::io;
+use std::os::unix::process::ExitStatusExt;
+use std::path::Path;
+use std::process::{ExitStatus, Stdio};
+use std::time::Duration;
+
+use bytes::Bytes;
+use futures::{Stream, StreamExt};
+use tokio::io::AsyncWriteExt;
+use tokio::process::{Child, ChildStdin, Command};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::group::ProcessGroup;
+use super::guard::{Guarded, Limit};
+use super::tail::Tail;
+use crate::cpu::NICENESS;
+
+/// How long output is read after the program exits. A process that has left the group may keep the pipe open forever.
+const OUTPUT_TIMEOUT: Duration = Duration::from_millis(500);
+/// How long to wait for a killed process to exit. It takes longer only if it hangs in the kernel, and is then reaped elsewhere.
+const KILL_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// A program to run, with its arguments, environment and time limits.
+pub(super) struct Invocation<'a> {
+    pub(super) program: &'a Path,
+    pub(super) arguments: &'a [String],
+    pub(super) directory: &'a Path,
+    /// Nothing else is inherited.
+    pub(super) environment: Vec<(&'static str, String)>,
+    pub(super) timeout: Duration,
+    /// Set if other nodes may repeat the program when this node is lost.
+    pub(super) limit: Option<Limit<'a>>,
+}
+
+/// How the program ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum End {
+    Exited(i32),
+    /// The program was killed by a signal that this node did not send.
+    Signalled(i32),
+    /// The program was killed because it exceeded its timeout.
+    TimedOut,
+    /// The program was killed because its input could not be delivered completely.
+    InputFailed(String),
+}
+
+/// The result of running a program.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Run {
+    pub(super) end: End,
+    pub(super) output: String,
+    /// The number of processes that the program left running in its group. They were killed.
+    pub(super) leaked: usize,
+}
+
+/// Runs the program to completion. Dropping the future kills the whole group. An error means that the program was not started.
+pub(super) async fn run<E: ToString>(
+    invocation: &Invocation<'_>,
+    input: impl Stream<Item = Result<Bytes, E>> + Unpin,
+) -> io::Result<Run> {
+    let deadline = Instant::now() + invocation.timeout;
+    let mut child = spawn(invocation)?;
+    // Declared before `group`, so that it is closed after the kill. Otherwise the program could mistake partial input for complete input.
+    let mut stdin = child.stdin.take();
+    // Declared after `child`, so that it is dropped first. The runtime reaps the killed child.
+    let group = ProcessGroup::led_by(child.id(), NICENESS);
+    let guarded = invocation.limit.and_then(|limit| Some(limit.begin(child.id()?.cast_signed())));
+    let (tail, mut readers) = (Tail::default(), JoinSet::new());
+    if let (Some(stdout), Some(stderr)) = (child.stdout.take(), child.stderr.take()) {
+        readers.spawn(tail.clone().follow(stdout));
+        readers.spawn(tail.clone().follow(stderr));
+    }
+    let running = guarded_while(guarded, feed_and_wait(&mut child, &mut stdin, input));
+    let (end, leaked) = match timeout_at(deadline, running).await {
+        Ok(Ok(status)) => {
+            let leaked = match group.leader_has_ended() {
+                Some(survivors) => tokio::task::spawn_blocking(|| survivors.kill()).await.unwrap_or(1),
+                None => 0,
+            };
+            (end_of(status), leaked)
+        }
+        Ok(Err(reason)) => (kill(child, group, End::InputFailed(reason)).await, 0),
+        Err(_elapsed) => (kill(child, group, End::TimedOut).await, 0),
+    };
+    // Readers that are still running after the timeout are aborted when the set is dropped.
+    let _ = timeout(OUTPUT_TIMEOUT, async { while readers.join_next().await.is_some() {} }).await;
+    Ok(Run { end, output: tail.text(), leaked })
+}
+
+/// Keeps the guard from killing the program while it is running and this node may still run it.
+async fn guarded_while<T>(guarded: Option<Guarded<'_>>, running: impl Future<Output = T>) -> T {
+    let Some(guarded) = guarded else { return running.await };
+    tokio::select! {
+        biased;
+        ended = running => ended,
+        never = guarded.keep() => match never {},
+    }
+}
+
+fn spawn(invocation: &Invocation<'_>) -> io::Result<Child> {
+    Command::new(invocation.program)
+        .args(invocation.arguments)
+        .current_dir(invocation.directory)
+        .env_clear()
+        .envs(invocation.environment.iter().map(|(name, value)| (name, value)))
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .process_group(0)
+        .kill_on_drop(true)
+        .spawn()
+}
+
+/// Feeds the program its input until it exits. An error means that the input ended prematurely.
+async fn feed_and_wait<E: ToString>(
+    child: &mut Child,
+    stdin: &mut Option<ChildStdin>,
+    input: impl Stream<Item = Result<Bytes, E>> + Unpin,
+) -> Result<ExitStatus, String> {
+    let feeding = feed(stdin, input);
+    tokio::pin!(feeding);
+    let mut is_fed = false;
+    loop {
+        tokio::select! {
+            biased;
+            status = child.wait() => return status.map_err(|error| error.to_string()),
+            fed = &mut feeding, if !is_fed => {
+                fed?;
+                is_fed = true;
+            }
+        }
+    }
+}
+
+/// Closes `stdin` after the last byte, but leaves it open if the input is interrupted.
+async fn feed<E: ToString>(
+    stdin: &mut Option<ChildStdin>,
+    mut input: impl Stream<Item = Result<Bytes, E>> + Unpin,
+) -> Result<(), String> {
+    let Some(pipe) = stdin else { return Ok(()) };
+    while let Some(chunk) = input.next().await {
+        let chunk = chunk.map_err(|error| error.to_string())?;
+        // A program does not have to read its input.
+        if pipe.write_all(&chunk).await.is_err() {
+            break;
+        }
+    }
+    *stdin = None;
+    Ok(())
+}
+
+async fn kill(mut child: Child, group: ProcessGroup, end: End) -> End {
+    group.kill();
+    let Ok(Ok(status)) = timeout(KILL_TIMEOUT, child.wait()).await else { return end };
+    // All processes in the group have been killed.
+    let _ = group.leader_has_ended();
+    match (end_of(status), &end) {
+        // Exit code 0 is not a success here: the program did not get its whole input.
+        (End::Exited(0), End::InputFailed(_)) => end,
+        // The program exited by itself just before the kill.
+        (exited @ End::Exited(_), _) => exited,
+        (End::Signalled(_) | End::TimedOut | End::InputFailed(_), _) => end,
+    }
+}
+
+fn end_of(status: ExitStatus) -> End {
+    status.code().map_or_else(|| End::Signalled(status.signal().unwrap_or_default()), End::Exited)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::mpsc;
+
+    use futures::stream;
+
+    use super::*;
+
+    fn shell<'a>(arguments: &'a [String], timeout: Duration) -> Invocation<'a> {
+        let environment = vec![("PATH", "/usr/bin:/bin".to_owned()), ("FLOTILLA_EVENT", "7".to_owned())];
+        let (program, directory) = (Path::new("/bin/sh"), Path::new("/"));
+        Invocation { program, arguments, directory, environment, timeout, limit: None }
+    }
+
+    const LONG: Duration = Duration::from_secs(30);
+
+    async fn run_script(script: &str, input: &'static str, timeout: Duration) -> Run {
+        let arguments = ["-c", script].map(str::to_owned);
+        run(&shell(&arguments, timeout), stream::iter([Ok::<_, String>(Bytes::from(input))])).await.unwrap()
+    }
+
+    fn exited(code: i32, output: &str) -> Run {
+        Run { end: End::Exited(code), output: output.to_owned(), leaked: 0 }
+    }
+
+    #[tokio::test]
+    async fn a_program_gets_only_its_input_and_the_given_environment() {
+        let run = run_script("cat; echo \" event $FLOTILLA_EVENT, home $HOME\"; pwd", "contents", LONG).await;
+        assert_eq!(run, exited(0, "contents event 7, home /"));
+        assert_eq!(run_script("cat >&2", "an error", LONG).await, exited(0, "an error"));
+    }
+
+    #[tokio::test]
+    async fn exit_codes_and_signals_are_distinguished() {
+        assert_eq!(run_script("echo no; exit 75", "", LONG).await, exited(75, "no"));
+        assert_eq!(run_script("kill -ABRT $$", "", LONG).await.end, End::Signalled(6));
+    }
+
+    #[tokio::test]
+    async fn unread_input_and_excess_output_do_not_block_a_run() {
+        let input: &'static str = Box::leak("x".repeat(1 << 20).into_boxed_str());
+        assert_eq!(run_script("exit 3", input, LONG).await, exited(3, ""));
+        let run = run_script("yes | head -c 1000000; echo; echo end", "", LONG).await;
+        assert!(run.end == End::Exited(0) && run.output.ends_with("y y end"), "{run:?}");
+    }
+
+    #[tokio::test]
+    async fn a_timeout_kills_the_program_and_its_children() {
+        let begun = flotilla_clock::machine_time();
+        let run = run_script("echo $$; sleep 600 & sleep 600", "", Duration::from_millis(300)).await;
+        assert_eq!(run.end, End::TimedOut);
+        assert!(begun.elapsed().unwrap() < Duration::from_secs(20));
+        assert_gone(run.output.parse().unwrap()).await;
+    }
+
+    /// Makes an input slow to drop, as a source on another node may be. If the program's pipe were closed before the kill, the program
+    /// would have this time to act on partial input.
+    struct Slow(mpsc::Receiver<()>);
+
+    impl Drop for Slow {
+        fn drop(&mut self) {
+            let _ = self.0.recv_timeout(Duration::from_millis(300));
+        }
+    }
+
+    #[tokio::test]
+    async fn partial_input_is_never_mistaken_for_complete_input() {
+        for (rest, timeout, expected) in [
+            (stream::iter([Err("gone".to_owned())]).boxed(), LONG, End::InputFailed("gone".to_owned())),
+            (stream::pending().boxed(), Duration::from_millis(500), End::TimedOut),
+        ] {
+            let dir = tempfile::tempdir().unwrap();
+            let script = format!("cat > {0}/new && mv {0}/new {0}/whole", dir.path().display());
+            let (_open, receiver) = mpsc::channel();
+            let slow = Slow(receiver);
+            let input = stream::iter([Ok(Bytes::from("half"))]).chain(rest).inspect(move |_| _ = &slow);
+            let run = run(&shell(&["-c".to_owned(), script], timeout), input).await.unwrap();
+            assert_eq!(run.end, expected);
+            assert!(!dir.path().join("whole").exists(), "{expected:?}");
+        }
+    }
+
+    #[tokio::test]
+    async fn leftover_processes_are_killed_and_counted() {
+        let run = run_script("sleep 600 & sleep 600 & echo $$; exit 4", "", LONG).await;
+        assert_eq!((run.end, run.leaked), (End::Exited(4), 2));
+        assert_gone(run.output.parse().unwrap()).await;
+    }
+
+    #[tokio::test]
+    async fn cancellation_kills_the_program_and_its_children() {
+        let dir = tempfile::tempdir().unwrap();
+        let file = dir.path().join("group");
+        let script = format!("sleep 600 & echo $$ > {0}.new; mv {0}.new {0}; sleep 600", file.display());
+        let arguments = ["-c".to_owned(), script];
+        let running = tokio::spawn(async move {
+            let _ = run(&shell(&arguments, LONG), stream::pending::<Result<Bytes, String>>()).await;
+        });
+        let group = loop {
+            match std::fs::read_to_string(&file) {
+                Ok(text) => break text.trim().parse().unwrap(),
+                Err(_) => tokio::time::sleep(Duration::from_millis(5)).await,
+            }
+        };
+        running.abort();
+        assert_gone(group).await;
+    }
+
+    #[tokio::test]
+    async fn a_program_that_cannot_be_started_returns_an_error() {
+        let nothing = Invocation { program: Path::new("/nonexistent/program"), ..shell(&[], LONG) };
+        let error = run(&nothing, stream::empty::<Result<Bytes, String>>()).await.unwrap_err();
+        assert_eq!(error.kind(), io::ErrorKind::NotFound);
+    }
+
+    /// Waits until no member of a process group is running.
+    async fn assert_gone(group: i32) {
+        let gone = async {
+            while super::super::group::count_running(Path::new("/proc"), group) > 0 {
+                tokio::time::sleep(Duration::from_millis(5)).await;
+            }
+        };
+        timeout(Duration::from_secs(20), gone).await.expect("the group still runs");
+    }
+}

@@ -1,0 +1,42 @@
+//! Stored contents as a source for sites, scanners and object stores.
+
+use std::io;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use flotilla_actors::ports::{Progress, ReplicatedLog};
+use flotilla_files::{BlobDigest, ByteRange, Files, ReadRequest};
+use flotilla_model::BlobId;
+use flotilla_sites::{Chunks, Source};
+use futures::{StreamExt, TryStreamExt};
+
+pub struct ContentReader {
+    files: Files,
+    log: Arc<dyn ReplicatedLog>,
+    blob: BlobId,
+    /// The progress of the step that reads the contents.
+    progress: Option<Progress>,
+}
+
+impl ContentReader {
+    pub fn new(files: &Files, log: &Arc<dyn ReplicatedLog>, blob: BlobId, progress: Option<Progress>) -> Self {
+        Self { files: files.clone(), log: Arc::clone(log), blob, progress }
+    }
+}
+
+#[async_trait]
+impl Source for ContentReader {
+    async fn read_from(&self, offset: u64) -> io::Result<Chunks> {
+        let row = self.log.view().state.blobs.get(&self.blob).cloned();
+        let row = row.ok_or_else(|| io::Error::other("the file was deleted"))?;
+        let (digest, range) =
+            (BlobDigest { sha256: row.sha256, length: row.length }, ByteRange { start: offset, end: None });
+        let download = self.files.read(ReadRequest { blob: self.blob, digest, range, holders: row.holders }).await;
+        let (chunks, progress) = (download.map_err(io::Error::other)?.chunks, self.progress.clone());
+        Ok(chunks.map_err(io::Error::other).inspect(move |_| progress.iter().for_each(Progress::advanced)).boxed())
+    }
+
+    fn advanced(&self) {
+        self.progress.iter().for_each(Progress::advanced);
+    }
+}

@@ -1,0 +1,248 @@
+//! Runs the steps of a route. This is the GMP workers' port to files, the log and external systems.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `checksum`, `publish`, `log_line`, `command`, `webhook` | the step of that name |
+//! | `actions` | steps that select, change and move files |
+//! | `subject`, `failure`, `restored`, `plain_text` | what a step works on, and how it ends |
+//! | `content_source` | stored contents as a stream |
+//! | `clients`, `cpu`, `watch`, `metrics` | HTTP clients, compute threads, spans and metrics |
+
+mod actions;
+mod checksum;
+mod clients;
+mod command;
+mod content_source;
+mod cpu;
+mod failure;
+mod log_line;
+mod metrics;
+mod plain_text;
+mod publish;
+mod restored;
+mod subject;
+mod watch;
+mod webhook;
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use async_trait::async_trait;
+use flotilla_actors::ports::{Progress, ReplicatedLog, StepRunner, WorkOutcome};
+use flotilla_clock::now_ms;
+use flotilla_files::Files;
+use flotilla_integrations::Services;
+use flotilla_model::{Command, Feature, NodeId, Outcome, Step, StepReport, StepResult, WorkEnd, WorkItem, WorkerId};
+use flotilla_pki::SecretHandle;
+
+use actions::StepRun;
+pub use clients::{ClientError, HttpClients, causes, refused_certificate};
+pub use command::Guard;
+pub use command::{GUARD_ARGUMENT, guard_commands};
+pub use content_source::ContentReader;
+pub use cpu::CpuPool;
+use failure::StepFailure;
+pub use metrics::WorkMetrics;
+pub use watch::Watch;
+use watch::{RunWatch, StepWatch};
+pub use webhook::quoted_from;
+
+/// How long a step without its own timeout may run without progress.
+const STEP_TIMEOUT: Duration = Duration::from_secs(3600);
+/// How long a worker waits for the log. If there is no quorum, the event is retried.
+const SPARE_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Carries out steps on this node.
+pub struct Steps {
+    pub node: NodeId,
+    pub cluster_id: u128,
+    pub log: Arc<dyn ReplicatedLog>,
+    pub files: Files,
+    pub http: Arc<HttpClients>,
+    pub secrets: SecretHandle,
+    pub watch: Watch,
+    pub cpu: CpuPool,
+    /// The folder with the programs for `command` steps, if this node runs any.
+    pub commands_dir: Option<PathBuf>,
+    /// Kills the programs of `command` steps if this node is killed or freezes.
+    pub guard: Guard,
+    /// The folder for the output files of these programs. It is emptied when the node starts.
+    pub scratch_dir: PathBuf,
+    pub services: Arc<Services>,
+}
+
+#[async_trait]
+impl StepRunner for Steps {
+    async fn run(&self, work: Arc<WorkItem>, worker: WorkerId, progress: Progress) -> WorkOutcome {
+        let watch = self.watch.run(&work, worker);
+        let outcome = self.run_steps(Arc::clone(&work), worker, progress, &watch).await;
+        watch.end(&outcome.end);
+        failure::log(&work, &outcome);
+        outcome
+    }
+
+    fn flush(&self) {
+        self.watch.log_output.flush();
+    }
+}
+
+impl Steps {
+    async fn run_steps(
+        &self,
+        work: Arc<WorkItem>,
+        worker: WorkerId,
+        progress: Progress,
+        watch: &RunWatch<'_>,
+    ) -> WorkOutcome {
+        let route = Arc::clone(&work.event.route);
+        let is_held = |file: &flotilla_model::FileSubject| self.log.view().state.is_held(file.blob);
+        let is_basic = !route.steps.iter().any(Step::is_automation) && !work.event.file().is_some_and(is_held);
+        for (index, step) in route.steps.iter().enumerate().skip(work.event.next_step as usize) {
+            let index = index as u32;
+            if matches!(step, Step::OnFailure) {
+                break;
+            }
+            if !is_basic && self.is_skipped(&work, step) {
+                continue;
+            }
+            progress.may_begin().await;
+            if let Some(report) = self.held_back(&work, index, step, worker) {
+                progress.end(report);
+                let end = WorkEnd::OutcomeUnknown { step: index, reason: restored::REASON.to_owned() };
+                return WorkOutcome { steps: progress.ended(), end };
+            }
+            let (started_ms, start) = (now_ms(), Instant::now());
+            if !step.is_idempotent()
+                && let Err(end) = Box::pin(self.begin(&work, index)).await
+            {
+                return WorkOutcome { steps: progress.ended(), end };
+            }
+            if progress.begin(index, step.is_idempotent(), timeout_of(step)).is_err() {
+                return WorkOutcome { steps: progress.ended(), end: WorkEnd::Returned };
+            }
+            let seen = watch.step(index, step.kind());
+            let result = if is_basic {
+                self.run_step(&work, index, step, &progress, &seen).await
+            } else {
+                // Boxed, so that the many events with only basic steps do not pay for the size of this future.
+                Box::pin(StepRun::new(self, &work, index, &progress).run(step, &seen)).await
+            };
+            seen.end(&result);
+            let report = |result| StepReport {
+                step: index,
+                kind: step.kind().to_owned(),
+                attempt: work.lease.attempt,
+                node: self.node,
+                worker,
+                started_ms,
+                duration_us: start.elapsed().as_micros() as u64,
+                result,
+            };
+            match result {
+                Ok(detail) => progress.end(report(StepResult::Succeeded { detail })),
+                Err(failure) => {
+                    if let Some(message) = failure.reported() {
+                        progress.end(report(StepResult::Failed { message: message.to_owned() }));
+                    }
+                    return WorkOutcome { steps: progress.ended(), end: self.end_of(failure, index, step) };
+                }
+            }
+        }
+        WorkOutcome { steps: progress.ended(), end: WorkEnd::Done }
+    }
+
+    /// After a step that found no files, all steps are skipped until the next one that looks for files.
+    fn is_skipped(&self, work: &WorkItem, step: &Step) -> bool {
+        let (state, event) = (self.log.view().state, work.event.id);
+        !matches!(step.kind(), "select" | "fetch")
+            && state.run_files.get(&event).is_some_and(Vec::is_empty)
+            && state.run_failure(event).is_none()
+    }
+
+    fn end_of(&self, failure: StepFailure, index: u32, step: &Step) -> WorkEnd {
+        let reason = |message: String| format!("{}: {message}", step.kind());
+        match failure {
+            StepFailure::LeaseLost => WorkEnd::Returned,
+            StepFailure::Failed { message, retryable } => WorkEnd::Failed { reason: reason(message), retryable },
+            StepFailure::Postponed { message, delay } => self.postponed(reason(message), delay),
+            StepFailure::Internal { message } => WorkEnd::FailedInternally { reason: reason(message) },
+            StepFailure::Waiting { message, delay_ms } => WorkEnd::Waiting { reason: reason(message), delay_ms },
+            StepFailure::OutcomeUnknown { message } => WorkEnd::OutcomeUnknown { step: index, reason: message },
+        }
+    }
+}
+
+fn timeout_of(step: &Step) -> Duration {
+    match step {
+        Step::Webhook { timeout_ms, .. }
+        | Step::WebhookWith { timeout_ms, .. }
+        | Step::Command { timeout_ms, .. }
+        | Step::CommandWithFiles { timeout_ms, .. } => Duration::from_millis(*timeout_ms) + SPARE_TIMEOUT,
+        _ => STEP_TIMEOUT,
+    }
+}
+
+impl Steps {
+    async fn run_step(
+        &self,
+        work: &WorkItem,
+        index: u32,
+        step: &Step,
+        progress: &Progress,
+        seen: &StepWatch<'_>,
+    ) -> Result<String, StepFailure> {
+        // Steps that wait are boxed, or every run would allocate and copy room for the largest of them.
+        if let Some(call) = step.webhook() {
+            return Box::pin(self.webhook(&work.event, index, &call, seen.traceparent())).await;
+        }
+        match step {
+            Step::Checksum => self.known_checksum(&work.event),
+            Step::ChecksumOfFile => Box::pin(self.checksum_of_file(&work.event, progress)).await,
+            Step::Publish { account, folder } | Step::PublishWith { account, folder, .. } => {
+                Box::pin(self.publish(work, account, folder)).await
+            }
+            Step::Command { program, arguments, timeout_ms, idempotent } => {
+                let timeout = Duration::from_millis(*timeout_ms);
+                let order = command::Order { program, arguments, timeout, idempotent: *idempotent, output: None };
+                Box::pin(self.command(&work.event, index, &order, progress)).await
+            }
+            Step::Log { message } => Ok(log_line::write(&work.event, message)),
+            _ => unreachable!("webhooks are called above, and actions by `StepRun`"),
+        }
+    }
+
+    /// Until an upgrade is finished, some nodes may be unable to read a postponement, so the usual retry delay applies.
+    fn postponed(&self, reason: String, delay: Duration) -> WorkEnd {
+        if self.log.view().state.formats().has(Feature::PostponedEvents) {
+            WorkEnd::Postponed { reason, delay_ms: u64::try_from(delay.as_millis()).unwrap_or(u64::MAX) }
+        } else {
+            WorkEnd::Failed { reason, retryable: true }
+        }
+    }
+
+    /// Records in the log that a non-repeatable step is about to run.
+    async fn begin(&self, work: &WorkItem, step: u32) -> Result<(), WorkEnd> {
+        let command = Command::BeginStep {
+            event: work.event.id,
+            attempt: work.lease.attempt,
+            node: work.lease.node,
+            session: work.lease.session,
+            step,
+            now_ms: now_ms(),
+        };
+        match self.propose(command).await {
+            Ok(_) => Ok(()),
+            Err(StepFailure::LeaseLost) => Err(WorkEnd::Returned),
+            // Whether or not the command was recorded, the step has not run.
+            Err(failure) => {
+                Err(WorkEnd::FailedInternally { reason: failure.reported().unwrap_or_default().to_owned() })
+            }
+        }
+    }
+
+    /// Proposes one command for a leased event.
+    async fn propose(&self, command: Command) -> Result<Outcome, StepFailure> {
+        Ok(self.log.propose(command).await?.outcome)
+    }
+}
