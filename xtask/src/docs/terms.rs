@@ -32,7 +32,7 @@ const RULES: &[Rule] = &[
     Rule { sources: MEASURED, around: ("counter(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "_total`") },
     Rule { sources: MEASURED, around: ("register(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "") },
     Rule {
-        sources: "crates/automation/steps/src",
+        sources: "crates/automation/steps/src/metrics.rs",
         around: ("register(\"", "\""),
         page: METRICS.1,
         shown: ("`flotilla_", ""),
