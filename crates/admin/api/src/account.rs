@@ -26,7 +26,7 @@ pub struct AccountView {
     /// Groups whose settings apply where the account has none of its own. The first group with a value wins.
     #[serde(default)]
     pub groups: Vec<String>,
-    /// The account's own setting, as are the following fields. `in_force` also includes the settings of its groups.
+    /// This field and the following ones are the account's own settings. `in_force` also includes the settings of its groups.
     #[serde(default)]
     pub expires_at: Option<Timestamp>,
     /// Addresses and networks from which the partner may log in. Empty allows all.
@@ -97,7 +97,8 @@ pub struct AccountsQuery {
 pub struct AccountChange {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<String>,
-    /// An alternative to `password`: its Argon2 hash from another server, in PHC string format (`$argon2id$v=19$m=…`).
+    /// An alternative to `password`: its hash from another server. Accepts Argon2, bcrypt, PBKDF2, yescrypt, and `crypt` with SHA-256 or
+    /// SHA-512, unless checking the hash takes more than about a second.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password_hash: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -186,11 +187,11 @@ pub struct UploadView {
     pub size_bytes: u64,
     /// Bytes received so far.
     pub received_bytes: u64,
-    /// The number of parts stored until the file is complete.
+    /// The number of parts that are stored while the file is incomplete.
     pub parts: u64,
     pub created_at: Timestamp,
     pub expires_at: Timestamp,
-    /// Id of the file's transfer, once the upload is complete.
+    /// The file's transfer id, once the upload is complete.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transfer: Option<u64>,
 }

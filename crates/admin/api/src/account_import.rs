@@ -44,8 +44,8 @@ pub struct ImportedAccount {
     pub groups: Vec<String>,
     /// The effective limits, including those from its groups.
     pub in_force: AccessView,
-    /// The number of its SSH keys.
+    /// The number of SSH keys that the account has.
     pub ssh_keys: u64,
-    /// Results that the author of the request may not expect.
+    /// Notes on results that the caller may not expect.
     pub remarks: Vec<String>,
 }

@@ -36,14 +36,15 @@ pub struct AcmeCertificateRequest {
     pub directory_url: String,
     /// The DNS names and IP addresses that partners connect to.
     pub names: Vec<String>,
-    /// Email addresses that the CA may write to.
+    /// Email addresses at which the CA may contact you.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub contacts: Vec<String>,
     #[serde(default)]
     pub challenge: AcmeChallengeName,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub external_account: Option<AcmeExternalAccountRequest>,
-    /// A profile of the CA, such as `shortlived`. Default: the CA's default, or `shortlived` for an IP address if the CA offers it.
+    /// A certificate profile offered by the CA, such as `shortlived`. Default: the CA's default, or `shortlived` for an IP address if the
+    /// CA offers it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profile: Option<String>,
 }

@@ -62,7 +62,7 @@ actions! {
 pub struct WhenStep {
     /// Files in this folder or below it.
     pub folder: Option<String>,
-    /// Patterns with `*` and `?`, one of which must match the name.
+    /// Patterns with `*` and `?`. The file name must match at least one.
     pub names: Vec<String>,
     /// Minimum size.
     pub min_size: Option<Size>,
@@ -90,7 +90,7 @@ pub struct ScheduleStep {
     pub time_zone: Option<String>,
     /// A calendar of holidays on which the schedule does not run.
     pub calendar: Option<String>,
-    /// For runs that could not start in time: catch up `once`, run them `all`, or `skip` them. Default: once.
+    /// How to handle missed runs: catch up `once`, run them `all`, or `skip` them. Default: once.
     #[schema(inline)]
     pub missed: Option<MissedRuns>,
     /// Run only when an operator starts it.
@@ -119,7 +119,7 @@ pub struct SelectStep {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct WaitForStep {
-    /// Required. A file must match each pattern, such as `{stem}.done`.
+    /// Required. Each pattern, such as `{stem}.done`, must match a file.
     pub names: Vec<String>,
     /// Default: the folder of the file.
     pub folder: Option<String>,
@@ -181,7 +181,7 @@ pub struct DecompressStep {
     pub max_size: Option<Size>,
     /// Maximum ratio of unpacked size to archive size. Default: 1000.
     pub max_ratio: Option<u32>,
-    /// For names in ZIP files that are not UTF-8, such as 850 (Western Europe), 866 (Cyrillic) or 932 (Japanese). Default: 437.
+    /// The code page for ZIP entry names that are not UTF-8, such as 850 (Western Europe), 866 (Cyrillic) or 932 (Japanese). Default: 437.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub code_page: Option<u32>,
     /// Delete the original once the results are stored.
@@ -214,7 +214,8 @@ pub struct DecryptStep {
     pub signed_by: Vec<String>,
     /// Name of the result, with placeholders. Default: the name without `.pgp`, `.gpg` or `.asc`.
     pub name: Option<String>,
-    /// Accept messages from old programs without integrity protection (MDC). Without `signed_by`, an altered message goes unnoticed.
+    /// Accept messages that lack integrity protection (MDC), as old programs write them. Without `signed_by`, an altered message goes
+    /// unnoticed.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub accepts_unprotected: bool,
     /// Write LF instead of CRLF if the sender has marked the contents as text, as GnuPG does on Linux.
@@ -267,8 +268,8 @@ pub struct SendStep {
     pub replaces: bool,
 }
 
-/// Fetches each new, complete file in a site's folder once. The files take the account's routes like uploads. If there are none, the steps
-/// up to the next select or fetch are skipped.
+/// Fetches each new, complete file in a site's folder once. The files are routed like uploads. If there are none, the steps up to the next
+/// select or fetch are skipped.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct FetchStep {
@@ -280,13 +281,13 @@ pub struct FetchStep {
     pub names: Vec<String>,
     /// Include subfolders.
     pub recursive: bool,
-    /// Folder of the account, with placeholders. Default: the top folder.
+    /// Destination folder in the account. Supports placeholders. Default: the top folder.
     pub into: Option<String>,
     /// A file counts as complete when it has not changed for this long. Default: 5s.
     pub stable_for: Option<TimeSpan>,
     /// Delete each file from the site once the cluster has stored it.
     pub deletes: bool,
-    /// Move each file to this folder of the site instead, with placeholders.
+    /// Move each file to this folder on the site instead of deleting it. Supports placeholders.
     pub move_to: Option<String>,
     /// Fetch a file only when its marker exists next to it, such as `{name}.done`, `{stem}.ok` or `READY`. Markers are not fetched, but are
     /// deleted or moved with their files.

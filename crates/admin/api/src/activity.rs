@@ -1,4 +1,4 @@
-//! The activity log of partners.
+//! The partner activity log.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};

@@ -109,7 +109,7 @@ pub struct SecondFactorEnrolment {
     pub uri: String,
     /// The same secret in base32, for manual entry.
     pub secret: String,
-    /// Each recovery code can be used once instead of a code.
+    /// Each recovery code can be used once in place of an authenticator code.
     pub recovery_codes: Vec<String>,
 }
 

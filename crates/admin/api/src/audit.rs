@@ -25,10 +25,10 @@ pub struct AuditView {
     pub before: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
-    /// The authentication method, such as `password`, `local token` or `token backup`. Absent in rows from before this was recorded.
+    /// The authentication method, such as `password`, `local token` or `token backup`. Absent in rows that predate this field.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub credential: Option<String>,
-    /// The hash of the previous row, in hexadecimal. Absent in the very first row, and in rows from before chaining was introduced.
+    /// The hash of the previous row, in hexadecimal. Absent in the very first row, and in rows that predate hash chaining.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<String>,
     /// The hash of this row.

@@ -11,7 +11,7 @@ use super::certificate::Hidden;
 /// A CA that the cluster trusts for traffic between its nodes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AuthorityView {
-    /// `ca`, `ca-old-<serial>` for a node's former CA, or `imported`.
+    /// `ca`, `ca-old-<serial>` for a node's previous CA, or `imported`.
     pub name: String,
     /// The node that the CA belongs or belonged to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -70,7 +70,7 @@ pub struct ImportAuthorities {
     /// One or more CA certificates in PEM.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub certificates_pem: String,
-    /// A file of CA certificates as a CA supplies it (PEM, DER or PKCS#7 `.p7b`), encoded in base64.
+    /// A CA certificate file as supplied by the CA (PEM, DER or PKCS#7 `.p7b`), encoded in base64.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<Hidden>,
 }

@@ -24,7 +24,7 @@ pub struct ScheduleView {
     pub repeats_files: bool,
     pub runs_total: u64,
     pub last_run: Option<ScheduleRunView>,
-    /// Present only in the response to starting a schedule that deletes files. A dry run gives the number beforehand.
+    /// Present only in the response when a schedule that deletes files is started. A dry run shows the number in advance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletes: Option<Deletions>,
 }

@@ -8,14 +8,14 @@ use utoipa::ToSchema;
 /// Response of `POST cluster/backup`.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct BackupPermission {
-    /// Lets its owner read the state and all contents, through any node.
+    /// Allows the bearer to read the state and all contents through any node.
     pub permission: String,
     pub expires_at: Timestamp,
     pub cluster_id: String,
     pub cluster_name: String,
     /// Software version of the responding node.
     pub version: String,
-    /// The texts of the secret files, the current one first. They are needed to decrypt the sealed values in the state.
+    /// The contents of the secret files, starting with the current one. They are needed to decrypt the sealed values in the state.
     pub secrets: Vec<String>,
 }
 
@@ -41,7 +41,7 @@ pub struct BackupContentsRequest {
     pub contents: Vec<BackupContent>,
 }
 
-/// A content that the state refers to. If it has been deleted since, its nodes still keep it for ten minutes.
+/// File contents that the state refers to. Nodes keep deleted contents for ten minutes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct BackupContent {

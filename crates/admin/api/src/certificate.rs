@@ -133,8 +133,8 @@ pub struct CertificateView {
     #[serde(default)]
     pub good_for: Vec<String>,
     pub is_revoked: bool,
-    /// The reason why the certificate is unfit for a port that presents it or, if no port does, for traffic between nodes. Absent if there
-    /// is no such reason.
+    /// The reason why the certificate is unsuitable for a port that presents it. If no port presents it, the reason applies to traffic
+    /// between nodes. Absent if the certificate is suitable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal: Option<String>,
     /// The chain in PEM, starting with this certificate. Returned only for a single certificate, not in lists.
@@ -143,7 +143,7 @@ pub struct CertificateView {
 }
 
 impl CertificateView {
-    /// Describes why the certificate is unfit. If it is unused and fits only some ports, the text names those ports first.
+    /// Describes why the certificate is unsuitable. If it is unused and suits only some ports, the text names those ports first.
     pub fn restriction(&self) -> Option<String> {
         let refusal = self.refusal.clone()?;
         if self.is_in_use || self.good_for.is_empty() {
@@ -271,7 +271,7 @@ pub struct RequestView {
     /// The requested DNS names and addresses.
     #[serde(default)]
     pub names: Vec<String>,
-    /// A warning about the uses for which a certificate with these names will be unfit.
+    /// A warning about uses for which a certificate with these names will be unsuitable.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
 }

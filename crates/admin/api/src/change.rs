@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 use super::{NodeRole, QueueStatus};
 
-/// The kind of resource that has changed and that the client must read again.
+/// A kind of resource that has changed, so the client must read it again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ChangeKind {
@@ -57,10 +57,10 @@ pub struct Change {
     /// The kinds of resource to read again. In a `present` event they may differ from the client's copy; in a `change` event they have
     /// changed since the previous event.
     pub kinds: Vec<ChangeKind>,
-    /// Present with the kind `queue`.
+    /// Present if `kinds` includes `queue`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub queue: Option<QueueStatus>,
-    /// Present with the kind `nodes`.
+    /// Present if `kinds` includes `nodes`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub nodes: Option<Vec<NodeStanding>>,
 }

@@ -13,11 +13,11 @@ use super::{AcmeCertificateView, QueueStatus, RoomStatus};
 pub enum NodeRole {
     /// The leader, which orders all changes.
     Primary,
-    /// Votes and follows.
+    /// Replicates the log and votes.
     Secondary,
     /// A candidate in an election.
     Candidate,
-    /// Follows without a vote.
+    /// Replicates the log but does not vote.
     Learner,
     /// Votes only, holds no files.
     Witness,

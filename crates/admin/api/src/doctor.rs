@@ -1,4 +1,4 @@
-//! The diagnosis of a cluster's problems: `doctor`.
+//! Diagnosis of cluster problems: `doctor`.
 
 use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};

@@ -54,7 +54,7 @@ pub struct DryRun {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Deletions {
     pub files: u64,
-    /// Additional files that are selected but do not fit into one run. Later runs delete them.
+    /// Additional files that are selected but exceed the limit for one run. Later runs delete them.
     pub files_later: u64,
     /// The total number of files in the account.
     pub files_total: u64,

@@ -17,7 +17,7 @@ pub struct EventView {
     pub account: String,
     #[serde(default)]
     pub lane: String,
-    /// From 0 to 9; 9 goes first.
+    /// From 0 to 9; 9 is the highest.
     #[serde(default)]
     pub priority: u8,
     /// The path of the file, if the event has one.
@@ -62,7 +62,7 @@ pub struct EventView {
     pub attempt: u32,
     /// The number of failed attempts.
     pub failures: u32,
-    /// The number of leases whose process died.
+    /// The number of leases that were lost because their process died.
     #[serde(default)]
     pub lost_leases: u32,
     /// The index of the first step that has not succeeded, starting at 0.
@@ -86,7 +86,7 @@ pub struct CauseView {
     pub account: String,
     /// `dead` or `outcome-unknown`.
     pub state: String,
-    /// The reason of the latest event.
+    /// The latest event's reason.
     pub reason: String,
     /// The step that failed: its kind, and the object that it works on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -158,7 +158,7 @@ pub struct EventSelection {
 pub struct RetryManyRequest {
     #[schema(value_type = Vec<u64>)]
     pub ids: Vec<EventId>,
-    /// Other steps to run from the beginning. If absent, each event continues at its failed step.
+    /// Replacement steps, which run from the beginning. If absent, each event continues at its failed step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<Vec<StepChange>>,
     /// Use the current version of each event's route. The event continues at the failed step if the steps before it are unchanged, and

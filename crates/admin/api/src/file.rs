@@ -1,4 +1,4 @@
-//! The files of accounts.
+//! Files in accounts.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
@@ -40,7 +40,7 @@ pub struct FileQuery {
     /// Only files whose path contains this text.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contains: Option<String>,
-    /// Only files of which no running node has a copy.
+    /// Only files that have no copy on any running node.
     #[serde(default)]
     pub unavailable: bool,
     /// The number of rows per page, up to 1000. Default: 50.

@@ -1,4 +1,4 @@
-//! Groups of partners.
+//! Partner groups.
 
 use flotilla_model::Protocol;
 use jiff::Timestamp;

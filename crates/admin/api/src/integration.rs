@@ -67,8 +67,8 @@ pub struct IntegrationRequest {
     /// CA certificates for the service in PEM, in addition to those that the nodes already trust.
     #[serde(default)]
     pub authorities_pem: String,
-    /// The password of the account with which the cluster logs in, the client secret of a provider, the code of a new Edge, or the secret
-    /// of a service: a password, a token, or a private key. If a site has both a password and a key, the other one is kept.
+    /// The credential: the password that the cluster logs in with, a provider's client secret, a new Edge's code, or a service's password,
+    /// token or private key. If a site has both a password and a key, setting one keeps the other.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Password>,
     /// Parts of the secret by name: `password`, `private_key`, `proxy_password`, `session_token`, and `client_certificate` with its key, as

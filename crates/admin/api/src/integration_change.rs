@@ -21,7 +21,7 @@ pub enum SecretPart {
     ClientCertificate,
 }
 
-/// New values of parts; `None` removes a part.
+/// New values for parts of the secret; `None` removes a part.
 pub type SecretChanges = BTreeMap<SecretPart, Option<Password>>;
 
 impl SecretPart {

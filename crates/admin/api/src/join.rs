@@ -1,4 +1,4 @@
-//! The documents with which a node joins the cluster.
+//! The documents that a node uses to join the cluster.
 
 use flotilla_model::{MemberRole, NodeId};
 use jiff::Timestamp;
@@ -46,7 +46,7 @@ pub struct JoinRequest {
     pub transfer_url: String,
     /// The CA of the joining node.
     pub authority_pem: String,
-    /// Fingerprint of the cluster secret, which a node that joins by hand already has.
+    /// Fingerprint of the cluster secret. A node that joins manually already has the secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_fingerprint: Option<String>,
 }

@@ -26,7 +26,7 @@ pub enum SourceKind {
     Removed,
 }
 
-/// Whether a user can log in now and, if not, the most permanent reason.
+/// Whether a user can log in now and, if not, why. If several reasons apply, the longest-lasting one is reported.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum LoginState {

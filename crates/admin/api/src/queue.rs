@@ -40,7 +40,7 @@ pub struct RoomStatus {
     pub events: u64,
     /// `EventQueue.maxEvents`.
     pub events_max: u64,
-    /// Total size of the data in applications' events.
+    /// Total size of the data in application events.
     pub data_bytes: u64,
     /// `EventQueue.maxBytes`.
     pub data_bytes_max: u64,
@@ -82,7 +82,7 @@ pub struct LaneView {
     pub name: String,
     /// From 1 to 1000: the lane's share relative to the other lanes that have work.
     pub weight: u32,
-    /// A paused lane gives no new events to workers; events in progress continue.
+    /// A paused lane dispatches no new events to workers; events in progress continue.
     pub is_paused: bool,
     pub ready: u64,
     pub waiting: u64,

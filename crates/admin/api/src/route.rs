@@ -18,7 +18,7 @@ pub struct RouteView {
     /// The lane for the route's events. Default: the account's lane.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lane: Option<String>,
-    /// The priority of events that do not set their own, from 0 to 9; 9 goes first.
+    /// The priority of events that do not set their own, from 0 to 9; 9 is the highest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub priority: Option<u8>,
     pub steps: Vec<StepView>,
@@ -173,7 +173,7 @@ pub enum StepChange {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         ca_pem: Option<String>,
     },
-    /// Runs a program from the node's folder for commands.
+    /// Runs a program from the node's command folder.
     Command {
         /// The name of a file in that folder.
         program: String,
@@ -229,7 +229,7 @@ impl<'de> Visitor<'de> for StepFields {
     }
 }
 
-/// Makes actions appear in JSON like the other variants. An untagged variant would lose the details of parse errors.
+/// Serialises actions like the other variants. An untagged variant would lose the details of parse errors.
 macro_rules! with_actions {
     ($($name:ident),*) => {$(
         impl Serialize for $name {

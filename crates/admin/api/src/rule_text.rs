@@ -1,6 +1,7 @@
 //! The text syntax for folder rules and shared folders: `in=upload-only, out=list,read`.
 //!
-//! A rule for a misread folder would limit nothing, so ambiguous text is refused. Double quotes make any folder name unambiguous.
+//! A rule would have no effect if its folder name were misread, so ambiguous text is refused. Double quotes make any folder name
+//! unambiguous.
 
 use std::fmt;
 use std::str::FromStr;
@@ -29,7 +30,7 @@ fn right_named(word: &str) -> Option<Right> {
     Right::ALL.into_iter().find(|right| right.name().eq_ignore_ascii_case(word))
 }
 
-/// Whether rights follow an `=` within the name.
+/// Whether the name contains an `=` followed by rights.
 fn contains_rule(name: &str) -> bool {
     name.split('=').skip(1).any(|rest| {
         let word = rest.trim_start().split(|c: char| !c.is_alphanumeric() && c != '-').next().unwrap_or_default();
@@ -81,7 +82,7 @@ fn statements<'a>(text: &'a str, example: &str) -> Result<Vec<Statement<'a>>, St
             (None, None) => return Err(format!("{piece:?} names no rights: write something like {example}; {ADVICE}")),
             (Some(at), open) => {
                 let subject = piece[..at].trim();
-                // `in=list,read out=none` may lack a separator, or name the folder `read out`.
+                // `in=list,read out=none` is ambiguous: a separator may be missing, or the folder may be named `read out`.
                 let may_continue = open.is_some_and(|rule| set_named(rule.words[0]).is_none());
                 let first = subject.split('=').next().unwrap_or_default().trim();
                 if may_continue && !first.starts_with(['/', '"']) && first.contains(char::is_whitespace) {

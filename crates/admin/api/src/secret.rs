@@ -8,7 +8,7 @@ use utoipa::ToSchema;
 /// The status of the cluster secret, as seen by the responding node.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SecretView {
-    /// Fingerprint of the current secret, which is used for everything new: 16 hexadecimal digits.
+    /// Fingerprint of the current secret, as 16 hexadecimal digits. All new data is protected with this secret.
     pub fingerprint: String,
     /// Fingerprint of the previous secret, while it is still accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -25,7 +25,7 @@ pub struct RotationView {
     /// Fingerprint of the secret that it replaces.
     pub previous: String,
     pub started_at: Timestamp,
-    /// The time since which the previous secret is refused.
+    /// The time at which the previous secret stopped being accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub finished_at: Option<Timestamp>,
     /// The members that have the new secret.

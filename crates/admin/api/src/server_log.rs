@@ -1,4 +1,4 @@
-//! The logs of the nodes' processes, merged.
+//! The merged server logs of all nodes.
 
 use std::collections::BTreeMap;
 

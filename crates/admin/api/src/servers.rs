@@ -28,7 +28,7 @@ pub struct LeavingView {
     pub events: u64,
 }
 
-/// Body of `POST servers`, which invites a server to join by hand.
+/// Body of `POST servers`, which invites a server to join manually.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServerInvitation {
@@ -39,7 +39,7 @@ pub struct ServerInvitation {
     pub lifetime_s: Option<u64>,
 }
 
-/// An invitation for a server to join by hand.
+/// An invitation for a server to join manually.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServerInvited {
     pub host: String,

@@ -1,4 +1,4 @@
-//! Sessions of administrators.
+//! Administrator sessions.
 
 use flotilla_model::AdministratorRole;
 use jiff::Timestamp;

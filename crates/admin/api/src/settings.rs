@@ -135,7 +135,7 @@ impl Settings {
             };
             match (values.get_mut(&field.name), value) {
                 (Some(Value::Array(list)), Value::Array(more)) => list.extend(more),
-                (Some(_), _) => return Err(SettingError::new(name, "it is given twice")),
+                (Some(_), _) => return Err(SettingError::new(name, "the setting is specified twice")),
                 (None, value) => drop(values.insert(field.name.clone(), value)),
             }
         }
@@ -162,7 +162,7 @@ impl Settings {
         })
     }
 
-    /// `build` is called after each pair, so that its error is reported at that setting. Empty values are left out.
+    /// `build` is called after each pair, so that an error is attributed to the setting that caused it. Empty values are skipped.
     fn read<T>(
         kind: &str,
         pairs: &[(String, String)],
@@ -175,7 +175,7 @@ impl Settings {
             let field = settings.field(name)?;
             match (values.get_mut(&field.name), field.read(text.trim())?) {
                 (Some(Value::Array(list)), Value::Array(more)) => list.extend(more),
-                (Some(_), _) => return Err(SettingError::new(name, "it is given twice")),
+                (Some(_), _) => return Err(SettingError::new(name, "the setting is specified twice")),
                 (None, value) => drop(values.insert(field.name.clone(), value)),
             }
             built = build(values.clone()).map_err(|error| SettingError::new(&field.name, error))?;

@@ -1,4 +1,4 @@
-//! SSH: keys and second factors of partners, and the keys of the cluster.
+//! SSH: partners' keys and second factors, and the cluster's host keys.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 use super::Password;
 
-/// A public key with which a partner logs in.
+/// A public key that a partner logs in with.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SshKeyView {
     /// Identifies the key in paths: the fingerprint in a URL-safe form.
@@ -56,7 +56,7 @@ impl std::fmt::Debug for PartnerFactorEnrolment {
     }
 }
 
-/// A key by which SSH clients recognise the cluster.
+/// A host key that identifies the cluster to SSH clients.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct SshHostKeyView {
     /// Such as `ssh-ed25519`.

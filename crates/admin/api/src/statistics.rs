@@ -21,7 +21,7 @@ pub struct TransferStatistics {
     /// The total size of the files.
     pub bytes: u64,
     pub processed: u64,
-    /// Transfers in the state `Failed`, `Failed subtransmission` or `Paused`. A run of a schedule that failed without a file counts as one
+    /// Transfers in the state `Failed`, `Failed subtransmission` or `Paused`. A scheduled run that failed without a file counts as one
     /// transfer until a retry succeeds.
     pub failed: u64,
     /// Transfers in progress.
@@ -38,7 +38,7 @@ pub struct EventCounts {
     pub discarded: u64,
     pub expired: u64,
     pub cancelled: u64,
-    /// Unfinished events that need no operator.
+    /// Unfinished events that do not need an operator.
     pub open: u64,
 }
 
@@ -53,7 +53,7 @@ pub struct Statistics {
     /// dropped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub transfers_complete_since: Option<Timestamp>,
-    /// The same for events, which are dropped at `EventQueue.maxHistory`.
+    /// Events before this time are missing, because the oldest were dropped at `EventQueue.maxHistory`. Absent if none were ever dropped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub events_complete_since: Option<Timestamp>,
     /// Sorted by time, then by account. Empty rows are omitted.

@@ -154,15 +154,15 @@ pub struct GmpStatus {
     /// Workers replaced because a step left processes running.
     #[serde(default)]
     pub leaked_total: u64,
-    /// Mean time of an event on a worker.
+    /// Mean time that a worker spends on an event.
     #[serde(default)]
     pub work_us: u64,
-    /// Mean time of a claim or a report in the log.
+    /// Mean time to commit a claim or a report to the log.
     #[serde(default)]
     pub round_us: u64,
 }
 
-/// The contents on the disk of one node.
+/// The file contents stored on one node's disk.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct FilesStatus {
     pub blobs: u64,
@@ -201,12 +201,12 @@ pub struct CertificateStatus {
     /// The reason why the certificate or trust settings are not current, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
-    /// The time at which this node will renew the certificate; absent if another CA must do so.
+    /// The time at which this node will renew the certificate; absent if another CA must renew it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub renewal_at: Option<Timestamp>,
     #[serde(default)]
     pub renewed_total: u64,
-    /// The certificates in the store, and the node's CA, if they expire soon.
+    /// Warnings for stored certificates, and for the node's CA, that expire soon.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<CertificateWarning>,
     /// The certificate that each port presents. Older versions do not report this.

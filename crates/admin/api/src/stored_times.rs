@@ -43,7 +43,7 @@ mod tests {
     use crate::{Action, Service};
 
     #[test]
-    fn a_stored_capital_m_stays_minutes_and_a_new_one_is_refused() {
+    fn stored_capital_m_still_means_minutes_but_is_refused_as_input() {
         let json = r#"{"type": "select", "folder": "3M", "older_than": "3M"}"#;
         assert_eq!(read_stored::<Action>(json).unwrap().in_words(), "folder=3M older_than=3m");
         assert!(serde_json::from_str::<Action>(json).unwrap_err().to_string().contains("ambiguous"));

@@ -37,7 +37,7 @@ pub struct SyncStatus {
     pub nodes: Vec<SyncView>,
 }
 
-/// The digest of one node at the index of a verification.
+/// One node's digest at the log index that was verified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct DigestView {
     #[schema(value_type = u64)]

@@ -19,7 +19,7 @@ pub struct TransferView {
     pub size_bytes: u64,
     pub sha256: String,
     pub blob: String,
-    /// The id of the file's trace: the same 128 bits in hexadecimal.
+    /// The file's trace id: the same 128 bits as `blob`, in hexadecimal.
     #[serde(default)]
     pub trace: String,
     /// `In progress`, `Processed`, `Failed`, `Failed subtransmission` or `Paused`. This is the worst state among the file's own route and
@@ -69,7 +69,7 @@ pub struct NameView {
 }
 
 impl NameView {
-    /// Describes the name's location, as text to follow the path.
+    /// Describes where the file with this name is. The text is displayed after the path.
     pub fn place(&self) -> String {
         match (&self.site, self.sent_at) {
             (Some(site), Some(_)) => format!("sent to {site}"),
@@ -80,7 +80,7 @@ impl NameView {
 }
 
 impl TransferView {
-    /// Whether the row represents a run of a schedule that failed without a file.
+    /// Whether the row represents a scheduled run that failed without a file.
     pub fn is_run(&self) -> bool {
         self.protocol == "schedule"
     }
