@@ -1,4 +1,4 @@
-//! Alerts of a cluster, derived from its status. The console and `flotilla top` show the same ones.
+//! Cluster alerts, derived from the cluster's status. The console and `flotilla top` show the same alerts.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -68,7 +68,7 @@ fn is_down(node: &ClusterNode) -> bool {
     !node.is_up || node.role == NodeRole::Down
 }
 
-/// Whether a finding of the doctor only repeats that a node is down.
+/// Whether a doctor finding merely repeats that a node is down.
 pub fn is_closed_port_of_dead_node(cluster: &ClusterStatus, finding: &Finding) -> bool {
     let mut down = cluster.nodes.iter().filter(|node| is_down(node));
     down.any(|node| finding.detail.contains(&format!(" of node {} does not answer", node.node)))
@@ -85,7 +85,7 @@ fn of_node(cluster: &ClusterStatus, node: &ClusterNode, has_quorum: bool, now: T
         ));
     }
     if is_down(node) {
-        // Without a majority, the log cannot mark a node as lost, so its time is that of the node's last start.
+        // Without a majority, the log cannot mark a node as lost, so `changed_at` is still the time of the node's last start.
         let since = node.changed_at.filter(|_| !node.is_up);
         let text = match since {
             Some(since) => format!("{name} has been down for {}.", span(since, now)),
@@ -140,7 +140,7 @@ fn of_managers(cluster: &ClusterStatus) -> Option<Alert> {
     }
     if running.is_empty() {
         let effect = "Files are accepted and wait until a Transaction Manager is started.";
-        return Some(alert(Failed, "No node processes files.", effect, "control"));
+        return Some(alert(Failed, "No node is processing files.", effect, "control"));
     }
     let names: Vec<_> = stopped.iter().map(|node| cluster.label(node.node)).collect();
     let text = match names.as_slice() {
@@ -165,7 +165,7 @@ fn of_status(cluster: &ClusterStatus, status: &NodeStatus, now: Timestamp) -> Ve
     }
     if let Some(reason) = &status.consensus.snapshot_failure {
         let effect = "It keeps its previous snapshot and tries again. Meanwhile, its log grows.";
-        alerts.push(alert(Failed, format!("{name} has no new snapshot: {reason}."), effect, &page));
+        alerts.push(alert(Failed, format!("{name} could not write a new snapshot: {reason}."), effect, &page));
     }
     let memory = status.process.and_then(|process| process.memory_use());
     if let Some((level, used)) = memory.filter(|(level, _)| *level != FindingLevel::Ok) {
@@ -244,7 +244,7 @@ fn of_queue(cluster: &ClusterStatus) -> Vec<Alert> {
             [name] if cluster.lanes_paused == 1 => format!("The lane {name} is paused."),
             _ => format!("{} paused.", counted(cluster.lanes_paused, "lane is", "lanes are")),
         };
-        alerts.push(alert(Warning, text, "Events wait until you resume it.", "queue"));
+        alerts.push(alert(Warning, text, "Its events will wait until you resume it.", "queue"));
     }
     alerts
 }
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn the_worst_alert_comes_first_and_nodes_on_one_host_are_numbered() {
+    fn alerts_are_sorted_by_severity_and_number_nodes_that_share_a_host() {
         let mut found = cluster();
         found.nodes.iter_mut().for_each(|node| node.name = "127.0.0.1".to_owned());
         found.queue.dead = 1;
@@ -359,7 +359,7 @@ mod tests {
         ];
         assert_eq!(told(&found), expected);
         found.nodes.iter_mut().for_each(|node| node.manager_stopped_at = Some(from_ms(1)));
-        assert!(told(&found).iter().any(|text| text.starts_with("No node processes files.")), "{:?}", told(&found));
+        assert!(told(&found).iter().any(|text| text.starts_with("No node is processing files.")), "{:?}", told(&found));
     }
 
     #[test]

@@ -18,7 +18,7 @@ const PREFIX: &str = "flotilla-member1_";
 /// Node id and time.
 const STATEMENT_LENGTH: usize = 16;
 const MAC_LENGTH: usize = 32;
-/// The tolerance for clock skew. A new text is created for each request.
+/// The tolerance for clock skew. A new login text is created for each request.
 const VALID_MS: u64 = 5 * 60_000;
 
 #[derive(Debug, Error)]
@@ -29,7 +29,7 @@ pub enum MemberLoginError {
     NoAuthority,
 }
 
-/// Credentials from a member's folder, with which anyone who can read that folder logs in to the other members.
+/// Credentials from a member's folder. Anyone who can read that folder can use them to log in to the other members.
 #[derive(Clone)]
 pub struct MemberLogin {
     node: NodeId,
@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_member_with_its_key_and_the_secret_can_log_in() {
+    fn member_login_requires_the_ca_key_and_the_cluster_secret() {
         let (own, secret) = (authority(), ClusterSecret::generate().unwrap());
         let mut state = State::default();
         state

@@ -165,7 +165,7 @@ fn planned(
         None => None,
     };
     if node.is_some() && parameters::find(name).is_none_or(|parameter| parameter.scope != Scope::ClusterOrNode) {
-        return Err(format!("{name}: it has one value for the whole cluster (put it under [cluster])"));
+        return Err(format!("{name}: this parameter has one value for the whole cluster (put it under [cluster])"));
     }
     let row = rows.iter().find(|row| row.name == name);
     let row = row.ok_or_else(|| format!("{name}: the cluster's version does not have this parameter"))?;

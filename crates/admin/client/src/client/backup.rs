@@ -16,7 +16,7 @@ use tokio::time::timeout;
 use super::{Answer, Client, ClientError, collect, success};
 use flotilla_api::{BackupContentsRequest, BackupPermission, BackupStateRequest, LOG_INDEX_HEADER};
 
-/// The timeout for a whole response. It is long because a content may be large and the link slow.
+/// The timeout for a whole response. It is long because files may be large and the link slow.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(7 * 86_400);
 /// The timeout for the next bytes of a response.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);

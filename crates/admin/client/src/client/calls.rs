@@ -29,7 +29,7 @@ impl Client {
     /// Succeeds even if the node is not ready, and needs no login.
     pub async fn ready(&self) -> Result<ReadyStatus, ClientError> {
         let request = self.request_absolute(Method::GET, "/readyz");
-        // A 503 is a regular response here, which lists the reasons.
+        // A 503 is a normal response here; its body lists the reasons.
         decode(self.execute_unless(request, None).await?)
     }
 
@@ -139,7 +139,7 @@ impl Client {
         self.send(Method::PUT, &format!("accounts/{}", segment(name)), change, if_version).await
     }
 
-    /// Creates all accounts that do not exist yet, or none.
+    /// Atomically creates all accounts that do not exist yet.
     pub async fn import_accounts(&self, import: &AccountImport) -> Result<Vec<ImportedAccount>, ClientError> {
         // Importing thousands of accounts takes longer than a single change.
         let patience = self.patience.max(Duration::from_secs(300));
@@ -291,12 +291,12 @@ impl Client {
         self.send(Method::POST, &format!("routes/{}/operations/dry-run", segment(account)), request, None).await
     }
 
-    /// Lists the activity of partners, newest first.
+    /// Lists partner activity, newest first.
     pub async fn activity(&self, query: &ActivityQuery) -> Result<Page<ActivityView>, ClientError> {
         self.query("logs/activity", query).await
     }
 
-    /// Exports the activity of partners as CSV, oldest first.
+    /// Exports partner activity as CSV, oldest first.
     pub async fn export_activity(&self, query: &ActivityQuery) -> Result<Vec<u8>, ClientError> {
         self.fetch(self.request(Method::GET, "logs/activity/export").query(query)).await
     }

@@ -84,7 +84,7 @@ impl Client {
         Ok(page.items)
     }
 
-    /// Finds a CA by its fingerprint, or a former CA by its name.
+    /// Finds a CA by its fingerprint, or a node's previous CA by its name.
     pub async fn authority(&self, name: &str) -> Result<AuthorityView, ClientError> {
         self.get(&format!("certificateAuthorities/{}", utf8_percent_encode(name, NON_ALPHANUMERIC))).await
     }

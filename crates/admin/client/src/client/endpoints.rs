@@ -50,7 +50,7 @@ impl Endpoints {
         self
     }
 
-    /// Sets a callback for when another node responds instead of the first. It gets both URLs, and is called once per node.
+    /// Sets a callback that runs when a node other than the first responds. It receives both URLs, and is called once per node.
     #[must_use]
     pub fn telling(mut self, on_other: fn(&str, &str)) -> Self {
         self.on_other = Some(on_other);

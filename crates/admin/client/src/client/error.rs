@@ -4,7 +4,7 @@ use thiserror::Error;
 
 use flotilla_api::Problem;
 
-/// The code with which the partner port refuses unknown accounts. The admin API never uses it.
+/// The error code that the partner port returns for unknown accounts. The admin API never uses it.
 const CODE_OF_PARTNERS_PORT: &str = "unauthorized";
 
 #[derive(Debug, Error)]
@@ -83,8 +83,7 @@ fn describe(problem: &Problem) -> String {
         text = format!("{field}: {text}");
     }
     if problem.code == CODE_OF_PARTNERS_PORT {
-        return text
-            + "; this is the port for partners: give the URL of the admin port, which is 8444 unless it was changed";
+        return text + "; this is the partner port: use the URL of the admin port (8444 by default)";
     }
     if let Some(mend) = &problem.mend {
         text.push_str("; ");
@@ -103,7 +102,7 @@ fn lost_answer(error: &reqwest::Error) -> String {
 /// The root cause of an error, because reqwest's own message only says that a request failed.
 fn root_cause(error: &reqwest::Error) -> String {
     if error.is_timeout() {
-        return "no answer in time".to_owned();
+        return "timed out".to_owned();
     }
     let mut cause: &dyn std::error::Error = error;
     while let Some(next) = cause.source() {

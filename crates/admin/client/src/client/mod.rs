@@ -179,7 +179,7 @@ impl Client {
         let request = request.build().map_err(|source| ClientError::Request { source })?;
         let mut failed = Vec::new();
         for index in self.nodes.in_turn() {
-            // Only streams cannot be sent twice, and no request here has one.
+            // Only a streaming body cannot be sent twice, and no request here has one.
             let Some(mut request) = self.nodes.addressed(&request, index) else { break };
             self.log_in_elsewhere(&mut request, index);
             match self.ask(request, index).await {
