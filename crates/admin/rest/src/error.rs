@@ -213,7 +213,7 @@ impl From<CredentialError> for ApiError {
                 Self::invalid("password", error.to_string()).mend("choose another one")
             }
             CredentialError::HashNotTaken(_) => Self::invalid("password_hash", error.to_string())
-                .mend("provide an Argon2 hash in PHC string format ('$argon2id$v=19$m=…'), or set a password"),
+                .mend("provide an Argon2, bcrypt, PBKDF2, yescrypt or SHA-256/SHA-512 crypt hash, or set a password"),
             error if error.is_retryable() => Self::new(Code::Unavailable, error.to_string()).mend("try again"),
             error => Self::internal(error.to_string()),
         }

@@ -53,7 +53,7 @@ pub(crate) async fn of_nodes(admin: &Admin, nodes: Vec<(NodeId, String)>, wanted
     History { every_ms: wanted.every_ms(), nodes: join_all(nodes.into_iter().map(ask)).await }
 }
 
-/// Samples of the whole cluster from a single node: this one or, if it started recently, the node that covers most of the last hour.
+/// Cluster-wide samples from a single node: this node or, if it started recently, the node that covers most of the last hour.
 pub(crate) async fn longest(admin: &Admin) -> Vec<Sample> {
     let own = admin.parts().facts.status().node;
     let begin = |samples: &[Sample]| samples.first().map(|sample| to_ms(sample.at));

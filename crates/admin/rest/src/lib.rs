@@ -1,7 +1,7 @@
 //! Administration: REST over HTTPS on the admin port, the web console, health and metrics.
 //!
 //! The server depends on the replicated log and on the status that the node publishes ([`NodeFacts`]), but not on the actors. The JSON
-//! types and the client are in `flotilla_client`. Any node can serve a request; each change is a command in the log.
+//! types are in `flotilla_api`, and the client is in `flotilla_client`. Any node can serve a request; each change is a command in the log.
 //!
 //! | file | subject |
 //! |---|---|

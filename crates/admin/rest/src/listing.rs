@@ -88,7 +88,7 @@ pub(crate) fn table<const N: usize>(
     table.into_inner().map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// Names from partners must not become formulas: an apostrophe in front marks them as text for spreadsheets.
+/// Names supplied by partners must not become formulas. A leading apostrophe makes spreadsheets treat them as text.
 fn as_text(cell: String) -> String {
     if cell.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{cell}") } else { cell }
 }

@@ -27,7 +27,7 @@ pub struct SyncFacts {
     /// Log index up to which all parameters are in effect here.
     pub parameters_index: u64,
     pub pending_parameters: Vec<String>,
-    /// The last index at which a node's state was found equal, and when, in milliseconds since the Unix epoch.
+    /// The last index at which each node's state matched, and the time of that comparison in milliseconds since the Unix epoch.
     pub agreed: BTreeMap<NodeId, (u64, u64)>,
     /// The nodes whose state differs, each with the index at which the difference was seen.
     pub differs: BTreeMap<NodeId, u64>,

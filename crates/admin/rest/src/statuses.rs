@@ -12,7 +12,7 @@ use crate::Admin;
 use crate::nodes::{NodeAnswer, NodeRequest};
 
 const ASK_EVERY: Duration = Duration::from_secs(3);
-/// The time that the first page waits for the statuses.
+/// How long the first page request waits for the statuses.
 const FIRST_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The latest responses from the other nodes.

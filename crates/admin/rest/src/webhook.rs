@@ -1,4 +1,4 @@
-//! The notice about a file that webhook receivers get. It is defined here because a dry run shows the exact text that the step sends.
+//! The file notification that webhook receivers get. It is defined here because a dry run shows the exact text that the step sends.
 
 use flotilla_model::{AccountName, EventKind, FileSubject};
 use serde::Serialize;

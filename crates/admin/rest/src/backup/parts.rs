@@ -10,7 +10,7 @@ use futures::{Stream, StreamExt, TryStreamExt};
 
 use crate::ports::{ContentSource, ContentStream, WantedContent};
 
-/// The number of contents opened in advance. For small files, most of the cost is the round trip to the node that holds them.
+/// The number of files that are opened in advance. For small files, most of the cost is the round trip to the node that holds them.
 const OPENED_MAX: usize = 8;
 
 pub(crate) fn parts(

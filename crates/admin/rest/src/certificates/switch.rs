@@ -70,7 +70,7 @@ fn fault(
     let chain = |alias: &str| -> Option<Vec<CertificateDer<'static>>> {
         parse_chain_pem(state.certificates.get(&(node, alias.to_owned()))?.chain_pem.as_bytes()).ok()
     };
-    // Only properties of the current certificate can be lost. The port may be behind a proxy that has its own certificate.
+    // Check only for regressions from the current certificate, because the port may be behind a proxy that has its own certificate.
     let (next, now) = (chain(alias)?, chain(former)?);
     let (next, now) = (HttpsChain(&next), HttpsChain(&now));
     if now.is_for_browsers() && !next.is_for_browsers() {

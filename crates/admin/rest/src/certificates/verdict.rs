@@ -85,7 +85,7 @@ impl<'a> Verdicts<'a> {
             None => (Vec::new(), String::new(), Vec::new(), None),
         };
         let uses = self.uses(node, &record.alias);
-        // A certificate that no port uses is judged as the other nodes would judge it on the cluster port.
+        // An unused certificate is validated as if it were presented on the cluster port.
         let judges = if uses.is_empty() { vec![TlsPort::Cluster] } else { uses.clone() };
         let names_of = |ports: &[TlsPort]| ports.iter().map(|port| port.name().to_owned()).collect();
         let good_for: Vec<TlsPort> =

@@ -74,7 +74,7 @@ pub(crate) fn stream(
 }
 
 /// The first event of a stream, which tells the client what to read. Equal log indexes mean equal states on any node. Changes between two
-/// indexes are not kept, so a client that last saw another index reads everything.
+/// indexes are not kept, so a client that last saw a different index must read everything again.
 fn present(watched: &Watched, view: &View, seen: Option<u64>) -> String {
     let kinds = if seen == Some(view.index) { vec![ChangeKind::Nodes] } else { ChangeKind::ALL.to_vec() };
     let change = Change { log_index: view.index, kinds, queue: Some(queue(view)), nodes: Some(watched.nodes.clone()) };
@@ -109,7 +109,7 @@ async fn next(watched: &mut Watched) -> Option<String> {
     }
 }
 
-/// Waits until the state has advanced, but at least until `earliest`.
+/// Waits until the state has advanced and `earliest` has passed.
 async fn later(watched: &Watched, earliest: Instant) {
     watched.admin.parts().log.later_than(watched.index).await;
     sleep_until(earliest).await;

@@ -72,7 +72,7 @@ pub(super) fn fields_of(
     async move { String::from_utf8(body.await?.into()).map_err(|error| invalid(&error).into()) }
 }
 
-/// Ignores unknown fields, so that several types can each read their own from the same form.
+/// Ignores unknown fields, so that several types can each read their own fields from the same form.
 pub(super) fn read<T: DeserializeOwned>(text: &str) -> Result<T, ApiError> {
     web::Query::<T>::from_query(text).map(web::Query::into_inner).map_err(|error| invalid(&error))
 }
@@ -119,7 +119,7 @@ pub(super) fn text_of(file: &[u8]) -> Result<String, ApiError> {
     text::decode(file).map_err(|error| ApiError::invalid("file", error.to_string()))
 }
 
-/// Validates a password that is set for someone else, who will type it exactly as shown.
+/// Validates a password that is being set for another user, who will type it exactly as shown.
 pub(super) fn new_password(text: String) -> Result<String, ApiError> {
     match text::new_secret(text.as_bytes()) {
         Err(error @ SecretTextError::Blank) => Err(ApiError::invalid("password", error.to_string())),

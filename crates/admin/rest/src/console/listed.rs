@@ -17,7 +17,7 @@ const ROWS_SHOWN: usize = 50;
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(super) struct ListRequest {
-    /// Counts from 1.
+    /// Starts at 1.
     page: Option<usize>,
     /// As in [`Part`].
     sort: String,
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn a_second_click_reverses_the_order() {
+    fn a_second_click_reverses_the_sort_order() {
         for (query, column, link, arrow) in [
             ("page=2", "-time", "/a?sort=time", Some('↓')),
             ("x=1", "-size", "/a?x=1&sort=-size", None),
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truncated_export_is_marked_as_truncated() {
+    fn a_truncated_export_is_marked_as_such() {
         assert!(pager("", TABLE_ROWS_MAX).export().to_string().contains(">Export CSV<"));
         assert!(pager("", TABLE_ROWS_MAX + 1).export().to_string().contains(">Export the first 100,000 as CSV<"));
     }

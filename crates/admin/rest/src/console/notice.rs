@@ -11,7 +11,7 @@ const NOTICES: &[(&str, &str)] = &[
     ("integration-removed", "The integration was removed."),
     ("group-saved", "The group was saved."),
     ("group-removed", "The group was removed."),
-    ("administrator-disabled", "The administrator is disabled. Sessions and API tokens have ended."),
+    ("administrator-disabled", "The administrator is disabled. Their sessions and API tokens were revoked."),
     ("administrator-enabled", "The administrator can log in again."),
     ("administrator-made", "The administrator was added."),
     ("administrator-removed", "The administrator was removed."),
@@ -19,7 +19,7 @@ const NOTICES: &[(&str, &str)] = &[
     ("administrator-unlocked", "The administrator can log in again."),
     ("authority-distrusted", "The CA was removed. All nodes refuse its certificates."),
     ("authority-renewed", "The node has a new CA. The old one stays trusted until you remove it."),
-    ("authority-trusted", "All nodes trust the CAs of the file."),
+    ("authority-trusted", "All nodes trust the CAs in the file."),
     ("certificate-deleted", "The certificate and its key were deleted."),
     ("certificate-imported", "The certificate was imported."),
     ("certificate-made", "The certificate was issued."),
@@ -31,19 +31,19 @@ const NOTICES: &[(&str, &str)] = &[
     ("schedule-started", "The run has started."),
     ("key-added", "The SSH key was added."),
     ("key-removed", "The SSH key was removed."),
-    ("manager-started", "The Transaction Manager processes events again."),
+    ("manager-started", "The Transaction Manager is processing events again."),
     ("manager-stopped", "The Transaction Manager accepts no new events. Steps in progress can finish."),
     ("moved", "The order of promotion was changed."),
     ("parameter-reset", "The setting was reset to its default on all nodes."),
     ("parameter-set", "The setting was changed on all nodes."),
     ("parameters-imported", "The settings were changed on all nodes."),
     ("password-reset", "The password was reset."),
-    ("renewed", "The certificate was renewed. The node uses it now."),
+    ("renewed", "The certificate was renewed. The node is now using it."),
     ("request-dropped", "The request and its key were deleted."),
     ("request-made", "The request was created. Download it and send it to the CA."),
     ("route-removed", "The route was removed."),
     ("route-set", "The route was saved. It applies to new files and events."),
-    ("second-factor-confirmed", "The second factor is active. Your next login needs a code."),
+    ("second-factor-confirmed", "The second factor is active. Your next login will require a code."),
     ("second-factor-reset", "The second factor was reset."),
     ("secret-changes", "The nodes are switching to the new secret."),
     ("secret-finished", "The change is complete. The old secret is refused."),
@@ -61,7 +61,7 @@ pub(super) fn name(query: &str) -> Option<String> {
     query.split('&').find_map(|pair| pair.strip_prefix("done=")).map(str::to_owned)
 }
 
-/// Some names end with `:` and their subject, which has to exist in the cluster.
+/// Some notice names are followed by `:` and a subject, which must exist in the cluster.
 pub(super) fn text(name: &str, state: &State, cluster: &ClusterStatus) -> Option<String> {
     match name.split_once(':') {
         Some(("handed-over", node)) => {

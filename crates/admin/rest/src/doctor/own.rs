@@ -7,7 +7,7 @@ use super::{Examined, failed, fine, warning};
 use crate::nodes::{CertificateFacts, DiskFacts, Examination, PortFacts};
 
 const DAY_MS: u64 = 86_400_000;
-/// Retries, expiry and leases use the primary's clock. A skew of seconds is harmless, but minutes confuse people.
+/// Retries, expiry and leases use the primary's clock. A skew of a few seconds is harmless, but a skew of minutes confuses users.
 const SKEW_WARNING_MS: u64 = 2_000;
 const SKEW_FAILED_MS: u64 = 60_000;
 /// Each acknowledged change waits for a sync.
@@ -24,7 +24,7 @@ pub(super) fn judge(one: &Examined, found: &Examination, findings: &mut Vec<Find
         let detail = "the node started from a copy of its data and has no vote until it has caught up with a primary";
         findings.push(warning(one.node, "vote", detail.to_owned(), Some("start the other nodes; see flotilla status")));
     }
-    // Another check reports certificates that the node's own TLS refuses. Calling them unexpired here would mislead.
+    // Another check reports certificates that the node's own TLS refuses. Reporting them as valid here would be misleading.
     let is_refused = found.members.iter().any(|member| member.node == one.node && member.refusal.is_some());
     findings.extend(Some(certificate(one, found)).filter(|found| found.level != FindingLevel::Ok || !is_refused));
     findings.extend(found.ports.iter().filter_map(|port| port_certificate(one, found, port)));

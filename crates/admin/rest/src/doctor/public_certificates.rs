@@ -42,7 +42,7 @@ mod tests {
     use flotilla_api::FindingLevel;
 
     #[test]
-    fn severity_of_a_refusal_depends_on_the_remaining_validity() {
+    fn severity_of_a_failed_order_depends_on_the_remaining_validity() {
         let issue = |until_ms| AcmeIssue {
             directory_url: String::new(),
             names: Vec::new(),

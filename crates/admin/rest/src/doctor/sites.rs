@@ -1,4 +1,4 @@
-//! Findings about sites whose last use has failed. The port of a site answers even if the site rejects the login.
+//! Findings about sites whose last use failed. A port check is not enough: the port accepts connections even if the site rejects the login.
 
 use flotilla_api::{Finding, IntegrationProblem};
 use flotilla_model::{Integration, NodeId};

@@ -1,4 +1,4 @@
-//! Findings about a node's memory, its snapshots, and files without contents.
+//! Findings about a node's memory, its snapshots, and files whose contents are missing.
 
 use flotilla_api::{Finding, FindingLevel};
 use flotilla_model::NodeId;

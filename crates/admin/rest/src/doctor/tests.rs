@@ -113,7 +113,7 @@ fn a_healthy_cluster_is_reported_as_healthy() {
 
 type Change = fn(&mut Examination);
 
-/// Each fault with its check, its level and a part of its text.
+/// Each fault with its check, its level and a fragment of its message.
 const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
     (|found| found.now_ms += 3_000, "clock", Warning, "2995 ms off"),
     (|found| found.now_ms -= 90_000, "clock", Failed, "89995 ms off"),
@@ -298,7 +298,7 @@ fn a_restored_node_without_a_vote_is_reported() {
 }
 
 #[test]
-fn an_auto_renewed_short_lived_certificate_is_reported_only_once_expired() {
+fn an_auto_renewed_short_lived_certificate_is_reported_only_after_expiry() {
     for (not_after_ms, levels) in [(NOW_MS + 3 * DAY_MS, &[][..]), (NOW_MS, &[Failed])] {
         let mut found = well();
         found.ports[0].certificate.not_after_ms = not_after_ms;

@@ -13,7 +13,7 @@ use utoipa::openapi::{Content, ContentBuilder, Ref, RefOr, Required, Response, R
 
 use crate::problems::Code;
 
-/// The description of an API operation. Anything that the handler's types do not provide is added where the operation is routed.
+/// The description of an API operation. Anything that the handler's types do not provide is added where the route is declared.
 pub(crate) struct Operation {
     pub(super) method: Method,
     pub(super) path: String,
@@ -185,7 +185,7 @@ pub(crate) enum Access {
     Role(AdministratorRole),
     /// Like `Role`, but also admits delegates for their own accounts.
     RoleOrDelegate(AdministratorRole),
-    /// Any administrator, for their own resources. Access to those of others may require a role.
+    /// Any administrator, for their own resources. Access to other administrators' resources may require a role.
     Anybody,
 }
 

@@ -41,12 +41,12 @@ impl Routes {
         Self { is_described, prefix: BASE_PATH, tag: Tag::Cluster, resources: Vec::new(), operations: Vec::new() }
     }
 
-    /// Puts the routes that follow below [`BASE_PATH`], in this chapter.
+    /// Starts a chapter. Subsequent routes belong to it and are mounted under [`BASE_PATH`].
     pub(crate) fn chapter(&mut self, tag: Tag) {
         (self.prefix, self.tag) = (BASE_PATH, tag);
     }
 
-    /// Puts the routes that follow at the root path, where other programs expect them.
+    /// Starts a chapter whose routes are mounted at the root path, where other programs expect them.
     pub(crate) fn chapter_at_top(&mut self, tag: Tag) {
         (self.prefix, self.tag) = ("", tag);
     }

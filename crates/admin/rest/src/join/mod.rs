@@ -1,8 +1,8 @@
-//! The data exchanged between a member and a joining node: the token that a person carries over, and the cluster secret that the response
-//! carries back.
+//! The data exchanged between a member and a joining node: the token that an operator copies to the new node, and the cluster secret in the
+//! join response.
 //!
-//! The token pins the CA of the node that made it, so the joining node authenticates that node before it sends anything. The token's secret
-//! is sent over that connection only; the cluster stores only its SHA-256.
+//! The token pins the CA of the node that created it, so the joining node authenticates that node before it sends anything. The token's
+//! secret is sent over that connection only; the cluster stores only its SHA-256.
 
 mod seal;
 mod token;

@@ -38,7 +38,7 @@ pub enum TokenError {
     NoRandomness,
 }
 
-/// The part of a token that proves the permission; 32 random bytes, wiped when dropped.
+/// The part of a token that authorises the join: 32 random bytes, wiped when dropped.
 #[derive(Clone, PartialEq, Eq)]
 pub struct TokenSecret(Zeroizing<[u8; SECRET_LENGTH]>);
 
@@ -47,7 +47,8 @@ impl TokenSecret {
         random_bytes().map(|bytes| Self(Zeroizing::new(bytes))).map_err(|_| TokenError::NoRandomness)
     }
 
-    /// The token secret for a host that already has the cluster secret. Both sides derive it, from the host's name in lower case.
+    /// The token secret for a host that already has the cluster secret. Both sides derive it from the cluster secret and the lower-case
+    /// host name.
     pub fn by_hand(secret: &ClusterSecret, host: &str) -> Self {
         Self(Zeroizing::new(secret.derive(Purpose::JoinByHand).mac(&[host.to_lowercase().as_bytes()])))
     }
@@ -96,7 +97,7 @@ pub struct JoinToken {
 impl JoinToken {
     /// Creates a token with a new secret.
     pub fn generate(expires_at: Timestamp, authority: Fingerprint) -> Result<Self, TokenError> {
-        // The text holds whole milliseconds.
+        // The token's text has millisecond precision.
         let expires_at = from_ms(to_ms(expires_at));
         Ok(Self { secret: TokenSecret::generate()?, expires_at, authority })
     }
@@ -177,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn version_one_tokens_are_still_parsed() {
+    fn version_1_tokens_are_still_parsed() {
         let token: JoinToken = GOLDEN.parse().unwrap();
         assert_eq!(token.secret.bytes(), [7; 32]);
         assert_eq!(token.expires_at, from_ms(1_900_000_000_000));

@@ -56,7 +56,7 @@ impl LoginGuard {
     pub(crate) fn admit(&self, name: &str, remote: &str, now: Instant) -> Result<(), ApiError> {
         let has_room = {
             let failures = self.failures.lock();
-            // A bucket counts as full only if not even a fraction of another failure fits.
+            // A bucket counts as full only if it has no room for even a fraction of another failure.
             failures.names.excess(&name, now) < 1.0 && failures.addresses.excess(&remote, now) < 1.0
         };
         if has_room {
@@ -90,7 +90,7 @@ impl LoginGuard {
         self.refusals.record(RefusedAttempt { detail: credential, ..attempt(name, remote, reason) });
     }
 
-    /// The console has asked for a one-time code. The login is recorded as refused unless a right code follows soon.
+    /// Notes that the console has asked for a one-time code. The login is recorded as refused unless a correct code follows soon.
     pub(crate) fn code_expected(&self, state: &State, name: &AccountName, remote: &str) {
         let attempt = attempt(Some(name.as_str()), remote, "no one-time code followed the password");
         let (before, name) = (state.second_factor(name).cloned(), name.clone());

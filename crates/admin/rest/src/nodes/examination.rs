@@ -42,7 +42,7 @@ pub struct Examination {
     pub contents: Option<Result<ContentFacts, String>>,
 }
 
-/// Files that lack contents, each group as a count with the first names.
+/// Files whose contents are missing. Each group is described by a count and the first few names.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContentFacts {
     /// Files for which the state records no holder.

@@ -1,7 +1,7 @@
-//! Requests to one specific node, about its own process or disk. A request for a node other than the one that received it travels over the
-//! mesh, so that every operation works through any node.
+//! Requests to one specific node, about its own process or disk. A request for another node is forwarded over the mesh, so every operation
+//! works through any node.
 //!
-//! Requests travel as JSON: an older node refuses an unknown request by name, and fields may be added.
+//! Requests are encoded as JSON, so that fields can be added and an older node can name the unknown request that it refuses.
 
 mod examination;
 mod log_lines;

@@ -22,12 +22,12 @@ impl NodeProblem {
         Self { status, code: code.to_owned(), detail: detail.into(), mend: None }
     }
 
-    /// The operation was not done and may be repeated.
+    /// The operation was not performed and may be retried.
     pub fn unavailable(detail: impl Into<String>) -> Self {
         Self::new(503, "unavailable", detail)
     }
 
-    /// The operation may have been done.
+    /// The operation may have been performed.
     pub fn unknown(detail: impl Into<String>) -> Self {
         Self::new(504, "outcome-unknown", detail)
     }

@@ -51,7 +51,7 @@ pub enum NodeAnswer {
         workers: u64,
         busy: u64,
         is_claiming: bool,
-        /// The node holds no event, and every result is recorded.
+        /// The node holds no events, and all results are recorded.
         is_drained: bool,
     },
     Done,

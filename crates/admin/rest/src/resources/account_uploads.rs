@@ -55,7 +55,7 @@ fn describe(id: UploadId, row: &PartialUpload) -> UploadView {
     UploadView {
         id: id.to_string(),
         path: row.path.to_string(),
-        // The bytes received so far, until the client declares the total length.
+        // Until the client declares the total length, report the bytes received so far.
         size_bytes: if row.length == LENGTH_UNKNOWN { row.offset() } else { row.length },
         received_bytes: row.offset(),
         parts: row.parts.len() as u64,

@@ -1,4 +1,4 @@
-//! `administrators/NAME/certificates`: client certificates with which administrators and their programs authenticate.
+//! `administrators/NAME/certificates`: client certificates that administrators and their programs authenticate with.
 
 use actix_web::web;
 use flotilla_api::{AdministratorCertificateRequest, AdministratorCertificateView, Done, Page, from_ms};

@@ -48,7 +48,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .post("/administrators/{name}/operations/disable", disable)
         .named("disableAdministrator", "Disables an administrator")
-        .explained("They cannot log in; their sessions and API tokens end. The last one with the role administrator cannot be removed.")
+        .explained("They can no longer log in, and their sessions and API tokens are revoked. The last user with the role `administrator` cannot be disabled.")
         .refuses(&[Code::LastOfItsKind]);
     routes
         .post("/administrators/{name}/operations/enable", enable)
@@ -174,7 +174,7 @@ fn command(
         let error = ApiError::invalid("name", format!("the name {name} is reserved for the audit log"));
         return Err(error.mend("choose another name"));
     }
-    // Setting a password clears the obligation to change it; otherwise the obligation remains.
+    // Setting a password clears the must-change flag; otherwise the flag is kept.
     let must_change = row.is_some_and(|row| row.must_change_password) && password_hash.is_none();
     let must_change_password = change.must_change_password.unwrap_or(must_change);
     let (name, now_ms) = (name.clone(), now_ms());

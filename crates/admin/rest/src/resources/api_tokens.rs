@@ -44,7 +44,7 @@ pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<Api
     web::Json(Page { items, next_cursor: None })
 }
 
-/// Any administrator may create a token with up to their own permissions.
+/// Any administrator may create a token whose permissions do not exceed their own.
 pub(crate) async fn create(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
@@ -96,8 +96,8 @@ pub(crate) async fn create(
     Ok(web::Json(admin.make(&caller, making, answer).await?))
 }
 
-/// Revokes one of the caller's tokens, or anyone's if the caller has the administrator role. A program may revoke its own token, and others
-/// only with that role.
+/// Revokes one of the caller's tokens, or anyone's if the caller has the administrator role. A program may always revoke its own token, but
+/// needs that role to revoke any other.
 pub(crate) async fn revoke(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,

@@ -1,4 +1,4 @@
-//! `events/causes`: events that wait for an operator, grouped by partner and cause, so that one decision settles many.
+//! `events/causes`: events that are waiting for an operator, grouped by partner and cause, so that one decision covers many events.
 
 use std::collections::BTreeMap;
 
@@ -12,9 +12,9 @@ use crate::error::ApiError;
 use crate::interface::Routes;
 use crate::server::{ReadOf, Scope};
 
-/// The maximum number of events examined. Beyond this, the group counts are too low, but then the operator has a bigger problem.
+/// The maximum number of events examined. If there are more, the group counts are too low.
 const EVENTS_MAX: usize = 100_000;
-/// A number with at least this many digits is taken to identify a single case, such as a time, a port or an order.
+/// A number with at least this many digits is assumed to be case-specific, such as a time, a port or an order number.
 const DIGITS_MIN: usize = 4;
 
 pub(super) fn add(routes: &mut Routes) {
@@ -73,7 +73,7 @@ fn groups(state: &State, scope: &Scope) -> Vec<Group> {
     groups
 }
 
-/// Reason, time, and whether the outcome is unknown.
+/// Returns the reason, the time, and whether the outcome is unknown.
 fn trouble(row: &EventRecord) -> Option<(&str, u64, bool)> {
     match &row.state {
         EventState::Dead { reason, since_ms } => Some((reason, *since_ms, false)),

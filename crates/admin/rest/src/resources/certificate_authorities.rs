@@ -20,7 +20,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Authorities);
     routes.get("/certificateAuthorities", list).named(
         "listAuthorities",
-        "The CAs that the cluster trusts: the nodes' current and former CAs, and imported ones",
+        "The CAs that the cluster trusts: the nodes' current and previous CAs, and imported ones",
     );
     routes
         .post("/certificateAuthorities", generate)
@@ -119,7 +119,7 @@ pub(crate) async fn import(
         let mut one = TrustStore::new();
         one.add(der.clone()).map_err(|error| ApiError::internal(error.to_string()))?;
         let fingerprint = info.fingerprint.to_string();
-        // A CA that is already trusted is not added again, so it keeps its node.
+        // A CA that is already trusted is not added again, so it stays associated with its node.
         if !admin.view().state.authorities.contains(&fingerprint) {
             let authority = Authority {
                 fingerprint: fingerprint.clone(),
@@ -153,7 +153,7 @@ fn views(state: &State) -> Vec<AuthorityView> {
     views
 }
 
-/// Finds a CA by its fingerprint, or a former CA by its name.
+/// Finds a CA by its fingerprint, or a node's previous CA by its name.
 fn find(state: &State, name: &str) -> Result<AuthorityView, ApiError> {
     let plain: String = name.chars().filter(|c| *c != ':').flat_map(char::to_lowercase).collect();
     let is_it =

@@ -34,7 +34,7 @@ async fn follow(admin: web::Data<Admin>, request: HttpRequest, Read(caller): Rea
         let detail = format!("{STREAMS_MAX} clients are already following changes on this node");
         ApiError::new(Code::TooManyRequests, detail).mend("close a console page, or use another node")
     })?;
-    // An id that is not a number comes from another cluster or is invalid: the client is treated as having seen nothing.
+    // An id that is not a number is invalid or comes from another cluster, so the client is treated as having seen nothing.
     let seen = request.headers().get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());
     let events = stream(admin.get_ref().clone(), caller, seen, place);
     // Stop proxies from buffering the response, which would delay the events.

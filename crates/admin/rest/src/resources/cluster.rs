@@ -34,7 +34,7 @@ pub(crate) fn status(admin: &Admin) -> ClusterStatus {
     assemble(&admin.view(), &parts.facts.status(), &parts.facts.peers(), &differs)
 }
 
-/// A short status of each node.
+/// A status summary for each node.
 pub(crate) fn standings(admin: &Admin, view: &View) -> Vec<NodeStanding> {
     let parts = admin.parts();
     let nodes = assemble(view, &parts.facts.status(), &parts.facts.peers(), &BTreeMap::new()).nodes.into_iter();

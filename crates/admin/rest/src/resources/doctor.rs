@@ -50,7 +50,7 @@ pub(crate) async fn examine(
         if query.node.is_none_or(|only| only == status.node) {
             items.extend(edge_problems(status.node, &status.integration_problems));
         }
-        // All nodes report the same state of a site.
+        // All nodes report the same state for a site, so one node's report is enough.
         if status.node == query.node.unwrap_or(own) {
             items.extend(site_problems(status.node, &status.integration_problems));
         }

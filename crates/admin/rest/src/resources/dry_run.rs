@@ -1,5 +1,5 @@
-//! `routes/ACCOUNT/operations/dry-run`: predicts from the state alone what a route would do with a transfer or an event. Nothing is called,
-//! so problems outside the state, such as a missing program or a server that refuses, are not detected.
+//! `routes/ACCOUNT/operations/dry-run`: predicts from the state alone what a route would do with a transfer or an event. Nothing is
+//! executed, so problems outside the state, such as a missing program or a server that rejects requests, are not detected.
 
 use std::sync::Arc;
 
@@ -114,7 +114,7 @@ impl Subject {
     /// The route that the subject takes, and its kind.
     fn route(&self, state: &State) -> (String, Option<Arc<Route>>) {
         let Some(arrival) = self.arrival(state) else {
-            // A route that matches all kinds does not count as a schedule.
+            // A catch-all route does not count as a schedule.
             let route = match KindPattern::parse(&self.kind).ok().filter(|kind| kind.schedule_name().is_some()) {
                 Some(kind) => state.kind_routes.get(&(self.account.clone(), kind)),
                 None => state.kind_route(&self.account, &self.kind),

@@ -96,8 +96,8 @@ pub(crate) async fn remove(
     Ok(done(&admin.change(&caller, command).await?))
 }
 
-/// The end of a page, as `account/path`. An earlier release may have left paths that are too long for a cursor: a backslash and their
-/// number follow the last valid path.
+/// The end of a page, as `account/path`. An earlier release may have stored paths that are too long for a cursor. In that case, the cursor
+/// is the last valid path, followed by a backslash and the number of paths to skip.
 #[derive(Debug, Default, PartialEq)]
 struct Cursor {
     after: Option<(AccountName, FilePath)>,

@@ -14,11 +14,11 @@ use crate::server::{Administer, Body, IfMatch, Precondition, Read, Tagged, Versi
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
-    routes.get("/groups", list).named("listGroups", "Groups of partners");
-    routes.get("/groups/{name}", show).named("getGroup", "One group of partners");
+    routes.get("/groups", list).named("listGroups", "Partner groups");
+    routes.get("/groups/{name}", show).named("getGroup", "One partner group");
     routes
         .put("/groups/{name}", change)
-        .named("putGroup", "Creates or changes a group of partners")
+        .named("putGroup", "Creates or changes a partner group")
         .refuses(&[Code::WrongState])
         .explained(
             "Omitted fields stay unchanged. A setting applies to the accounts in the group that do not override it.",
@@ -26,7 +26,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .delete("/groups/{name}", remove)
         .named("deleteGroup", "Removes a group that has no accounts")
-        .explained("Refused while a directory or provider puts partners into it.")
+        .explained("Refused while a directory or provider maps partners to the group.")
         .refuses(&[Code::WrongState]);
 }
 

@@ -117,7 +117,7 @@ pub(crate) async fn change(
             ));
         }
     };
-    // A secret must not go to a server of another kind.
+    // A secret must not be sent to a different kind of server.
     let is_service = |kind: &str| Integration::SERVICES.contains(&kind);
     if let Some(former) = former.filter(|former| former.kind != kind && (is_service(kind) || is_service(&former.kind)))
     {
@@ -237,7 +237,7 @@ pub(crate) async fn remove(
     Ok(done(&admin.change(&caller, Command::RemoveIntegration { name, expected_version }).await?))
 }
 
-/// The endpoint is part of a bucket's address, which the state does not let change while the bucket has the only copy of a file.
+/// The endpoint is part of a bucket's address, and the state forbids changing that address while the bucket has the only copy of a file.
 async fn check_endpoint(state: &Arc<State>, name: &AccountName, new: &Service) -> Result<(), ApiError> {
     let (Some(Service::Site(former)), Service::Site(new)) = (state.integrations.get(name).and_then(Service::of), new)
     else {
@@ -304,7 +304,7 @@ pub(crate) async fn test(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-/// Returns a view that has only addresses, CAs and settings.
+/// Returns a view that contains only addresses, CAs and settings.
 pub(super) fn settings_of(row: &Integration) -> IntegrationView {
     IntegrationView {
         kind: row.kind.clone(),

@@ -60,7 +60,7 @@ async fn join(
     answer(&admin, &secret, node, again).map(web::Json)
 }
 
-/// Explains the refusal to a node that joins manually with a different cluster secret, and so cannot derive a valid permission.
+/// Returns a clear error if a node joins manually with a different cluster secret, from which it cannot derive a valid permission.
 fn check_fingerprint(admin: &Admin, theirs: &str) -> Result<(), ApiError> {
     let secrets = admin.parts().secrets.current();
     let ours = secrets.current().fingerprint();
@@ -77,8 +77,7 @@ fn check_fingerprint(admin: &Admin, theirs: &str) -> Result<(), ApiError> {
     ))
 }
 
-/// Rewords a token refusal for a node that joins manually. Such a node has no token that could be wrong; instead, a member must invite the
-/// host.
+/// Rewords a token refusal for a node that joins manually. Such a node has no token; instead, a member must invite its host.
 fn by_hand(error: ApiError, name: &str) -> ApiError {
     if error.code != Code::JoinTokenRefused {
         return error;
@@ -96,7 +95,7 @@ async fn check_token(admin: &Admin, secret: &TokenSecret) -> Result<(), ApiError
 }
 
 /// A used token is passed on to the state machine, which recognises a retry by the node's name and CA. Neither is secret, so retries are
-/// refused once that node has run: it then has everything that a join provides, and a further request must come from someone else.
+/// refused once that node has started. By then it has everything that a join provides, so a further request must come from someone else.
 fn check_row(state: &State, secret: &TokenSecret) -> Result<(), ApiError> {
     let row = state.join_tokens.get(&secret.hash()).ok_or(Rejection::TokenUnknown)?;
     if row.used_by.and_then(|node| state.members.get(&node)).is_some_and(Member::has_run) {

@@ -62,9 +62,9 @@ pub(super) fn expiry_ms(state: &State, now_ms: u64, lifetime_s: u64) -> u64 {
     now_ms.max(state.clock_ms()).saturating_add(lifetime_s * 1000)
 }
 
-/// The fingerprint by which a joining node recognises this server: the CA at the end of the chain that is sent, completed from the trust
-/// store if the certificate's file had none. Anybody may hold a certificate from a CA that the cluster does not trust, so in that case the
-/// server's own certificate is used.
+/// The fingerprint by which a joining node recognises this server. Normally this is the CA at the end of the presented chain, taken from
+/// the trust store if the certificate's file had none. If the cluster does not trust that CA, anybody may hold a certificate from it, so
+/// the server's own certificate is used instead.
 fn authority(admin: &Admin) -> Result<Fingerprint, ApiError> {
     let credentials = admin.parts().credentials.current();
     let chain = &credentials.parts().local.chain;

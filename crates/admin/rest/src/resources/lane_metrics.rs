@@ -41,9 +41,9 @@ pub(super) fn queue(registry: &mut Registry, state: &State) {
     let age_s = queue.oldest_ready_age_ms as f64 / 1000.0;
     gauge(registry, "queue_oldest_ready_age_seconds", "Age of the oldest ready event", age_s);
     gauge(registry, "queue_events_max", "Maximum number of events in the queue", bounds.events);
-    gauge(registry, "queue_data_bytes", "Data of application events", queue.data_bytes);
+    gauge(registry, "queue_data_bytes", "Total size of the data in application events", queue.data_bytes);
     gauge(registry, "queue_data_bytes_max", "Maximum amount of data in the queue", bounds.bytes);
-    gauge(registry, "lanes", "Lanes of the queue", state.lanes.len());
+    gauge(registry, "lanes", "Lanes in the queue", state.lanes.len());
     gauge(registry, "lanes_paused", "Lanes that are paused", lanes_paused(state));
     counter(registry, "events_published", "Events published since the cluster was created", totals.events_published);
     counter(registry, "events_repeated", "Events published again with the same key", totals.events_repeated);
@@ -73,8 +73,8 @@ pub(super) fn lanes(registry: &mut Registry, state: &State) {
     if !others.is_empty() {
         set_depth(&depth, OTHER, others.iter().fold(LaneCounts::default(), |sum, (.., counts)| add(sum, *counts)));
     }
-    registry.register("lane_events", "Events of a lane, by state", depth);
-    registry.register("lane_oldest_ready_age_seconds", "Age of the oldest ready event of a lane", age);
+    registry.register("lane_events", "Events in a lane, by state", depth);
+    registry.register("lane_oldest_ready_age_seconds", "Age of the oldest ready event in a lane", age);
     registry.register("lane_weight", "Weight of a lane", weight);
     registry.register("lane_paused", "1 when the lane is paused", paused);
     let shown = shown.iter().map(|(_, lane, _)| *lane).collect::<Vec<_>>();
@@ -91,7 +91,7 @@ pub(super) fn lanes(registry: &mut Registry, state: &State) {
     lane_counter(registry, "lane_cancelled", "Events that were cancelled", &shown, |totals| totals.cancelled);
 }
 
-/// Splits the lanes into the `count` with the most events and the rest. Older lanes win ties.
+/// Splits the lanes into two groups: the `count` lanes with the most events, and the rest. Older lanes win ties.
 fn deepest(mut lanes: Vec<Row<'_>>, count: usize) -> (Vec<Row<'_>>, Vec<Row<'_>>) {
     let depth = |row: &Row<'_>| (Reverse(row.2.all()), row.0);
     if lanes.len() <= count {

@@ -32,7 +32,7 @@ pub(super) fn of_account(state: &State, row: &Account, now_ms: u64) -> LoginStat
 
 pub(super) fn of_administrator(state: &State, row: &Administrator, now_ms: u64) -> LoginState {
     let person = DirectoryPerson::read(&row.password_hash);
-    // A directory disables the administrators that it no longer admits, so this reason comes first.
+    // A directory also disables the administrators that it no longer admits, so check this reason first.
     if person.as_ref().is_some_and(|person| person.is_gone) {
         LoginState::Gone
     } else if !row.is_enabled() {

@@ -46,14 +46,14 @@ fn partners_of(row: &Integration) -> Vec<PartnerMapping> {
     partners.unwrap_or_default()
 }
 
-/// Earlier releases stored mappings to groups that do not exist.
+/// Earlier releases could store mappings to groups that do not exist.
 pub(super) fn problem(state: &State, row: &Integration) -> Option<String> {
     let partners = partners_of(row);
     let group = missing_group(state, &partners)?;
     Some(format!("there is no group {group:?}, so the partners who are mapped to it cannot log in"))
 }
 
-/// An integration that puts partners into the group.
+/// Finds an integration that maps partners to the group.
 pub(super) fn integration_naming<'a>(state: &'a State, group: &AccountName) -> Option<&'a AccountName> {
     let names_it = |mapping: &PartnerMapping| mapping.group.as_deref() == Some(group.as_str());
     state.integrations.iter().find(|(_, row)| partners_of(row).iter().any(names_it)).map(|(name, _)| name)

@@ -52,7 +52,7 @@ async fn metrics(admin: web::Data<Admin>, _: Read) -> Result<HttpResponse, ApiEr
 fn access(registry: &mut Registry, admin: &Admin, view: &View) {
     let (state, now_ms, guard) = (&view.state, now_ms(), admin.login_guard());
     counter(registry, "admin_logins_refused", "Administrator logins that this node has refused", guard.refused_total());
-    let help = "Administrator logins that this node has refused unchecked, after too many failures";
+    let help = "Administrator logins that this node has refused without checking credentials, after too many failures";
     counter(registry, "admin_logins_limited", help, guard.limited_total());
     let locked = state.login_failures.iter().filter(|(name, _)| state.locked_until(name, now_ms).is_some()).count();
     gauge(registry, "administrators_locked", "Administrators whose login is locked", locked as u64);
@@ -98,7 +98,7 @@ fn node(registry: &mut Registry, status: &NodeStatus, is_ready: bool) {
     gauge(registry, "log_applied_index", "Last entry applied on this node", consensus.applied_index);
     let help = "Data of waiting events that this node keeps in files";
     gauge(registry, "queue_data_stored_bytes", help, consensus.stored_event_bytes);
-    let help = "1 while this node's last snapshot has failed";
+    let help = "1 if this node's last snapshot failed";
     gauge(registry, "snapshot_failing", help, u64::from(consensus.snapshot_failure.is_some()));
     if let Some(process) = status.process {
         gauge(registry, "memory_resident_bytes", "Resident memory of the process", process.resident_bytes);
@@ -132,11 +132,16 @@ fn pool(registry: &mut Registry, pool: &GmpStatus) {
     gauge(registry, "gmp_retiring", "GMP workers that will exit after their current event", pool.retiring);
     gauge(registry, "gmp_queued", "Claimed events that no worker has started", pool.queued);
     gauge(registry, "gmp_unrecorded", "Results that are not in the log yet", pool.unrecorded);
-    gauge(registry, "gmp_work_seconds", "Mean time of an event on a worker", pool.work_us as f64 / 1e6);
-    gauge(registry, "gmp_round_seconds", "Mean time of a claim or a report in the log", pool.round_us as f64 / 1e6);
+    gauge(registry, "gmp_work_seconds", "Mean time that a worker spends on an event", pool.work_us as f64 / 1e6);
+    gauge(
+        registry,
+        "gmp_round_seconds",
+        "Mean time to commit a claim or a report to the log",
+        pool.round_us as f64 / 1e6,
+    );
     counter(registry, "gmp_claimed", "Events claimed by this node", pool.claimed_total);
     counter(registry, "gmp_completed", "Events completed by this node", pool.completed_total);
-    counter(registry, "gmp_failed", "Runs of events that failed on this node", pool.failed_total);
+    counter(registry, "gmp_failed", "Event runs that failed on this node", pool.failed_total);
     counter(registry, "gmp_outcome_unknown", "Runs whose outcome is unknown", pool.outcome_unknown_total);
     counter(registry, "gmp_returned", "Events returned to the queue unprocessed", pool.returned_total);
     counter(registry, "gmp_stale", "Results that arrived too late", pool.stale_total);
@@ -147,9 +152,14 @@ fn pool(registry: &mut Registry, pool: &GmpStatus) {
 
 fn transfers(registry: &mut Registry, status: &NodeStatus) {
     let (files, gateway) = (&status.files, &status.gateway);
-    gauge(registry, "files_blobs", "Contents on this node", files.blobs);
-    gauge(registry, "files_bytes", "Bytes of contents on this node", files.bytes);
-    gauge(registry, "files_under_replicated", "Contents of the cluster with too few copies", files.under_replicated);
+    gauge(registry, "files_blobs", "File contents stored on this node", files.blobs);
+    gauge(registry, "files_bytes", "Total size of the file contents on this node", files.bytes);
+    gauge(
+        registry,
+        "files_under_replicated",
+        "File contents in the cluster with too few copies",
+        files.under_replicated,
+    );
     gauge(registry, "disk_free_bytes", "Free space on the data folder's disk", files.disk_free_bytes);
     gauge(registry, "disk_size_bytes", "Size of the data folder's disk", files.disk_size_bytes);
     counter(registry, "files_repaired", "Copies made by this node to replace lost ones", files.repaired_total);
@@ -189,10 +199,10 @@ fn cluster(registry: &mut Registry, view: &View) {
         "Members whose process is running",
         view.state.members.values().filter(|m| m.is_up()).count(),
     );
-    gauge(registry, "files", "Files of all accounts", view.state.files.len());
-    gauge(registry, "transfer_records", "Rows of the transfer log", view.state.transfers.len());
+    gauge(registry, "files", "Files in all accounts", view.state.files.len());
+    gauge(registry, "transfer_records", "Rows in the transfer log", view.state.transfers.len());
     let failed = view.state.transfers.values().filter(|row| row.standing().state.is_failure()).count();
-    gauge(registry, "transfers_failed", "Rows of the transfer log that have failed or have an unknown outcome", failed);
+    gauge(registry, "transfers_failed", "Rows in the transfer log that have failed or have an unknown outcome", failed);
 }
 
 fn links(registry: &mut Registry, peers: &[PeerFacts]) {

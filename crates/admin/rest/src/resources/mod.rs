@@ -173,8 +173,8 @@ fn changed(applied: &Committed) -> Versioned<Done> {
 /// The maximum number of attempts at an update that conflicts with concurrent changes.
 const AMENDS_MAX: usize = 8;
 
-/// Updates a row based on its current value. `make` builds the command from a state, along with the row's version in that state. If the row
-/// changes in the meantime, the update is retried, unless the caller specified a version.
+/// Updates a row based on its current value. `make` builds the command from a state, and also returns the row's version in that state. If
+/// the row changes in the meantime, the update is retried, unless the caller specified a version.
 async fn amend(
     admin: &Admin,
     caller: &Caller,

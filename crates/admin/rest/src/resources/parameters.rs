@@ -112,7 +112,7 @@ pub(crate) async fn change_many(
     Ok(done(&admin.change(&caller, command).await?))
 }
 
-/// Runs the checks that need the cluster's state, which the catalogue alone cannot do.
+/// Runs the checks that need the cluster's state as well as the catalogue.
 async fn check(admin: &Admin, changes: &[ParameterChange]) -> Result<(), ApiError> {
     if changes.iter().any(is_switch) {
         check_switch(&admin.fresh_view().await?.state, changes, now_ms())?;
@@ -174,7 +174,7 @@ fn describe(parameter: &Parameter, node: Option<NodeId>, state: &State) -> Param
     let key = |node| (parameter.name.to_owned(), node);
     let in_force = state.parameter(parameter.name, node);
     let value = in_force.map_or(parameter.default, |row| row.value.as_str());
-    // A change is conditional on the row that it changes.
+    // Report the version of the row that a change would modify.
     let row = state.parameters.get(&key(node));
     let own = state.parameters.range(key(Some(NodeId(0)))..=key(Some(NodeId(u64::MAX))));
     ParameterView {

@@ -104,7 +104,7 @@ fn read_rights(folders: Vec<FolderRightsView>) -> Result<AccountOption, ApiError
     Ok(AccountOption::Rights(read))
 }
 
-/// The form in which new names are stored (NFC).
+/// Normalises a name to NFC, the form in which new names are stored.
 fn composed(name: &str) -> String {
     ComposingNormalizerBorrowed::new_nfc().normalize(name).into_owned()
 }

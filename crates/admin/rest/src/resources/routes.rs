@@ -37,7 +37,7 @@ pub(super) fn add(routes: &mut Routes) {
             used instead of the route's own.");
 }
 
-/// Lists routes by account, each account's file route first.
+/// Lists routes by account, starting with each account's file route.
 pub(crate) async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
@@ -203,7 +203,10 @@ fn kind_of(query: &RouteQuery) -> Result<KindPattern, ApiError> {
 
 fn priority(value: u8) -> Result<Priority, ApiError> {
     Priority::new(value).ok_or_else(|| {
-        ApiError::invalid("priority", format!("the priority must be between 0 and {}; {0} goes first", Priority::MAX))
+        ApiError::invalid(
+            "priority",
+            format!("the priority must be between 0 and {}; {0} is the highest", Priority::MAX),
+        )
     })
 }
 

@@ -49,7 +49,7 @@ pub(crate) async fn run(
     if let Some(event) = state.active_run(state.schedules.get(&key).ok_or_else(missing)?) {
         let error = ApiError::new(
             Code::WrongState,
-            format!("the last run has not ended: event {} is {}", event.id, event.state.name()),
+            format!("the last run has not finished: event {} is {}", event.id, event.state.name()),
         );
         return Err(error.mend("wait for it, or retry or cancel the event"));
     }

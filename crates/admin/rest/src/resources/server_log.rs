@@ -77,7 +77,7 @@ async fn follow(
         let detail = format!("{STREAMS_MAX} clients are already following changes and logs on this node");
         ApiError::new(Code::TooManyRequests, detail).mend("close one, or use another node")
     })?;
-    // An id that is not a valid position comes from another cluster or is invalid: the client's stream starts now.
+    // If the id is not a valid position, for example because it comes from another cluster, the stream starts at the current time.
     let seen = request.headers().get("last-event-id").and_then(|value| Position::parse(value.to_str().ok()?));
     let events = stream(admin.get_ref().clone(), caller, wanted, seen, place);
     // Stop proxies from buffering the response, which would delay the events.

@@ -45,7 +45,7 @@ pub(super) fn add(routes: &mut Routes) {
         .answers_header(StatusCode::OK, "ETag", "The version of the order, for `If-Match`");
     routes
         .post("/servers", invite)
-        .named("inviteServer", "Lets a host join by hand, with the cluster secret")
+        .named("inviteServer", "Lets a host join manually, using the cluster secret")
         .refuses(&[Code::NameTaken]);
     routes.put("/servers", import).named("importServers", "Reorders the members to match a `servers` file").refuses(&[
         Code::NotFound,
@@ -135,7 +135,7 @@ pub(crate) async fn invite(
     let is_former =
         |row: &SecretRotation| row.finished_ms.is_none() && row.fingerprint != secrets.current().fingerprint();
     if state.secret_rotations.values().any(is_former) {
-        // A permission derived from the former secret must not be valid for the new one.
+        // A permission derived from the previous secret must not be valid for the new one.
         let detail = "the cluster secret is being changed, and this node does not have the new one yet";
         return Err(ApiError::new(Code::Unavailable, detail).mend("try again in a moment"));
     }
@@ -227,8 +227,9 @@ async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeI
     Ok(has_begun)
 }
 
-/// Refuses a removal that would fail in the end, before the primary role and the vote are moved. Beyond the log's own checks, a live member
-/// must stay while it holds contents whose other copies are unreachable: only a dead member has nothing to hand over.
+/// Refuses a removal that would eventually fail, before the primary role and the vote are moved. In addition to the log's own checks, a
+/// live member must stay while it holds contents whose other copies are unreachable. A dead member is exempt, because it cannot hand
+/// anything over.
 fn check_removal(state: &State, node: NodeId) -> Result<(), ApiError> {
     // Try the command on a cheap copy of the state.
     State::clone(state).apply(&Command::SetMemberLeaving { node, is_leaving: true, now_ms: now_ms() })?;
@@ -240,7 +241,7 @@ fn check_removal(state: &State, node: NodeId) -> Result<(), ApiError> {
     }
 }
 
-/// Checks all removals before the first becomes permanent. Each is checked against the state that the previous ones leave.
+/// Checks all removals before the first one is applied. Each is checked against the state that results from the previous ones.
 fn check_removals(state: &State, removed: &[NodeId]) -> Result<(), ApiError> {
     let mut state = State::clone(state);
     for node in removed {
@@ -266,7 +267,7 @@ async fn remove_one(admin: &Admin, caller: &Caller, node: NodeId) -> Result<web:
         Ok(applied) => Ok(done(&applied)),
         Err(error) => {
             if told {
-                // If this message is lost, the node stops expecting the removal by itself.
+                // If this message is lost, the node eventually stops expecting the removal anyway.
                 let _ = admin.ask(node, NodeRequest::ExpectRemoval { is_expected: false }).await;
             }
             if has_begun {

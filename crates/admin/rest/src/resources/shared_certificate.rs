@@ -1,4 +1,4 @@
-//! Keeps a shared certificate shared when it is renewed manually: every node that had the old certificate gets the new one.
+//! Distributes a shared certificate after a manual renewal: every node that had the old certificate gets the new one.
 
 use flotilla_api::{ExportCertificate, ExportFormat};
 use flotilla_model::{NodeId, State};

@@ -1,4 +1,4 @@
-//! `sshHostKeys`: the keys by which SFTP clients recognise the cluster.
+//! `sshHostKeys`: the host keys that identify the cluster to SFTP clients.
 
 use actix_web::web;
 use flotilla_api::{Done, Page, SshHostKeyRequest, SshHostKeyView, from_ms};
@@ -14,7 +14,9 @@ use crate::server::{Administer, Body, Read, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Certificates);
-    routes.get("/sshHostKeys", list).named("listSshHostKeys", "Keys by which SFTP clients recognise the cluster");
+    routes
+        .get("/sshHostKeys", list)
+        .named("listSshHostKeys", "The host keys that identify the cluster to SFTP clients");
     routes
         .post("/sshHostKeys", import)
         .named("importSshHostKey", "Imports the host key of another server, so that its partners notice no change")

@@ -1,4 +1,4 @@
-//! `accounts/NAME/ssh-keys`: public keys with which a partner logs in over SFTP.
+//! `accounts/NAME/ssh-keys`: a partner's public keys for SFTP logins.
 
 use actix_web::web;
 use flotilla_api::{Done, Page, SshKeyView, SshKeysRequest, from_ms, to_ms};
@@ -14,9 +14,7 @@ use crate::server::{AdministerOf, Body, ReadOf, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Accounts);
-    routes
-        .get("/accounts/{name}/ssh-keys", list)
-        .named("listSshKeys", "Public keys with which a partner logs in over SFTP");
+    routes.get("/accounts/{name}/ssh-keys", list).named("listSshKeys", "A partner's public keys for SFTP logins");
     routes
         .post("/accounts/{name}/ssh-keys", put)
         .named("addSshKeys", "Adds a public key, or all keys of an authorized_keys file")

@@ -66,7 +66,7 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
                 Some(key) => Some(seal(&key, secrets)?),
                 None if keep_key => {
                     let error =
-                        || ApiError::invalid(field("keep_key"), "no webhook of the route has this URL and a key");
+                        || ApiError::invalid(field("keep_key"), "the route has no webhook with this URL and a key");
                     Some(key_of(former, &url).ok_or_else(|| error().mend("send the key"))?)
                 }
                 None => None,
@@ -104,7 +104,7 @@ fn check_command(program: &str, arguments: &[String], timeout_ms: u64, position:
     let field = |name: &str| format!("steps[{position}].{name}");
     if !Step::is_program_name(program) {
         return Err(ApiError::invalid(field("program"), "the program must be a plain file name")
-            .mend("give the name of a file in the folder for commands, without a path"));
+            .mend("give the name of a file in the command folder, without a path"));
     }
     if arguments.len() > ARGUMENTS_MAX {
         return Err(ApiError::invalid(
@@ -291,7 +291,7 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
 ";
 
     #[test]
-    fn only_the_certificate_is_kept_from_a_webhook_ca_file() {
+    fn only_certificates_are_kept_from_a_webhook_ca_file() {
         let secrets = secrets();
         let change = |url: &str, pem: &str| StepChange::Webhook {
             url: url.to_owned(),
@@ -333,7 +333,7 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
     }
 
     #[test]
-    fn commands_and_messages_are_read_and_shown() {
+    fn command_and_log_steps_round_trip() {
         let text = r#"{"type": "command", "program": "scan.sh", "arguments": ["--deep", "/ 'a'"], "idempotent": true}"#;
         let step = read(serde_json::from_str(text).unwrap(), 0, &[], &secrets()).unwrap();
         let arguments = vec!["--deep".to_owned(), "/ 'a'".to_owned()];

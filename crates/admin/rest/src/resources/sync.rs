@@ -78,7 +78,7 @@ async fn verification(admin: &Admin) -> Result<Verification, ApiError> {
             return Ok(compare(index, &digests, primary, &state));
         }
         if Instant::now() >= until {
-            // A node that is far behind must not hide whether the others agree.
+            // A node that is far behind must not prevent comparing the others.
             let index = most_common_index(&digests).ok_or_else(|| no_index(&digests))?;
             let primary = admin.parts().facts.status().consensus.primary;
             return Ok(compare(index, &digests, primary, &state));
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn the_digest_of_the_primary_wins_a_tie() {
+    fn the_primary_digest_wins_a_tie() {
         let all = digests(&[(1, &[(16, "z")]), (2, &[(16, "a")])]);
         assert_eq!(compare(16, &all, Some(NodeId(2)), &State::default()).digest, "a");
         assert_eq!(compare(16, &all, Some(NodeId(1)), &State::default()).digest, "z");

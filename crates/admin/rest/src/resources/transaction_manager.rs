@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_stopped_manager_drains_until_its_pool_has_stopped_claiming_and_is_empty() {
+    fn a_stopped_manager_drains_until_its_pool_is_empty_and_not_claiming() {
         for (is_claiming, is_drained, expected) in [
             (true, true, ManagerState::Draining),
             (true, false, ManagerState::Draining),

@@ -92,7 +92,7 @@ impl TransferFilter {
         let is_in_name = |name: &KnownName| {
             has(name.path.as_str(), word) || matches!(&name.place, NamePlace::Site { site, .. } if has(site, word))
         };
-        // Rows from release 0.8 have the other names only in their step reports, which also mention the other files of a run.
+        // In rows from release 0.8, the other names appear only in the step reports, which also mention the other files of a run.
         let is_in_report = |report: &StepReport| match (&report.result, report.kind.as_str()) {
             (StepResult::Succeeded { detail }, "send" | "move" | "rename") => {
                 row.names().is_empty() && has(detail, word)
@@ -114,7 +114,7 @@ fn has_hash(row: &Transfer, digits: &str) -> bool {
     !row.is_run() && row.sha256.to_string().starts_with(digits)
 }
 
-/// Whether a word names the step, or the usual subject of such steps.
+/// Whether a word matches the step's kind, or a term commonly associated with that kind.
 fn is_about(report: &StepReport, word: &str) -> bool {
     let has_failed = matches!(report.result, StepResult::Failed { .. });
     match (report.kind.as_str(), word) {

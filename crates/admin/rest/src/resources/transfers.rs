@@ -47,7 +47,7 @@ pub(crate) async fn list(
     web::block(found).await.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// Returns a page of matching transfers, with the numbers of matches and of failures among them, for the console.
+/// Returns a page of matching transfers, the total number of matches, and how many of them failed. Used by the console.
 pub(crate) async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,

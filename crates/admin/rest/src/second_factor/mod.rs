@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn an_enrolment_has_an_otpauth_uri_and_hides_secrets_from_debug() {
+    fn the_otpauth_uri_of_an_enrolment_matches_its_sealed_secret() {
         let (ada, secrets) = (name("ada"), secrets());
         let made = Enrolment::draw(&ada, "north: harbour", &secrets).unwrap();
         assert!(made.uri.starts_with("otpauth://totp/north%20%20harbour:ada?secret="), "{}", made.uri);

@@ -76,7 +76,8 @@ async fn collect_within(payload: Payload, bytes_max: usize, patience: Duration) 
     timeout(patience, collect(payload, bytes_max)).await.map_err(late)?
 }
 
-/// The body of an import. The handler reads it, so that only a caller who has passed the guard can fill this much memory.
+/// The body of an import. The handler reads it after the guard has passed, so that only an authorised caller can make the server allocate
+/// this much memory.
 pub(crate) struct LargeBody<T>(Payload, PhantomData<T>);
 
 impl<T: DeserializeOwned + Send + 'static> LargeBody<T> {

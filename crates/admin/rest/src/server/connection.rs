@@ -1,4 +1,4 @@
-//! A connection to the admin port, from accepting it until its first request.
+//! Handles a connection to the admin port from the time it is accepted until its first request.
 //!
 //! actix's `HttpServer` exposes a connection only after its TLS handshake, which is too late to limit the connections per address.
 
@@ -59,7 +59,7 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    /// Stores the connection data that its requests need.
+    /// Stores the connection data that request handlers need.
     pub(super) fn note(&self, extensions: &mut Extensions) {
         shown_certificate::note(self.stream.get_ref().1, extensions);
         extensions.insert(Arc::clone(&self.place));

@@ -1,4 +1,4 @@
-//! Queries all nodes concurrently. A node that does not respond in time is reported in place of its lines.
+//! Queries all nodes concurrently. If a node does not respond in time, the result reports the failure instead of its lines.
 
 use flotilla_api::{LogLevel, LogSourceView, ServerLog, from_us};
 use flotilla_clock::machine_ms;
@@ -60,7 +60,7 @@ pub(crate) async fn since(admin: &Admin, wanted: &Wanted, mut position: Position
             }
             // Use the node's newest time, which may be earlier than before if it restarted with its clock set back.
             Ok(lines) => position.advance(*node, lines.newest_us),
-            // The position stays, so the node is asked for the same lines next time.
+            // The position is unchanged, so the node is asked for the same lines next time.
             Err(_) => position.advance(*node, position.of(*node)),
         }
     }

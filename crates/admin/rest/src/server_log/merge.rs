@@ -21,7 +21,7 @@ impl Cursor {
         Some(Self { at_us: at_us.parse().ok()?, node: NodeId(node.parse().ok()?) })
     }
 
-    /// The timestamp before which a node's lines come after this cursor.
+    /// The exclusive upper bound on the timestamps of a node's lines on the next page.
     pub(crate) fn before_us(self, node: NodeId) -> u64 {
         self.at_us.saturating_add(u64::from(node < self.node))
     }

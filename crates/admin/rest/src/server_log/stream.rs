@@ -29,7 +29,7 @@ struct Followed {
     caller: Caller,
     wanted: Wanted,
     position: Position,
-    /// For each node, whether it was missing. The client is notified when this changes.
+    /// For each node, whether it failed to respond to the last poll. The client is notified when this changes.
     missing: Option<Vec<bool>>,
     ends_at: Instant,
     asked_at: Instant,

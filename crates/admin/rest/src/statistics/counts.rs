@@ -3,7 +3,7 @@
 use flotilla_api::{EventCounts, TransferStatistics};
 use flotilla_model::{EventEnd, JournalEntry, Transfer, TransferState};
 
-/// A run without files counts only until a retry succeeds: the files that it then fetches have rows of their own.
+/// A failed run without files counts only until a retry succeeds, because the files that the retry fetches have their own rows.
 pub(super) fn is_counted(row: &Transfer) -> bool {
     !row.is_run() || row.standing().state != TransferState::Processed
 }

@@ -1,5 +1,5 @@
-//! Statistics computed from the transfer log and the event journal. No separate counters are stored, so the results cover only what those
-//! two still hold, and state the time since which they are complete.
+//! Statistics computed from the transfer log and the event journal. No separate counters are stored, so the results cover only the entries
+//! that are still retained. Each result states the time from which it is complete.
 
 mod arrivals;
 mod counts;

@@ -104,7 +104,7 @@ fn files_and_events_are_counted_by_hour_and_account() {
         stored("alice", 1, DAY_MS + HOUR_MS),
         stored("alice", 2, DAY_MS + HOUR_MS + 5),
         stored("bob", 3, DAY_MS + HOUR_MS + 7),
-        // Events are stamped with the log's time, which only a tick from the primary advances this far.
+        // Events are stamped with the log's time, and only a tick from the primary can advance it this far.
         Command::Tick { now_ms: DAY_MS + 2 * HOUR_MS - 1 },
         published("alice", 3, DAY_MS + 2 * HOUR_MS - 1),
         stored("alice", 4, DAY_MS + 2 * HOUR_MS),

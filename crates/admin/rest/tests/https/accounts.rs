@@ -11,7 +11,7 @@ fn with_password(password: &str) -> AccountChange {
 }
 
 #[actix_web::test]
-async fn an_account_is_created_changed_and_removed() {
+async fn accounts_can_be_created_changed_and_removed() {
     let harness = Harness::start().await;
     let client = harness.local();
     let made = client.put_account("ann", &with_password("first password"), None).await.unwrap();
@@ -91,7 +91,7 @@ async fn invalid_accounts_are_refused() {
 }
 
 #[actix_web::test]
-async fn a_route_is_set_shown_without_its_key_and_removed() {
+async fn a_route_round_trips_without_its_key_and_can_be_removed() {
     let harness = Harness::start().await;
     let client = harness.local();
     for name in ["ann", "bob"] {

@@ -38,7 +38,7 @@ async fn a_token_acts_for_its_owner_and_is_named_in_the_audit_log() {
 }
 
 #[actix_web::test]
-async fn a_token_has_its_own_role_capped_at_that_of_its_owner() {
+async fn a_token_role_is_capped_at_the_role_of_its_owner() {
     let harness = Harness::start().await;
     let auditing = token(&harness, "root", "looks", Auditor).await;
     assert_eq!(code(set(&auditing).await), "forbidden");
@@ -78,7 +78,7 @@ async fn a_token_cannot_create_credentials_that_outlive_it() {
 }
 
 #[actix_web::test]
-async fn revocation_removal_and_demotion_end_tokens_immediately() {
+async fn a_token_stops_working_when_revoked_or_its_owner_is_removed_or_demoted() {
     let harness = Harness::start().await;
     let local = harness.local();
     let revoked = token(&harness, "operator", "one", Operator).await;

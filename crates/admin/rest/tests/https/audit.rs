@@ -18,7 +18,7 @@ fn change(name: &str, node: Option<u64>, value: &str) -> BulkParameterChange {
 }
 
 #[actix_web::test]
-async fn every_change_leaves_a_row_and_refused_ones_leave_none() {
+async fn only_successful_changes_are_audited() {
     let harness = Harness::start().await;
     let client = harness.with_password("root", PASSWORD);
     client.set_parameter(RETRIES, Some("7"), None).await.unwrap();
@@ -37,7 +37,7 @@ async fn every_change_leaves_a_row_and_refused_ones_leave_none() {
 }
 
 #[actix_web::test]
-async fn rows_are_filtered_by_noun_person_and_time_and_paginated() {
+async fn audit_rows_can_be_filtered_and_paginated() {
     let harness = Harness::start().await;
     let (root, local) = (harness.with_password("root", PASSWORD), harness.local());
     for value in ["1", "2", "3"] {

@@ -1,4 +1,4 @@
-//! Reported certificates, CAs, revocations, and the check of an alias switch.
+//! Reported certificates, CAs, revocations, and the check before an alias switch.
 
 use std::time::Duration;
 

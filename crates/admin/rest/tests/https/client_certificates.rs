@@ -64,7 +64,8 @@ async fn a_registered_certificate_authenticates_its_owner_until_it_is_removed() 
     let lower = AdministratorChange { role: Some(AdministratorRole::Auditor), ..AdministratorChange::default() };
     root.put_administrator("operator", &lower).await.unwrap();
     assert_eq!(code(program.retry_event(7).await), "forbidden");
-    // Removal applies immediately, even on an open connection. Certificates are still requested, because another one is registered.
+    // Removal applies immediately, even on an open connection. The server still requests client certificates, because another one is
+    // registered.
     root.add_administrator_certificate("root", &request(&certificate("third", HOUR))).await.unwrap();
     program.cluster().await.unwrap();
     assert_eq!(root.administrator_certificates("operator").await.unwrap().as_slice(), std::slice::from_ref(&made));
@@ -106,7 +107,7 @@ async fn a_certificate_stops_working_when_it_expires_or_its_owner_is_removed() {
 }
 
 #[actix_web::test]
-async fn a_certificate_cannot_do_what_requires_a_person() {
+async fn a_certificate_is_refused_for_operations_that_require_a_person() {
     let harness = Harness::start().await;
     let shown = certificate("backup", HOUR);
     harness.local().add_administrator_certificate("root", &request(&shown)).await.unwrap();

@@ -148,7 +148,7 @@ async fn a_patch_changes_only_the_given_fields_of_an_existing_resource() {
 }
 
 #[actix_web::test]
-async fn tags_of_lanes_and_the_order_of_promotion_cover_only_editable_fields() {
+async fn lane_and_server_list_etags_cover_only_editable_fields() {
     let harness = Harness::start().await;
     crate::queue::add_publisher(&harness.log, "ann", None);
     crate::queue::publish(&harness.log, "ann", vec![crate::queue::event("x")], 0);

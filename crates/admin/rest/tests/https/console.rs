@@ -240,7 +240,7 @@ async fn saving_an_unedited_route_leaves_it_unchanged() {
 }
 
 #[actix_web::test]
-async fn the_site_form_keeps_and_removes_individual_parts_of_the_secret() {
+async fn the_site_form_changes_parts_of_the_secret_individually() {
     let harness = crate::partner_settings::upgraded().await;
     let root = Console::of(&harness, "root").await;
     let key = flotilla_ssh_keys::begin_client_key("").unwrap().private;
@@ -261,7 +261,7 @@ async fn the_site_form_keeps_and_removes_individual_parts_of_the_secret() {
 }
 
 #[actix_web::test]
-async fn a_deleting_schedule_is_saved_and_run_only_after_confirmation() {
+async fn a_schedule_that_deletes_files_needs_confirmation_to_be_saved_or_run() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann");
     let store = |blob: u128| {

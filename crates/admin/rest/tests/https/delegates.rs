@@ -51,7 +51,7 @@ pub(crate) async fn scene() -> (Harness, Client) {
 }
 
 #[actix_web::test]
-async fn lists_show_only_the_accounts_of_the_delegate() {
+async fn lists_show_a_delegate_only_their_own_accounts() {
     let (harness, dora) = scene().await;
     let names: Vec<_> = dora.accounts().await.unwrap().into_iter().map(|row| row.name).collect();
     assert_eq!(names, ["ann"]);
@@ -69,7 +69,7 @@ async fn lists_show_only_the_accounts_of_the_delegate() {
 }
 
 #[actix_web::test]
-async fn resources_of_other_accounts_are_not_found_or_forbidden() {
+async fn a_delegate_cannot_access_resources_of_other_accounts() {
     let (harness, dora) = scene().await;
     let all = harness.local().transfers(&TransferQuery::default()).await.unwrap().items;
     let of = |account: &str| all.iter().find(|row| row.account == account).unwrap().id;
@@ -161,7 +161,7 @@ async fn delegates_cannot_extend_their_own_permissions() {
 }
 
 #[actix_web::test]
-async fn a_delegate_changing_their_password_leaves_their_accounts_unchanged() {
+async fn a_password_change_by_a_delegate_leaves_their_account_list_unchanged() {
     let (harness, dora) = scene().await;
     assert_eq!(code(dora.put_administrator("dora", &AdministratorChange::default()).await), "forbidden");
     let password =

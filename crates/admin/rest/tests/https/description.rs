@@ -294,7 +294,7 @@ async fn reference_pages_use_no_scripts_or_external_resources() {
 }
 
 #[actix_web::test]
-async fn an_unknown_path_within_a_collection_gets_the_usual_problem() {
+async fn an_unknown_path_within_a_collection_returns_a_problem_document() {
     let harness = Harness::start().await;
     for path in ["/problems/", "/problemsx/wrong-state", "/problems/wrong-state/more", "/nothing"] {
         let answer = harness.raw().get(format!("{}{BASE_PATH}{path}", harness.url())).send().await.unwrap();

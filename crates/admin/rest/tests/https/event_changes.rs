@@ -124,7 +124,7 @@ async fn the_number_of_events_per_request_is_limited() {
 }
 
 #[actix_web::test]
-async fn an_auditor_changes_nothing() {
+async fn an_auditor_cannot_change_events() {
     let harness = three_dead_letters().await;
     let auditor = harness.with_password("auditor", PASSWORD);
     let one = &[1];

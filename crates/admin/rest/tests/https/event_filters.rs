@@ -40,7 +40,7 @@ async fn found(client: &Client, query: EventQuery) -> Vec<u64> {
 }
 
 #[actix_web::test]
-async fn each_filter_finds_its_events_and_filters_combine() {
+async fn filters_work_individually_and_in_combination() {
     let harness = Harness::start().await;
     fill(&harness);
     let client = harness.local();

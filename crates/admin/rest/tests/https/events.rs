@@ -162,7 +162,7 @@ async fn partner_activity_is_listed_and_exported() {
 }
 
 #[actix_web::test]
-async fn dead_letters_are_listed_retried_and_discarded() {
+async fn dead_letters_can_be_listed_retried_and_discarded() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann", vec![Step::Checksum]);
     for number in 0..3 {

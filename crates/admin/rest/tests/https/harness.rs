@@ -273,7 +273,7 @@ fn serve(
     AdminServer::start(listener, 64, admin).unwrap()
 }
 
-/// Shared by all tests in the process, because creating one costs a hash.
+/// Shared by all tests in the process, because creating an instance computes a password hash.
 pub(crate) fn passwords() -> Passwords {
     static PASSWORDS: OnceLock<Passwords> = OnceLock::new();
     PASSWORDS.get_or_init(|| Passwords::new(Limits::default()).unwrap()).clone()
@@ -405,7 +405,7 @@ pub(crate) fn code<T: std::fmt::Debug>(result: Result<T, flotilla_client::Client
     error.problem().unwrap_or_else(|| panic!("{error}")).code.clone()
 }
 
-/// Waits for a row of the activity log with this name, whose failure and credential contain these texts.
+/// Waits for an activity log row for `who` whose failure contains `reason` and whose credential contains `credential`.
 pub(crate) async fn wait_for_refusal(harness: &Harness, who: &str, reason: &str, credential: &str) {
     let fits = |row: &flotilla_model::Activity| {
         (row.who(), row.remote.as_str()) == (who, "127.0.0.1")

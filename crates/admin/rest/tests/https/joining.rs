@@ -57,7 +57,7 @@ async fn a_token_admits_one_node_and_delivers_the_secret() {
 }
 
 #[actix_web::test]
-async fn a_used_token_is_valid_only_until_its_node_has_run() {
+async fn a_used_token_is_valid_only_until_its_node_has_started() {
     let harness = Harness::start().await;
     let token = token(&harness).await;
     let (client, ca) = (newcomer(&harness, &token), authority("node-3"));
@@ -71,7 +71,7 @@ async fn a_used_token_is_valid_only_until_its_node_has_run() {
 }
 
 #[actix_web::test]
-async fn permissions_stay_valid_when_the_log_time_is_ahead() {
+async fn join_permissions_stay_valid_when_the_log_time_is_ahead() {
     let harness = Harness::start().await;
     let ahead_ms = flotilla_api::to_ms(jiff::Timestamp::now()) + 30 * 86_400_000;
     harness.log.apply(Command::Tick { now_ms: ahead_ms });
@@ -144,7 +144,7 @@ async fn unknown_and_expired_tokens_are_refused_without_a_log_entry() {
 }
 
 #[actix_web::test]
-async fn every_field_of_a_join_is_checked() {
+async fn every_field_of_a_join_request_is_validated() {
     let harness = Harness::start().await;
     let token = token(&harness).await;
     let (client, ca) = (newcomer(&harness, &token), authority("node-3"));

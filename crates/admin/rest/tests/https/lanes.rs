@@ -11,7 +11,7 @@ fn paused(is_paused: bool) -> LaneChange {
 }
 
 #[actix_web::test]
-async fn a_lane_is_paused_resumed_and_reweighted() {
+async fn a_lane_can_be_paused_resumed_and_reweighted() {
     let harness = Harness::start().await;
     let (log, client) = (&harness.log, harness.local());
     add_publisher(log, "ann", None);
@@ -33,7 +33,7 @@ async fn a_lane_is_paused_resumed_and_reweighted() {
 }
 
 #[actix_web::test]
-async fn a_lane_can_be_set_before_its_first_event_but_a_typo_is_refused() {
+async fn an_unused_lane_can_be_configured_unless_its_name_is_unknown() {
     let harness = Harness::start().await;
     let client = harness.local();
     add_account(&harness.log, "ann");
@@ -72,7 +72,7 @@ async fn invalid_lane_changes_are_refused() {
 }
 
 #[actix_web::test]
-async fn lanes_are_paginated_and_filtered_by_content() {
+async fn lanes_are_paginated_and_can_be_filtered_by_whether_they_have_events() {
     let harness = Harness::start().await;
     let (log, client) = (&harness.log, harness.local());
     for number in 0..5 {
@@ -104,7 +104,7 @@ async fn lanes_are_paginated_and_filtered_by_content() {
 }
 
 #[actix_web::test]
-async fn metrics_name_the_deepest_lanes_and_sum_up_the_rest() {
+async fn metrics_name_the_deepest_lanes_and_aggregate_the_rest() {
     let harness = Harness::start().await;
     let log = &harness.log;
     for number in 0..205 {

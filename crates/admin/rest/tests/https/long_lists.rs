@@ -65,7 +65,7 @@ fn bury_one(log: &MemoryLog) {
 
 /// Run with `--no-capture` to see how long each page took.
 #[actix_web::test]
-async fn pages_of_long_lists_are_short() {
+async fn page_size_does_not_grow_with_the_list() {
     let harness = Harness::start().await;
     fill(&harness.log);
     let http = harness.raw();

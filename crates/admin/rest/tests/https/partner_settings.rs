@@ -33,7 +33,7 @@ fn integrations(group: &str) -> [(&'static str, IntegrationRequest); 2] {
 }
 
 #[actix_web::test]
-async fn a_limit_without_effect_is_refused() {
+async fn a_limit_that_would_have_no_effect_is_refused() {
     let harness = upgraded().await;
     let client = harness.local();
     let rules = |folders: &[&str]| json!({"rights": folders.iter().map(|folder| json!({"folder": folder, "rights": []})).collect::<Vec<_>>()});
@@ -53,7 +53,7 @@ async fn a_limit_without_effect_is_refused() {
 }
 
 #[actix_web::test]
-async fn rules_and_shares_are_stored_in_nfc_but_shares_match_existing_folders() {
+async fn names_are_stored_in_nfc_unless_a_share_matches_an_existing_folder() {
     let harness = upgraded().await;
     let client = harness.local();
     client.put_account("bank", &document(json!({"password": PASSWORD})), None).await.unwrap();
@@ -71,7 +71,7 @@ async fn rules_and_shares_are_stored_in_nfc_but_shares_match_existing_folders() 
 }
 
 #[actix_web::test]
-async fn a_mapping_requires_its_group_and_blocks_its_removal() {
+async fn a_mapped_group_must_exist_and_cannot_be_removed() {
     let harness = upgraded().await;
     let client = harness.local();
     for (name, request) in integrations("banks") {

@@ -66,7 +66,7 @@ async fn every_kind_of_credential_is_recorded_without_its_secret() {
 }
 
 #[actix_web::test]
-async fn a_missing_and_a_wrong_code_are_recorded() {
+async fn missing_and_wrong_codes_are_recorded() {
     let harness = Harness::start().await;
     upgrade(&harness);
     crate::second_factor::enrolled(&harness).await;
@@ -79,7 +79,7 @@ async fn a_missing_and_a_wrong_code_are_recorded() {
 }
 
 #[actix_web::test]
-async fn a_refused_change_is_recorded_and_a_refused_read_is_not() {
+async fn refused_changes_are_recorded_but_refused_reads_are_not() {
     let (harness, dora) = crate::delegates::scene().await;
     upgrade(&harness);
     assert_eq!(code(dora.cluster().await), "forbidden");

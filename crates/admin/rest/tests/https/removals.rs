@@ -1,4 +1,4 @@
-//! Members are removed only if the others can do without them.
+//! A member is removed only if the remaining members do not depend on it.
 
 use flotilla_api::ServersImport;
 use flotilla_model::{BlobId, CertificateRecord, Command, NodeId, SessionId, Sha256};
@@ -51,7 +51,7 @@ async fn a_member_with_the_last_reachable_copy_is_not_removed() {
 }
 
 #[actix_web::test]
-async fn no_member_is_removed_if_one_of_them_must_stay() {
+async fn a_bulk_removal_is_refused_entirely_if_one_member_must_stay() {
     let harness = scene().await;
     harness.log.apply(started(3, SessionId(3)));
     add_publisher(&harness.log, "ann", None);

@@ -81,7 +81,7 @@ async fn codes_and_recovery_codes_work_only_once() {
 }
 
 #[actix_web::test]
-async fn only_the_owner_enrols_a_factor_and_only_another_administrator_resets_it() {
+async fn enrolment_requires_the_owner_and_reset_requires_another_administrator() {
     let harness = Harness::start().await;
     let (root, local) = (harness.with_password("root", PASSWORD), harness.local());
     assert_eq!(code(root.enrol_second_factor("operator").await), "forbidden");

@@ -163,7 +163,7 @@ async fn sessions_are_listed_and_ended() {
 }
 
 #[actix_web::test]
-async fn a_new_password_a_new_role_or_removal_ends_sessions() {
+async fn sessions_end_on_a_password_change_or_role_change_or_removal() {
     let harness = Harness::start().await;
     let local = harness.local();
     let change = |password: Option<&str>, role| AdministratorChange {
@@ -221,7 +221,7 @@ async fn automatic_page_refreshes_do_not_extend_a_session() {
 }
 
 #[actix_web::test]
-async fn a_session_survives_a_secret_rotation_and_forged_cookies_are_refused() {
+async fn sessions_survive_a_secret_rotation_but_forged_cookies_do_not_work() {
     let harness = Harness::start().await;
     let mut browser = Browser::of(&harness, "root").await;
     let new = ClusterSecret::generate().unwrap();
@@ -240,7 +240,7 @@ async fn a_session_survives_a_secret_rotation_and_forged_cookies_are_refused() {
 }
 
 #[actix_web::test]
-async fn a_temporary_password_opens_a_session_only_for_changing_it() {
+async fn a_session_with_a_temporary_password_can_only_change_the_password() {
     let harness = Harness::start().await;
     let browser = Browser::of(&harness, "first").await;
     assert_eq!(refusal(browser.get("cluster").await).await, "password-change-required");

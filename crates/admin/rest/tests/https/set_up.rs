@@ -51,7 +51,7 @@ async fn auditors_and_operators_cannot_change_members_or_secrets() {
 }
 
 #[actix_web::test]
-async fn only_an_export_reveals_the_secret_and_is_audited() {
+async fn the_secret_is_revealed_only_by_an_audited_export() {
     let harness = Harness::start().await;
     let client = harness.with_password("root", PASSWORD);
     let view = client.secret().await.unwrap();
@@ -76,7 +76,7 @@ async fn only_an_export_reveals_the_secret_and_is_audited() {
 }
 
 #[actix_web::test]
-async fn an_invitation_to_join_by_hand_is_time_limited() {
+async fn an_invitation_to_join_manually_is_time_limited() {
     let harness = Harness::start().await;
     let client = harness.local();
     let invited = client.invite_server("ft9.example.org", Some(600)).await.unwrap();
@@ -91,7 +91,7 @@ async fn an_invitation_to_join_by_hand_is_time_limited() {
 }
 
 #[actix_web::test]
-async fn members_can_be_reordered_and_essential_ones_cannot_be_removed() {
+async fn essential_members_can_be_reordered_but_not_removed() {
     let harness = Harness::start().await;
     let client = harness.local();
     client.move_server(NodeId(2), 0).await.unwrap();

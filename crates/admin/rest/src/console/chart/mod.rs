@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn bars_show_sums_and_are_stacked() {
+    fn bars_are_stacked_and_show_sums() {
         let chart = Chart::bars(subject(), vec![line("good", &[(0, 3.0), (0, 4.0)]), line("failed", &[(0, 1.0)])]);
         assert_eq!((chart.top().as_str(), chart.lines[0].last.as_deref()), ("8", Some("7")));
         assert_eq!(chart.lines[1].path, "M591.0 15.0v-15.0h8.0v15.0z");

@@ -37,7 +37,7 @@ pub(super) struct Cause {
     pub(super) counted: String,
 }
 
-/// Returns the causes, largest group first, and the number of their events. Covers one account or all that the visitor may see.
+/// Returns the causes, largest group first, and the total number of events. Covers one account, or all accounts that the visitor may see.
 pub(super) async fn read(
     visitor: &Visitor,
     account: Option<&str>,

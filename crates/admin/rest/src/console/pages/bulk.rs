@@ -15,7 +15,8 @@ use crate::error::ApiError;
 use crate::resources::{causes, event_operations, events};
 use crate::server::Body;
 
-/// The maximum number of events per form, about a minute of work for the log. Larger sets need another submission or the command line.
+/// The maximum number of events per form, which the log takes about a minute to process. Larger sets need another submission or the command
+/// line.
 const EVENTS_MAX: usize = 100_000;
 const REFUSED_SHOWN: usize = 20;
 
@@ -148,7 +149,7 @@ struct BulkPage {
     frame: Frame,
     selection: Selection,
     count: u64,
-    /// More events match than one form may change.
+    /// Whether more events match than a single form may change.
     is_cut: bool,
     counted: String,
     /// The matching events changed between the count and the confirmation, so the user is asked again.

@@ -1,4 +1,4 @@
-//! *Transaction Managers*: the Transaction Manager of each node.
+//! *Transaction Managers*: starting and stopping event processing on each node.
 
 use actix_web::web;
 use askama::Template;

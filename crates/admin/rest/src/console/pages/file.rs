@@ -64,7 +64,7 @@ impl Live {
         self.event.as_ref().is_some_and(|event| event.state == state)
     }
 
-    /// Whether the state comes from a schedule's run, which the account's route for uploads cannot repeat.
+    /// Whether the state comes from a scheduled run, which the account's upload route cannot repeat.
     fn is_of_schedule(&self) -> bool {
         self.transfer.is_run() || self.event.as_ref().is_some_and(|event| event.transfer.is_none())
     }
@@ -78,7 +78,7 @@ async fn read(visitor: &Visitor, frame: &Frame, id: u64) -> Result<Live, ApiErro
     let admin = &visitor.admin;
     let transfer = transfers::show(admin.clone(), visitor.read_of()?, web::Path::from(id)).await?.into_inner();
     let event = match transfer.event {
-        // The event may end between the two reads.
+        // The event may finish between the two reads.
         Some(event) => events::show(admin.clone(), visitor.read_of()?, web::Path::from(event)).await.ok(),
         None => None,
     };

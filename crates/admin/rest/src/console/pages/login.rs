@@ -110,7 +110,7 @@ struct Nothing {}
 async fn log_out(request: HttpRequest, Form { visitor, fields: Nothing {} }: Form<Nothing>) -> Answer {
     let (admin, name) = (visitor.admin.clone(), AccountName::parse(&visitor.caller.name).ok());
     let ended = sessions::end_current(visitor.admin, request.clone(), Anybody(visitor.caller)).await?;
-    // Log out at the provider too; otherwise the next click on it would log the user straight back in.
+    // Log out at the provider too; otherwise the next click on its login button would log the user straight back in.
     let state = admin.view().state;
     let hash = name.and_then(|name| state.administrators.get(&name)).map(|row| row.password_hash.as_str());
     let cookies: Vec<_> = request.headers().get_all(COOKIE).filter_map(|value| value.to_str().ok()).collect();

@@ -77,7 +77,7 @@ struct Load {
 struct Ship {
     node: ClusterNode,
     name: String,
-    /// The time for which the node has been down.
+    /// How long the node has been down.
     down_for: Option<String>,
     traffic: Option<Chart>,
     cpu_percent: Option<u64>,

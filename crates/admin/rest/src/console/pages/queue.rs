@@ -181,7 +181,7 @@ struct Filter {
 }
 
 impl Filter {
-    /// The bulk actions that apply to all matching events: those allowed in the filter's state, or in every state that it covers.
+    /// The bulk actions that apply to all matching events. An action must be allowed in every state that the filter covers.
     fn deeds(&self) -> &'static [(&'static str, &'static str)] {
         match self.state.as_str() {
             "dead" => &[

@@ -71,7 +71,7 @@ fn cells(row: ScheduleView) -> [String; 6] {
     [row.account, row.name, steps_text(&row.steps), next_run, last_run, last_state]
 }
 
-/// The deletions to ask about: all of them, unless the visitor has `confirmed` at least as many.
+/// The deletions that need confirmation: all of them, unless the visitor has already `confirmed` at least that many.
 pub(super) async fn unconfirmed_deletions(
     visitor: &Visitor,
     account: &str,

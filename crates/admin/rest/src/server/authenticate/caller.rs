@@ -156,7 +156,7 @@ impl Caller {
         }
     }
 
-    /// Whether the caller is this administrator in person, directly or through a session.
+    /// Whether the caller is this administrator, logged in directly or through a session rather than as a program.
     pub(crate) fn is_in_person(&self, name: &AccountName) -> bool {
         let is_program = matches!(self.credential, Credential::ApiToken(_) | Credential::Certificate(_));
         !is_program && !self.is_local() && self.name == name.as_str()

@@ -49,8 +49,8 @@ fn refused(detail: &str) -> ApiError {
     )
 }
 
-/// A browser presents the certificate with every request, like a cookie, but reports which site made a modifying request. A browser without
-/// Fetch Metadata at least sends the origin; programs send neither.
+/// A browser presents the certificate with every request, like a cookie, but it also reports which site made a modifying request. A browser
+/// without Fetch Metadata at least sends the origin. Programs send neither header.
 fn require_own_site(request: &HttpRequest) -> Result<(), ApiError> {
     if request.method().is_safe() {
         return Ok(());

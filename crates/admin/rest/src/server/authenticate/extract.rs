@@ -74,7 +74,7 @@ macro_rules! guard {
     )*};
 }
 
-/// Documents the refusals that a guard may return instead of letting a request pass.
+/// Documents the errors that a guard may return.
 fn describe_guard(operation: &mut Operation, access: Access) {
     operation.open_to(access).refuses(&[
         Code::NoCredentials,

@@ -38,7 +38,7 @@ impl Scope {
         if self.covers(account) {
             return Ok(());
         }
-        let detail = format!("the account {account} is not one of those that you manage");
+        let detail = format!("the account {account} is not among the accounts that you manage");
         Err(ApiError::new(Code::Forbidden, detail).mend("ask an administrator"))
     }
 

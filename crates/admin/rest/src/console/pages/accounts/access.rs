@@ -17,7 +17,7 @@ use crate::server::{Body, Precondition};
 /// Fields that accounts and groups have in common.
 #[derive(Deserialize)]
 pub(in crate::console::pages) struct Limits {
-    /// The last day, in UTC.
+    /// The last day on which the partner may log in, in UTC.
     last_day: String,
     /// The day that the form showed. An expiry time is displayed as a date only, and must stay unchanged unless the date is edited.
     last_day_before: String,

@@ -90,7 +90,7 @@ struct AccountPage {
     keys: Vec<SshKeyView>,
     sessions: Vec<PartnerSessionView>,
     uploads: Vec<UploadView>,
-    /// Delegates may also end sessions and set the password, unlike most other administrator actions.
+    /// Unlike most other actions, ending sessions and setting the password are also open to delegates.
     may_change: bool,
     /// Used by template parts that are shared with other pages.
     may_operate: bool,

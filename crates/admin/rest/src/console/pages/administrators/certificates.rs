@@ -1,4 +1,4 @@
-//! Adding and removing the client certificates with which administrators and their programs authenticate.
+//! Adding and removing the client certificates that administrators and their programs authenticate with.
 
 use actix_web::web;
 use flotilla_api::{AdministratorCertificateRequest, AdministratorCertificateView, AdministratorView};
@@ -46,7 +46,7 @@ struct Addition {
 }
 
 async fn add(Upload { visitor, fields, file }: Upload<Addition>) -> Answer {
-    // A file and pasted text together are refused: the first would be used, and the user could not tell which that is.
+    // Refuse a file combined with pasted text: only one would be used, and the user could not tell which.
     let certificate_pem = match (file.is_empty(), filled(&fields.text)) {
         (false, None) => match text_of(&file) {
             // Pass the text on unchanged, so that a private key in it is reported.

@@ -103,7 +103,7 @@ async fn renew(Form { visitor, fields }: Form<Renewal>) -> Answer {
     Ok(see_other(&format!("{PATH}?done=renewed")))
 }
 
-/// Parses the value of a node list that includes an option for no node.
+/// Parses the selected value of a node list that also has a "no node" option.
 fn node_of(text: &str) -> Result<Option<NodeId>, ApiError> {
     match text.trim() {
         "" => Ok(None),

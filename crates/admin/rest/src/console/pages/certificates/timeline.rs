@@ -4,7 +4,7 @@ use flotilla_api::{AuthorityView, CertificateView};
 
 use super::{days_until, tone_of};
 
-/// The number of bars, for the earliest expiry dates. The tables list the rest.
+/// The number of bars. Only the earliest expiry dates are drawn; the tables list the rest.
 const SHOWN: usize = 12;
 /// The number of days at one fifth of the scale, two fifths, and so on. The page labels these marks.
 const MARKS: [i64; 5] = [7, 30, 90, 365, 3650];

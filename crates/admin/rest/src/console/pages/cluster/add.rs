@@ -1,4 +1,4 @@
-//! Adding a server, either with a join token that is shown once or manually.
+//! Adding a server, either manually or with a join token that is shown once.
 
 use actix_web::web;
 use askama::Template;

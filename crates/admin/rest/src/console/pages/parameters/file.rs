@@ -83,7 +83,7 @@ async fn change(visitor: &Visitor, changes: Vec<BulkParameterChange>, dry_run: b
     parameters::change_many(visitor.admin.clone(), visitor.administer()?, body).await.map(|_| ())
 }
 
-/// The changes as previewed, not as the file would produce them now: each change names the version that it was compared with.
+/// The changes exactly as previewed. They are not recomputed from the file; each one names the version that it was compared with.
 #[derive(Deserialize)]
 struct Application {
     changes: String,

@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_is_kept_unless_another_is_given() {
+    fn a_key_is_kept_unless_a_new_one_is_entered() {
         let key = |key: &str| {
             let step = DraftStep { key: key.to_owned(), has_key: true, keep_key: true, ..DraftStep::new("webhook") };
             match step.change(0).unwrap() {

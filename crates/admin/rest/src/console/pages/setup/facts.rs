@@ -1,4 +1,4 @@
-//! The cluster facts from which the status of each set-up step is determined.
+//! The cluster facts that determine the status of each set-up step.
 
 use actix_web::web;
 use flotilla_api::{

@@ -1,5 +1,5 @@
-//! *Set-up*: the steps of the procedure that is familiar from other file-transfer servers, each with its status and a link to the page
-//! where it is done.
+//! *Set-up*: the set-up procedure, as familiar from other file-transfer servers. Each step shows its status and links to the page where it
+//! is done.
 
 mod facts;
 mod steps;

@@ -142,7 +142,7 @@ fn own_authorities(facts: &Facts) -> Step {
     } else {
         format!("Without one: {}.", names_of(facts, without.iter().copied()))
     };
-    let title = "An internal CA is on each server";
+    let title = "Each server has an internal CA";
     Step { number: "5", title, tone: Tone::of(without.is_empty()), finding, page: CERTIFICATES }
 }
 
@@ -211,7 +211,7 @@ fn on_every_node(facts: &Facts) -> Step {
             let node = row.node.map_or_else(String::new, |node| format!(" of node {node}"));
             (Tone::Failed, format!("{}{node} {}.", row.alias, row.refusal.as_deref().unwrap_or_default()))
         }
-        None => (Tone::Done, "Every node has one that the others accept.".to_owned()),
+        None => (Tone::Done, "Every node has a certificate that the others accept.".to_owned()),
     };
     let title = "Exported, and imported on each secondary";
     Step { number: "15–16", title, tone, finding, page: ("/console/certificates#import", "Certificates") }
@@ -235,7 +235,7 @@ fn mode(facts: &Facts) -> Step {
     let finding = match mode {
         "active" => "Active: all nodes serve partners and process files.",
         "passive" => "Passive: only the primary serves partners. The others stand by.",
-        _ => "Disabled: this node stays alone.",
+        _ => "Disabled: this node runs standalone.",
     };
     let page = ("/console/parameters/Cluster.mode", "Change");
     Step {
@@ -273,9 +273,7 @@ fn synchronised(facts: &Facts) -> Step {
     let agreed = facts.sync.nodes.iter().filter_map(|row| row.agreed_index).min();
     let (tone, finding) = match (differs, agreed) {
         (Some(row), _) => (Tone::Failed, format!("The data of {} differs. Repair it.", facts.cluster.label(row.node))),
-        (None, Some(index)) => {
-            (Tone::Done, format!("Continuous. All nodes were last found equal at log index {index}."))
-        }
+        (None, Some(index)) => (Tone::Done, format!("Continuous. All nodes last matched at log index {index}.")),
         (None, None) => (Tone::Done, "Continuous. Verify it on the Synchronisation page.".to_owned()),
     };
     let title = "The secondaries are synchronised";
