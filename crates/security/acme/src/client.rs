@@ -63,7 +63,7 @@ impl HttpClient for Client {
                 // An error page from a proxy or load balancer is not machine-readable.
                 let kind = parts.headers.get(CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
                 if !kind.contains("json") {
-                    return Err(Error::Other(format!("the server answered {}", parts.status).into()));
+                    return Err(Error::Other(format!("the server responded with {}", parts.status).into()));
                 }
             }
             Ok(BytesResponse { parts, body: Box::new(body) })

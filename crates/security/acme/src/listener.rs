@@ -45,7 +45,7 @@ impl HttpAnswers {
         // The task ends when `stop` is called.
         tokio::spawn(async move {
             if let Err(error) = server.await {
-                tracing::error!(%error, "the listener for HTTP-01 ended");
+                tracing::error!(%error, "the HTTP-01 listener failed");
             }
         });
         Ok(Self { address, handle })

@@ -42,7 +42,7 @@ pub struct ExternalAccount<'a> {
 #[derive(Clone, Copy)]
 pub struct OrderRequest<'a> {
     pub directory_url: &'a str,
-    /// Email addresses that the CA may write to.
+    /// Email addresses at which the CA may contact the operator.
     pub contacts: &'a [String],
     /// The DNS names and IP addresses that the certificate must cover.
     pub names: &'a [String],
@@ -204,7 +204,7 @@ async fn answers(order: &mut Order, challenge: ChallengeKind) -> Result<Vec<Answ
         let offered = authorization.challenge(kind(challenge));
         let offered = offered.ok_or_else(|| {
             let wanted = if challenge == ChallengeKind::Http01 { "http-01" } else { "tls-alpn-01" };
-            OrderFailure::new(format!("the CA does not offer the challenge {wanted} for {name}"))
+            OrderFailure::new(format!("the CA does not offer the {wanted} challenge for {name}"))
         })?;
         let key_authorization = offered.key_authorization().as_str().to_owned();
         answers.push(Answer { name, token: offered.token.clone(), key_authorization });

@@ -1,4 +1,4 @@
-//! Orders against Pebble, the strict test CA of Let's Encrypt, running on loopback.
+//! Orders against Pebble, Let's Encrypt's strict test CA, running on loopback.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -150,7 +150,7 @@ async fn an_account_is_reused_until_the_ca_no_longer_has_it() {
 }
 
 #[tokio::test]
-async fn failures_carry_the_error_message_of_the_ca() {
+async fn failures_include_the_ca_error_message() {
     let pebble = Pebble::start(Options { external_account: true, ..Options::default() }).await.unwrap();
     let http_client = client(&pebble);
     let kept = Kept::default();

@@ -1,4 +1,4 @@
-//! Runs Pebble, the test CA of Let's Encrypt, and its DNS server on loopback. Every name resolves to 127.0.0.1.
+//! Runs Pebble, Let's Encrypt's test CA, and its DNS server on loopback. Every name resolves to 127.0.0.1.
 
 #![allow(dead_code, reason = "the tests of orders and those of clusters each use a part of it")]
 

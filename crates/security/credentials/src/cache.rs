@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn the_size_is_bounded_and_used_entries_are_kept() {
+    fn the_cache_is_bounded_and_keeps_recently_used_entries() {
         let cache = VerifiedCache::new(8).unwrap();
         let used = cache.fingerprint("used", "h", "p");
         cache.insert(used);

@@ -16,7 +16,7 @@ const GENERATION_ENTRIES_MAX: usize = 8192;
 pub struct Rate {
     /// The level of a full bucket.
     pub burst: u32,
-    /// The time that the level takes to fall by one.
+    /// The time it takes for the level to drop by one.
     pub recover: Duration,
 }
 
@@ -44,7 +44,7 @@ impl LeakyBuckets {
         self.level(self.hasher.hash_one(key), now) + 1.0 - f64::from(self.rate.burst.max(1))
     }
 
-    /// The time that an excess takes to drain.
+    /// The time it takes for an excess to drain.
     pub fn recovery(&self, excess: f64) -> Duration {
         self.rate.recover.mul_f64(excess.max(0.0))
     }
@@ -71,7 +71,7 @@ impl LeakyBuckets {
         let Some(bucket) = self.young.get(&key).or_else(|| self.old.get(&key)) else { return 0.0 };
         let passed = now.saturating_duration_since(bucket.at);
         let level = bucket.level - passed.as_secs_f64() / self.rate.recover.as_secs_f64().max(1e-3);
-        // Round the level, so that tiny fractions from the clock do not affect whole numbers.
+        // Round the level, so that tiny clock differences do not push it past a whole number.
         ((level * 1e6).round() / 1e6).max(0.0)
     }
 }
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_burst_one_attempt_passes_per_period() {
+    fn one_attempt_per_period_is_allowed_after_a_burst() {
         let (mut buckets, start) = (buckets(3, 6), Instant::now());
         for (after_s, passed) in [(0, 3), (5, 0), (6, 1), (7, 0), (18, 2), (600, 3), (18, 0)] {
             let now = start + Duration::from_secs(after_s);

@@ -15,7 +15,7 @@ use crate::CredentialError;
 const BCRYPT_COST_MAX: u32 = 13;
 const SHA_CRYPT_ROUNDS_MAX: u32 = 500_000;
 const PBKDF2_ITERATIONS_MAX: u32 = 2_000_000;
-/// Parameters that `crypt_gensalt` writes for the costs 1 to 7, which take up to 64 MiB.
+/// The parameters that `crypt_gensalt` writes for costs 1 to 7, which use up to 64 MiB.
 const YESCRYPT_COSTS: [&str; 7] = ["j75", "j85", "j7T", "j8T", "j9T", "jAT", "jBT"];
 /// The number of hash characters after the salt.
 const YESCRYPT_LENGTH: usize = 43;
@@ -79,7 +79,7 @@ fn is_right(verified: sha_crypt::password_hash::Result<()>) -> Result<bool, Cred
 }
 
 fn within(what: &str, number: u32, most: u32) -> Result<(), String> {
-    if number <= most { Ok(()) } else { Err(format!("{number} {what} are too much work; the maximum is {most}")) }
+    if number <= most { Ok(()) } else { Err(format!("{number} {what} are too expensive; the maximum is {most}")) }
 }
 
 fn bcrypt_cost(hash: &str) -> Result<(), String> {

@@ -12,7 +12,7 @@ use crate::cache::VerifiedCache;
 use crate::other_hashes::OtherHash;
 use crate::{random_bytes, random_password};
 
-/// Longer passwords are refused, because any client could otherwise cause that hashing work.
+/// Longer passwords are refused, because any client could otherwise make the node hash arbitrarily long input.
 pub const PASSWORD_BYTES_MAX: usize = 1024;
 /// The shortest password that an account may be given (NIST SP 800-63B).
 pub const PASSWORD_CHARACTERS_MIN: usize = 8;
@@ -76,7 +76,7 @@ struct Shared {
     /// One permit per running or waiting caller. Calls fail with `Busy` when none is left.
     admitted: Arc<Semaphore>,
     running: Arc<Semaphore>,
-    /// A hash to verify for names without an account, so that the response takes just as long.
+    /// A hash that is verified for names without an account, so that the response takes as long as for a real account.
     decoy: String,
 }
 
@@ -139,7 +139,7 @@ pub fn check_hash(hash: &str) -> Result<(), CredentialError> {
             refused(format!("it takes {} KiB of memory; the maximum is {BROUGHT_KIB_MAX}", costs.m_cost()))
         }
         Ok(costs) if costs.m_cost().saturating_mul(costs.t_cost()) > BROUGHT_KIB_PASSES_MAX => {
-            refused(format!("{} passes over {} KiB are too much work", costs.t_cost(), costs.m_cost()))
+            refused(format!("{} passes over {} KiB are too expensive", costs.t_cost(), costs.m_cost()))
         }
         Ok(_) => Ok(()),
     }

@@ -4,7 +4,7 @@ use ring::rand::{SecureRandom, SystemRandom};
 
 use crate::{CredentialError, PasswordRules};
 
-/// 32 characters, so that five bits choose one without bias; i, l, o and u are left out.
+/// Exactly 32 characters, so that five random bits select one without bias. The letters i, l, o and u are omitted.
 const ALPHABET: &[u8; 32] = b"0123456789abcdefghjkmnpqrstvwxyz";
 const PASSWORD_GROUPS: usize = 5;
 /// 100 bits, so that even an unsalted hash resists an attacker who can read the log.
@@ -21,7 +21,7 @@ pub fn random_bytes<const LENGTH: usize>() -> Result<[u8; LENGTH], CredentialErr
 }
 
 /// A random password of 125 bits, such as `7k2mq-0h4ya-…` (five groups of five characters). It passes the strictest [`PasswordRules`] that
-/// a company can set: about one in ten thousand has no digit, and is generated again.
+/// a company can set. About one candidate in ten thousand has no digit and is regenerated.
 pub fn random_password() -> Result<String, CredentialError> {
     loop {
         let password = random_groups::<{ PASSWORD_GROUPS * GROUP_LENGTH }>()?;

@@ -1,5 +1,5 @@
-//! Limits the number of unauthenticated connections, in total and per address. Each may have cost a key exchange without the client proving
-//! anything.
+//! Limits the number of unauthenticated connections, in total and per address. Each one can cost a key exchange before the client has
+//! authenticated.
 
 use std::collections::HashMap;
 use std::net::IpAddr;
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn one_address_gets_half_of_an_https_port_and_others_still_get_their_share() {
+    fn one_address_is_limited_to_half_of_the_https_connections() {
         for (connections_max, first, second) in [(4096, 2048, 64), (200, 100, 50), (8, 4, 2)] {
             let room = WaitingRoom::default();
             let enter = |host: u8| room.enter_https(IpAddr::from([192, 0, 2, host]), connections_max);

@@ -14,12 +14,12 @@ use flotilla_ssh_keys::NewKeys;
 use crate::local_name;
 use crate::person::{Person, is_same_dn};
 
-/// The reason why a person is refused, even though the password may be right.
+/// The reason why a person is refused, even though the password may be correct.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
     #[error("{0}")]
     ShutOut(&'static str),
-    #[error("the person is in no group that the integration maps")]
+    #[error("the person is not in any group that the integration maps")]
     NoGroup,
     #[error("{name:?} cannot be used as a name here: {reason}")]
     Name { name: String, reason: String },
@@ -221,7 +221,7 @@ impl Source<'_> {
         taken(&name).map_or(Ok(name), |taken| Err(Refusal::Taken(taken)))
     }
 
-    /// Handles a partner whom the directory no longer has or no longer admits.
+    /// Handles a partner who was removed from the directory or is no longer admitted by it.
     pub(crate) fn without_partner(&self, row: &Account) -> Option<Command> {
         let mut person = DirectoryPerson::read(&row.password_hash).filter(|person| !person.is_gone)?;
         person.is_gone = true;
@@ -238,7 +238,7 @@ impl Source<'_> {
         if person.is_gone {
             return vec![self.attributed(&unchanged(&name, Some(row), &disable))];
         }
-        // The mark records that the directory disabled the administrator, and so may enable them again.
+        // The flag records that the directory disabled the administrator, and may therefore enable them again.
         person.is_gone = true;
         let mark = put_administrator(&name, person.to_hash(), None);
         vec![self.attributed(&unchanged(&name, Some(row), &mark)), self.attributed(&disable)]
@@ -260,7 +260,7 @@ pub(crate) async fn record(log: &dyn ReplicatedLog, commands: Vec<Command>) -> R
         match log.propose(command).await {
             Ok(_) => {}
             Err(ProposalError::Rejected(Rejection::VersionConflict { .. })) => return Ok(false),
-            // Keys come last, and one that cannot be stored must not keep the person from logging in.
+            // Keys are stored last, and a key that cannot be stored must not prevent the login.
             Err(ProposalError::Rejected(error @ Rejection::SshKeyTooLong { .. })) => {
                 tracing::warn!(%error, "an SSH key from the directory was skipped");
             }
@@ -312,7 +312,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_name_that_was_just_taken_is_refused() {
+    async fn a_name_that_was_taken_concurrently_is_refused() {
         let name = AccountName::parse("corp").unwrap();
         let roles = [RoleMapping { members_of: "cn=ops".to_owned(), role: "operator".to_owned() }];
         let partners = [PartnerMapping { members_of: "cn=ops".to_owned(), group: None }];

@@ -23,7 +23,7 @@ use tokio_util::codec::Framed;
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 const DIAL_TIMEOUT: Duration = Duration::from_secs(2);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
-/// Below the limits that servers usually have.
+/// Smaller than the page size limit of typical servers.
 const PAGE_ENTRIES: i64 = 200;
 /// The maximum number of entries in one search, across all pages.
 const ENTRIES_MAX: usize = 10_000;

@@ -35,7 +35,7 @@ const TURNS: usize = 64;
 /// The result of checking a name and password with a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Answer {
-    /// The password is right. Holds the person's local name.
+    /// The password is correct. Contains the person's local name.
     Right(AccountName),
     Wrong,
     /// The directory was not asked, because there have been too many wrong passwords.
@@ -263,7 +263,7 @@ impl Directories {
         }
     }
 
-    /// Refreshes a partner for whom no matching key is known, in case a directory has one. Runs at most once a minute per name.
+    /// Refreshes a partner who has no matching key, in case a directory has one. Runs at most once a minute per name.
     pub async fn refresh_partner(&self, name: &AccountName, known: Option<&DirectoryPerson>) {
         let state = self.log.view().state;
         let fingerprint = self.fingerprint(Side::Partners, &state, name, "");
@@ -295,8 +295,8 @@ impl Directories {
         }
     }
 
-    /// Disables users whom their directory no longer admits, and enables those whom it admits again. Stops for a directory that does not
-    /// respond.
+    /// Disables users that their directory no longer admits, and re-enables those that it admits again. A directory that does not respond
+    /// is skipped.
     pub async fn refresh_all(&self) {
         let state = self.log.view().state;
         self.health.keep(|name| state.integrations.contains(name));

@@ -20,14 +20,14 @@ use crate::person::{Entry, Person, attributes};
 
 /// The overall timeout for a login, however many servers are down.
 const WHOLE_TIMEOUT: Duration = Duration::from_secs(10);
-/// A server that did not respond is tried last for this long.
+/// How long a server that did not respond stays at the end of the list.
 const AVOIDED_FOR: Duration = Duration::from_secs(30);
 
 /// Result codes that indicate a problem with the server rather than the request, so another server may succeed.
 const BUSY: [i64; 3] = [51, 52, 80];
 const INVALID_CREDENTIALS: i64 = 49;
 
-/// An error that prevented the directory from giving a result.
+/// An error that prevented the directory from returning a result.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
     #[error("no server of the directory answered: {0}")]
@@ -220,7 +220,7 @@ impl Directory {
         }))
     }
 
-    /// Runs the requests that a login needs against each server, and reports each mapped group that admits nobody.
+    /// Runs a login's requests against each server, and reports each mapped group that admits nobody.
     pub async fn test(&self) -> Vec<Check> {
         let mut checks = self.test_servers().await;
         for (server, check) in self.servers.iter().zip(&mut checks) {
@@ -253,7 +253,7 @@ impl Directory {
         let (mut connection, dn) = (self.enter(server).await?, &self.settings.bind_dn);
         let any = LdapFilter::Present("objectClass".to_owned());
         let own = match connection.search((dn, LdapSearchScope::Base), any, attributes(self.settings.kind)).await {
-            // The manager of an OpenLDAP server has no entry.
+            // The root DN (manager) of an OpenLDAP server has no entry.
             Err(ConnectionError::Refused { .. }) => None,
             found => found?.pop(),
         };

@@ -14,7 +14,7 @@ use crate::person::{Entry, is_same_dn};
 
 /// Windows refuses logins for users with more than about 1,000 security groups.
 const GROUPS_MAX: usize = 5000;
-/// The number of members that one search covers.
+/// The number of members whose groups are looked up in one search.
 const BATCH_MEMBERS: usize = 100;
 /// The LDAP result code for too many results.
 const SIZE_LIMIT_EXCEEDED: i64 = 4;
@@ -35,7 +35,7 @@ pub(crate) async fn groups_of(
         DirectoryKind::ActiveDirectory => &["member"],
         DirectoryKind::Ldap => &["member", "uniqueMember"],
     };
-    // Groups are often in a sibling subtree, not below the same entry as the people.
+    // Groups are often in a sibling subtree of the users, not under the same base DN.
     let base = domain_of(&settings.base_dn);
     let mut known: BTreeSet<String> = primary_group(connection, entry).await?.into_iter().collect();
     let mut waiting: Vec<String> = known.iter().chain([&entry.0.dn]).cloned().collect();

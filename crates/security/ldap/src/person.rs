@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn refused_people_are_recognised_without_their_password() {
+    fn refused_users_are_detected_without_a_password_check() {
         use DirectoryKind::{ActiveDirectory as Ad, Ldap};
         for (kind, attributes, refusal) in [
             (Ad, &[("userAccountControl", "512"), ("accountExpires", "9223372036854775807")][..], None),
@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn the_primary_group_is_in_the_domain_of_the_person() {
+    fn the_primary_group_sid_is_derived_from_the_user_sid() {
         let with_sid = |sid: &str| {
             let mut person = entry(&[("primaryGroupID", "513"), ("objectSid", "")]);
             person.attributes[1].vals = vec![hex::decode(sid).unwrap()];

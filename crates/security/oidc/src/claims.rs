@@ -15,7 +15,7 @@ fn groups_claim(settings: &SignOnSettings) -> &str {
     settings.groups_claim.as_deref().unwrap_or("groups")
 }
 
-/// The first claim that a login needs but that is missing.
+/// The first required claim that is missing.
 pub(crate) fn missing_claim<'a>(settings: &'a SignOnSettings, claims: &Claims) -> Option<&'a str> {
     [name_claim(settings), groups_claim(settings)].into_iter().find(|name| claims.get(*name).is_none_or(Value::is_null))
 }

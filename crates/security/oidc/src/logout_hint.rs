@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_token_is_returned_only_for_its_own_person() {
+    fn a_token_is_returned_only_for_the_user_it_belongs_to() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let person = |id: &str| DirectoryPerson { directory: "corp".to_owned(), id: id.to_owned(), is_gone: false };
         for token in ["a.b.c".to_owned(), "x".repeat(5400)] {

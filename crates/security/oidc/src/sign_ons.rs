@@ -59,7 +59,7 @@ pub struct Departure {
     pub cookies: Vec<String>,
 }
 
-/// A person whom the provider has authenticated and redirected back.
+/// A user who has been authenticated and redirected back by the provider.
 #[derive(Debug)]
 pub struct Arrival {
     pub name: AccountName,

@@ -97,7 +97,7 @@ impl Key {
         crypto::verify(signature, signed, &key, algorithm).unwrap_or(false)
     }
 
-    /// The library's own JWK type would refuse a whole set for one key with padding or an unknown field value.
+    /// The library's own JWK type would reject the whole set if one key had padding or an unknown field value.
     fn for_library(&self) -> Option<DecodingKey> {
         let (x, y) = (self.x.trim_end_matches('='), self.y.trim_end_matches('='));
         match self.kty.as_str() {
@@ -187,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_keys_of_the_provider_are_accepted() {
+    fn only_tokens_signed_by_the_provider_are_accepted() {
         let (signer, other) = (Signer::new(), Signer::new());
         let (header, claims) = (json!({"alg": "ES256", "kid": "1"}), json!({"sub": "ann"}));
         let token = signer.sign(&header, &claims);

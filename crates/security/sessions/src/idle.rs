@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::{Opened, SessionCookie};
 
-/// For this long after a login, a node that does not have the session checks whether its own state is behind.
+/// For this long after a login, a node that cannot find the session checks whether its own state is stale.
 const FRESH_MS: u64 = 10_000;
 /// A cookie is renewed after a tenth of the idle timeout: requests in between cost nothing, and a session ends at most a tenth early.
 const RENEWALS_PER_IDLE_TIMEOUT: u32 = 10;
@@ -41,7 +41,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cookie_is_renewed_when_it_is_old_or_its_secret_is_replaced() {
+    fn a_cookie_is_renewed_when_it_ages_or_the_secret_is_rotated() {
         let cookie = SessionCookie { id: LoginSessionId(7), csrf: [3; 16], given_ms: 1_000_000 };
         let idle_timeout = Duration::from_secs(600);
         for (after_s, is_current, is_renewed) in [
