@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn rules_are_parsed_as_intended_and_round_trip() {
+    fn rules_round_trip_through_text() {
         for (text, expected) in [
             ("/in/=upload-only", "/in=upload-only"),
             ("out = read, list ,delete", "/out=read,list,delete"),

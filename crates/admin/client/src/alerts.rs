@@ -130,7 +130,7 @@ fn serving(cluster: &ClusterStatus) -> String {
 
 fn of_managers(cluster: &ClusterStatus) -> Option<Alert> {
     if cluster.isolated_since.is_some() {
-        let effect = "It processes no files and contacts no other system until 'flotilla tm start --all'.";
+        let effect = "It processes no files and contacts no other system until you run 'flotilla tm start --all'.";
         return Some(alert(Warning, "This cluster is an isolated copy of a backup.", effect, "control"));
     }
     let working = cluster.nodes.iter().filter(|node| node.role != NodeRole::Witness && !is_down(node));

@@ -235,7 +235,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn refusals_carry_status_code_and_field() {
+    fn refusals_include_a_status_and_a_code_and_name_the_field() {
         for (rejection, status, code, field) in [
             (Rejection::TokenUsed, 403, "join-token-refused", None),
             (Rejection::VersionConflict { expected: 1, actual: 2 }, 412, "version-conflict", Some("If-Match")),

@@ -233,7 +233,7 @@ macro_rules! tags {
 }
 
 tags! {
-    Cluster "cluster" "The nodes, the primary, and whether their states are equal.";
+    Cluster "cluster" "The nodes, the primary, and whether the nodes are in sync.";
     Servers "servers" "The members in order of promotion; adding and removing members.";
     Work "transaction manager" "Starting and stopping event processing on the nodes.";
     Parameters "parameters" "Settings that can be changed while the cluster runs.";

@@ -120,7 +120,7 @@ async fn a_temporary_password_only_allows_changing_it() {
 }
 
 #[actix_web::test]
-async fn a_temporary_password_can_be_changed_however_the_name_is_encoded() {
+async fn a_temporary_password_can_be_changed_with_a_percent_encoded_name() {
     let harness = Harness::start().await;
     let given = AdministratorChange {
         password: Some(PASSWORD.to_owned()),

@@ -7,7 +7,7 @@ use flotilla_model::{Command, NodeId};
 use crate::harness::{Harness, NOW_MS, PASSWORD, SESSION};
 
 #[actix_web::test]
-async fn the_cluster_status_includes_role_lag_and_link_of_each_node() {
+async fn the_cluster_status_describes_each_node() {
     let harness = Harness::start().await;
     let client = harness.local();
     let cluster = client.cluster().await.unwrap();

@@ -163,7 +163,7 @@ async fn sessions_are_listed_and_ended() {
 }
 
 #[actix_web::test]
-async fn sessions_end_on_a_password_change_or_role_change_or_removal() {
+async fn sessions_end_when_the_password_or_role_changes_or_the_user_is_removed() {
     let harness = Harness::start().await;
     let local = harness.local();
     let change = |password: Option<&str>, role| AdministratorChange {
@@ -221,7 +221,7 @@ async fn automatic_page_refreshes_do_not_extend_a_session() {
 }
 
 #[actix_web::test]
-async fn sessions_survive_a_secret_rotation_but_forged_cookies_do_not_work() {
+async fn valid_cookies_survive_a_secret_rotation_and_forged_ones_are_refused() {
     let harness = Harness::start().await;
     let mut browser = Browser::of(&harness, "root").await;
     let new = ClusterSecret::generate().unwrap();
