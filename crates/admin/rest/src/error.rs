@@ -213,7 +213,7 @@ impl From<CredentialError> for ApiError {
                 Self::invalid("password", error.to_string()).mend("choose another one")
             }
             CredentialError::HashNotTaken(_) => Self::invalid("password_hash", error.to_string())
-                .mend("provide an Argon2 hash in PHC string format ('$argon2id$v=19$m=…'), or set a password"),
+                .mend("provide an Argon2, bcrypt, PBKDF2, yescrypt or SHA-256/SHA-512 crypt hash, or set a password"),
             error if error.is_retryable() => Self::new(Code::Unavailable, error.to_string()).mend("try again"),
             error => Self::internal(error.to_string()),
         }
@@ -235,7 +235,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn refusals_carry_status_code_and_field() {
+    fn refusals_include_a_status_and_a_code_and_name_the_field() {
         for (rejection, status, code, field) in [
             (Rejection::TokenUsed, 403, "join-token-refused", None),
             (Rejection::VersionConflict { expected: 1, actual: 2 }, 412, "version-conflict", Some("If-Match")),
