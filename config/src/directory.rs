@@ -1,4 +1,4 @@
-//! How people are found in a directory (LDAP, Active Directory), and what they may do here.
+//! Settings for looking up users in a directory (LDAP, Active Directory) and mapping them to partners and administrators.
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,39 +9,39 @@ use utoipa::ToSchema;
 use crate::host::check_authority;
 use crate::{HostPort, Mismatch};
 
-/// Kinds of directories differ in the names of attributes, and in how groups in groups are found.
+/// The type of directory, which determines the attribute names and how nested groups are resolved.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum DirectoryKind {
     /// OpenLDAP, 389 Directory Server and others.
     #[default]
     Ldap,
-    /// Also Samba.
+    /// Active Directory or Samba.
     ActiveDirectory,
 }
 
-/// Members of a group of the directory are partners here.
+/// Grants partner access to the members of a directory group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PartnerMapping {
-    /// Its DN.
+    /// The DN of the directory group.
     pub members_of: String,
-    /// A group of partners here, whose settings apply to them.
+    /// The Flotilla partner group whose settings apply to the members.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
 }
 
-/// Members of a group of the directory are administrators here.
+/// Grants an administrator role to the members of a directory group.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct RoleMapping {
-    /// Its DN.
+    /// The DN of the directory group.
     pub members_of: String,
     /// `administrator`, `operator` or `auditor`.
     pub role: String,
 }
 
-/// As people write it: `CN=partners,DC=example,DC=org`, or with ` => GROUP` behind it.
+/// Parses `CN=partners,DC=example,DC=org`, optionally followed by ` => GROUP`.
 impl FromStr for PartnerMapping {
     type Err = Mismatch;
 
@@ -61,12 +61,12 @@ impl fmt::Display for PartnerMapping {
     }
 }
 
-/// `operator => CN=ops,DC=example,DC=org`
+/// Parses `operator => CN=ops,DC=example,DC=org`.
 impl FromStr for RoleMapping {
     type Err = Mismatch;
 
     fn from_str(text: &str) -> Result<Self, Mismatch> {
-        let wrong = || Mismatch::new(format!("\"{text}\" names no role or no group"), ROLE_MEND);
+        let wrong = || Mismatch::new(format!("\"{text}\" must name both a role and a group"), ROLE_MEND);
         let (role, dn) = text.split_once("=>").ok_or_else(wrong)?;
         Ok(Self { members_of: dn.trim().to_owned(), role: role.trim().to_owned() })
     }
@@ -80,11 +80,11 @@ impl fmt::Display for RoleMapping {
 
 const ROLE_MEND: &str = "write something like operator => CN=ops,DC=example,DC=org";
 
-/// Whether the text is a DN: names and values.
+/// Checks that the text is a DN: a comma-separated list of `name=value` pairs.
 pub fn check_dn(dn: &str) -> Result<(), Mismatch> {
     let is_part =
         |part: &str| part.split_once('=').is_some_and(|(name, value)| !name.trim().is_empty() && !value.is_empty());
-    // A comma within a value has a backslash before it.
+    // A comma within a value is escaped with a backslash.
     let parts = dn.replace("\\,", " ");
     if parts.split(',').all(is_part) {
         return Ok(());
@@ -98,46 +98,46 @@ pub fn check_dn(dn: &str) -> Result<(), Mismatch> {
 pub struct DirectorySettings {
     #[serde(default)]
     pub kind: DirectoryKind,
-    /// DN of the account with which people are searched.
+    /// DN of the account that is used to search for users.
     pub bind_dn: String,
-    /// DN below which people are searched.
+    /// Base DN for user searches.
     pub base_dn: String,
-    /// Attribute with the name under which people log in. Default: `uid`, in Active Directory `sAMAccountName`.
+    /// Attribute that holds the login name. Default: `uid`, or `sAMAccountName` in Active Directory.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name_attribute: Option<String>,
-    /// Attribute with SSH keys. Default: `sshPublicKey`.
+    /// Attribute that holds the SSH keys. Default: `sshPublicKey`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_attribute: Option<String>,
     #[serde(default)]
     pub partners: Vec<PartnerMapping>,
-    /// The first that fits gives the role.
+    /// The first matching entry determines the role.
     #[serde(default)]
     pub roles: Vec<RoleMapping>,
 }
 
-/// An OpenID provider, and who of its people may do what here. Groups are the values of a claim, not DNs.
+/// An OpenID provider, and the access that its users get. Groups are the values of a claim, not DNs.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct SignOnSettings {
-    /// As the provider has registered this cluster.
+    /// The client id under which this cluster is registered with the provider.
     pub client_id: String,
     /// Default: `openid profile email`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scopes: Option<String>,
-    /// Claim with the name that people have here. Default: `preferred_username`.
+    /// Claim that holds the user name. Default: `preferred_username`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub name_claim: Option<String>,
-    /// Claim with their groups. Default: `groups`.
+    /// Claim that holds the user's groups. Default: `groups`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub groups_claim: Option<String>,
     #[serde(default)]
     pub partners: Vec<PartnerMapping>,
-    /// The first that fits gives the role.
+    /// The first matching entry determines the role.
     #[serde(default)]
     pub roles: Vec<RoleMapping>,
 }
 
-/// A server of a directory: `ldaps://dc1.example.org`, or `ldap://` for one that changes to TLS on its plain port (StartTLS).
+/// A directory server: `ldaps://dc1.example.org`, or `ldap://` for a server that uses StartTLS on its plain port.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DirectoryServer {
     pub address: HostPort,
@@ -154,17 +154,17 @@ impl FromStr for DirectoryServer {
     type Err = Mismatch;
 
     fn from_str(text: &str) -> Result<Self, Mismatch> {
-        const MEND: &str = "write something like ldaps://dc1.example.org, or ldap:// for a server that changes to TLS";
+        const MEND: &str = "write something like ldaps://dc1.example.org, or ldap:// for a server that uses StartTLS";
         let wrong = |what: &str| Mismatch::new(format!("\"{text}\" {what}"), MEND);
         let (scheme, authority) = text.trim().split_once("://").ok_or_else(|| wrong("is not a URL"))?;
         let begins_with_tls = match scheme.to_ascii_lowercase().as_str() {
             "ldaps" => true,
             "ldap" => false,
-            _ => return Err(wrong("is not a directory")),
+            _ => return Err(wrong("is not an LDAP URL")),
         };
         let authority = authority.trim_end_matches('/');
         if authority.contains(['/', '?', '#', '@']) {
-            return Err(wrong("has more than a host and a port"));
+            return Err(wrong("must contain only a host and a port"));
         }
         let address = check_authority(authority, if begins_with_tls { 636 } else { 389 });
         Ok(Self { address: address.map_err(|mismatch| Mismatch::new(mismatch.message, MEND))?, begins_with_tls })
@@ -176,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn mappings_are_read_as_they_are_shown() {
+    fn mappings_round_trip() {
         for text in ["CN=a,DC=b", "CN=a\\, b,DC=c => banks"] {
             assert_eq!(text.parse::<PartnerMapping>().unwrap().to_string(), text);
         }
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn servers_have_the_usual_ports() {
+    fn servers_default_to_the_standard_ports() {
         for (text, shown) in [
             ("ldaps://dc1.example.org", "ldaps://dc1.example.org:636"),
             ("LDAP://dc1/", "ldap://dc1:389"),

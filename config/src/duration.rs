@@ -1,6 +1,7 @@
-//! Times as people write them: `90`, `120 s`, `2m`, `1h30m`, `2 min`, `1 day`, `3 months`.
+//! Parses human-readable durations: `90`, `120 s`, `2m`, `1h30m`, `2 min`, `1 day`, `3 months`.
 //!
-//! `m` is a minute, and `M` is refused. A day has 24 hours. A month has 30 days and a year 365, unless the time counts back from a date.
+//! `m` means minutes, and `M` is rejected. A day has 24 hours. A month has 30 days and a year 365, unless the duration is subtracted from a
+//! date.
 
 use std::time::Duration;
 
@@ -11,24 +12,24 @@ use crate::Mismatch;
 const MEND: &str = "write a number and its unit, such as 90s, 2m, 1h30m, 7d, 2 weeks, 3 months or 1 year";
 const DAY_S: u64 = 86_400;
 
-/// A time with its unit.
+/// Parses a duration. The unit is required.
 pub fn parse_duration(text: &str) -> Result<Duration, Mismatch> {
     check_unambiguous(text)?;
-    read(text).and_then(length).ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a time"), MEND))
+    read(text).and_then(length).ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a duration"), MEND))
 }
 
-/// Whether a time has months or years, whose length depends on the date.
+/// Whether a duration includes months or years, whose length depends on the date.
 pub fn has_months(text: &str) -> bool {
     read(text).is_some_and(|span| span.get_years() != 0 || span.get_months() != 0)
 }
 
-/// The time that lies `text` before `now_ms`, by the calendar in UTC; nothing if that is before 1970.
+/// Subtracts the duration `text` from `now_ms`, using the UTC calendar. Returns `None` if the result is before 1970.
 pub(crate) fn before_ms(text: &str, now_ms: u64) -> Option<u64> {
     let now = Timestamp::from_millisecond(now_ms.try_into().ok()?).ok()?.to_zoned(TimeZone::UTC);
     now.checked_sub(read(text)?).ok()?.timestamp().as_millisecond().try_into().ok()
 }
 
-/// Many programs write `M` for months, and `1y6m` has the same look. Behind days or hours, both letters are minutes.
+/// Rejects `M`, which many programs use for months, and the `m` in `1y6m`. After days or hours, both letters mean minutes.
 pub(crate) fn check_unambiguous(text: &str) -> Result<(), Mismatch> {
     let units: Vec<_> = text.split(|letter: char| !letter.is_alphabetic()).filter(|unit| !unit.is_empty()).collect();
     let is_ambiguous = |(position, unit): (usize, &&str)| {
@@ -42,7 +43,7 @@ pub(crate) fn check_unambiguous(text: &str) -> Result<(), Mismatch> {
     Ok(())
 }
 
-/// Whole seconds; a number without a unit is one of seconds.
+/// Parses whole seconds. A number without a unit means seconds.
 pub fn parse_seconds(text: &str) -> Result<u64, Mismatch> {
     if let Some(seconds) = number(text) {
         return Ok(seconds);
@@ -54,7 +55,7 @@ pub fn parse_seconds(text: &str) -> Result<u64, Mismatch> {
     Err(Mismatch::new(format!("\"{text}\" is not a whole number of seconds"), MEND))
 }
 
-/// Whole milliseconds; a number without a unit is one of milliseconds.
+/// Parses whole milliseconds. A number without a unit means milliseconds.
 pub fn parse_milliseconds(text: &str) -> Result<u64, Mismatch> {
     if let Some(milliseconds) = number(text) {
         return Ok(milliseconds);
@@ -73,9 +74,9 @@ fn number(text: &str) -> Option<u64> {
 
 fn read(text: &str) -> Option<Span> {
     let plain = text.trim().replace(char::is_whitespace, " ").to_lowercase();
-    // `1,000 s` is a second to some and a quarter of an hour to others.
+    // Depending on the locale, `1,000 s` means one second or a thousand.
     let is_ambiguous = plain.split(',').skip(1).any(|rest| rest.starts_with(|next: char| next.is_ascii_digit()));
-    // The format knows times in the past, too.
+    // The parser also accepts negative durations, such as `2h ago`.
     let is_ahead = plain.starts_with(|first: char| first.is_ascii_digit()) && !plain.ends_with("ago");
     (is_ahead && !is_ambiguous).then(|| plain.parse().ok())?
 }
@@ -91,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn accepted_forms() {
+    fn valid_durations_are_parsed() {
         for (text, seconds) in [
             ("90", 90),
             (" 90 ", 90),
@@ -130,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn refused_forms_get_the_accepted_ones() {
+    fn errors_list_the_accepted_forms() {
         for text in [
             "",
             "s",
@@ -158,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn a_letter_for_minutes_or_months_is_refused() {
+    fn a_unit_that_could_mean_minutes_or_months_is_rejected() {
         for text in ["3M", "3 M", " 3M ", "1Y6M", "1y6m", "3M 2d", "P3M"] {
             assert!(parse_seconds(text).unwrap_err().message.contains("ambiguous"), "{text}");
         }

@@ -10,13 +10,13 @@ use utoipa::ToSchema;
 
 use crate::problem::Mismatch;
 
-/// Allowed and banned networks together. The settings of an integration have to fit 64 KiB.
+/// The limit on allowed and banned networks combined. An integration's settings must fit in 64 KiB.
 const NETWORKS_MAX: usize = 1000;
 const PORTS_MAX: usize = 64;
-/// All nodes need time to follow one renewal before the next.
+/// All nodes need time to apply one renewal before the next begins.
 const RENEW_EVERY_SECONDS_MIN: u32 = 10;
 
-/// A protocol that an Edge passes on. TLS and SSH end on the nodes.
+/// A protocol that an Edge relays. TLS and SSH terminate on the nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum EdgeService {
@@ -41,19 +41,19 @@ pub struct EdgeNetwork(IpNet);
 #[serde(default, deny_unknown_fields)]
 pub struct EdgeSettings {
     pub ports: Vec<EdgePort>,
-    /// Addresses and networks from which partners may connect. Empty: all.
+    /// Addresses and networks from which partners may connect. If empty, all are allowed.
     #[schema(value_type = Vec<String>)]
     pub allowed: Vec<EdgeNetwork>,
     /// Addresses and networks that are refused, even inside an allowed network.
     #[schema(value_type = Vec<String>)]
     pub banned: Vec<EdgeNetwork>,
-    /// Open connections of all partners.
+    /// Maximum number of open partner connections.
     pub connections_max: u32,
-    /// Open connections of one IPv4 address or one IPv6 /64.
+    /// Maximum number of open connections per IPv4 address or IPv6 /64.
     pub connections_per_address_max: u32,
     /// Age at which the keys between the nodes and the Edge are replaced.
     pub renew_every_seconds: u32,
-    /// When those keys were made. Set by the cluster.
+    /// When the keys were last generated. Set by the cluster.
     pub renewed_at_ms: u64,
     /// SHA-256 of the Edge's certificate. Set by the cluster.
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -81,7 +81,7 @@ impl EdgeSettings {
         !is_in(&self.banned) && (self.allowed.is_empty() || is_in(&self.allowed))
     }
 
-    /// The first wrong field, with its name.
+    /// Validates the settings. An error names the first invalid field.
     pub fn check(&self) -> Result<(), (&'static str, Mismatch)> {
         let wrong = |field, message: &str, fix: &str| Err((field, Mismatch::new(message.to_owned(), fix.to_owned())));
         if !(1..=PORTS_MAX).contains(&self.ports.len()) || self.ports.iter().any(|port| port.port == 0) {
@@ -89,10 +89,10 @@ impl EdgeSettings {
         }
         let mut numbers = std::collections::BTreeSet::new();
         if !self.ports.iter().all(|port| numbers.insert(port.port)) {
-            return wrong("ports", "a port can have only one service", "name each port once");
+            return wrong("ports", "a port can have only one service", "list each port once");
         }
         if self.allowed.len() + self.banned.len() > NETWORKS_MAX {
-            let message = format!("an Edge can have {NETWORKS_MAX} allowed and banned networks");
+            let message = format!("an Edge can have at most {NETWORKS_MAX} allowed and banned networks in total");
             return wrong("banned", &message, "combine addresses into networks");
         }
         if self.connections_max == 0 || self.connections_per_address_max == 0 {
@@ -150,13 +150,13 @@ impl fmt::Display for EdgePort {
     }
 }
 
-/// `443=https`
+/// Parses `443=https`.
 impl FromStr for EdgePort {
     type Err = Mismatch;
 
     fn from_str(text: &str) -> Result<Self, Mismatch> {
         let wrong =
-            || Mismatch::new(format!("\"{text}\" is no port of an Edge"), "write something like 443=https or 22=sftp");
+            || Mismatch::new(format!("\"{text}\" is not a valid Edge port"), "write something like 443=https or 22=sftp");
         let (port, service) = text.split_once('=').ok_or_else(wrong)?;
         let port = port.trim().parse().ok().filter(|port| *port > 0).ok_or_else(wrong)?;
         let service = match service.trim().to_ascii_lowercase().as_str() {
@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ports_are_read_as_they_are_shown() {
+    fn ports_round_trip() {
         for text in ["443=https", "22=sftp"] {
             assert_eq!(text.parse::<EdgePort>().unwrap().to_string(), text);
         }

@@ -1,4 +1,4 @@
-//! Names of hosts, their ports and the URLs of their admin servers and gateways, checked as text. Nothing is resolved.
+//! Syntax checks for host names, ports, and the URLs of admin servers and gateways. No names are resolved.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv6Addr};
@@ -6,11 +6,11 @@ use std::str::FromStr;
 
 use crate::Mismatch;
 
-/// The longest host name (RFC 1035) and its longest label.
+/// The maximum lengths of a host name and of a label (RFC 1035).
 const HOST_LENGTH_MAX: usize = 253;
 const LABEL_LENGTH_MAX: usize = 63;
 
-/// Where another host reaches a port of ours: `node-1.example.org:44431`, `10.0.0.1:44431`, `[2001:db8::1]:44431`.
+/// The address at which other hosts reach one of this node's ports: `node-1.example.org:44431`, `10.0.0.1:44431`, `[2001:db8::1]:44431`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct HostPort {
     /// A host name or an IP address, without brackets.
@@ -52,7 +52,7 @@ impl FromStr for HostPort {
     }
 }
 
-/// A host as it stands in a URL: an IPv6 address in brackets.
+/// Formats a host for use in a URL, with brackets around an IPv6 address.
 pub(crate) fn bracketed(host: &str) -> String {
     if host.parse::<Ipv6Addr>().is_ok() { format!("[{host}]") } else { host.to_owned() }
 }
@@ -71,10 +71,10 @@ pub fn check_host(host: &str) -> Result<(), Mismatch> {
         return Ok(());
     }
     if host.is_empty() || host.len() > HOST_LENGTH_MAX {
-        return Err(Mismatch::new(format!("a host name has 1 to {HOST_LENGTH_MAX} characters"), MEND));
+        return Err(Mismatch::new(format!("a host name must have 1 to {HOST_LENGTH_MAX} characters"), MEND));
     }
     let labels: Vec<&str> = host.strip_suffix('.').unwrap_or(host).split('.').collect();
-    // A name of digits and dots only is a mistyped address (RFC 3696, section 2).
+    // A name that consists only of digits and dots is a mistyped IP address (RFC 3696, section 2).
     let numeric = labels.last().is_some_and(|label| label.bytes().all(|byte| byte.is_ascii_digit()));
     if numeric || !labels.iter().all(|label| is_label(label)) {
         return Err(Mismatch::new(format!("\"{host}\" is neither a host name nor an IP address"), MEND));
@@ -90,7 +90,7 @@ fn is_label(label: &str) -> bool {
         && !label.ends_with('-')
 }
 
-/// Checks `https://host[:port]` and returns it without a trailing slash; anything behind the port is refused.
+/// Checks `https://host[:port]` and returns it without a trailing slash. Anything after the port is rejected.
 pub fn check_https_url(text: &str) -> Result<String, Mismatch> {
     const MEND: &str = "write https://, a host and a port, such as https://node-1.example.org:8444";
     let trimmed = text.strip_suffix('/').unwrap_or(text);
@@ -98,7 +98,7 @@ pub fn check_https_url(text: &str) -> Result<String, Mismatch> {
         return Err(Mismatch::new(format!("\"{text}\" does not start with https://"), MEND));
     };
     if authority.contains(['/', '?', '#', '@']) {
-        return Err(Mismatch::new(format!("\"{text}\" has more than a host and a port"), MEND));
+        return Err(Mismatch::new(format!("\"{text}\" must contain only a host and a port"), MEND));
     }
     check_authority(authority, 443).map_err(|mismatch| Mismatch::new(mismatch.message, MEND))?;
     Ok(trimmed.to_owned())
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn bad_hosts_with_ports_say_what_is_wrong() {
+    fn errors_explain_why_a_host_or_port_is_invalid() {
         let cases = [
             ("node-1", "has no port"),
             ("node-1:", "is not a port"),
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn urls_are_https_with_a_host_only() {
+    fn urls_must_use_https_and_have_no_path() {
         for (text, expected) in [
             ("https://node-1:8444", "https://node-1:8444"),
             ("https://node-1:8444/", "https://node-1:8444"),

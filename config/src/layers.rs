@@ -1,7 +1,7 @@
-//! Defaults, then the file, then the environment, laid over one another; the result is one text per dotted key.
+//! Merges the defaults, the file and the environment, in that order, into one string per dotted key.
 //!
-//! Values stay texts here: what a key's value must look like is known one module up, and a number in TOML and the same
-//! number in an environment variable should be told apart by nobody.
+//! Values remain strings here. The calling module knows each key's type, and a number must be treated the same whether it comes from TOML
+//! or from an environment variable.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -14,17 +14,17 @@ use crate::toml_text::{TomlProblem, parse_toml, typed};
 
 const PREFIX: &str = "FLOTILLA_";
 const SEPARATOR: &str = "__";
-/// Variables that the program reads elsewhere, or sets for itself when it starts again.
+/// Variables that the program reads elsewhere, or sets when it restarts itself.
 const COMMAND_LINE_VARIABLES: [&str; 3] = ["FLOTILLA_PROFILE", "FLOTILLA_PROFILES", "FLOTILLA_STARTED_AGAIN"];
 
-/// One text per key, and what was wrong on the way.
+/// One string per key, and the problems found while merging.
 #[derive(Debug, Default)]
 pub(crate) struct Layers {
     pub(crate) texts: BTreeMap<String, String>,
     pub(crate) problems: Vec<Problem>,
 }
 
-/// `file_name` only serves messages.
+/// `file_name` is only used in error messages.
 pub(crate) fn merge(
     file_text: &str,
     file_name: &str,
@@ -56,7 +56,7 @@ fn collect(file_text: &str, variables: HashMap<String, String>) -> Result<HashMa
     builder.add_source(File::from_str(file_text, FileFormat::Toml)).add_source(environment).build()?.collect()
 }
 
-/// Keeps the variables that name a key; a slip in a name would otherwise be ignored in silence.
+/// Keeps the variables that name a key, and reports misspelt ones, which would otherwise be silently ignored.
 fn known_variables(
     environment: impl IntoIterator<Item = (String, String)>,
     problems: &mut Vec<Problem>,
@@ -72,7 +72,7 @@ fn known_variables(
                     Some(near) => format!("did you mean {}? otherwise unset it", node_keys::environment_name(near)),
                     None => "unset it".to_owned(),
                 };
-                problems.push(Problem::new(name, "this environment variable names no key of the node file", mend));
+                problems.push(Problem::new(name, "this environment variable does not match any key in the node file", mend));
             }
             Meaning::Unknown | Meaning::Other => {}
         }
@@ -83,9 +83,9 @@ fn known_variables(
 /// The node's classification of an environment variable.
 enum Meaning {
     Key,
-    /// Meant for a key, and for this one if one is near.
+    /// A misspelt key. Holds the closest key, if one is similar.
     Slip(Option<&'static str>),
-    /// One with our prefix that is like no key. Container platforms make such ones for each service: `FLOTILLA_SERVICE_HOST`.
+    /// Has our prefix, but resembles no key. Container platforms set such variables for each service, for example `FLOTILLA_SERVICE_HOST`.
     Unknown,
     Other,
 }
@@ -103,14 +103,14 @@ fn meaning_of(name: &str) -> Meaning {
             Meaning::Slip(problem::nearest(&key, names()))
         };
     }
-    // With one underscore where two belong.
+    // First check for a single underscore in place of a double one.
     match names().find(|name| name.replace('.', "_") == key).or_else(|| problem::nearest(&key, names())) {
         Some(near) => Meaning::Slip(Some(near)),
         None => Meaning::Unknown,
     }
 }
 
-/// Variables that look like ours and mean nothing.
+/// The variables that have our prefix but are not recognised.
 pub(crate) fn unknown_variables(names: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut unknown: Vec<String> =
         names.into_iter().filter(|name| matches!(meaning_of(name), Meaning::Unknown)).collect();
@@ -127,7 +127,7 @@ fn flatten(prefix: &str, tree: HashMap<String, Value>, layers: &mut Layers) {
             }
             _ if node_keys::find(&key).is_none() => layers.problems.push(unknown(&key)),
             ValueKind::Table(_) | ValueKind::Array(_) | ValueKind::Nil => {
-                layers.problems.push(Problem::new(key, "one value is expected here", "write a text or a number"));
+                layers.problems.push(Problem::new(key, "a single value is expected here", "write a string or a number"));
             }
             scalar => {
                 layers.texts.insert(key, scalar.to_string());

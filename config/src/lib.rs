@@ -1,19 +1,18 @@
 //! Configuration: the settings that a node reads at start, and the cluster parameters that can change at run time.
 //!
-//! Three texts that people write and read: the node file (TOML, one node, read once at start), the `servers` file (the
-//! order of promotion, in the reference product's format) and the parameter catalogue (what may be set, live, for the
-//! whole cluster or one node). This crate parses, checks and renders them, and reads what people write anywhere else: text in any usual
-//! encoding, sizes and times with their units. It opens no port and knows no other crate.
+//! This crate parses, validates and renders the node file (TOML, read once at startup), the `servers` file (the promotion order, in the
+//! reference product's format) and the parameters (set at run time, for the whole cluster or one node). It also parses other user input:
+//! text in any common encoding, and sizes and durations with units. It opens no ports and depends on no other Flotilla crate.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `node_config`, `node_keys`, `layers`, `node_file` | the node file: typed values, its keys, defaults and environment, writing it |
-//! | `telemetry_settings`, `host` | checks of its values |
+//! | `node_config`, `node_keys`, `layers`, `node_file` | the node file: typed values, keys, defaults and environment, rendering |
+//! | `telemetry_settings`, `host` | validation of the node file's values |
 //! | `servers` | the `servers` file |
 //! | `parameters` | the catalogue of the cluster's parameters |
 //! | `directory`, `edge`, `services` | settings of integrations |
-//! | `text`, `toml_text`, `duration`, `size`, `quantity` | text, times and sizes as people write them |
-//! | `problem` | reports of mistakes |
+//! | `text`, `toml_text`, `duration`, `size`, `quantity` | user-supplied text, durations and sizes |
+//! | `problem` | error reports |
 
 mod directory;
 mod duration;

@@ -1,4 +1,4 @@
-//! The configuration of one node, typed and checked as a whole before anything is opened.
+//! A node's typed configuration. It is validated in full before any file or port is opened.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::ops::RangeInclusive;
@@ -17,7 +17,7 @@ use crate::telemetry_settings::{
 };
 use crate::text;
 
-/// A node file is a screenful; anything near this is something else.
+/// Far larger than any real node file.
 const FILE_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(Debug, Clone, PartialEq)]
@@ -36,11 +36,11 @@ pub struct NodeConfig {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeSection {
     pub name: String,
-    /// Absolute when the path of the file was.
+    /// Absolute if the path of the node file is.
     pub data_dir: PathBuf,
-    /// Where the programs of command steps are. Absolute when the path of the file was.
+    /// The folder with the programs for command steps. Absolute if the path of the node file is.
     pub commands_dir: Option<PathBuf>,
-    /// The folder below which `file://` sites may lie.
+    /// The folder that contains all `file://` sites.
     pub sites_dir: Option<PathBuf>,
 }
 
@@ -62,19 +62,19 @@ pub struct GatewaySection {
     pub listen: SocketAddr,
     /// `https://host:port`, no trailing slash.
     pub url: String,
-    /// For the challenge http-01 of public CAs, over plain HTTP.
+    /// The plain HTTP listener for the HTTP-01 challenges of public CAs.
     pub acme_listen: Option<SocketAddr>,
     /// Load balancers whose connections begin with the PROXY protocol.
     pub proxy_protocol: Vec<IpNet>,
-    /// Proxies whose `X-Forwarded-For` is believed.
+    /// Proxies whose `X-Forwarded-For` header is trusted.
     pub forwarded_for: Vec<IpNet>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SftpSection {
-    /// `None`: there is no port for it.
+    /// `None` if SFTP is off.
     pub listen: Option<SocketAddr>,
-    /// The node file names this port or the legacy one. Otherwise a node runs without it if another program has it.
+    /// Whether the node file sets this port or the legacy port. If it does not and the port is in use, the node runs without SFTP.
     pub is_named: bool,
     /// Load balancers whose connections begin with the PROXY protocol.
     pub proxy_protocol: Vec<IpNet>,
@@ -84,31 +84,31 @@ pub struct SftpSection {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FtpsSection {
-    /// Connections begin in the clear, and go on with TLS. `None`: there is no FTPS.
+    /// The listener for explicit TLS, where connections start in plain text. `None` if FTPS is off.
     pub listen: Option<SocketAddr>,
-    /// Connections begin with TLS.
+    /// The listener for implicit TLS.
     pub implicit_listen: Option<SocketAddr>,
-    /// Ports of data connections; `None`: any.
+    /// The ports for data connections; `None` allows any port.
     pub passive_ports: Option<RangeInclusive<u16>>,
-    /// The address that clients are told for data connections.
+    /// The address that is advertised to clients for data connections.
     pub public_address: Option<Ipv4Addr>,
     /// Load balancers whose connections begin with the PROXY protocol.
     pub proxy_protocol: Vec<IpNet>,
 }
 
-/// The port on which partners find SFTP if nothing else is set.
+/// The default SFTP port.
 const SFTP_PORT: u16 = 8022;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogSection {
     pub format: LogFormat,
-    /// A level, or levels of single parts, as `tracing`'s filter reads them.
+    /// A global level or per-module levels, in the filter syntax of `tracing`.
     pub level: String,
 }
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct TelemetrySection {
-    /// The base URL of an OTLP receiver, no trailing slash; without it no traces are made.
+    /// The base URL of an OTLP receiver, without a trailing slash. If it is not set, tracing is off.
     pub otlp_endpoint: Option<String>,
     /// From 0 to 1.
     pub sample_ratio: f64,
@@ -124,17 +124,17 @@ pub struct LimitsSection {
 }
 
 impl NodeConfig {
-    /// Reads the file at `path` under the process's environment.
+    /// Reads the file at `path` and applies the process's environment variables.
     pub fn load(path: &Path) -> Result<Self, ConfigError> {
         Self::load_with(path, environment())
     }
 
-    /// Variables of the process's environment that begin with `FLOTILLA_` and mean nothing to a node.
+    /// The environment variables that begin with `FLOTILLA_` but that a node does not recognise.
     pub fn unknown_variables() -> Vec<String> {
         layers::unknown_variables(environment().map(|(name, _)| name))
     }
 
-    /// Reads the file at `path` under the given environment.
+    /// Reads the file at `path` and applies the given environment variables.
     pub fn load_with(
         path: &Path,
         environment: impl IntoIterator<Item = (String, String)>,
@@ -144,7 +144,7 @@ impl NodeConfig {
         Self::parse(&text, &path.display().to_string(), folder, environment)
     }
 
-    /// `file_name` serves messages only; a relative `node.data_dir` starts at `folder`.
+    /// `file_name` is only used in error messages. A relative `node.data_dir` is resolved against `folder`.
     pub fn parse(
         text: &str,
         file_name: &str,
@@ -152,7 +152,7 @@ impl NodeConfig {
         environment: impl IntoIterator<Item = (String, String)>,
     ) -> Result<Self, ConfigError> {
         let mut reader = Reader(layers::merge(text, file_name, environment));
-        // A file that could not be read at all would only add its missing keys to the one real problem.
+        // If the file could not be read at all, reporting its missing keys would only obscure the real problem.
         let unreadable = reader.0.texts.is_empty();
         if unreadable {
             return Err(ConfigError { problems: reader.0.problems });
@@ -170,26 +170,26 @@ fn environment() -> impl Iterator<Item = (String, String)> {
     std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
 }
 
-/// A file that is there and cannot be used is mended, not replaced.
+/// If the file exists but is unusable, the error suggests fixing it rather than creating a new one.
 fn read_file(path: &Path) -> Result<String, Problem> {
     let name = || path.display().to_string();
     let unreadable = |error: std::io::Error| {
         Problem::new(
             name(),
             format!("the file cannot be read: {error}"),
-            "name the right file with --config, or make one with flotilla init or flotilla join",
+            "pass the correct file with --config, or create one with flotilla init or flotilla join",
         )
     };
     let metadata = std::fs::metadata(path).map_err(unreadable)?;
     if metadata.len() > FILE_BYTES_MAX {
         let message = format!("the file is larger than {FILE_BYTES_MAX} bytes");
-        return Err(Problem::new(name(), message, "name the right file with --config"));
+        return Err(Problem::new(name(), message, "pass the correct file with --config"));
     }
     let bytes = std::fs::read(path).map_err(unreadable)?;
-    text::decode(&bytes).map_err(|error| Problem::new(name(), error.to_string(), "a node file is text in UTF-8"))
+    text::decode(&bytes).map_err(|error| Problem::new(name(), error.to_string(), "a node file must be UTF-8 text"))
 }
 
-/// Reads texts into types and goes on after a problem, so that all of them are found.
+/// Parses strings into typed values. It continues after a problem, so that all problems are reported.
 struct Reader(Layers);
 
 impl Reader {
@@ -263,11 +263,11 @@ impl Reader {
         let legacy_listen = self.read(SFTP_LEGACY_LISTEN, parse_socket_or_off).flatten();
         let legacy_until = self.read(SFTP_LEGACY_UNTIL, parse_date);
         if legacy_listen.is_some() && legacy_until.is_none() && !self.has_problem(SFTP_LEGACY_UNTIL) {
-            let message = "the port for weak algorithms has no last day";
-            self.0.problems.push(Problem::new(SFTP_LEGACY_UNTIL, message, "write it like 2027-12-31"));
+            let message = "the port for weak algorithms has no end date";
+            self.0.problems.push(Problem::new(SFTP_LEGACY_UNTIL, message, "write a date such as 2027-12-31"));
         }
         if legacy_listen.is_some() && named == Some(None) {
-            self.0.problems.push(Problem::new(SFTP_LEGACY_LISTEN, "SFTP is off", "give sftp.listen a port, too"));
+            self.0.problems.push(Problem::new(SFTP_LEGACY_LISTEN, "SFTP is off", "set a port in sftp.listen as well"));
         }
         SftpSection {
             listen: named.unwrap_or(gateway_listen.map(|address| SocketAddr::new(address.ip(), SFTP_PORT))),
@@ -301,7 +301,7 @@ impl Reader {
             if node_keys::find(key).is_some_and(|key| key.absent == Absent::Required) && !self.has_problem(key) {
                 let example = node_keys::find(key).map_or("", |key| key.example);
                 let variable = node_keys::environment_name(key);
-                let mend = format!("write it, such as \"{example}\", in the file or in {variable}");
+                let mend = format!("set a value such as \"{example}\" in the file or in {variable}");
                 self.0.problems.push(Problem::new(key, "a value is missing", mend));
             }
             return derive();
@@ -319,7 +319,7 @@ impl Reader {
         self.0.problems.iter().any(|problem| problem.key == key)
     }
 
-    /// Two listeners cannot share a port, unless their addresses differ and neither means every address.
+    /// Two listeners can share a port only if their addresses differ and neither is a wildcard.
     fn check_ports(&mut self, listeners: &[(&'static str, Option<SocketAddr>)]) {
         for (position, (key, listen)) in listeners.iter().enumerate() {
             for (earlier_key, earlier) in &listeners[..position] {
@@ -327,14 +327,14 @@ impl Reader {
                 let overlap =
                     listen.ip() == earlier.ip() || listen.ip().is_unspecified() || earlier.ip().is_unspecified();
                 if overlap && listen.port() == earlier.port() {
-                    let message = format!("port {} is taken by {earlier_key} already", listen.port());
+                    let message = format!("port {} is already used by {earlier_key}", listen.port());
                     self.0.problems.push(Problem::new(*key, message, "give each listener its own port"));
                 }
             }
         }
     }
 
-    /// In the order of the table; what is not in it (the file, a stray key) comes first.
+    /// Sorts the problems in the order of the key table. Problems with the file itself or with unknown keys come first.
     fn into_sorted_problems(self) -> Vec<Problem> {
         let mut problems = self.0.problems;
         problems.sort_by_key(|problem| KEYS.iter().position(|key| key.name == problem.key));
@@ -355,7 +355,7 @@ fn parse_socket(text: &str) -> Result<SocketAddr, Mismatch> {
         .parse::<SocketAddr>()
         .map_err(|_| Mismatch::new(format!("\"{text}\" is not an IP address with a port"), MEND))?;
     if address.port() == 0 {
-        return Err(Mismatch::new("port 0 is a different port at each start, so nobody could find it", MEND));
+        return Err(Mismatch::new("port 0 would select a different port at each start, so clients could not find it", MEND));
     }
     Ok(address)
 }
@@ -364,9 +364,9 @@ fn parse_socket_or_off(text: &str) -> Result<Option<SocketAddr>, Mismatch> {
     if text.trim().eq_ignore_ascii_case("off") { Ok(None) } else { parse_socket(text).map(Some) }
 }
 
-/// Such as `50000-50100`.
+/// Parses a range such as `50000-50100`.
 fn parse_ports(text: &str) -> Result<RangeInclusive<u16>, Mismatch> {
-    let wrong = || Mismatch::new(format!("\"{text}\" is no range of ports"), "write it like 50000-50100");
+    let wrong = || Mismatch::new(format!("\"{text}\" is not a port range"), "write a range such as 50000-50100");
     let (first, last) = text.split_once(['-', ':']).ok_or_else(wrong)?;
     let port = |text: &str| text.trim().parse::<u16>().ok().filter(|port| *port > 0).ok_or_else(wrong);
     let ports = port(first)?..=port(last)?;
@@ -374,15 +374,15 @@ fn parse_ports(text: &str) -> Result<RangeInclusive<u16>, Mismatch> {
 }
 
 fn parse_date(text: &str) -> Result<Date, Mismatch> {
-    text.trim().parse().map_err(|_| Mismatch::new(format!("\"{text}\" is not a date"), "write it like 2027-12-31"))
+    text.trim().parse().map_err(|_| Mismatch::new(format!("\"{text}\" is not a date"), "write a date such as 2027-12-31"))
 }
 
 fn parse_ipv4(text: &str) -> Result<Ipv4Addr, Mismatch> {
-    let wrong = || Mismatch::new(format!("\"{text}\" is not an IPv4 address"), "write it like 192.0.2.7");
+    let wrong = || Mismatch::new(format!("\"{text}\" is not an IPv4 address"), "write an address such as 192.0.2.7");
     text.trim().parse().map_err(|_| wrong())
 }
 
-/// Separated by spaces or commas; a single address is a network of one.
+/// Parses networks separated by spaces or commas. A single address counts as a network.
 fn parse_networks(text: &str) -> Result<Vec<IpNet>, Mismatch> {
     let words = text.split([' ', ',']).filter(|word| !word.is_empty());
     let parse = |word: &str| {

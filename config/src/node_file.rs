@@ -1,8 +1,8 @@
-//! Writes a node file that explains itself: every key with its help, set ones in force, the others as comments.
+//! Writes a self-documenting node file. Every key appears with its help text, and keys that are not set are commented out.
 
 use crate::node_keys::{Absent, KEYS, Key};
 
-/// The values that `init` and `join` know; everything else is rendered as a comment with its default.
+/// The values that `init` and `join` set. All other keys are rendered as comments with their defaults.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct NodeFile {
     values: Vec<(&'static str, String)>,
@@ -55,7 +55,7 @@ impl NodeFile {
         self
     }
 
-    /// The text of the file. It is not checked here; [`crate::NodeConfig::parse`] does that.
+    /// Renders the file without validating it; [`crate::NodeConfig::parse`] does that.
     pub fn render(&self) -> String {
         let mut text = String::from(
             "# Flotilla: the configuration of one node. A line that starts with # shows a default.\n\

@@ -1,15 +1,15 @@
-//! The keys of the node file: the one table that parsing, the environment, the renderer and the reference manual share.
+//! The table of node file keys, shared by the parser, the environment lookup, the renderer and the reference manual.
 
-/// A key without a value in any layer takes this.
+/// The behaviour of a key that is not set in any layer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Absent {
-    /// There must be one.
+    /// The key must be set.
     Required,
-    /// This text is read as if it stood in the file.
+    /// This default is parsed as if it were in the file.
     Default(&'static str),
-    /// Worked out from other keys, in the way described.
+    /// The value is derived from other keys, as the text describes.
     Derived(&'static str),
-    /// There is none, which means what is described.
+    /// The key stays unset; the text describes the effect.
     Unset(&'static str),
 }
 
@@ -18,7 +18,7 @@ pub(crate) struct Key {
     /// `section.key`; in the environment `FLOTILLA_SECTION__KEY`.
     pub(crate) name: &'static str,
     pub(crate) absent: Absent,
-    /// An example for the mend and for the rendered file.
+    /// An example value for error hints and for the rendered file.
     pub(crate) example: &'static str,
     pub(crate) help: &'static str,
     /// Written without quotes in TOML.
@@ -65,55 +65,55 @@ pub(crate) const LIMITS_ADMIN_CONNECTIONS: &str = "limits.admin_connections_max"
 pub(crate) const LIMITS_CLUSTER_CONNECTIONS: &str = "limits.cluster_connections_max";
 pub(crate) const LIMITS_PASSWORD_CHECKS: &str = "limits.password_checks_max";
 
-/// In the order of the rendered file; the keys of a section stand together.
+/// In the order of the rendered file, grouped by section.
 pub(crate) const KEYS: &[Key] = &[
     text(
         NODE_NAME,
         Absent::Required,
         "node-1.example.org",
-        "The host name or IP address by which the other nodes and the partners reach this node.",
+        "The host name or IP address at which other nodes and partners reach this node.",
     ),
     text(
         NODE_DATA_DIR,
         Absent::Default("data"),
         "/var/lib/flotilla",
-        "Log, state, files, keys and certificates. A relative path starts at the folder of this file.",
+        "The folder for the log, state, files, keys and certificates. A relative path is resolved against this file's folder.",
     ),
     text(
         NODE_COMMANDS_DIR,
         Absent::Unset("this node runs no commands"),
         "/etc/flotilla/commands",
-        "The programs that command steps of routes may run here. Only who may run anything as this node should write there.",
+        "The folder of programs that routes' command steps may run. Anyone who can write to it can run any code as this node.",
     ),
     text(
         NODE_SITES_DIR,
         Absent::Unset("this node uses no local folders as sites"),
         "/mnt/exchange",
-        "The folder below which file:// sites may lie. Every node must see the same files there.",
+        "The folder that contains all file:// sites. Every node must see the same files there.",
     ),
     text(
         CLUSTER_LISTEN,
         Absent::Default("0.0.0.0:44431"),
         "0.0.0.0:44431",
-        "Where the other nodes connect to (mutual TLS).",
+        "The listen address for connections from other nodes (mutual TLS).",
     ),
     text(
         CLUSTER_ADVERTISE,
         Absent::Derived("node.name with the port of cluster.listen"),
         "node-1.example.org:44431",
-        "The address that the other nodes dial, when it differs.",
+        "The address that other nodes connect to, if it differs from the default.",
     ),
     text(
         ADMIN_LISTEN,
         Absent::Default("0.0.0.0:8444"),
         "0.0.0.0:8444",
-        "Administration: REST under /api/v2.0/, /livez, /readyz and /metrics (HTTPS).",
+        "The listen address for administration (HTTPS): REST under /api/v2.0/, /livez, /readyz and /metrics.",
     ),
     text(
         ADMIN_URL,
         Absent::Derived("node.name with the port of admin.listen"),
         "https://node-1.example.org:8444",
-        "The URL that operators and other nodes use, when it differs.",
+        "The URL that operators and other nodes use, if it differs from the default.",
     ),
     text(
         GATEWAY_LISTEN,
@@ -125,37 +125,37 @@ pub(crate) const KEYS: &[Key] = &[
         GATEWAY_URL,
         Absent::Derived("node.name with the port of gateway.listen"),
         "https://files.example.org:8443",
-        "The URL that partners use, when it differs.",
+        "The URL that partners use, if it differs from the default.",
     ),
     text(
         GATEWAY_ACME_LISTEN,
-        Absent::Unset("nothing is answered over plain HTTP"),
+        Absent::Unset("nothing is served over plain HTTP"),
         "0.0.0.0:80",
-        "Where a public CA finds the answers to its challenge http-01 (plain HTTP). CAs call port 80.",
+        "The listen address for the HTTP-01 challenges of public CAs (plain HTTP). CAs connect to port 80.",
     ),
     text(
         GATEWAY_PROXY_PROTOCOL,
         Absent::Unset("no connection begins with the PROXY protocol"),
         "10.0.0.0/8 192.0.2.7",
-        "Load balancers that begin each connection with the PROXY protocol, version 1 or 2: addresses and networks.",
+        "Addresses and networks of load balancers that begin each connection with the PROXY protocol, version 1 or 2.",
     ),
     text(
         GATEWAY_FORWARDED_FOR,
-        Absent::Unset("the header counts from nowhere"),
+        Absent::Unset("the header is ignored"),
         "10.0.0.0/8 192.0.2.7",
-        "Proxies whose header X-Forwarded-For names the client: addresses and networks.",
+        "Addresses and networks of proxies whose X-Forwarded-For header is trusted to identify the client.",
     ),
     text(
         SFTP_LISTEN,
         Absent::Derived("the address of gateway.listen with port 8022, if that port is free"),
         "0.0.0.0:8022",
-        "Where partners upload and download files by SFTP; \"off\" opens no port for it.",
+        "Where partners upload and download files over SFTP; \"off\" disables SFTP.",
     ),
     text(
         SFTP_PROXY_PROTOCOL,
         Absent::Unset("no connection begins with the PROXY protocol"),
         "10.0.0.0/8 192.0.2.7",
-        "Load balancers that begin each connection to the SFTP port with the PROXY protocol: addresses and networks.",
+        "Addresses and networks of load balancers that begin each SFTP connection with the PROXY protocol.",
     ),
     text(
         SFTP_LEGACY_LISTEN,
@@ -165,13 +165,13 @@ pub(crate) const KEYS: &[Key] = &[
     ),
     text(
         SFTP_LEGACY_UNTIL,
-        Absent::Unset("only without sftp.legacy_listen"),
+        Absent::Unset("not set; required with sftp.legacy_listen"),
         "2027-12-31",
         "The last day, in UTC, on which sftp.legacy_listen accepts connections.",
     ),
     text(
         FTPS_LISTEN,
-        Absent::Unset("there is no FTPS on this node"),
+        Absent::Unset("FTPS is off on this node"),
         "0.0.0.0:8021",
         "Where partners upload and download files by FTP over explicit TLS.",
     ),
@@ -179,13 +179,13 @@ pub(crate) const KEYS: &[Key] = &[
         FTPS_IMPLICIT_LISTEN,
         Absent::Unset("no port for implicit TLS"),
         "0.0.0.0:990",
-        "The same for clients that begin with TLS. Needs ftps.listen.",
+        "The listen address for FTP over implicit TLS. Needs ftps.listen.",
     ),
     text(
         FTPS_PASSIVE_PORTS,
         Absent::Unset("any free port"),
         "50000-50100",
-        "Ports for the data connections of FTPS. Open them in the firewall.",
+        "The port range for FTPS data connections. Open these ports in the firewall.",
     ),
     text(
         FTPS_PUBLIC_ADDRESS,
@@ -197,39 +197,39 @@ pub(crate) const KEYS: &[Key] = &[
         FTPS_PROXY_PROTOCOL,
         Absent::Unset("no connection begins with the PROXY protocol"),
         "10.0.0.0/8 192.0.2.7",
-        "Load balancers that begin each connection to the FTPS ports with the PROXY protocol: addresses and networks.",
+        "Addresses and networks of load balancers that begin each FTPS connection with the PROXY protocol.",
     ),
-    text(LOG_FORMAT, Absent::Default("text"), "json", "text (for people) or json (one document a line)."),
+    text(LOG_FORMAT, Absent::Default("text"), "json", "text (human-readable) or json (one document per line)."),
     text(
         LOG_LEVEL,
         Absent::Default("info"),
         "info,flotilla_mesh=debug",
-        "off, error, warn, info, debug or trace; also for one part only, as in info,flotilla_mesh=debug.",
+        "off, error, warn, info, debug or trace. Levels can also be set per module, as in info,flotilla_mesh=debug.",
     ),
     text(
         TELEMETRY_OTLP_ENDPOINT,
-        Absent::Unset("no traces are made"),
+        Absent::Unset("tracing is off"),
         "http://127.0.0.1:4318",
-        "Where traces go: the base URL of an OTLP receiver (HTTP, protobuf); /v1/traces is added.",
+        "The base URL of the OTLP receiver for traces (HTTP, protobuf); /v1/traces is appended.",
     ),
-    number(TELEMETRY_SAMPLE_RATIO, "1.0", "The share of files that are traced, from 0 to 1; the same on all nodes."),
+    number(TELEMETRY_SAMPLE_RATIO, "1.0", "The fraction of files that are traced, from 0 to 1. Use the same value on all nodes."),
     text(
         TELEMETRY_SERVICE_NAME,
         Absent::Default("flotilla"),
         "flotilla-east",
-        "The name of this service in traces; the same on all nodes.",
+        "The service name in traces. Use the same value on all nodes.",
     ),
-    number(LIMITS_GATEWAY_CONNECTIONS, "4096", "Connections of partners at once; further ones are closed at once."),
-    number(LIMITS_ADMIN_CONNECTIONS, "512", "Connections to the admin port at once."),
+    number(LIMITS_GATEWAY_CONNECTIONS, "4096", "Maximum concurrent partner connections; further connections are closed immediately."),
+    number(LIMITS_ADMIN_CONNECTIONS, "512", "Maximum concurrent connections to the admin port."),
     number(
         LIMITS_CLUSTER_CONNECTIONS,
         "16384",
-        "Connections from other nodes at once, those in their handshake included. Each copy of an upload under way takes one.",
+        "Maximum concurrent connections from other nodes, including handshakes. Each copy of a running upload uses one.",
     ),
     number(
         LIMITS_PASSWORD_CHECKS,
         "128",
-        "Callers that wait for a password check; further ones are told to try again.",
+        "Maximum number of logins waiting for a password check; further clients are asked to retry.",
     ),
 ];
 
@@ -237,7 +237,7 @@ pub(crate) fn find(name: &str) -> Option<&'static Key> {
     KEYS.iter().find(|key| key.name == name)
 }
 
-/// `cluster.listen` is `FLOTILLA_CLUSTER__LISTEN`.
+/// The environment variable for a key: `cluster.listen` becomes `FLOTILLA_CLUSTER__LISTEN`.
 pub(crate) fn environment_name(key: &str) -> String {
     format!("FLOTILLA_{}", key.replace('.', "__").to_uppercase())
 }

@@ -1,8 +1,8 @@
-//! Reports all mistakes of a configuration together, each with its place, its cause and a correction.
+//! Reports all mistakes in a configuration together, each with its location, its cause and a suggested fix.
 
 use std::fmt;
 
-/// Why one text is not a value of the kind that was asked for.
+/// Why a text is not a valid value of the expected type.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mismatch {
     pub message: String,
@@ -41,7 +41,7 @@ impl fmt::Display for Problem {
     }
 }
 
-/// Every mistake of a configuration, in the order of the keys.
+/// All mistakes in a configuration, in key order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConfigError {
     pub problems: Vec<Problem>,
@@ -83,7 +83,7 @@ fn rank(name: &str, (similarity, candidate): &(f64, &str)) -> f64 {
     similarity + same as f64 / name.len().max(begins.len()).max(1) as f64
 }
 
-/// The last part of a dotted name alone counts too: people remember `maxThreads`, not the whole path.
+/// Also compares the last part of a dotted name, because people remember `maxThreads` rather than the whole path.
 fn similarity(name: &str, candidate: &str) -> f64 {
     let whole = strsim::normalized_damerau_levenshtein(name, candidate);
     match candidate.rsplit_once('.') {
@@ -97,7 +97,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn slips_find_their_name_and_strangers_find_none() {
+    fn typos_get_a_suggestion_but_unrelated_names_do_not() {
         let known = [
             "Cluster.mode",
             "EventQueue.maxBytes",

@@ -1,4 +1,4 @@
-//! Sizes and times in settings. They keep the text that was typed, so that an export shows `10GB` again.
+//! Sizes and durations in settings. They keep the original text, so that `10GB` is exported as `10GB`.
 
 use std::fmt;
 use std::str::FromStr;
@@ -15,7 +15,7 @@ use crate::{Mismatch, has_months, parse_duration, parse_size};
 #[serde(try_from = "String")]
 pub struct Size(String);
 
-/// A time with its unit, such as `90s`, `2m`, `7d` or `3 months`.
+/// A duration with its unit, such as `90s`, `2m`, `7d` or `3 months`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(try_from = "String")]
 pub struct TimeSpan(String);
@@ -39,7 +39,8 @@ impl TimeSpan {
         has_months(&self.0)
     }
 
-    /// The time that lies this long before `now_ms`, or 0. Months and years follow the calendar, so that no file is deleted days too early.
+    /// Subtracts this duration from `now_ms`, saturating at 0. Months and years follow the calendar, so that no file is deleted days too
+    /// early.
     pub fn before_ms(&self, now_ms: u64) -> u64 {
         before_ms(&self.0, now_ms).unwrap_or(0)
     }

@@ -1,7 +1,8 @@
-//! The `servers` file: one line a server, `<host> TAB <admin URL>`, the primary first, then the order of promotion.
+//! The `servers` file: one `<host> TAB <admin URL>` line per server. The primary comes first, followed by the other servers in promotion
+//! order.
 //!
-//! The format is the reference product's, so that its files can be brought along. Blank lines, lines that start with `#`,
-//! CRLF and a byte order mark are accepted; spaces instead of the TAB too, since editors put them there.
+//! The format is the same as the reference product's, so that its files can be reused. Blank lines, lines that start with `#`, CRLF and a
+//! byte order mark are accepted. So are spaces in place of the TAB, because editors often insert them.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -9,7 +10,7 @@ use std::fmt;
 use crate::host::{check_host, check_https_url};
 use crate::problem::Mismatch;
 
-/// A list of a few servers; anything near these is another file.
+/// Both limits are far above the size of any real list.
 const FILE_BYTES_MAX: usize = 256 * 1024;
 const SERVERS_MAX: usize = 1000;
 
@@ -23,13 +24,13 @@ pub struct Server {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LineProblem {
-    /// From 1; 0 when the file as a whole is meant.
+    /// The line number, starting at 1; 0 refers to the whole file.
     pub line: usize,
     pub message: String,
     pub mend: String,
 }
 
-/// Every mistake of a `servers` file.
+/// All mistakes in a `servers` file.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ServersError {
     pub problems: Vec<LineProblem>,
@@ -50,10 +51,10 @@ impl fmt::Display for ServersError {
 
 impl std::error::Error for ServersError {}
 
-/// Reads the text of a `servers` file, in order.
+/// Parses a `servers` file, preserving the order of the servers.
 pub fn parse(text: &str) -> Result<Vec<Server>, ServersError> {
     if text.len() > FILE_BYTES_MAX {
-        return Err(whole(format!("the text is longer than {FILE_BYTES_MAX} bytes"), "name the right file"));
+        return Err(whole(format!("the text is longer than {FILE_BYTES_MAX} bytes"), "check that this is the correct file"));
     }
     let mut servers: Vec<Server> = Vec::new();
     let mut problems = Vec::new();
@@ -69,12 +70,12 @@ pub fn parse(text: &str) -> Result<Vec<Server>, ServersError> {
         }
     }
     if servers.len() > SERVERS_MAX {
-        return Err(whole(format!("there are more than {SERVERS_MAX} servers"), "name the right file"));
+        return Err(whole(format!("there are more than {SERVERS_MAX} servers"), "check that this is the correct file"));
     }
     if servers.is_empty() && problems.is_empty() {
         return Err(whole(
             "no server is listed".to_owned(),
-            "write a line for the primary: its host, a TAB, its admin URL",
+            "add a line for the primary: its host, a TAB and its admin URL",
         ));
     }
     if problems.is_empty() { Ok(servers) } else { Err(ServersError { problems }) }
@@ -90,18 +91,18 @@ fn parse_line(line: &str) -> Result<Server, Mismatch> {
     let fields: Vec<&str> = line.split_whitespace().collect();
     let [host, url] = fields.as_slice() else {
         let count = fields.len();
-        return Err(Mismatch::new(format!("a line has 2 fields, this one has {count}"), MEND));
+        return Err(Mismatch::new(format!("expected 2 fields, but this line has {count}"), MEND));
     };
     let host = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host);
     check_host(host)?;
     Ok(Server { host: host.to_owned(), admin_url: check_https_url(url)? })
 }
 
-/// URLs are unique, without regard to case. A host may have several nodes, told apart by their ports.
+/// URLs must be unique, ignoring case. A host may run several nodes on different ports.
 fn check_duplicate(server: Server, line: usize, first_lines: &mut HashMap<String, usize>) -> Result<Server, Mismatch> {
     let first = *first_lines.entry(server.admin_url.to_lowercase()).or_insert(line);
     if first != line {
-        let message = format!("{} stands in line {first} already", server.admin_url);
+        let message = format!("{} already appears on line {first}", server.admin_url);
         return Err(Mismatch::new(message, "remove one of the lines"));
     }
     Ok(server)
@@ -120,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn the_accepted_forms() {
+    fn all_supported_forms_are_parsed() {
         let text = "\u{feff}# cluster of two sites\r\n\r\nnode-1.example.org\thttps://node-1.example.org:8444/\r\n\
                     10.0.0.2   https://10.0.0.2:444\r\n  # spare\r\n2001:db8::1\thttps://[2001:db8::1]:8444\r\n\
                     [2001:db8::2]\thttps://[2001:db8::2]\n10.0.0.2\thttps://10.0.0.2:8454";
@@ -136,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn every_bad_line_is_named() {
+    fn every_invalid_line_is_reported() {
         let text = "a\thttps://a:1\n\nb\nA\thttps://A:1\nd\thttps://A:1\ne\thttp://e:1\nf g\thttps://f:1\n";
         let problems = parse(text).unwrap_err().problems;
         let found: Vec<(usize, &str)> =
@@ -144,17 +145,17 @@ mod tests {
         assert_eq!(
             found,
             vec![
-                (3, "a line has 2 fields, this one has 1"),
-                (4, "https://A:1 stands in line 1 already"),
-                (5, "https://A:1 stands in line 1 already"),
+                (3, "expected 2 fields, but this line has 1"),
+                (4, "https://A:1 already appears on line 1"),
+                (5, "https://A:1 already appears on line 1"),
                 (6, "\"http://e:1\" does not start with https://"),
-                (7, "a line has 2 fields, this one has 3"),
+                (7, "expected 2 fields, but this line has 3"),
             ]
         );
     }
 
     #[test]
-    fn empty_and_endless_files_are_refused_whole() {
+    fn empty_and_oversized_files_are_rejected() {
         for text in ["", "# nothing\n\n"] {
             assert_eq!(parse(text).unwrap_err().problems[0].message, "no server is listed");
         }

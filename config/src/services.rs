@@ -1,4 +1,5 @@
-//! Settings of the services that routes and the tracking feed work with. Addresses, CAs and the secret are fields of every integration.
+//! Settings of the services that routes and the tracking feed use. Addresses, CAs and the secret are common to all integrations, and are
+//! not defined here.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -13,39 +14,41 @@ pub struct SiteSettings {
     pub user: Option<String>,
     /// SFTP: accepted host keys, each as `SHA256:…`, as a public key, or as `@cert-authority` and the public key of a CA.
     pub host_keys: Vec<String>,
-    /// SFTP: older algorithms that are allowed for this site, such as `ssh-rsa`. A refused connection names the value.
+    /// SFTP: older algorithms that are allowed for this site, such as `ssh-rsa`. If a connection is refused, the error names the value to
+    /// add.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub older_algorithms: Vec<String>,
     /// HTTPS and S3: SHA-256 fingerprints of the only certificates that are accepted. Default: any certificate of a trusted CA.
     pub certificates: Vec<String>,
-    /// S3: address of the store. Default: that of Amazon.
+    /// S3: address of the store. Default: Amazon's endpoint.
     pub endpoint: Option<String>,
-    /// S3: default `us-east-1`.
+    /// S3: the region. Default: `us-east-1`.
     pub region: Option<String>,
-    /// S3: server-side encryption that uploads ask for: `AES256`, `aws:kms` or `aws:kms:dsse`. Default: that of the bucket.
+    /// S3: server-side encryption to request for uploads: `AES256`, `aws:kms` or `aws:kms:dsse`. Default: the bucket's setting.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub encryption: Option<String>,
-    /// S3: id, ARN or alias of the KMS key for uploads. Makes `aws:kms` the default of `encryption`.
+    /// S3: id, ARN or alias of the KMS key for uploads. If set, `encryption` defaults to `aws:kms`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kms_key: Option<String>,
     /// HTTP proxy, such as `http://proxy.example.org:3128`.
     pub proxy: Option<String>,
-    /// Login name at the proxy. Its password is the part `proxy_password` of the secret.
+    /// Login name for the proxy. The password is the `proxy_password` part of the secret.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub proxy_user: Option<String>,
-    /// Most connections of one node at a time. Default: 4.
+    /// Maximum concurrent connections per node. Default: 4.
     pub max_connections: Option<u32>,
-    /// Most bytes that one node moves in a second.
+    /// Maximum bytes per second per node.
     pub max_rate: Option<Size>,
-    /// Longest time without progress. Default: 30s.
+    /// Maximum time without progress. Default: 30s.
     pub timeout: Option<TimeSpan>,
-    /// Do not read a sent file back to compare its checksum. For servers that allow no downloads, or hand each file out once.
+    /// Do not read a sent file back to compare its checksum. For servers that do not allow downloads, or serve each file only once.
     pub skip_checksum: bool,
-    /// Write files under their final name. For servers that allow no renaming, or collect every file immediately.
+    /// Write files under their final name. For servers that do not allow renames, or collect every file immediately.
     pub skip_temporary_name: bool,
-    /// With `skip_temporary_name`: read a sent file back to compare its checksum. Not for mailboxes that hand each file out once.
+    /// With `skip_temporary_name`: read a sent file back to compare its checksum. Not for mailboxes that serve each file only once.
     pub read_back: bool,
-    /// Do not compare sizes: of a sent file that is not read back, or of a download with the listing. For servers that report wrong sizes or none.
+    /// Do not compare file sizes. This affects downloads, and sent files that are not read back. For servers that report wrong sizes or
+    /// none.
     pub skip_size: bool,
     /// Recognise fetched files by their contents. For servers that report the current time for every file.
     pub ignore_times: bool,
@@ -53,19 +56,19 @@ pub struct SiteSettings {
     pub ordered_reads: bool,
 }
 
-/// A virus scanner that speaks ICAP or the protocol of clamd.
+/// A virus scanner that uses ICAP or the clamd protocol.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct ScannerSettings {
     /// Largest file that the scanner examines completely. Default: 25MB.
     pub max_size: Option<Size>,
-    /// Let a file pass, marked as not scanned, if it is too large or the scanner did not read it all. Default: quarantine.
+    /// Let a file pass, marked as not scanned, if it is too large or the scanner did not read all of it. By default it is quarantined.
     pub pass_unscanned: bool,
-    /// Let files pass, marked as not scanned, while the scanner is down. Default: they wait.
+    /// Let files pass, marked as not scanned, while the scanner is down. By default they wait.
     pub pass_when_down: bool,
-    /// Most connections of one node at a time. Default: 4.
+    /// Maximum concurrent connections per node. Default: 4.
     pub max_connections: Option<u32>,
-    /// Longest time without progress. Default: 2m.
+    /// Maximum time without progress. Default: 2m.
     pub timeout: Option<TimeSpan>,
 }
 
@@ -73,33 +76,34 @@ pub struct ScannerSettings {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct MailSettings {
-    /// Address of the sender.
+    /// The sender's address.
     pub from: String,
     /// Login name, if the server requires one. With OAuth, the address of the mailbox.
     pub user: Option<String>,
-    /// Log in with OAuth, and get tokens here: `https://login.microsoftonline.com/TENANT/oauth2/v2.0/token`. The secret is then the client secret.
+    /// Log in with OAuth, using this token URL: `https://login.microsoftonline.com/TENANT/oauth2/v2.0/token`. The secret is then the client
+    /// secret.
     pub oauth_token_url: Option<String>,
     /// OAuth: the id of the registered application.
     pub oauth_client_id: Option<String>,
-    /// OAuth: default `https://outlook.office365.com/.default`; with a refresh token, that of the token.
+    /// OAuth: the scope. Default: `https://outlook.office365.com/.default`, or the scope of the refresh token if one is used.
     pub oauth_scope: Option<String>,
-    /// Send without TLS. For a relay on a trusted network; no password is sent then.
+    /// Send without TLS, and without a password. For a relay on a trusted network.
     pub without_tls: bool,
-    /// Longest wait for an answer. Default: 15s.
+    /// Response timeout. Default: 15s.
     pub timeout: Option<TimeSpan>,
 }
 
-/// A reader of the tracking feed: a receiver of CloudEvents, a syslog server, or a PostgreSQL database.
+/// A consumer of the tracking feed: a CloudEvents receiver, a syslog server or a PostgreSQL database.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct TrackingSettings {
     /// CloudEvents and syslog: send only these types, such as `transfer.failed` or `transfer.*`. Default: all.
     pub types: Vec<String>,
-    /// Longest wait for an answer. Default: 10s.
+    /// Response timeout. Default: 10s.
     pub timeout: Option<TimeSpan>,
 }
 
-/// A rule that moves the contents of files from the nodes' disks to an object store.
+/// A rule that moves file contents from the nodes' disks to an object store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct StoreSettings {
@@ -107,17 +111,17 @@ pub struct StoreSettings {
     pub site: String,
     /// Move contents that are at least this old.
     pub older_than: Option<TimeSpan>,
-    /// Move contents of at least this size. If the age is set too, both must apply.
+    /// Move contents of at least this size. If an age is also set, both conditions must be met.
     pub larger_than: Option<Size>,
     /// How long the nodes keep their copies after the store has one. Default: 1h.
     pub keep_local: Option<TimeSpan>,
 }
 
-/// An OpenPGP key. The secret of the integration is its private key, if it is one of yours.
+/// An OpenPGP key. For your own keys, the integration's secret is the private key.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct PgpKeySettings {
-    /// The public key in ASCII armour. Of a private key it is filled in.
+    /// The public key in ASCII armour. Filled in automatically for a private key.
     pub public_key: String,
 }
 

@@ -1,22 +1,22 @@
-//! Sizes as people write them: `1048576`, `10GB`, `1.5 GiB`, `5g`.
+//! Parses human-readable sizes: `1048576`, `10GB`, `1.5 GiB`, `5g`.
 //!
-//! The units are those of GNU's tools: kB, MB, GB, TB and PB are powers of 1000; KiB, MiB, GiB, TiB and PiB, and K, M, G, T and P alone,
-//! are powers of 1024. Case does not matter.
+//! The units are the same as in the GNU tools: kB, MB, GB, TB and PB are powers of 1000. KiB, MiB, GiB, TiB and PiB are powers of 1024, and
+//! so are the single letters K, M, G, T and P. Case does not matter.
 
 use crate::Mismatch;
 
-/// Behind a decimal point; more of them would be less than a byte.
+/// The maximum number of decimal places. Further digits would amount to less than a byte.
 const FRACTION_DIGITS_MAX: usize = 15;
 
 const MEND: &str =
     "write a number of bytes, or a size such as 500MB, 10 GB or 1.5GiB (GB is 1000^3, GiB and G are 1024^3)";
 
-/// A number of bytes.
+/// Parses a size in bytes.
 pub fn parse_size(text: &str) -> Result<u64, Mismatch> {
     bytes(text.trim()).ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a size"), MEND))
 }
 
-/// Bytes in a second: a size, behind which `/s` may stand.
+/// Parses a rate in bytes per second: a size, optionally followed by `/s`.
 pub fn parse_rate(text: &str) -> Result<u64, Mismatch> {
     let trimmed = text.trim();
     parse_size(trimmed.strip_suffix("/s").unwrap_or(trimmed))
@@ -29,14 +29,14 @@ fn bytes(text: &str) -> Option<u64> {
     let Some((whole, fraction)) = number.split_once('.') else {
         return u64::try_from(number.parse::<u128>().ok()?.checked_mul(factor)?).ok();
     };
-    // `.5` and `5.` are more often slips than sizes; half a byte is always one.
+    // `.5` and `5.` are usually typos, and a fraction of a byte always is.
     if factor == 1 || whole.is_empty() || !(1..=FRACTION_DIGITS_MAX).contains(&fraction.len()) {
         return None;
     }
     let scale = 10_u128.pow(u32::try_from(fraction.len()).ok()?);
     let scaled = whole.parse::<u128>().ok()?.checked_mul(scale)?.checked_add(fraction.parse().ok()?)?;
     let total = scaled.checked_mul(factor)? / scale;
-    // 0 lifts limits: too little must not become it.
+    // 0 means unlimited, so a tiny size must not be rounded down to 0.
     u64::try_from(total).ok().filter(|total| *total > 0 || scaled == 0)
 }
 
@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn accepted_forms() {
+    fn valid_sizes_are_parsed() {
         for (text, expected) in [
             ("0", 0),
             (" 42 ", 42),
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn refused_forms_get_the_accepted_ones() {
+    fn errors_list_the_accepted_forms() {
         for text in [
             "",
             "GB",

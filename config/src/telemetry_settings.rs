@@ -1,19 +1,19 @@
-//! Settings of the log and of the traces.
+//! Logging and tracing settings.
 
 use crate::Mismatch;
 use crate::host::check_authority;
 
-/// As long as a DNS name; it becomes a label in other people's programs.
+/// The same limit as for a DNS name, because other programs use the service name as a label.
 const SERVICE_NAME_LENGTH_MAX: usize = 253;
-/// The path of traces in OTLP over HTTP, added by the exporter.
+/// The OTLP/HTTP path for traces, which the exporter appends.
 const TRACES_PATH: &str = "/v1/traces";
 
 /// The base URL of an OTLP receiver, without a trailing slash.
 pub(crate) fn parse_otlp_endpoint(text: &str) -> Result<String, Mismatch> {
-    const MEND: &str = "write http:// or https://, a host, a port and perhaps a path, such as http://127.0.0.1:4318";
+    const MEND: &str = "write http:// or https://, a host, a port and an optional path, such as http://127.0.0.1:4318";
     // The URL may contain a password, so this error does not quote it.
     if text.contains(['?', '#', '@']) {
-        return Err(Mismatch::new("the URL has more than a host, a port and a path", MEND));
+        return Err(Mismatch::new("the URL must contain only a host, a port and a path", MEND));
     }
     let trimmed = text.trim_end_matches('/');
     let (rest, port) = match (trimmed.strip_prefix("http://"), trimmed.strip_prefix("https://")) {
@@ -24,21 +24,21 @@ pub(crate) fn parse_otlp_endpoint(text: &str) -> Result<String, Mismatch> {
     let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
     check_authority(authority, port).map_err(|mismatch| Mismatch::new(mismatch.message, MEND))?;
     if !path.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Err(Mismatch::new(format!("\"{text}\" has characters that no URL has"), MEND));
+        return Err(Mismatch::new(format!("\"{text}\" contains characters that are not allowed in a URL"), MEND));
     }
     match trimmed.strip_suffix(TRACES_PATH) {
         Some(base) => {
-            Err(Mismatch::new(format!("{TRACES_PATH} is added at each export"), format!("write \"{base}\" only")))
+            Err(Mismatch::new(format!("{TRACES_PATH} is appended automatically"), format!("write \"{base}\" only")))
         }
         None => Ok(trimmed.to_owned()),
     }
 }
 
-/// A share of the traces.
+/// Parses the fraction of traces to sample.
 pub(crate) fn parse_ratio(text: &str) -> Result<f64, Mismatch> {
     text.parse::<f64>().ok().filter(|ratio| (0.0..=1.0).contains(ratio)).ok_or_else(|| {
         Mismatch::new(
-            format!("\"{text}\" is not a share from 0 to 1"),
+            format!("\"{text}\" is not a number from 0 to 1"),
             "write a number from 0 to 1, such as 0.1 for a tenth of the traces",
         )
     })
@@ -48,7 +48,7 @@ pub(crate) fn parse_service_name(text: &str) -> Result<String, Mismatch> {
     let fits = (1..=SERVICE_NAME_LENGTH_MAX).contains(&text.len());
     if !fits || text.trim() != text || text.chars().any(char::is_control) {
         return Err(Mismatch::new(
-            format!("\"{}\" is not the name of a service", text.escape_debug()),
+            format!("\"{}\" is not a valid service name", text.escape_debug()),
             format!("write 1 to {SERVICE_NAME_LENGTH_MAX} printable characters, such as flotilla"),
         ));
     }
@@ -59,9 +59,9 @@ const LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LogFormat {
-    /// One line a record, for people.
+    /// One human-readable line per record.
     Text,
-    /// One JSON document a line, for machines.
+    /// One JSON document per line.
     Json,
 }
 
@@ -73,7 +73,7 @@ pub(crate) fn parse_format(text: &str) -> Result<LogFormat, Mismatch> {
     }
 }
 
-/// A level, or levels of single parts: `info`, `info,flotilla_mesh=debug`.
+/// Parses a global level or per-module levels: `info`, `info,flotilla_mesh=debug`.
 pub(crate) fn parse_level(text: &str) -> Result<String, Mismatch> {
     for directive in text.split(',') {
         let (target, level) = directive.trim().rsplit_once('=').unwrap_or(("all", directive.trim()));
@@ -81,7 +81,7 @@ pub(crate) fn parse_level(text: &str) -> Result<String, Mismatch> {
         if target.is_empty() || !target.bytes().all(named) || !LEVELS.contains(&level.to_lowercase().as_str()) {
             return Err(Mismatch::new(
                 format!("\"{directive}\" is not a log level"),
-                format!("write one of {}; for one part only, add such as ,flotilla_mesh=debug", LEVELS.join(", ")),
+                format!("write one of {}; to set the level of one module, append something like ,flotilla_mesh=debug", LEVELS.join(", ")),
             ));
         }
     }
@@ -118,13 +118,13 @@ mod tests {
     }
 
     #[test]
-    fn a_password_in_an_endpoint_is_not_repeated() {
+    fn errors_do_not_quote_the_password_in_an_endpoint() {
         let mismatch = parse_otlp_endpoint("https://user:secret@example.org").unwrap_err();
         assert!(!mismatch.to_string().contains("secret"), "{mismatch}");
     }
 
     #[test]
-    fn ratios_are_from_0_to_1() {
+    fn ratios_must_be_between_0_and_1() {
         for (text, expected) in [("0", 0.0), ("1", 1.0), ("1.0", 1.0), ("0.25", 0.25), ("1e-3", 0.001)] {
             assert_eq!(parse_ratio(text), Ok(expected));
         }
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn levels_of_all_and_of_parts() {
+    fn global_and_per_module_levels_are_parsed() {
         for good in ["info", "WARN", "info,flotilla_mesh=debug, openraft::core=error"] {
             assert_eq!(parse_level(good).as_deref(), Ok(good));
         }

@@ -1,26 +1,26 @@
-//! Text that people type, paste or save, whatever their editor makes of it.
+//! Decodes text that users type, paste or save, regardless of their editor.
 //!
-//! The same text reads the same with or without a byte-order mark, in UTF-8 or UTF-16, with the line ends of any system. Text in another
-//! encoding is refused with the line that shows it: a guessed code page would change names and passwords without a word.
+//! The result is the same with or without a byte-order mark, in UTF-8 or UTF-16, and with any line endings. Other encodings are rejected,
+//! and the error names the offending line. Guessing a code page could silently change names and passwords.
 
 use thiserror::Error;
 use zeroize::Zeroizing;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
-/// How chats and READMEs mark what is to be copied.
+/// Marks code blocks in chats and READMEs, and is often copied along with them.
 const MARKDOWN_FENCE: &str = "```";
 
-/// Why bytes are not text that can be used.
+/// Why the bytes could not be decoded as text.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum TextError {
     #[error(
-        "line {line} is not UTF-8 but in an older encoding such as Latin-1 or Windows-1252: save the text as UTF-8"
+        "line {line} is not UTF-8 but uses an older encoding such as Latin-1 or Windows-1252: save the text as UTF-8"
     )]
     CodePage {
-        /// From 1.
+        /// Starts at 1.
         line: usize,
     },
-    #[error("this text is UTF-16 and damaged: save it again as UTF-8")]
+    #[error("this text is malformed UTF-16: save it again as UTF-8")]
     DamagedUtf16,
     #[error("this text is UTF-32: save it as UTF-8")]
     Utf32,
@@ -28,12 +28,12 @@ pub enum TextError {
     Binary,
 }
 
-/// Why text holds no secret that can be used.
+/// Why the text does not contain a usable secret.
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
 pub enum SecretTextError {
     #[error(transparent)]
     Text(#[from] TextError),
-    #[error("the first line is empty, and a secret is expected there")]
+    #[error("the first line must contain the secret, but it is empty")]
     Empty,
     #[error("the secret begins or ends with a space: remove it")]
     Blank,
@@ -41,13 +41,13 @@ pub enum SecretTextError {
     MarkdownFence,
 }
 
-/// The text in these bytes: without byte-order marks, each line ending with `\n`.
+/// Decodes the bytes, removes byte-order marks and converts line endings to `\n`.
 pub fn decode(bytes: &[u8]) -> Result<String, TextError> {
     match bytes {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => Err(TextError::Utf32),
         [0xff, 0xfe, rest @ ..] => decode_utf16(rest, u16::from_le_bytes),
         [0xfe, 0xff, rest @ ..] => decode_utf16(rest, u16::from_be_bytes),
-        // Without a mark, as some programs redirect their output.
+        // UTF-16 without a byte-order mark, which some programs write when their output is redirected.
         [first, 0, second, 0, ..] if *first != 0 && *second != 0 => decode_utf16(bytes, u16::from_le_bytes),
         [0, first, 0, second, ..] if *first != 0 && *second != 0 => decode_utf16(bytes, u16::from_be_bytes),
         _ if bytes.contains(&0) => Err(TextError::Binary),
@@ -59,7 +59,7 @@ pub fn decode(bytes: &[u8]) -> Result<String, TextError> {
     }
 }
 
-/// The first line, for a secret that somebody chooses now: a blank at its ends is refused, since nobody would type it again.
+/// Reads a new secret from the first line. Leading or trailing blanks are rejected, because the user would not type them later.
 pub fn new_secret(bytes: &[u8]) -> Result<Zeroizing<String>, SecretTextError> {
     let text = Zeroizing::new(decode(bytes)?);
     let line = first_line(&text)?;
@@ -69,7 +69,7 @@ pub fn new_secret(bytes: &[u8]) -> Result<Zeroizing<String>, SecretTextError> {
     Ok(Zeroizing::new(line.to_owned()))
 }
 
-/// The first line without blanks at its ends, for a secret that exists already and was saved in a file.
+/// Reads an existing secret from the first line of a file, and trims leading and trailing blanks.
 pub fn saved_secret(bytes: &[u8]) -> Result<Zeroizing<String>, SecretTextError> {
     let text = Zeroizing::new(decode(bytes)?);
     Ok(Zeroizing::new(first_line(&text)?.trim_matches(is_blank).to_owned()))
@@ -100,11 +100,11 @@ fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, TextEr
     if characters.clone().any(|character| character.is_err()) {
         return Err(TextError::DamagedUtf16);
     }
-    // A unit has up to three bytes in UTF-8.
+    // One UTF-16 code unit takes up to three bytes in UTF-8.
     Ok(plain(characters.flatten(), bytes.len() * 3 / 2))
 }
 
-/// `length_max_bytes` keeps the text in one place while it is made: it may be a secret, and is wiped only there.
+/// Reserves `length_max_bytes` up front. The text may be a secret, and a reallocation would leave a copy that is never wiped.
 fn plain(characters: impl Iterator<Item = char>, length_max_bytes: usize) -> String {
     let mut text = String::with_capacity(length_max_bytes);
     let mut follows_return = false;
@@ -112,10 +112,10 @@ fn plain(characters: impl Iterator<Item = char>, length_max_bytes: usize) -> Str
         let is_pair = follows_return && character == '\n';
         follows_return = character == '\r';
         match character {
-            // Its line has ended already.
+            // The preceding `\r` has already ended the line.
             '\n' if is_pair => {}
             '\r' => text.push('\n'),
-            // Files that were put together have one at the beginning of each.
+            // Concatenated files have a mark at the start of each part.
             BYTE_ORDER_MARK if text.is_empty() || text.ends_with('\n') => {}
             other => text.push(other),
         }
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn every_editor_saves_the_same_text() {
+    fn all_supported_encodings_decode_to_the_same_text() {
         let text = "naïve = \"Zürich 東京 🚢\"\nb = 2\n";
         let marked = format!("\u{feff}{text}");
         for (saved, name) in [
@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn other_encodings_are_named_with_their_line() {
+    fn unsupported_encodings_are_reported_with_the_line_number() {
         for (saved, expected) in [
             (&b"a = 1\nname = \"Z\xfcrich\"\n"[..], TextError::CodePage { line: 2 }),
             (b"a = 1\r\n\r\nname = \"Z\xfcrich\"\r\n", TextError::CodePage { line: 3 }),
@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn a_secret_is_what_its_reader_sees() {
+    fn a_secret_consists_of_the_visible_text_on_the_first_line() {
         for saved in ["s3cret pass", "s3cret pass\n", "\u{feff}s3cret pass\r\n", "s3cret pass\rnotes\r"] {
             assert_eq!(new_secret(saved.as_bytes()).unwrap().as_str(), "s3cret pass", "{saved:?}");
         }

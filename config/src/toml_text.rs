@@ -1,4 +1,5 @@
-//! TOML that people type, or paste from a page, a chat or a word processor: read where it is clear, else refused with its cause.
+//! Parses TOML that may have been pasted from a web page, a chat or a word processor. Unambiguous input is accepted; otherwise the error
+//! names the cause.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -18,13 +19,13 @@ impl fmt::Display for TomlProblem {
 
 impl std::error::Error for TomlProblem {}
 
-/// The tables and values of a text.
+/// Parses the text into a TOML table.
 pub fn parse_toml(text: &str) -> Result<toml::Table, TomlProblem> {
     let text = typed(text);
     toml::from_str(&text).map_err(|error| problem_of(&text, &error))
 }
 
-/// The text with ordinary spaces between keys and values, where web pages put no-break ones. Values stay as they are.
+/// Replaces the no-break spaces that web pages put between keys and values with ordinary spaces. Values are not changed.
 pub(crate) fn typed(text: &str) -> Cow<'_, str> {
     let is_long = text.contains("\"\"\"") || text.contains("'''");
     if is_long || !text.contains(is_wide_space) {
@@ -59,12 +60,12 @@ fn problem_of(text: &str, error: &toml::de::Error) -> TomlProblem {
     let bare = bare_characters(line).map(|(_, character)| character);
     if let Some(quote) = bare.chain(last).find(|character| is_typographic_quote(*character)) {
         let message = format!("line {number} has the typographic quotation mark {quote}");
-        return TomlProblem { message, mend: "write straight ones: \"".to_owned() };
+        return TomlProblem { message, mend: "use straight quotation marks: \"".to_owned() };
     }
     let mend = match text.get(span) {
         Some(name) if error.message().starts_with("duplicate key") => {
             format!(
-                "{name} stands further up already: write a key once, and all keys of a section below its one heading"
+                "{name} is already defined above: write each key once, and keep all keys of a section under a single heading"
             )
         }
         _ => MEND.to_owned(),
@@ -72,7 +73,7 @@ fn problem_of(text: &str, error: &toml::de::Error) -> TomlProblem {
     TomlProblem { message: format!("line {number} is not valid TOML: {}", message_of(error)), mend }
 }
 
-const MEND: &str = "write one key = value a line, texts in quotes";
+const MEND: &str = "write one key = value per line, with strings in quotes";
 
 fn message_of(error: &toml::de::Error) -> String {
     error.message().trim_end().replace('\n', ", ")
@@ -86,7 +87,7 @@ fn is_typographic_quote(character: char) -> bool {
     matches!(character, '\u{2018}'..='\u{201f}' | '«' | '»')
 }
 
-/// The characters of a line that are in no quoted text and in no comment.
+/// The characters of a line that are outside quoted strings and comments.
 fn bare_characters(line: &str) -> impl Iterator<Item = (usize, char)> {
     let mut quote = None;
     let mut is_escaped = false;
@@ -110,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn spaces_of_web_pages_separate_and_stay_in_values() {
+    fn no_break_spaces_are_separators_except_inside_values() {
         let table =
             parse_toml("a\u{a0}=\u{a0}\"x\u{a0}y\"\u{202f}# no\u{a0}matter\nb = 'it\u{a0}s'\n\u{a0}\n").unwrap();
         assert_eq!((table["a"].as_str(), table["b"].as_str()), (Some("x\u{a0}y"), Some("it\u{a0}s")));
@@ -119,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_pasted_is_named_with_its_line() {
+    fn copy_and_paste_errors_are_reported_with_the_line_number() {
         for (text, cause) in [
             ("```toml\na = 1\n```\n", "line 1 is a Markdown fence"),
             ("a = 1\n```\n", "line 2 is a Markdown fence"),

@@ -1,6 +1,6 @@
-//! Node files against golden texts of what they mean or of what is wrong with them.
+//! Compares the parsed values and the errors of node files with golden files.
 //!
-//! After a wanted change: `UPDATE_GOLDEN=1 cargo xtask test -p flotilla-config`, then read the difference.
+//! After an intended change, run `UPDATE_GOLDEN=1 cargo xtask test -p flotilla-config` and review the diff.
 
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
@@ -32,7 +32,7 @@ fn parse(name: &str, environment: &[(&str, &str)]) -> String {
 }
 
 #[test]
-fn a_name_is_enough() {
+fn only_the_node_name_is_required() {
     assert_golden("minimal.txt", &parse("minimal.toml", &[]));
 }
 
@@ -42,7 +42,7 @@ fn every_key_can_be_set() {
 }
 
 #[test]
-fn every_mistake_is_reported_at_once() {
+fn all_mistakes_are_reported_together() {
     let environment = [
         ("FLOTILLA_CLUSTER__LISTN", "0.0.0.0:44431"),
         ("FLOTILLA_LIMITS__ADMIN_CONNECTIONS_MAX", "3"),
@@ -53,7 +53,7 @@ fn every_mistake_is_reported_at_once() {
 }
 
 #[test]
-fn a_port_for_weak_algorithms_needs_a_last_day() {
+fn a_port_for_weak_algorithms_needs_an_end_date() {
     let read = |lines: &str| {
         let text = format!("[node]\nname = \"a.example\"\n[sftp]\nlegacy_listen = \"0.0.0.0:8023\"\n{lines}");
         let config = NodeConfig::parse(&text, "flotilla.toml", Path::new(""), []);
@@ -62,7 +62,7 @@ fn a_port_for_weak_algorithms_needs_a_last_day() {
     for (lines, expected) in [
         ("legacy_until = \"2027-12-31\"", "Some((0.0.0.0:8023, 2027-12-31))"),
         ("legacy_until = 2027-12-31", "Some((0.0.0.0:8023, 2027-12-31))"),
-        ("", "has no last day"),
+        ("", "has no end date"),
         ("legacy_until = \"31.12.2027\"", "is not a date"),
         ("legacy_until = 2027-12-31\nlisten = \"off\"", "SFTP is off"),
     ] {
@@ -77,7 +77,7 @@ fn a_syntax_error_names_its_line() {
 }
 
 #[test]
-fn the_environment_wins_over_the_file_and_the_file_over_defaults() {
+fn the_environment_overrides_the_file_which_overrides_the_defaults() {
     let text = "[node]\nname = \"from-file\"\n[log]\nlevel = \"warn\"\n";
     let environment = [("FLOTILLA_NODE__NAME", "from-environment"), ("FLOTILLA_LIMITS__GATEWAY_CONNECTIONS_MAX", "7")]
         .map(|(name, value)| (name.to_owned(), value.to_owned()));
@@ -98,7 +98,7 @@ fn the_environment_alone_can_name_the_node() {
 }
 
 #[test]
-fn a_missing_file_says_how_to_make_one() {
+fn the_error_for_a_missing_file_explains_how_to_create_one() {
     let error = NodeConfig::load_with(Path::new("/nonexistent/flotilla.toml"), []).unwrap_err();
     assert_eq!(error.problems.len(), 1);
     assert_eq!(error.problems[0].key, "/nonexistent/flotilla.toml");
@@ -106,7 +106,7 @@ fn a_missing_file_says_how_to_make_one() {
 }
 
 #[test]
-fn rendered_files_are_read_back() {
+fn rendered_files_round_trip() {
     let file = NodeFile::new("node-1.example.org")
         .data_dir("da\"ta \\ folder")
         .cluster_listen("127.0.0.1:45001".parse().unwrap())
@@ -122,7 +122,7 @@ fn rendered_files_are_read_back() {
 }
 
 #[test]
-fn shipped_examples_work_and_are_what_the_renderer_writes() {
+fn shipped_examples_are_valid_and_match_the_rendered_output() {
     let examples = Path::new(env!("CARGO_MANIFEST_DIR")).join("examples");
     assert_golden("../../examples/flotilla.toml", &NodeFile::new("node-1.example.org").render());
     let config = NodeConfig::load_with(&examples.join("flotilla.toml"), []).unwrap();
@@ -164,7 +164,7 @@ fn a_file_reads_the_same_however_it_was_saved() {
 }
 
 #[test]
-fn a_variable_with_an_underscore_missing_is_reported_and_a_platforms_own_are_not() {
+fn misspelt_variables_are_reported_but_platform_variables_are_not() {
     let load = |name: &str| {
         NodeConfig::parse(
             "[node]\nname = \"a\"\n",

@@ -1,11 +1,11 @@
-//! The table itself. A parameter without a reader says so in its help.
+//! The table of parameters. If no component reads a parameter, its help text must mention that.
 
 /// The scope of a parameter's value: the whole cluster or one node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
     /// One value, replicated to all nodes.
     Cluster,
-    /// As `Cluster`, and a node may have a value of its own, which is replicated too.
+    /// Like `Cluster`, but a node may have its own value, which is also replicated.
     ClusterOrNode,
     /// A value per node, never synchronised.
     Local,
@@ -14,30 +14,30 @@ pub enum Scope {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Kind {
     Boolean,
-    /// Both ends included.
+    /// Both bounds are inclusive.
     Integer {
         min: u64,
         max: u64,
     },
     /// One of these words, in lower case.
     Choice(&'static [&'static str]),
-    /// Letters, digits, `-`, `_` and `.`, 1 to this many.
+    /// 1 to `length_max` letters, digits, `-`, `_` or `.`.
     Name {
         length_max: usize,
     },
-    /// Patterns of file names, separated by spaces.
+    /// File name patterns, separated by spaces.
     Patterns {
         length_max: usize,
     },
-    /// Addresses of web sites, separated by spaces, or empty for none.
+    /// Web origins, separated by spaces; may be empty.
     Origins {
         length_max: usize,
     },
-    /// Public keys of SSH, separated by commas, or empty for none.
+    /// SSH public keys, separated by commas; may be empty.
     PublicKeys {
         length_max: usize,
     },
-    /// As `Name`, or empty for none.
+    /// Like `Name`, but may be empty.
     OptionalName {
         length_max: usize,
     },
@@ -48,13 +48,13 @@ pub enum Unit {
     None,
     Milliseconds,
     Seconds,
-    /// Also written as sizes: see [`crate::parse_size`].
+    /// Also accepts sizes with a unit; see [`crate::parse_size`].
     Bytes,
     BytesPerSecond,
 }
 
 impl Scope {
-    /// As people read it.
+    /// The display name.
     pub fn name(self) -> &'static str {
         match self {
             Self::Cluster => "cluster",
@@ -65,7 +65,7 @@ impl Scope {
 }
 
 impl Unit {
-    /// As it stands behind a number; empty for none.
+    /// The symbol that follows a number; empty if there is no unit.
     pub fn symbol(self) -> &'static str {
         match self {
             Self::None => "",
@@ -81,7 +81,7 @@ impl Unit {
 pub struct Parameter {
     pub name: &'static str,
     pub kind: Kind,
-    /// In canonical text, as [`crate::parameters::Value`] renders it.
+    /// In canonical form, as [`crate::parameters::Value`] renders it.
     pub default: &'static str,
     pub unit: Unit,
     pub scope: Scope,
@@ -89,7 +89,7 @@ pub struct Parameter {
 }
 
 impl Parameter {
-    /// The accepted values in words: `1 to 1000`, `active, passive or disabled`.
+    /// Describes the accepted values: `1 to 1000`, or `active, passive or disabled`.
     pub fn range(&self) -> String {
         match self.kind {
             Kind::Boolean => "true or false".to_owned(),
@@ -101,7 +101,7 @@ impl Parameter {
             Kind::Choice(words) => words.join(", "),
             Kind::Name { length_max } => format!("1 to {length_max} letters, digits, -, _ or ."),
             Kind::Patterns { length_max } => {
-                format!("file names separated by spaces, each with one * at most; up to {length_max} characters")
+                format!("file names separated by spaces, each with at most one *; up to {length_max} characters")
             }
             Kind::Origins { length_max } => {
                 format!(
@@ -184,7 +184,7 @@ const fn word(name: &'static str, kind: Kind, default: &'static str, help: &'sta
     Parameter { name, kind, default, unit: Unit::None, scope: Scope::Cluster, help }
 }
 
-/// A node may have a value of its own.
+/// Allows each node to have its own value.
 const fn of_node(parameter: Parameter) -> Parameter {
     Parameter { scope: Scope::ClusterOrNode, ..parameter }
 }
@@ -192,7 +192,7 @@ const fn of_node(parameter: Parameter) -> Parameter {
 const DAY_S: u64 = 86_400;
 const PIB: u64 = 1 << 50;
 
-/// Every parameter, by name.
+/// All parameters, sorted by name.
 pub const CATALOGUE: &[Parameter] = &[
     integer(
         LOCKOUT_DURATION,
@@ -206,82 +206,82 @@ pub const CATALOGUE: &[Parameter] = &[
         (1, DAY_S),
         "600",
         Unit::Seconds,
-        "Time within which failed logins of an administrator are counted together.",
+        "The time window in which an administrator's failed logins are counted.",
     ),
     integer(
         LOGIN_FAILURES,
         (0, 1000),
         "10",
         Unit::None,
-        "Failed logins of an administrator before the login is locked; 0: it never is.",
+        "The number of failed logins after which an administrator is locked out; 0 disables the lockout.",
     ),
     integer(
         SESSION_IDLE_TIMEOUT,
         (10, DAY_S),
         "900",
         Unit::Seconds,
-        "Time without use after which an administrator's browser session ends. Automatic page updates do not count.",
+        "Idle time after which an administrator's browser session ends. Automatic page updates do not count as activity.",
     ),
     integer(
         SESSION_LIFETIME,
         (60, 30 * DAY_S),
         "43200",
         Unit::Seconds,
-        "How long a session in a browser lasts at most, however much it is used.",
+        "The maximum lifetime of a browser session, regardless of activity.",
     ),
     integer(
         ACTIVITY_RECORDS,
         (100, 10_000_000),
         "100000",
         Unit::None,
-        "Rows of activity kept; the account with the most rows loses its oldest first. Refusals may add a tenth.",
+        "Maximum activity records; the account with the most records loses its oldest first. Refusals may add another 10%.",
     ),
     integer(
         ACTIVITY_RETENTION,
         (3600, 3650 * DAY_S),
         "7776000",
         Unit::Seconds,
-        "How long rows of partners' activity are kept.",
+        "How long partner activity records are kept.",
     ),
     of_node(word(
         ADMIN_CRYPTO_ALIAS,
         Kind::OptionalName { length_max: 64 },
         "",
-        "The alias of the certificate on the admin port; empty: that of Cluster.Crypto.Alias.",
+        "The alias of the certificate for the admin port. If empty, Cluster.Crypto.Alias is used.",
     )),
     integer(
         AUDIT_RECORDS,
         (100, 10_000_000),
         "100000",
         Unit::None,
-        "Rows of the audit log kept; the oldest go first, but never an administrator's for a partner's.",
+        "Maximum audit records. The oldest are deleted first, but a partner's record never displaces an administrator's.",
     ),
     word(
         CLUSTER_CRYPTO_ALIAS,
         Kind::Name { length_max: 64 },
         "flotilla-cluster",
-        "The alias of the certificate that each node shows to the others, and on every port without an own alias.",
+        "The alias of the certificate that nodes present to each other, and on every port that has no alias of its own.",
     ),
     of_node(integer(
         GMP_THREADS,
         (1, 1000),
         "4",
         Unit::None,
-        "GMP workers on each node; with sizing auto the most of them. Changes live.",
+        "The number of GMP workers per node, or the maximum if sizing is auto. Takes effect without a restart.",
     )),
-    of_node(integer(GMP_THREADS_MIN, (1, 1000), "4", Unit::None, "The fewest GMP workers of a node with sizing auto.")),
+    of_node(integer(GMP_THREADS_MIN, (1, 1000), "4", Unit::None, "The minimum number of GMP workers per node if sizing is auto.")),
     of_node(word(
         GMP_SIZING,
         Kind::Choice(&["fixed", "auto"]),
         "fixed",
-        "fixed: maxThreads GMP workers; auto: minThreads to maxThreads, by waiting events and CPU.",
+        "fixed: maxThreads GMP workers; auto: minThreads to maxThreads, depending on waiting events and CPU load.",
     )),
     integer(
         CLUSTER_CONNECTION_TIMEOUT,
         (500, 60_000),
         "1000",
         Unit::Milliseconds,
-        "Silence after which a node counts as lost, and its events go to others. Elections do not wait for it.",
+        "How long a node may be silent before it counts as lost and its events are reassigned. Does not delay elections.",
     ),
     word(
         CLUSTER_FAIL_BACK,
@@ -300,165 +300,165 @@ pub const CATALOGUE: &[Parameter] = &[
         (0, 365 * DAY_S),
         "86400",
         Unit::Seconds,
-        "How long all nodes run a new release before the upgrade finishes automatically; 0: only by command.",
+        "How long all nodes must run a new release before the upgrade finishes automatically; 0: only by command.",
     ),
     integer(
         DIRECTORIES_REFRESH,
         (10, 900),
         "600",
         Unit::Seconds,
-        "How often people are compared with their directory; those whom it shuts out lose access.",
+        "How often users are checked against their directory. Users that the directory no longer admits lose access.",
     ),
     integer(
         EVENT_DEDUPLICATION_WINDOW,
         (0, DAY_S),
         "300",
         Unit::Seconds,
-        "How long an application's event published again under its idempotency key is the same.",
+        "How long an application event that is republished with the same idempotency key counts as a duplicate.",
     ),
     integer(
         EVENT_INTERNAL_RETRY_DELAY,
         (0, DAY_S),
         "120",
         Unit::Seconds,
-        "Delay after a failure on this side: a disk, a missing copy, no quorum.",
+        "The retry delay after an internal failure, such as a disk error, a missing copy or a lost quorum.",
     ),
     integer(
         EVENT_LEASE_TIMEOUT,
         (5, DAY_S),
         "300",
         Unit::Seconds,
-        "How long a worker may show no progress before its event is given to another.",
+        "How long a worker may go without progress before its event is reassigned.",
     ),
     integer(
         EVENT_BYTES,
         (1 << 20, 1 << 40),
         "2147483648",
         Unit::Bytes,
-        "Data of unfinished applications' events; beyond it they are refused with 503.",
+        "Maximum total size of unfinished application events; further events are refused with 503.",
     ),
     integer(
         EVENT_DEDUPLICATION_KEYS,
         (0, 10_000_000),
         "100000",
         Unit::None,
-        "Idempotency keys remembered; beyond it the oldest are forgotten early.",
+        "Maximum number of stored idempotency keys; above it, the oldest keys expire early.",
     ),
     integer(
         EVENTS,
         (100, 10_000_000),
         "1000000",
         Unit::None,
-        "Unfinished events; near it uploads are slowed, beyond it refused with 503.",
+        "Maximum number of unfinished events. Uploads are slowed near the limit and refused with 503 above it.",
     ),
     integer(
         EVENT_HISTORY,
         (0, 10_000_000),
         "10000",
         Unit::None,
-        "Applications' events kept for consumers that follow them; at most 64 MiB.",
+        "The number of application events retained for stream consumers, up to 64 MiB in total.",
     ),
-    integer(EVENT_RETRIES, (0, 1000), "5", Unit::None, "Retries of a failed step before its event is dead-lettered."),
+    integer(EVENT_RETRIES, (0, 1000), "5", Unit::None, "How many times a failed step is retried before its event is dead-lettered."),
     integer(
         EVENT_RETRY_DELAY_MAX,
         (0, 7 * DAY_S),
         "3600",
         Unit::Seconds,
-        "The longest delay before a failed event is tried again.",
+        "The maximum delay before a failed event is retried.",
     ),
     integer(
         EVENT_MEMORY,
         (0, 1 << 40),
         "268435456",
         Unit::Bytes,
-        "Data of applications' events that came last, which each node keeps in memory; older data is read from files.",
+        "How much recent application event data each node keeps in memory; older data is read from files.",
     ),
     integer(
         EVENT_POISON_LIMIT,
         (1, 100),
         "3",
         Unit::None,
-        "Deaths of the process that works on an event before it is dead-lettered.",
+        "How many times a process may die while working on an event before the event is dead-lettered.",
     ),
     integer(
         EVENT_RETRY_BACKOFF,
         (1, 10),
         "2",
         Unit::None,
-        "Factor by which the delay grows with each try; 1: no growth.",
+        "The factor by which the retry delay grows with each attempt; 1 keeps it constant.",
     ),
     integer(
         EVENT_RETRY_DELAY,
         (0, DAY_S),
         "120",
         Unit::Seconds,
-        "Delay before a failed event is tried for the second time.",
+        "The delay before the first retry of a failed event.",
     ),
     word(
         FILES_MAKE_FOLDERS,
         Kind::Boolean,
         "true",
-        "Whether the folders are made that the path of a new file lacks. Otherwise it is refused, as WebDAV asks for.",
+        "Whether missing parent folders are created for a new file. If not, the file is refused, as WebDAV requires.",
     ),
     integer(
         FILES_OPEN_UPLOADS,
         (1, 10_000),
         "100",
         Unit::None,
-        "Unfinished resumable uploads that one account may have.",
+        "Maximum number of unfinished resumable uploads per account.",
     ),
     integer(
         FILES_PER_ACCOUNT,
         (1, 100_000_000),
         "1000000",
         Unit::None,
-        "Files that an account without a quota of files may have. Every node keeps all names in memory.",
+        "Maximum number of files for an account that has no file quota. Every node keeps all file names in memory.",
     ),
-    integer(FILES_SIZE, (1, PIB), "1099511627776", Unit::Bytes, "The largest file that an upload may have."),
+    integer(FILES_SIZE, (1, PIB), "1099511627776", Unit::Bytes, "The maximum size of an uploaded file."),
     integer(
         FILES_REPAIR_RATE,
         (1 << 16, 1 << 40),
         "52428800",
         Unit::BytesPerSecond,
-        "How fast one node copies files that have too few copies.",
+        "The rate at which each node copies under-replicated files.",
     ),
     integer(
         FILES_REPLICAS,
         (1, 7),
         "2",
         Unit::None,
-        "Nodes that must have a file on disk before its upload is acknowledged.",
+        "The number of nodes that must have a file on disk before its upload is acknowledged.",
     ),
     word(
         FILES_TEMPORARY_NAMES,
         Kind::Patterns { length_max: 1000 },
         "*.filepart *.part *.partial *.tmp *.temp *.crdownload *.uploading *.writing *.inprogress *._COPYING_ .in.* ~$* ._* .DS_Store",
-        "Names of files that are still on their way. Routes wait until such a file gets another name.",
+        "Name patterns of files that are still being uploaded. Routes wait until such a file is renamed.",
     ),
     integer(
         FILES_UPLOAD_LIFETIME,
         (60, 30 * DAY_S),
         "86400",
         Unit::Seconds,
-        "How long what has come of a resumable upload is kept for the next part.",
+        "How long an incomplete resumable upload is kept while waiting for its next part.",
     ),
     word(
         FTPS_UNCLEAR_END,
         Kind::Boolean,
         "false",
-        "Whether FTPS uploads without a proper end of TLS count as complete. Some old clients need it.",
+        "Whether an FTPS upload without a clean TLS shutdown counts as complete. Some old clients need this.",
     ),
     of_node(word(
         GATEWAY_CRYPTO_ALIAS,
         Kind::OptionalName { length_max: 64 },
         "",
-        "The alias of the certificate on the partners' port; empty: that of Cluster.Crypto.Alias.",
+        "The alias of the certificate for the partner port. If empty, Cluster.Crypto.Alias is used.",
     )),
     word(
         GATEWAY_ALLOWED_ORIGINS,
         Kind::Origins { length_max: 2000 },
         "",
-        "Web sites whose pages may send and fetch partners' files from a browser (CORS).",
+        "Web sites whose pages may upload and download partners' files from a browser (CORS).",
     ),
     integer(
         GATEWAY_IDLE_TIMEOUT,
@@ -472,37 +472,37 @@ pub const CATALOGUE: &[Parameter] = &[
         (1, 100_000),
         "128",
         Unit::None,
-        "Streams on which events are published, and as many on which they are followed, at once on each node.",
+        "Maximum concurrent event streams per node. Publishing and consuming streams are counted separately.",
     ),
     integer(
         GATEWAY_UPLOADS,
         (1, 100_000),
         "256",
         Unit::None,
-        "Uploads at once on each node, half of them of one account at most; further ones get 503.",
+        "Maximum concurrent uploads per node; one account may use up to half. Further uploads get 503.",
     ),
-    integer(HTTP_SHUTDOWN, (0, 3600), "30", Unit::Seconds, "How long a stopping node lets transfers under way finish."),
+    integer(HTTP_SHUTDOWN, (0, 3600), "30", Unit::Seconds, "How long a stopping node waits for running transfers to finish."),
     integer(
         HTTP_SHUTDOWN_DELAY,
         (0, 300),
         "0",
         Unit::Seconds,
-        "How long a stopping node answers 503 on /readyz before it closes the partners' port.",
+        "How long a stopping node returns 503 on /readyz before it closes the partner port.",
     ),
     integer(
         PASSWORD_KINDS,
         (1, 3),
         "1",
         Unit::None,
-        "How many of these a new password has: lower-case letters, capitals, digits, other characters.",
+        "How many character classes a new password must contain: lower case, upper case, digits, other characters.",
     ),
-    integer(PASSWORD_LENGTH, (8, 24), "8", Unit::None, "Characters that a new password has at least."),
+    integer(PASSWORD_LENGTH, (8, 24), "8", Unit::None, "The minimum length of a new password, in characters."),
     integer(
         "Quarantine.retention",
         (3600, 3650 * DAY_S),
         "2592000",
         Unit::Seconds,
-        "How long files stay in the quarantine.",
+        "How long files stay in quarantine.",
     ),
     Parameter {
         name: SFTP_AUTHORITIES,
@@ -510,41 +510,41 @@ pub const CATALOGUE: &[Parameter] = &[
         default: "",
         unit: Unit::None,
         scope: Scope::Cluster,
-        help: "CAs whose SSH certificates let partners in, by their public keys.",
+        help: "The public keys of the CAs whose SSH certificates are accepted for partner logins.",
     },
     word(
         SFTP_NIST_CURVES,
         Kind::Boolean,
         "true",
-        "Whether SFTP offers the NIST curves. Clients from before 2018 need them; some auditors object.",
+        "Whether SFTP offers the NIST curves. Clients from before 2018 need them, but some auditors object to them.",
     ),
     integer(
         "Tracking.keptEntries",
         (1, 10_000_000),
         "10000",
         Unit::None,
-        "Entries of the tracking feed that are kept although all integrations have them.",
+        "The number of tracking feed entries that are kept after all integrations have received them.",
     ),
     integer(
         "Tracking.maxEntries",
         (100, 100_000_000),
         "1000000",
         Unit::None,
-        "Entries of the tracking feed that are kept for an integration that is behind.",
+        "Maximum number of tracking feed entries kept for an integration that has fallen behind.",
     ),
     integer(
         TM_SHUTDOWN,
         (0, 3600),
         "30",
         Unit::Seconds,
-        "How long a stopping node lets its GMP workers finish their events.",
+        "How long a stopping node waits for its GMP workers to finish their events.",
     ),
     integer(
         TRANSFER_LOG_RECORDS,
         (100, 10_000_000),
         "200000",
         Unit::None,
-        "Transfer records kept; the oldest go first.",
+        "Maximum number of transfer records; the oldest are deleted first.",
     ),
 ];
 
@@ -552,7 +552,7 @@ pub fn find(name: &str) -> Option<&'static Parameter> {
     CATALOGUE.iter().find(|parameter| parameter.name == name)
 }
 
-/// Name and default of each parameter: what a new cluster starts with.
+/// The name and default value of each parameter, for initialising a new cluster.
 pub fn defaults() -> Vec<(String, String)> {
     CATALOGUE.iter().map(|parameter| (parameter.name.to_owned(), parameter.default.to_owned())).collect()
 }
@@ -576,14 +576,14 @@ mod tests {
     }
 
     #[test]
-    fn only_what_a_node_reads_for_itself_may_be_its_own() {
+    fn only_node_specific_parameters_can_be_set_per_node() {
         let own = CATALOGUE.iter().filter(|parameter| parameter.scope == Scope::ClusterOrNode);
         let expected = [ADMIN_CRYPTO_ALIAS, GMP_THREADS, GMP_THREADS_MIN, GMP_SIZING, GATEWAY_CRYPTO_ALIAS];
         assert!(own.map(|parameter| parameter.name).eq(expected));
     }
 
     #[test]
-    fn ranges_read_as_words() {
+    fn ranges_are_described_in_words() {
         assert_eq!(find(CLUSTER_MODE).unwrap().range(), "active, passive or disabled");
         assert_eq!(find(GMP_THREADS).unwrap().range(), "1 to 1000");
         assert_eq!(find(EVENT_RETRY_DELAY).unwrap().range(), "0 to 86400 s");

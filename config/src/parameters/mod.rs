@@ -1,8 +1,8 @@
-//! The parameter catalogue: what operators may set while the cluster runs.
+//! The parameter catalogue: the settings that operators can change while the cluster is running.
 //!
-//! A parameter is replicated as text under its name. Text becomes a value in one place only, [`validate`], which the admin
-//! server asks before it proposes a change; components read through [`Parameters`], which falls back to the default, so
-//! a value that this version does not understand (set by a newer one) never stops a node.
+//! A parameter is replicated as text under its name. Only [`validate`] converts text to a value, and the admin server calls it before
+//! proposing a change. Components read values through [`Parameters`], which falls back to the default. A value that a newer version has
+//! set, and that this version cannot parse, therefore never stops a node.
 
 mod catalogue;
 mod tls_port;

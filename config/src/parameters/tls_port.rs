@@ -1,10 +1,10 @@
-//! The ports that show a certificate, and the parameter by which each chooses it.
+//! The ports that present a certificate, and the parameter that selects the certificate for each.
 
 use super::catalogue::{ADMIN_CRYPTO_ALIAS, CLUSTER_CRYPTO_ALIAS, GATEWAY_CRYPTO_ALIAS};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TlsPort {
-    /// Traffic between the nodes. Each node is client and server there, and all have to trust its certificate.
+    /// Traffic between nodes. Each node is both client and server here, so all nodes must trust its certificate.
     Cluster,
     Administration,
     Partners,
@@ -22,7 +22,7 @@ impl TlsPort {
         }
     }
 
-    /// As REST and events name it.
+    /// The name used in the REST API and in events.
     pub fn name(self) -> &'static str {
         match self {
             Self::Cluster => "cluster",

@@ -1,4 +1,4 @@
-//! The parameters as the components want them: durations, counts and choices, from whatever text is stored.
+//! Typed access to parameters: converts the stored text to durations, counts and choices.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ pub enum ClusterMode {
 }
 
 impl ClusterMode {
-    /// As the parameter holds it.
+    /// The text that is stored in the parameter.
     pub fn name(self) -> &'static str {
         match self {
             Self::Active => "active",
@@ -31,7 +31,7 @@ pub enum FailBack {
 }
 
 impl FailBack {
-    /// As the parameter holds it.
+    /// The text that is stored in the parameter.
     pub fn name(self) -> &'static str {
         match self {
             Self::Manual => "manual",
@@ -43,13 +43,13 @@ impl FailBack {
 /// The sizing mode of the GMP worker pool, which determines who sets the number of workers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum GmpSizing {
-    /// The operator.
+    /// The operator sets the number.
     Fixed,
-    /// The pool, between the two bounds.
+    /// The pool adjusts the number between the minimum and the maximum.
     Auto,
 }
 
-/// Reads through a closure that gives the stored text of a name, or `None` when it was never set.
+/// Reads parameters through a closure that returns the stored text for a name, or `None` if it was never set.
 pub struct Parameters<L>(pub L);
 
 impl<L: Fn(&str) -> Option<String>> Parameters<L> {
@@ -65,8 +65,8 @@ impl<L: Fn(&str) -> Option<String>> Parameters<L> {
         self.text(CLUSTER_CRYPTO_ALIAS)
     }
 
-    /// The alias of the certificate that a port shows: its own, or else that of the cluster. A witness has no port for partners, and need
-    /// not have their certificate.
+    /// The alias of the certificate that a port presents: the port's own alias, or else the cluster's. A witness has no partner port, so it
+    /// does not need that port's certificate.
     pub fn crypto_alias(&self, port: TlsPort, is_witness: bool) -> String {
         let own = self.text(port.parameter());
         let is_unused = is_witness && port == TlsPort::Partners;
@@ -178,17 +178,17 @@ impl<L: Fn(&str) -> Option<String>> Parameters<L> {
         Duration::from_secs(self.integer(HTTP_SHUTDOWN))
     }
 
-    /// For load balancers to notice that a node stops.
+    /// Gives load balancers time to notice that a node is stopping.
     pub fn http_shutdown_delay(&self) -> Duration {
         Duration::from_secs(self.integer(HTTP_SHUTDOWN_DELAY))
     }
 
-    /// `None`: an upgrade is finished by people only.
+    /// `None` if upgrades must be finished manually.
     pub fn upgrade_finish_delay(&self) -> Option<Duration> {
         Some(self.integer(UPGRADE_FINISH_DELAY)).filter(|seconds| *seconds > 0).map(Duration::from_secs)
     }
 
-    /// The stored value when this version accepts it, else the default.
+    /// The stored value if this version accepts it, otherwise the default.
     fn value(&self, name: &'static str) -> Option<Value> {
         let stored = (self.0)(name).and_then(|text| validate(name, &text).ok());
         stored.or_else(|| validate(name, catalogue::find(name)?.default).ok())
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn stored_texts_win_unless_this_version_refuses_them() {
+    fn stored_values_override_defaults_unless_they_are_invalid() {
         let parameters = Parameters(|name: &str| match name {
             GMP_THREADS => Some("100".to_owned()),
             FILES_REPLICAS => Some("a-word-of-a-newer-version".to_owned()),
@@ -246,7 +246,7 @@ mod tests {
         assert_eq!(parameters.cluster_mode(), ClusterMode::Passive);
     }
     #[test]
-    fn a_port_shows_the_certificate_of_its_own_alias_if_it_has_one() {
+    fn a_port_uses_its_own_certificate_alias_if_it_has_one() {
         let parameters = Parameters(|name: &str| match name {
             CLUSTER_CRYPTO_ALIAS => Some("mesh".to_owned()),
             GATEWAY_CRYPTO_ALIAS => Some("site".to_owned()),

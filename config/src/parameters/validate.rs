@@ -1,4 +1,4 @@
-//! From a name and a text to a value, or to an error that says what to write instead.
+//! Validates the text for a parameter. An error explains what to write instead.
 
 use std::fmt;
 
@@ -33,7 +33,7 @@ pub struct ParameterError {
     pub name: String,
     pub problem: String,
     pub mend: String,
-    /// There is no such parameter, as opposed to a bad value.
+    /// Whether the name is unknown, as opposed to the value being invalid.
     pub is_unknown: bool,
 }
 
@@ -51,7 +51,7 @@ pub fn validate(name: &str, text: &str) -> Result<Value, ParameterError> {
         problem: format!("\"{}\" is not accepted", shortened(text)),
         mend: match (parameter.name, text.trim()) {
             (catalogue::CLUSTER_MODE, "passive_legacy") => {
-                "passive_legacy let each node keep a configuration of its own, which is what breaks clusters: write passive".to_owned()
+                "passive_legacy let each node keep a configuration of its own, which breaks clusters: write passive".to_owned()
             }
             _ => format!("write {}{}", parameter.range(), forms(parameter.unit)),
         },
@@ -59,7 +59,7 @@ pub fn validate(name: &str, text: &str) -> Result<Value, ParameterError> {
     })
 }
 
-/// How numbers with a unit can be written, for an error.
+/// Example notations for a unit, for use in error messages.
 fn forms(unit: Unit) -> &'static str {
     match unit {
         Unit::None => "",
@@ -87,7 +87,7 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
         }
         Kind::Choice(words) => {
             let lower = text.to_lowercase();
-            // As fail-back was written before.
+            // Accept the earlier spelling of the fail-back value.
             let lower = if lower == "automatic" { "auto".to_owned() } else { lower };
             words.contains(&lower.as_str()).then_some(Value::Text(lower))
         }
@@ -104,7 +104,7 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
             (text.len() <= length_max && origins.iter().all(|origin| is_origin(origin))).then_some(Value::Text(text))
         }
         Kind::PublicKeys { length_max } => {
-            // The comment behind a key is not kept.
+            // The comment after a key is dropped.
             let bare = |key: &str| key.split_whitespace().take(2).collect::<Vec<_>>().join(" ");
             let keys: Vec<_> = text.split([',', '\n']).map(bare).filter(|key| !key.is_empty()).collect();
             let text = keys.join(", ");
@@ -121,14 +121,14 @@ fn is_name(text: &str, length_max: usize) -> bool {
     (1..=length_max).contains(&text.len()) && text.bytes().all(allowed) && !text.starts_with('.')
 }
 
-/// An algorithm and Base64 in which its name stands once more.
+/// Whether the text is an algorithm name followed by Base64 data that repeats the name.
 fn is_public_key(text: &str) -> bool {
     let is_known = |name: &str| ["ssh-", "ecdsa-", "sk-"].iter().any(|begin| name.starts_with(begin));
     let is_base64 = |body: &str| body.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+/=".contains(&byte));
     text.split_once(' ').is_some_and(|(name, body)| is_known(name) && body.starts_with("AAAA") && is_base64(body))
 }
 
-/// Scheme, host and perhaps a port, as browsers send it.
+/// Whether the text is an origin as browsers send it: a scheme, a host and an optional port.
 fn is_origin(text: &str) -> bool {
     let host = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://"));
     let allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-._:[]".contains(&byte);
@@ -148,7 +148,7 @@ fn unknown(name: &str) -> ParameterError {
     }
 }
 
-/// Input comes back in messages; a page of it would help nobody.
+/// Truncates input that is quoted in error messages.
 fn shortened(text: &str) -> String {
     const CHARACTERS_MAX: usize = 80;
     let mut short: String = text.chars().take(CHARACTERS_MAX).collect();
@@ -165,7 +165,7 @@ mod tests {
     const THREADS: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads";
 
     #[test]
-    fn accepted_texts_become_canonical() {
+    fn accepted_values_are_canonicalised() {
         for (name, text, canonical) in [
             ("Cluster.mode", "Active", "active"),
             ("Cluster.failback", "auto", "auto"),
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn refused_texts_name_the_range() {
+    fn errors_for_invalid_values_state_the_range() {
         for (name, text, mend) in [
             (THREADS, "0", "write 1 to 1000"),
             (THREADS, "1001", "write 1 to 1000"),

@@ -56,7 +56,7 @@ mod tests {
             current: Some(Checkpoint { index: 299, digest: 7 }),
         };
         let mut bytes = encode(&heartbeat).unwrap().to_vec();
-        // Version, node, session, term, primary, last and applied index, stall, lag, draining, no checkpoint, parameters.
+        // Fields: version, node, session, term, primary, last and applied index, stall, lag, draining, no checkpoint, parameters.
         let own_fields = [1, 2, 7, 5, 1, 1, 0xac, 2, 0xab, 2, 1, 2, 1, 0, 9];
         // Worker stall, round-trip time, clock.
         let further = [0x90, 3, 1, 0xac, 2, 1, 0x80, 0xd0, 0x95, 0xff, 0xbc, 0x31];

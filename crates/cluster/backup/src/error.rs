@@ -9,14 +9,14 @@ pub enum ArchiveError {
     Open { path: PathBuf, source: io::Error },
     #[error("{path:?} cannot be written: {source}")]
     Write { path: PathBuf, source: io::Error },
-    /// The source's message is sufficient.
+    /// An I/O error whose own message needs no further context.
     #[error("{0}")]
     Io(#[from] io::Error),
     #[error("this is not a Flotilla backup")]
     NoArchive,
     #[error("the archive has format {found}, but this program reads format {known}: restore it with a newer version")]
     Newer { found: u32, known: u32 },
-    #[error("the archive is cut off: its end is missing; copy it again, or use another one")]
+    #[error("the archive is cut off: its end is missing; copy it again, or use another archive")]
     CutOff,
     #[error("the archive is damaged: {part}: {reason}")]
     Damaged { part: String, reason: String },

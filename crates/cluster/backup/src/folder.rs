@@ -15,7 +15,7 @@ pub(crate) struct ContentFolder {
 }
 
 impl ContentFolder {
-    /// The contents folder within an archive's folder. It is created when the first content is written.
+    /// The contents folder within an archive's folder. It is created when the first content file is written.
     pub(crate) fn beside(folder: &Path) -> Self {
         Self { root: folder.join(CONTENTS) }
     }
@@ -79,7 +79,7 @@ impl ContentFolder {
     }
 }
 
-/// The newest archive in a folder. Archive names begin with their time.
+/// The newest archive in a folder. Archive names begin with a timestamp.
 pub(crate) fn newest_archive(folder: &Path) -> Result<PathBuf, ArchiveError> {
     let wrong = |source| ArchiveError::Open { path: folder.to_owned(), source };
     let mut newest = None;

@@ -19,7 +19,7 @@ pub(crate) const END: &str = "end.json";
 
 const BLOCK_BYTES: u64 = 512;
 
-/// The first part.
+/// The first part of an archive.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Beginning {
     pub format_version: u32,
@@ -31,7 +31,7 @@ pub struct Beginning {
     pub started_at: String,
 }
 
-/// The last part.
+/// The last part of an archive.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct End {
     /// The log index at which the state was captured.
@@ -59,7 +59,7 @@ pub struct PartSummary {
     pub sha256: String,
 }
 
-/// The name of one content in an archive: its blob id and its hash.
+/// The name of a content part in an archive: its blob id and its hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ContentName {
     pub id: BlobId,

@@ -50,7 +50,7 @@ impl Source {
 
 /// A destination for the contents that are read from an archive.
 pub trait Contents {
-    /// Stores one content. `bytes` ends with an error if the data does not match the name.
+    /// Stores the contents of one blob. `bytes` ends with an error if the data does not match the hash in the name.
     fn take(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError>;
 }
 
@@ -58,7 +58,7 @@ pub trait Contents {
 #[derive(Debug, Default)]
 pub struct Meter {
     pub contents: AtomicU64,
-    /// Bytes of contents so far, including contents still in progress.
+    /// The content bytes processed so far, including those of unfinished parts.
     pub bytes: AtomicU64,
 }
 
@@ -80,7 +80,7 @@ impl Read for Metered<'_> {
 pub struct Restorable {
     pub beginning: Beginning,
     pub end: End,
-    /// The texts of the secret files, the current one first.
+    /// The contents of the secret files, starting with the current secret.
     pub secrets: Vec<Zeroizing<String>>,
     pub state: StateFile,
 }
@@ -97,7 +97,7 @@ pub fn read(
         Reading { scratch, contents, meter, seen: HashMap::new(), parts: Vec::new(), found: Found::default() };
     let layer = open_layer(source.reader, password)?;
     let rest = each_part(layer, |part, length, bytes| reading.part(part, length, bytes))?;
-    // An encrypted stream has its own end marker, so read on to verify it.
+    // An encrypted stream has its own end marker, so read to the end to verify it.
     io::copy(&mut { rest }, &mut io::sink())?;
     reading.finish(source.beside.as_ref(), password)
 }

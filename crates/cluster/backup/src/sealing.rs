@@ -28,7 +28,7 @@ const PIECE_BYTES: usize = 64 << 10;
 const TAG_BYTES: usize = 16;
 /// The Argon2 parameters that RFC 9106 recommends where memory is scarce.
 const USUAL: Work = Work { memory_kib: 64 << 10, passes: 3, lanes: 4 };
-/// The highest Argon2 parameters that a file may request: without a limit, its author would decide how long the reader computes.
+/// The highest Argon2 parameters that a file may request. Without a limit, a crafted file could keep the reader busy indefinitely.
 const MOST: Work = Work { memory_kib: 1 << 20, passes: 16, lanes: 16 };
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]

@@ -1,4 +1,4 @@
-//! A state in an unnamed temporary file. Event data stays in the file, because it may not fit in memory.
+//! Keeps a serialised state in an unnamed temporary file. Event data stays in the file, because it may not fit in memory.
 
 use std::cell::Cell;
 use std::fs::File;

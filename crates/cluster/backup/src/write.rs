@@ -61,12 +61,12 @@ impl<W: Write> ArchiveWriter<W> {
         Ok(this)
     }
 
-    /// Whether a content already exists from an earlier backup into the same folder.
+    /// Whether an earlier backup into the same folder has already written these contents.
     pub fn has(&self, name: &ContentName) -> bool {
         self.beside.as_ref().is_some_and(|folder| folder.has(name))
     }
 
-    /// Writes a content and verifies it against its name. After an error, the archive is unusable.
+    /// Writes a content part and verifies it against the hash in its name. After an error, the archive is unusable.
     pub fn content(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
         let mut checked = Checked::new(bytes.take(length), name.sha256, length, name.part());
         match &self.beside {
@@ -138,7 +138,7 @@ impl<R: Read> Read for Summed<R> {
     }
 }
 
-/// Fails at the end of the data if it was not as expected, so that a copy of bad data never succeeds.
+/// A reader that fails at the end of the data if the length or checksum is wrong, so that copying bad data never succeeds.
 pub(crate) struct Checked<R> {
     summed: Option<Summed<R>>,
     sha256: Sha256,

@@ -185,7 +185,7 @@ fn errors_describe_the_problem() {
 }
 
 #[test]
-fn a_folder_stores_each_content_once_for_all_its_archives() {
+fn archives_in_the_same_folder_share_their_content_files() {
     let (folder, own) = (tempfile::tempdir().unwrap(), password("own"));
     for (name, files) in [("a.tar", files()), ("b.tar", Vec::new())] {
         let archive = written(&beginning(), Some(&own), Some(folder.path()), &files);

@@ -52,7 +52,7 @@ impl Commands {
         Ok(Self { count: commands.len(), bytes: bytes.into() })
     }
 
-    /// Decodes the commands the way every node will. Encoding validates nothing, and an unreadable entry would stop all nodes.
+    /// Decodes the commands exactly as every node will. Encoding does no validation, and an unreadable entry would stop all nodes.
     pub(crate) fn check(&self) -> Result<(), BatchError> {
         let mut rest = &self.bytes[..];
         for _ in 0..self.count {
@@ -61,7 +61,7 @@ impl Commands {
         if rest.is_empty() { Ok(()) } else { Err(BatchError::TrailingBytes { count: rest.len() }) }
     }
 
-    /// Whether one batch can hold both.
+    /// Whether `self` and `more` fit in one batch together.
     pub(crate) fn fits_with(&self, more: &Self) -> bool {
         self.count + more.count <= BATCH_COMMANDS_MAX && self.bytes.len() + more.bytes.len() <= BATCH_BYTES_MAX
     }

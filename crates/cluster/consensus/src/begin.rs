@@ -29,7 +29,8 @@ pub enum BeginError {
     Io(#[from] io::Error),
 }
 
-/// Initializes an empty directory so that `node` starts as the only voter of its cluster, with `state` as its state at `index`. Blocks.
+/// Initializes an empty directory so that `node` starts as the only voter of its cluster, with `state` as its state at `index`. This call
+/// blocks.
 pub fn begin_with_state(
     disk: &Arc<dyn Disk>,
     node: NodeId,

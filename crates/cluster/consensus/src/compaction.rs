@@ -42,7 +42,8 @@ pub(crate) async fn snapshot_when_due(raft: Raft, published: Arc<Published>, con
         let since = Since { entries, bytes, time: last.elapsed() };
         let is_ordered = published.snapshot_ordered().is_some_and(|from| from <= Instant::now());
         let is_wanted = match published.failed_snapshot() {
-            // A restarted node first applies the log up to the state whose snapshot failed. A long log does not shorten the pause.
+            // A restarted node first replays the log up to the index of the failed snapshot. The retry pause applies even if the log is
+            // long.
             Some(failure) => is_ordered && published.view().index >= failure.index,
             None => is_ordered || is_due(since, published.snapshot_bytes(), &config),
         };
@@ -55,7 +56,7 @@ pub(crate) async fn snapshot_when_due(raft: Raft, published: Arc<Published>, con
     }
 }
 
-/// Returns when an entry was applied or a requested snapshot may start.
+/// Waits until an entry has been applied or a requested snapshot may start.
 async fn moved(published: &Published) {
     let applied = published.applied.notified();
     match published.snapshot_ordered() {

@@ -13,7 +13,6 @@ const LEASE_MARGIN_MS: u64 = 20;
 /// Timeouts and sizes. The defaults suit round-trip times of up to 180 ms.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// This node's id.
     pub node: NodeId,
     /// How often the primary sends a heartbeat.
     pub heartbeat_interval_ms: u64,
@@ -39,12 +38,12 @@ pub struct Config {
     pub kept_entries: u64,
     /// Size of the pieces in which a snapshot is sent; at most 4 MiB.
     pub snapshot_piece_bytes: u64,
-    /// The registry in which the loops around Raft report their restarts.
+    /// The registry to which Raft's background loops report their restarts.
     pub loops: Loops,
 }
 
 impl Config {
-    /// The defaults for a node.
+    /// The default settings for `node`.
     pub fn new(node: NodeId) -> Self {
         Self {
             node,

@@ -1,4 +1,4 @@
-//! The handle that the rest of the process holds.
+//! The public handle to the consensus.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -33,10 +33,10 @@ use crate::wire::{self, Kind, Refusal};
 
 /// How long calls in progress may take during shutdown. Raft logs an error for each call that it leaves unanswered.
 const CALLS_BUDGET: Duration = Duration::from_millis(500);
-/// A node that is following at all catches up with another node in far less time than this.
+/// A follower that is making any progress catches up with another node in far less time than this.
 const REPLACE_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// A handle to this node's part in the consensus. Clones share the same instance.
+/// A handle to this node's consensus instance. Clones share the same instance.
 #[derive(Clone)]
 pub struct Consensus {
     pub(crate) inner: Arc<Inner>,
@@ -96,7 +96,7 @@ impl Consensus {
             .await
     }
 
-    /// Digests of the state at some past indices, oldest first: equal on all nodes at equal indices.
+    /// Digests of the state at selected past indices, oldest first. All nodes have the same digest at the same index.
     pub fn checkpoints(&self) -> Vec<Checkpoint> {
         self.inner.published.checkpoints()
     }
@@ -249,7 +249,7 @@ impl Consensus {
         let inner = &self.inner;
         inner.stop.cancel();
         inner.tasks.close();
-        // Without a majority, groups in progress only end when Raft does.
+        // Without a majority, groups in progress do not finish until Raft shuts down.
         let _ = timeout(CALLS_BUDGET, inner.tasks.wait()).await;
         if let Err(error) = inner.raft.shutdown().await {
             tracing::error!(%error, "Raft did not shut down cleanly");

@@ -28,11 +28,11 @@ use crate::restored::VotingRight;
 use crate::runtime::random_below;
 use crate::types::Raft;
 
-/// The delay between two ranks: enough for a pre-vote and a vote, with two syncs, on a busy machine.
+/// The delay between consecutive ranks: enough for a pre-vote and a vote, including two syncs, on a busy machine.
 const RANK_STEP_MS: u64 = 75;
 /// How often an ineligible node checks whether it may now start an election.
 const RIGHT_PAUSE: Duration = Duration::from_millis(50);
-/// Separates two nodes that believe they have the same rank.
+/// Breaks the tie between two nodes that assume the same rank.
 const JITTER_MS: u64 = 25;
 
 /// The time of the last contact with a leader, and this node's position in the election order.

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `consensus`, `replicated_log`, `status`, `config`, `start` | the handle, and how it is built |
+//! | `consensus`, `replicated_log`, `status`, `config`, `start` | the handle and its construction |
 //! | `propose`, `batch`, `read`, `awaited` | writes and linearizable reads |
 //! | `log`, `disk`, `entry_codec` | the log on disk |
 //! | `machine`, `state_machine`, `payloads` | applying entries, and where their data is stored |

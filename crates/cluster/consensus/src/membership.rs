@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn a_change_waits_for_the_votes_that_it_needs() {
-        // The primary is node 1. `V` can vote, `c` has to catch up first, `-` is silent.
+        // The primary is node 1. `V` can vote, `c` has to catch up first, and `-` does not respond.
         for (others, missing) in [
             ("", None),
             ("V", None),

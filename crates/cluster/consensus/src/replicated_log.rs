@@ -9,8 +9,8 @@ use crate::consensus::Consensus;
 use crate::propose::ProposeError;
 use crate::status::Role;
 
-/// Raft accepts writes on a primary for 480 ms after the last message that a majority answered. Close to that limit, do not start a
-/// proposal that must not reach the next primary.
+/// Raft accepts writes on a primary for 480 ms after the last message that a majority acknowledged. A proposal that must not reach the next
+/// primary is not started close to that limit.
 const QUORUM_SILENCE_MAX_MS: u64 = 450;
 
 #[async_trait]

@@ -125,7 +125,7 @@ impl Published {
         self.applied.notify_one();
     }
 
-    /// Requests another snapshot if the last one is older than the one that failed before a restart.
+    /// Requests another snapshot if the current one is older than a snapshot that failed before the restart.
     fn keep_trying(&self) {
         if self.failed_snapshot().is_some() && self.snapshot_ordered().is_none() {
             self.order_snapshot(Instant::now());
@@ -199,8 +199,8 @@ impl StateMachine {
         Self { machine, log, snapshots, payloads, published }
     }
 
-    /// Replaces the state, which must have reached `index`, and returns the index that the new state was advanced to. A snapshot is taken
-    /// as soon as no other is being written, because that one and the one on disk may be as wrong as the old state.
+    /// Replaces the state, which must have reached `index`, and returns the index that the new state was advanced to. A new snapshot is
+    /// taken as soon as possible, because the snapshot on disk and any snapshot in progress may be as wrong as the old state.
     pub(crate) async fn replace(&mut self, index: u64, state: State) -> Result<u64, ReplaceError> {
         self.machine = replace::caught_up(&self.machine, index, state, &mut self.log, &self.payloads).await?;
         self.published.order_snapshot(Instant::now());

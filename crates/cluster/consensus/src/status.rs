@@ -55,7 +55,7 @@ pub struct Status {
     pub purged_index: Option<u64>,
     /// On the primary: the progress of the other nodes.
     pub peers: BTreeMap<NodeId, PeerProgress>,
-    /// On the primary: time since the newest message that a majority has acknowledged; `None` before the first.
+    /// On the primary: the age of the newest message that a majority has acknowledged; `None` until the first acknowledgement.
     pub quorum_silence_ms: Option<u64>,
     /// Voting members.
     pub voters: BTreeMap<NodeId, PeerAddress>,
@@ -65,7 +65,7 @@ pub struct Status {
     pub next_voters: Option<Vec<NodeId>>,
     /// The node started from a copy of its data, or with no data, and cannot vote until it has caught up with a primary.
     pub is_restored: bool,
-    /// How many times the log was synced since the start.
+    /// How many times the log has been synced since startup.
     pub log_syncs: u64,
     /// Why this node has stopped participating, if it has.
     pub fatal_error: Option<String>,

@@ -1,4 +1,4 @@
-//! The port to the mesh: how a node calls another one.
+//! The interface through which a node calls other nodes over the mesh.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ pub enum Lane {
     Control,
 }
 
-/// Why a call got no answer.
+/// Why a call got no response.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransportError {
     /// The peer definitely did not receive the request: the connection was refused or reset before sending, or the peer is unknown.
@@ -30,7 +30,7 @@ pub enum TransportError {
 /// handlers are first polled in the order the calls were made.
 #[async_trait]
 pub trait Transport: Send + Sync + 'static {
-    /// Sends the concatenated pieces of `request` to a node and returns its answer within `deadline`.
+    /// Sends the concatenated pieces of `request` to a node and returns its response within `deadline`.
     async fn call(
         &self,
         to: NodeId,

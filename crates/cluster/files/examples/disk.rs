@@ -67,7 +67,7 @@ fn random_bytes(length: usize) -> Bytes {
 /// User and system time of this process so far.
 fn processor_time() -> Duration {
     let text = std::fs::read_to_string("/proc/self/stat").unwrap();
-    // After the name come the state and ten more fields, then utime and stime in hundredths of a second.
+    // The process name is followed by the state, ten more fields, and then utime and stime in hundredths of a second.
     let fields: Vec<&str> = text.rsplit(')').next().unwrap().split_whitespace().collect();
     let ticks: u64 = fields[11..13].iter().map(|field| field.parse::<u64>().unwrap()).sum();
     Duration::from_millis(ticks * 10)

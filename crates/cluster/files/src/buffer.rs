@@ -49,7 +49,7 @@ impl BufferPool {
         self.used_peak_bytes.load(Ordering::Relaxed)
     }
 
-    /// A buffer of at least `wanted` bytes, at most [`LARGEST_BUFFER`].
+    /// Returns a buffer of at least `wanted` bytes, capped at [`LARGEST_BUFFER`].
     pub(crate) fn take(self: &Arc<Self>, wanted: usize) -> Buffer {
         let class = class_of(wanted);
         let capacity = SMALLEST_BUFFER << class;
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_are_freed_after_a_burst_in_any_order_of_buffer_release() {
+    fn pages_are_freed_after_a_burst_regardless_of_release_order() {
         let pool = BufferPool::new(2 * HUGE_PAGE_BYTES);
         let mut buffers: Vec<_> = (0..80).map(|_| pool.take(256 << 10)).collect();
         // Release the first buffer of each page, then the second of each, and so on.
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn filling_stops_at_the_capacity_and_padding_is_zero() {
+    fn a_buffer_fills_up_to_its_capacity_and_is_padded_with_zeros() {
         let pool = BufferPool::new(0);
         let mut buffer = pool.take(1);
         assert_eq!(buffer.fill_from(&vec![7; 70_000]), 65_536);

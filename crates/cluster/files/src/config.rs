@@ -7,14 +7,14 @@ use flotilla_supervised_tasks::Loops;
 
 use crate::{DiskGate, OpenGate};
 
-/// Where and how one node keeps its blobs.
+/// Settings for a node's local blob store.
 #[derive(Clone)]
 pub struct BlobStoreConfig {
     pub directory: PathBuf,
     /// Blobs up to this size share segments, so that one sync covers many. For larger blobs, the write costs more than the sync.
     pub small_limit_bytes: u64,
-    /// A segment is sealed at this size. Small enough to be rewritten when much of it is dead, large enough that a million
-    /// blobs of 64 KiB are 500 files.
+    /// A segment is sealed at this size. It is small enough to rewrite when much of it is dead, and large enough that a million 64 KiB
+    /// blobs need only 500 files.
     pub segment_bytes: u64,
     /// The number of appender threads, each with its own segment. While one waits for its sync, another can write.
     pub appenders: usize,
@@ -51,12 +51,12 @@ impl BlobStoreConfig {
     }
 }
 
-/// How copies move between nodes.
+/// Settings for transferring copies between nodes.
 #[derive(Clone)]
 pub struct FilesConfig {
     /// A replica that accepts no bytes for this long is abandoned in favour of another candidate.
     pub replica_stall_timeout: Duration,
-    /// A replica that has all bytes must confirm its sync within this time.
+    /// A replica that has received all bytes must confirm its sync within this time.
     pub replica_finish_timeout: Duration,
     /// If a replica has not confirmed after this time, a spare node gets a copy too. The first confirmation counts.
     pub replica_patience: Duration,

@@ -11,7 +11,7 @@ pub(crate) struct Copies<'a> {
     files: &'a Files,
     blob: BlobId,
     digest: BlobDigest,
-    /// Nodes that were sent the bytes and have not answered.
+    /// Nodes that were sent the bytes and have not responded yet.
     open: Vec<NodeId>,
     confirmations: FuturesUnordered<Confirmation>,
     /// Nodes that hold the blob.
@@ -29,7 +29,7 @@ impl<'a> Copies<'a> {
         Self { files, blob, digest, open, confirmations: confirmations.into_iter().collect(), good: vec![files.node] }
     }
 
-    /// Returns the nodes that hold the blob, this one first: `wanted` of them, or as many as possible.
+    /// Returns the nodes that hold the blob, starting with this one. There are `wanted` nodes, or as many as could be reached.
     pub(crate) async fn settle(mut self, spare: Vec<NodeId>, wanted: usize) -> Vec<NodeId> {
         let mut spare = spare.into_iter();
         let mut patience_ends = Instant::now() + self.files.config.replica_patience;
@@ -57,7 +57,7 @@ impl<'a> Copies<'a> {
         self.good
     }
 
-    /// Records a node's answer, and returns whether it has the expected digest.
+    /// Records a node's response, and returns whether it has the expected digest.
     fn enter(&mut self, node: NodeId, result: Result<BlobDigest, ReplicaError>) -> bool {
         self.open.retain(|open| *open != node);
         match result.and_then(|copy| if copy == self.digest { Ok(()) } else { Err(ReplicaError::Mismatch) }) {
@@ -74,7 +74,7 @@ impl<'a> Copies<'a> {
         }
     }
 
-    /// Sends the finished blob from the local disk.
+    /// Sends the finished blob from the local disk to another node.
     fn send_again(&mut self, node: NodeId) {
         Counters::add(&self.files.store.counters().replica_replays, 1);
         self.open.push(node);

@@ -132,7 +132,7 @@ impl State {
                 Err(_) => ReplicaError::Stalled.into(),
             };
             tracing::warn!(blob = %self.blob, %error, position = self.position, "a source failed in the middle of a download");
-            // A source that has delivered bytes may be tried again: sources drop readers that pause for long.
+            // A source that has already delivered bytes may be tried again, because sources disconnect readers that pause for too long.
             if self.position > self.begun_at {
                 self.untried.push_back(self.origin);
             }

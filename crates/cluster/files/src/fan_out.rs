@@ -87,7 +87,7 @@ impl Target {
     async fn send(&mut self, piece: Piece, stall_timeout: Duration) {
         match timeout(stall_timeout, self.pieces.send(piece)).await {
             Ok(Ok(())) => {}
-            // The sending task's result has the actual reason.
+            // The actual reason is in the sending task's result.
             Ok(Err(_)) => self.failure = Some(ReplicaError::Unreachable("it stopped accepting bytes".into())),
             Err(_) => self.failure = Some(ReplicaError::Stalled),
         }
@@ -97,7 +97,7 @@ impl Target {
         let result = match &self.failure {
             Some(ReplicaError::Stalled) => Err(ReplicaError::Stalled),
             failure => match timeout(limit, &mut self.sending).await {
-                // The node answered before it had received all bytes.
+                // The node responded before it had received all bytes.
                 Ok(Ok(Ok(_))) if failure.is_some() => Err(ReplicaError::Mismatch),
                 Ok(Ok(result)) => result,
                 Ok(Err(_)) => Err(ReplicaError::Unreachable("the sending task ended".into())),

@@ -22,7 +22,7 @@ pub trait DiskGate: Send + Sync + 'static {
     }
 }
 
-/// Lets everything through.
+/// Allows every operation.
 pub struct OpenGate;
 
 impl DiskGate for OpenGate {

@@ -101,7 +101,7 @@ impl Files {
             return;
         }
         let (replicator, limit) = (Arc::clone(&self.replicator), self.config.replica_finish_timeout);
-        // The task ends after the last answer or timeout.
+        // The task ends after the last response or timeout.
         self.runtime.spawn(async move {
             for node in nodes {
                 if !matches!(tokio::time::timeout(limit, replicator.remove(node, blob)).await, Ok(Ok(()))) {

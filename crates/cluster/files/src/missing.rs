@@ -12,7 +12,7 @@ const NAMES_MAX: usize = 10;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct MissingFiles {
     pub count: u64,
-    /// The first ten, as `account/path`, and their kind unless they are plain files.
+    /// The first ten names, as `account/path`. Anything other than a plain file is labelled with its kind.
     pub names: Vec<String>,
 }
 
@@ -61,7 +61,7 @@ impl MissingFiles {
     }
 }
 
-/// `2 files: alice/a, bob/b`
+/// Formats as `2 files: alice/a, bob/b`.
 impl fmt::Display for MissingFiles {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let noun = if self.count == 1 { "file" } else { "files" };

@@ -1,4 +1,4 @@
-//! Checks whether the disk still accepts writes, and how fast. A primary that cannot write must hand over.
+//! Checks whether the disk still accepts writes, and how fast. A primary that cannot write must hand over its role.
 
 use std::{
     fs::File,

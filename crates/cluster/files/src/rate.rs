@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep_until};
 
-/// Work that has been idle may start immediately, but accumulates no more credit than this.
+/// After an idle period, work may start immediately, but with no more accumulated credit than this.
 const BURST: Duration = Duration::from_millis(100);
 
 pub struct RateLimiter {
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn the_rate_holds_over_time() {
+    async fn the_average_rate_matches_the_limit() {
         let rate = Arc::new(AtomicU64::new(1_000_000));
         let read = Arc::clone(&rate);
         let limiter = RateLimiter::new(Arc::new(move || read.load(Ordering::Relaxed)));

@@ -1,4 +1,4 @@
-//! The port to other nodes' blobs, and the service that handles their requests for this node's blobs.
+//! The interface for accessing blobs on other nodes, and the service that handles their requests for this node's blobs.
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -52,12 +52,13 @@ impl FileService {
         Self { store, remains: None }
     }
 
-    /// Sends the received part of each interrupted large copy of unknown length to `remains`. Parts are discarded while that queue is full.
+    /// When a large copy of unknown length is interrupted, the part received so far is sent to `remains`. Parts are discarded while that
+    /// queue is full.
     pub fn with_remains(self, remains: mpsc::Sender<Remains>) -> Self {
         Self { remains: Some(remains), ..self }
     }
 
-    /// Stores a copy and answers once it is durable. An interrupted stream leaves nothing in the store. Nodes up to release 0.4 send no
+    /// Stores a copy and responds once it is durable. An interrupted stream leaves nothing in the store. Nodes up to release 0.4 send no
     /// `seal`, in which case this node hashes the bytes itself.
     pub async fn handle_put(
         &self,
@@ -101,7 +102,7 @@ impl FileService {
         Ok((reader.digest(), reader.stream(range)?))
     }
 
-    /// Returns whether the blob was here. A copy that is still being stored will fail.
+    /// Removes a blob and returns whether it existed. A copy that is still being stored will fail.
     pub async fn handle_remove(&self, blob: BlobId) -> Result<bool, StoreError> {
         self.store.delete_for_good(blob).await
     }

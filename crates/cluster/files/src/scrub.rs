@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 
 use crate::{BlobDigest, BlobStore, Files, StoreError};
 
-/// Blobs listed at a time.
+/// The page size for listing blobs.
 const PAGE_BLOBS: usize = 512;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -69,7 +69,7 @@ async fn verify(files: &Files, blob: BlobId) -> Result<BlobDigest, StoreError> {
     }
 }
 
-/// Time is allowed for an upload as slow as this to reach its command, because its first copy can be complete long before the last one.
+/// The grace period allows for an upload this slow to reach its command, because its first copy can be complete long before the last one.
 const SLOWEST_BYTES_PER_MS: u64 = 1_000;
 /// For smaller blobs, the extra time is negligible.
 const LARGE_BYTES: u64 = 8 << 20;

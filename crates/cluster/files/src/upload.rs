@@ -116,11 +116,11 @@ struct Outlet<'a> {
     files: &'a Files,
     request: &'a UploadRequest,
     nodes: &'a [NodeId],
-    /// The upload fails when fewer other nodes than this still accept bytes.
+    /// The upload fails if fewer than this many other nodes are still accepting bytes.
     alive_min: usize,
     writer: BlobWriter,
     fan_out: Option<FanOut>,
-    /// The first chunk, while it may be the only one.
+    /// The first chunk, which is held back as long as it may be the only one.
     first: Option<Bytes>,
 }
 
@@ -140,7 +140,7 @@ impl Outlet<'_> {
         let mut source = std::pin::pin!(source);
         let mut chunker = Chunker::new(self.files.store.buffers().clone());
         let mut length = 0;
-        // Bytes of the chunk being filled that were already sent to the nodes.
+        // The number of bytes of the current chunk that have already been sent to the nodes.
         let mut ahead = 0;
         let mut ticks = interval_at(Instant::now() + CHUNK_PATIENCE, CHUNK_PATIENCE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);

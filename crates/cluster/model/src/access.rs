@@ -1,5 +1,5 @@
-//! Access for programs and delegates: API tokens and client certificates, which never have more rights than their owner, and the accounts
-//! assigned to delegates.
+//! Access for programs and delegates. Programs use API tokens and client certificates, which never have more rights than their owner.
+//! Delegates manage the accounts that are assigned to them.
 
 use std::collections::BTreeSet;
 

@@ -263,7 +263,7 @@ impl<'a> AccountOptions<'a> {
         self.find(|option| matches!(option, AccountOption::KeysOnly(true)).then_some(())).is_some()
     }
 
-    /// Describes the options for the audit log. The result is empty, or meant to be appended to other text.
+    /// Describes the options for the audit log. The result may be empty, and is meant to be appended to other text.
     pub(crate) fn in_words(self) -> String {
         use std::fmt::Write;
         let mut words = String::new();
@@ -363,8 +363,8 @@ impl State {
         options.hold_until_scanned().or_else(of_owner)
     }
 
-    /// Whether a login needs a one-time code in addition to the key or password. Over HTTPS, an account without a second factor is
-    /// enrolled; SFTP cannot display the enrolment, and lets such an account in.
+    /// Whether a login needs a one-time code in addition to the key or password. Over HTTPS, an account without a second factor has to
+    /// enrol one. SFTP cannot display the enrolment, so it admits such an account.
     pub fn asks_for_code(&self, account: &AccountName, protocol: Protocol) -> bool {
         let protocols = self.options_of(account).code_protocols();
         match protocol {
@@ -406,7 +406,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_nearest_folder_with_rights_decides() {
+    fn the_nearest_folder_with_rights_determines_access() {
         let folder =
             |folder: &str, rights: &[Right]| FolderRights { folder: folder.to_owned(), rights: rights.to_vec() };
         let rights = AccountOption::Rights(vec![

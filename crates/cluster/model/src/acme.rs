@@ -10,7 +10,7 @@ use crate::party::Sealed;
 /// How the cluster proves to the CA that it controls the names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum AcmeChallenge {
-    /// In a TLS handshake on the partners' port (RFC 8737).
+    /// In a TLS handshake on the partner port (RFC 8737).
     #[default]
     TlsAlpn01,
     /// Over plain HTTP on port 80.

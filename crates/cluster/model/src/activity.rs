@@ -10,11 +10,11 @@ use crate::transfer::Protocol;
 
 /// The maximum length of a failure reason or an address.
 const TEXT_BYTES_MAX: usize = 512;
-/// A row counts as one extra record against `Activity.maxRecords` for every multiple of this much text, so that the parameter also bounds
-/// memory.
+/// A row counts as one more record against `Activity.maxRecords` for each multiple of this many bytes of text, so that the parameter also
+/// bounds memory.
 const RECORD_BYTES: usize = 1024;
-/// Follows the count at the start of a failure text that represents several attempts. The row layout is fixed and has no field for the
-/// count.
+/// The separator after the attempt count in a failure text that represents several attempts. The row layout is fixed and has no field for
+/// the count.
 const ATTEMPTS: &str = " attempts: ";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -161,7 +161,7 @@ const REFUSALS_DIVISOR: usize = 10;
 #[derive(Clone, Default)]
 pub(crate) struct ActivityIndex {
     actions: Shares,
-    /// Anybody can cause refusals, so they never displace an action.
+    /// Anyone can cause refusals, so they never displace other rows.
     refusals: Shares,
 }
 

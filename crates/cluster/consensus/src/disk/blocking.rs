@@ -9,7 +9,7 @@ use tokio::sync::oneshot;
 
 use super::{Disk, Pace};
 
-/// Under load, such a thread gets about a tenth of a normal thread's CPU time (sched(7): each niceness step is a factor of 1.25).
+/// Under load, a thread with this niceness gets about a tenth of a normal thread's CPU time (sched(7): each step is a factor of 1.25).
 const NICENESS: i32 = 10;
 
 /// Runs `work` on a blocking thread for a real disk, or in the current task for a simulated one. A panic is returned as an error.

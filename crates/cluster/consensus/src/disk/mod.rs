@@ -29,7 +29,7 @@ pub enum Pace {
     /// Disk calls return immediately and run in the task; one batch takes `latency` of the runtime's time. A simulation
     /// must not use threads, or it would not be deterministic.
     Inline {
-        /// How long the batch takes.
+        /// The simulated duration of one batch.
         latency: Duration,
     },
 }
@@ -83,12 +83,12 @@ pub trait DiskFile: Send + Sync + 'static {
     /// Reads up to `buffer.len()` bytes; 0 at the end of the file.
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<usize>;
 
-    /// Makes the file `length` bytes of zeros and reserves the disk space. Avoids writing the zeros if the file system allows it.
+    /// Fills the file with `length` zero bytes and reserves the disk space. Avoids writing the zeros if the file system allows it.
     fn reserve_zeros(&self, length: u64) -> io::Result<()> {
         write_zeros(self, length)
     }
 
-    /// Makes the contents, and the length, durable.
+    /// Makes the file's contents and length durable.
     fn sync(&self) -> io::Result<()>;
 
     /// Length in bytes.

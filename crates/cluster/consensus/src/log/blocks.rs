@@ -15,7 +15,7 @@ const KEPT_BYTES: usize = 8 << 20;
 /// Buffered bytes, starting at a block boundary. Between writes, the buffer holds less than one block.
 #[derive(Default)]
 pub(super) struct Blocks {
-    /// Reused, because touching new pages for the first time costs more than filling them.
+    /// Reused, because faulting in new pages costs more than filling them.
     bytes: Vec<u8>,
     /// The file offset of `bytes`.
     start: u64,

@@ -13,7 +13,7 @@ pub enum LogError {
     Corrupt {
         file: String,
         offset: u64,
-        /// The kind of damage found there.
+        /// The kind of damage found.
         reason: &'static str,
     },
     /// A log file is missing.

@@ -31,7 +31,7 @@ pub(super) enum Found {
     OnDisk(LogId, Location),
 }
 
-/// An entry was added although its predecessor is missing.
+/// The error for adding an entry whose predecessor is missing.
 #[derive(Debug)]
 pub(super) struct Gap {
     pub(super) expected: u64,

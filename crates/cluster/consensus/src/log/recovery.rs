@@ -156,8 +156,8 @@ fn check_complete(numbers: &[u64], manifest: Option<u64>) -> Result<(), LogError
     }
 }
 
-/// A read buffer reused for one segment after another: the first touch of new pages costs more than reading. The buffer is
-/// block-aligned, so that reads can bypass the page cache.
+/// A read buffer that is reused for all segments, because faulting in new pages costs more than reading. The buffer is block-aligned, so
+/// that reads can bypass the page cache.
 #[derive(Default)]
 struct Memory(BytesMut);
 
@@ -172,7 +172,7 @@ impl Memory {
         memory
     }
 
-    /// Takes the buffer back. It is only reused if no slice of it is still referenced.
+    /// Returns the buffer for reuse. It is only reused if no slice of it is still referenced.
     fn give_back(&mut self, bytes: Bytes) {
         self.0 = bytes.try_into_mut().unwrap_or_default();
     }
@@ -242,7 +242,7 @@ impl Recovery<'_> {
         if offset == header.frames_start() {
             return Err(corrupt(offset, "bad first record"));
         }
-        // The manifest guarantees the segment's first write, which has two frames.
+        // If the manifest names this segment, its first write, which has two frames, must be complete.
         let is_vouched = self.recovered.manifest.is_some_and(|manifest| manifest.newest == number);
         if is_vouched && self.recovered.next_frame < header.first_frame + 2 {
             return Err(corrupt(offset, "bad second record"));
@@ -367,7 +367,7 @@ mod tests {
     use crate::types::log_id;
 
     #[test]
-    fn a_commit_position_past_the_log_falls_back_to_the_last_certain_one() {
+    fn a_commit_position_past_the_log_end_falls_back_to_the_last_known_commit() {
         let id = |(term, index)| log_id(term, index);
         for (before, committed, last, expected) in [
             (None, None, None, None),

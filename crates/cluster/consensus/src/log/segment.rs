@@ -36,10 +36,10 @@ pub(super) struct SegmentHeader {
     pub(super) number: u64,
     pub(super) salt: u32,
     pub(super) first_frame: u64,
-    /// 0 if the file was zeroed.
+    /// The number of sector checksums; 0 if the file was zeroed.
     pub(super) sectors: u32,
-    /// A segment has its full length before it is used. 0 in files from early builds, which did not record the length and let segments
-    /// grow.
+    /// The file's length, which is fixed before the segment is used. 0 in files from early builds, which did not record the length and let
+    /// segments grow.
     pub(super) file_bytes: u64,
 }
 

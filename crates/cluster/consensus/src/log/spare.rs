@@ -22,7 +22,7 @@ use crate::disk::{Aligned, BLOCK_BYTES, Disk, DiskFile, Pace};
 /// The maximum number of old segments kept for reuse: as many as one snapshot frees under load.
 pub(super) const USED_MAX: usize = 24;
 
-/// Below this rate, zeros are actually written; they then use only a few per cent of the disk's throughput.
+/// If the log grows more slowly than this, zeros are actually written. They then use only a few per cent of the disk's throughput.
 const WRITTEN_BELOW_BYTES_PER_S: u64 = 4 << 20;
 
 /// Zeros are written in pieces that take a fraction of a millisecond, with pauses in between, so that syncs are not noticeably delayed. At
@@ -30,7 +30,8 @@ const WRITTEN_BELOW_BYTES_PER_S: u64 = 4 << 20;
 const PIECE_BYTES: u64 = 256 << 10;
 const PAUSE: Duration = Duration::from_millis(16);
 
-/// Length of a segment that is created while writes are waiting for it: the first segment of a log, and the first that a process starts.
+/// The length of a segment that is created while writes are waiting for it. This applies to a log's first segment, and to the first new
+/// segment after a process starts.
 pub(super) const HURRIED_BYTES: u64 = 1 << 20;
 
 /// How a file is zeroed.
@@ -42,7 +43,7 @@ pub(super) enum Zeros {
 }
 
 impl Zeros {
-    /// Chooses the zeroing method for a log that received `bytes` during `lasted`.
+    /// Chooses the zeroing method for a log that grew by `bytes` in the period `lasted`.
     pub(super) fn after(bytes: u64, lasted: Duration) -> Self {
         let is_slow = (bytes as f64) < WRITTEN_BELOW_BYTES_PER_S as f64 * lasted.as_secs_f64();
         if is_slow { Self::Written } else { Self::Promised }
@@ -93,7 +94,7 @@ pub(super) struct Spare {
     disk: Arc<dyn Disk>,
     segment_bytes: u64,
     progress: Progress,
-    /// Unordered.
+    /// In no particular order.
     used: Vec<Used>,
     haste: Arc<Haste>,
 }

@@ -66,7 +66,7 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_of_zeros_means_torn() {
+    fn a_gap_of_zeros_indicates_a_torn_write() {
         let mut bytes = vec![7_u8; 2048];
         assert!(!ground(&bytes).is_torn(100, 1900));
         assert!(!ground(&bytes).is_torn(100, 2049), "nothing is written past the end of the file");
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unchanged_sector_means_torn() {
+    fn an_unchanged_sector_indicates_a_torn_write() {
         let old: Vec<u8> = (0..2048).map(|position| (position / 3) as u8 | 1).collect();
         let mut before = Sectors::of_zeros(2048);
         before.note(0, &old);

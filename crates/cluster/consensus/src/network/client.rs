@@ -25,7 +25,7 @@ use crate::transport::{Lane, Transport, TransportError};
 use crate::types::{PeerAddress, TypeConfig, Vote};
 use crate::wire::{self, Kind, WireError};
 
-/// A follower answers `AppendEntries` after syncing. If its disk stalls for longer than this, the request is retried.
+/// A follower responds to `AppendEntries` after syncing. If its disk stalls for longer than this, the request is retried.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Creates a client for each peer.
@@ -103,7 +103,7 @@ impl PeerClient {
 }
 
 pub(super) fn malformed(error: WireError) -> RpcError {
-    // An immediate retry would get the same answer, so back off.
+    // An immediate retry would get the same response, so back off.
     Unreachable::new(&error).into()
 }
 

@@ -31,7 +31,7 @@ const PACE: Duration = Duration::from_millis(5);
 const COMMIT_WAITS: Duration = Duration::from_millis(4);
 /// Extra requests are sent only while fewer bytes than this are in flight. On a slow link, more would only queue up.
 const BYTES_ON_THE_WAY: usize = 4 << 20;
-/// More requests than can be sent within the response timeout.
+/// An upper bound on requests in flight. It is more than can be sent within the response timeout.
 const ON_THE_WAY_MAX: usize = 512;
 
 type Answer = Result<StreamAppendResult<TypeConfig>, RpcError>;
@@ -166,7 +166,8 @@ async fn append(client: &PeerClient, message: Message) -> (Answer, bool) {
     }
 }
 
-/// Whether this is a plausible response for the entries after `before` up to `last`. openraft would trust a bad one, or panic.
+/// Whether this is a plausible response for the entries after `before` up to `last`. openraft would either trust an implausible response or
+/// panic.
 fn is_possible(answer: &AppendEntriesResponse<TypeConfig>, before: Option<LogId>, last: Option<LogId>) -> bool {
     match answer {
         AppendEntriesResponse::Conflict => before.is_some(),
@@ -242,7 +243,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn two_requests_are_sent_immediately_and_more_are_paced_while_there_is_room() {
+    async fn requests_after_the_first_two_are_paced_and_limited() {
         let gate = |bytes| Gate {
             slots: Arc::new(Semaphore::new(SLOTS)),
             bytes: Arc::new(AtomicUsize::new(bytes)),

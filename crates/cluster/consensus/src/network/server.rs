@@ -137,7 +137,7 @@ impl RaftServer {
     }
 }
 
-/// The refusal sent by a node that may have lost data it had acknowledged.
+/// The refusal that a node sends if it may have lost acknowledged data.
 #[derive(Debug, thiserror::Error)]
 #[error("this node started from a copy of its data: it cannot vote, and first asks its peers which primary to follow")]
 struct NoVote;

@@ -19,7 +19,7 @@ const PIECE_TIMEOUT: Duration = Duration::from_secs(3);
 /// The timeout is extended by the time needed to read, verify and install the whole snapshot at this slow rate, because the last piece is
 /// only answered after that.
 const INSTALL_BYTES_PER_SECOND: u64 = 8 << 20;
-/// How often the receiver may ask for the same piece again, which happens when another transfer intervenes.
+/// How many times the receiver may request the same piece again, which happens when another transfer intervenes.
 const REPEATS_MAX: u32 = 8;
 
 pub(super) async fn send<C, F>(

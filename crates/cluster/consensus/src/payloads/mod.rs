@@ -1,5 +1,5 @@
-//! Event data that is no longer held in memory: the files it is read from, the recent data that is evicted next, and the move to a new
-//! snapshot. No extra writes are needed, because the log and the snapshots already contain the data.
+//! Serves event data that is no longer held in memory. This module tracks which file holds the data, evicts old data from memory, and
+//! switches to a new snapshot. No extra writes are needed, because the log and the snapshots already contain the data.
 //!
 //! | file | subject |
 //! |---|---|

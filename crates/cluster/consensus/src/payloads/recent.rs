@@ -70,7 +70,7 @@ struct Segments {
 }
 
 impl Segments {
-    /// Switches the entry's data to being read from the log. An entry that this node has not written yet has to wait.
+    /// Makes the entry's payloads read their data from the log. This must wait if the node has not written the entry yet.
     fn take(&mut self, entry: &RecentEntry, log: &LogReader) -> bool {
         let (file, offset, end) = match log.locate(entry.index) {
             Located::Coming => return false,

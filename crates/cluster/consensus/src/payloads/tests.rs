@@ -140,7 +140,7 @@ fn total(payloads: &[Payload]) -> u64 {
 }
 
 #[tokio::test]
-async fn data_is_read_from_the_log_even_when_its_entries_were_dropped() {
+async fn data_is_read_from_the_log_even_after_its_entries_are_purged() {
     let mut bench = Bench::new().await;
     bench.publish(100).await;
     let mut payloads = bench.payloads();
@@ -161,7 +161,7 @@ async fn data_is_read_from_the_log_even_when_its_entries_were_dropped() {
 }
 
 #[tokio::test]
-async fn a_segment_is_also_kept_for_its_readers_after_a_restart() {
+async fn a_segment_with_readers_is_kept_after_a_restart() {
     let mut bench = Bench::new().await;
     bench.publish(5).await;
     bench.restart().await;
@@ -175,7 +175,7 @@ async fn a_segment_is_also_kept_for_its_readers_after_a_restart() {
 }
 
 #[tokio::test]
-async fn data_is_read_in_any_order() {
+async fn data_can_be_read_in_any_order() {
     let mut bench = Bench::new().await;
     bench.publish(100).await;
     let payloads = bench.payloads();
@@ -190,7 +190,7 @@ async fn data_is_read_in_any_order() {
 }
 
 #[tokio::test]
-async fn each_snapshot_takes_over_the_data_from_the_log_and_the_previous_snapshot() {
+async fn event_data_moves_to_each_new_snapshot() {
     let mut bench = Bench::new().await;
     let (snapshots, _) = SnapshotStore::open(Arc::clone(&bench.disk), &bench.store).unwrap();
     for _ in 0..3 {
@@ -208,7 +208,7 @@ async fn each_snapshot_takes_over_the_data_from_the_log_and_the_previous_snapsho
     assert_eq!(newest.digest(), bench.machine.state().digest());
 }
 
-/// Every second event has ended.
+/// Checks a state in which every second event has finished.
 fn check_state(state: &State, published: u64) {
     assert_eq!((state.events.len() as u64, state.journal.len() as u64), (published / 2, published));
     for event in state.events.values() {
@@ -220,7 +220,7 @@ fn check_state(state: &State, published: u64) {
 }
 
 #[tokio::test]
-async fn a_state_from_another_node_leaves_no_files_behind() {
+async fn receiving_a_state_from_another_node_leaves_no_files_behind() {
     let mut bench = Bench::new().await;
     bench.publish(100).await;
     let mut bytes = Vec::new();

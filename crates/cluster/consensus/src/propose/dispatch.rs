@@ -20,15 +20,15 @@ use crate::wire::{self, Kind};
 
 /// The delay before retrying a node that has just refused.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
-/// If no known primary accepts a group for this long, the other nodes are asked for the leader, repeatedly at this interval. An election
-/// takes less time than this.
+/// If no known primary accepts a group for this long, the node asks its peers for the leader, and repeats the query at this interval. An
+/// election takes less time than this.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
-/// No attempt starts with less time left, because it could turn a certain "nothing was changed" into "unknown".
+/// An attempt is not started with less time left than this, because it could turn a definite "nothing was changed" into "unknown".
 const TIME_TO_TRY: Duration = Duration::from_millis(100);
-/// A former primary that is still running may yet answer: after a hand-over, it gets the entry from its successor. This allows for a few
-/// round trips on a high-latency link.
+/// A former primary that is still running may yet respond, because it receives the entry from its successor after a hand-over. This timeout
+/// allows for a few round trips on a high-latency link.
 const LAST_ANSWER_TIMEOUT: Duration = Duration::from_millis(500);
-/// How long a proposer waits for its own node to apply the entry. After that, it gets its answer anyway.
+/// How long a proposer waits for its own node to apply the entry. After that, the result is returned anyway.
 const READ_YOUR_WRITES_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Clone)]
@@ -66,7 +66,7 @@ impl Dispatcher {
                 let search_end = search_at.min(deadline - TIME_TO_TRY);
                 found = tokio::select! {
                     found = find_primary(&self.raft, self.node, &*self.transport, search_end) => found,
-                    // A newly elected primary must not be kept waiting for a dead node's answer.
+                    // Do not keep waiting for a dead node's response once a new primary has been elected.
                     _ = metrics.changed() => continue,
                 };
             }
@@ -132,7 +132,7 @@ impl Dispatcher {
                 Try::Done(reply)
             }
             Ok(ForwardReply::Failed(failure)) => match after(failure, ProposeError::NoPrimary) {
-                // The peer is shutting down, this node is not.
+                // Only the peer is shutting down, so retry.
                 Try::Failed(ProposeError::NoPrimary) => Try::Again,
                 other => other,
             },

@@ -43,7 +43,7 @@ pub enum ProposeError {
     /// The change does not fit in one log entry.
     #[error("the change is too large: {bytes} bytes, {commands} commands")]
     TooLarge { bytes: usize, commands: usize },
-    /// Decoding would refuse one of the commands. Repeating the proposal does not help.
+    /// One of the commands would fail to decode. Retrying the proposal does not help.
     #[error("the change contains a name, path or value that the nodes could not read back; nothing was changed")]
     Unreadable,
     /// The command cannot be encoded.

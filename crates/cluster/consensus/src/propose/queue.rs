@@ -53,7 +53,7 @@ impl Proposer {
         loops: &Loops,
     ) -> Self {
         let (queue, waiting) = mpsc::channel(QUEUE_PROPOSALS);
-        // Queued proposals survive a panic; those being processed are answered as unknown.
+        // Queued proposals survive a panic. Those being processed fail with an unknown outcome.
         let waiting = Arc::new(Mutex::new(waiting));
         let own_tasks = tasks.clone();
         tasks.spawn(loops.keep("proposals", move || {
@@ -82,7 +82,7 @@ impl Proposer {
         let proposal = Proposal { commands, deadline, answer, _room: room };
         let sent = timeout_at(deadline, self.queue.send(proposal)).await;
         sent.map_err(|_| ProposeError::Overloaded)?.map_err(|_| ProposeError::Shutdown)?;
-        // The proposal's group has a deadline, so there is always an answer.
+        // The proposal's group has a deadline, so a result always arrives.
         answered.await.unwrap_or(Err(ProposeError::Unknown))
     }
 }
@@ -129,7 +129,7 @@ async fn group(
         next = left;
         let (dispatcher, answered) = (dispatcher.clone(), Arc::clone(&answered));
         sent = Instant::now();
-        // Only an answer that arrives from now on may release the next group early.
+        // Only a response that arrives after this point may release the next group early.
         answered.notified().now_or_never();
         tasks.spawn(async move {
             // The semaphore is never closed.
@@ -168,7 +168,7 @@ async fn carry(proposals: Vec<Proposal>, dispatcher: Dispatcher, slot: Option<Ow
     let payload = batch::join(proposals.iter().map(|proposal| &proposal.commands));
     let reply = match dispatcher.dispatch(payload, deadline, slot).await {
         Ok(reply) if reply.results.len() == count => Ok(reply),
-        // Only a faulty peer gives this answer.
+        // Only a faulty peer sends this response.
         Ok(_) => Err(ProposeError::Unknown),
         Err(error) => Err(error),
     };

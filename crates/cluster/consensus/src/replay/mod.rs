@@ -31,7 +31,7 @@ pub enum ReplayError {
         /// The file and the cause.
         reason: String,
     },
-    /// The log does not connect to any readable snapshot.
+    /// No readable snapshot reaches the start of the log.
     #[error("the log begins at entry {first}, and no readable snapshot has the entries before it{}", listed(damage))]
     NoSnapshot {
         /// The first entry of the log.
@@ -39,7 +39,7 @@ pub enum ReplayError {
         /// The errors of damaged snapshots.
         damage: Vec<String>,
     },
-    /// The entry to stop before is part of the snapshot.
+    /// The requested stop entry is already included in the snapshot.
     #[error("the snapshot already contains all entries up to {snapshot}, so entry {stop} cannot be left out")]
     SnapshotIsPast {
         /// The entry to stop before.
@@ -47,7 +47,7 @@ pub enum ReplayError {
         /// The last entry in the snapshot.
         snapshot: u64,
     },
-    /// The entry to stop before is well past the end of the log.
+    /// The requested stop entry is well past the end of the log.
     #[error("there is no entry {stop}: the log ends before entry {end}")]
     NoSuchEntry {
         /// The entry to stop before.
@@ -63,7 +63,7 @@ pub enum ReplayError {
         /// The file and the damage.
         reason: String,
     },
-    /// An entry is malformed, or its commands panic.
+    /// An entry is malformed, or applying its commands causes a panic.
     #[error("log entry {index} cannot be applied: {reason}")]
     Entry {
         index: u64,
@@ -80,9 +80,9 @@ fn listed(damage: &[String]) -> String {
 pub struct Replayed {
     /// The state after the last applied entry.
     pub state: State,
-    /// The index of that entry.
+    /// The index of the last applied entry.
     pub index: u64,
-    /// Applied entries that the node did not know to be committed.
+    /// Entries that were applied although the node had not seen them committed.
     pub unconfirmed: Range<u64>,
     /// Entries of the log that were not applied.
     pub left_out: Range<u64>,

@@ -1,4 +1,4 @@
-//! Directories as a node leaves them, written by the real log and snapshot stores.
+//! Replays directories that the real log and snapshot stores have written.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -176,7 +176,7 @@ async fn the_error_names_the_panicking_entry_and_the_runbook() {
 }
 
 #[tokio::test]
-async fn a_damaged_log_is_used_up_to_the_damage_only_on_request() {
+async fn replaying_the_intact_part_of_a_damaged_log_must_be_requested() {
     let folder = History { snapshot: Some(30), ..History::default() }.write().await;
     // The snapshot covers the first damaged entry.
     damage(&folder, "log-0", 3);

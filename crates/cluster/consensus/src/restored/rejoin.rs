@@ -23,7 +23,7 @@ use crate::state_machine::Published;
 use crate::transport::Transport;
 use crate::types::{LeaderId, Raft, Vote};
 
-/// How long to wait for nodes that do not answer, since one of them may have the newest copy.
+/// How long to wait for nodes that do not respond, since one of them may have the newest copy.
 const ABSENT_WAIT: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(100);
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
@@ -99,7 +99,7 @@ impl Rejoin {
         let vote = self.raft.server_metrics().borrow_watched().vote;
         let read = linearizable_view(&self.raft, self.node, self.transport.as_ref(), &self.published, deadline);
         let Ok(view) = read.await else { return false };
-        // A state that is ahead of the primary's did not come from it: a new primary starts with an entry of its own term.
+        // A new primary starts with an entry from its own term, so a state that is ahead of the primary's cannot have come from it.
         vote.committed && view.term >= vote.leader_id.term
     }
 

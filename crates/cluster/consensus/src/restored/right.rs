@@ -1,4 +1,4 @@
-//! Whether this node may vote, and which primaries it follows until it may.
+//! Tracks whether this node may vote, and which primaries it follows while it may not.
 
 use parking_lot::Mutex;
 
@@ -75,7 +75,7 @@ mod tests {
     use crate::types::log_id;
 
     #[test]
-    fn a_limited_right_covers_the_newest_log_only() {
+    fn a_limited_right_only_allows_votes_for_the_newest_log() {
         let right = VotingRight::suspended(false);
         assert!(!right.covers(Some(log_id(9, 9))) && !right.is_full() && !right.follows(9));
         right.follow_from(5);

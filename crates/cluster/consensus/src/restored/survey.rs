@@ -1,4 +1,4 @@
-//! A node that may have lost data asks its peers for their state, and decides from the answers how to rejoin.
+//! A node that may have lost data queries its peers' state, and decides from their responses how to rejoin.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::transport::{Lane, Transport};
 use crate::types::{LogId, Raft, log_id, term_of};
 use crate::wire::{self, Kind, WireError};
 
-/// A running node answers well within this time.
+/// A running node responds well within this time.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// A node's report of its own state.
@@ -42,7 +42,7 @@ impl Situation {
     }
 }
 
-/// Asks `nodes`; those that do not answer are left out.
+/// Queries `nodes`, omitting those that do not respond.
 pub(super) async fn ask(nodes: &BTreeSet<NodeId>, transport: &dyn Transport) -> BTreeMap<NodeId, Situation> {
     let question = |node: NodeId| async move { Some((node, ask_one(node, transport).await?.ok()?)) };
     join_all(nodes.iter().copied().map(question)).await.into_iter().flatten().collect()
@@ -55,7 +55,7 @@ async fn ask_one(node: NodeId, transport: &dyn Transport) -> Option<Result<Situa
     Some(wire::accept_answer(&answer))
 }
 
-/// Asks each of `nodes` whether it can vote. The result is unknown for nodes that do not answer.
+/// Asks each of `nodes` whether it can vote. The result is unknown for nodes that do not respond.
 pub(crate) async fn ask_for_votes(
     nodes: &BTreeSet<NodeId>,
     transport: &dyn Transport,
@@ -85,7 +85,8 @@ pub(super) enum Verdict {
     NewestLog { last: Option<LogId>, term: u64 },
 }
 
-/// `answers` come from the nodes that were asked and from this one, `node`. Missing answers are waited for until `is_complete` is set.
+/// `answers` holds the responses of the queried nodes and of this node, `node`. Until `is_complete` is set, the verdict may be to wait for
+/// missing responses.
 pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_complete: bool) -> Verdict {
     // The node with the newest log has the most recent membership.
     let Some(newest) = answers.values().max_by_key(|situation| situation.last) else { return Verdict::Wait };
@@ -95,7 +96,7 @@ pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_comp
         voters.iter().filter(answer).count()
     };
     let (half, term) = (voters.len() / 2, answers.values().map(|situation| situation.term).max().unwrap_or_default());
-    // At least one of these nodes knows every primary that this node has ever voted for.
+    // For every primary that this node has ever voted for, at least one of these nodes has seen its term.
     if count(false) > half {
         return Verdict::Follow { term };
     }

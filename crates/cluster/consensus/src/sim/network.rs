@@ -29,7 +29,7 @@ pub struct LinkFaults {
 
 #[derive(Default)]
 struct Wires {
-    /// The running nodes, each with its start number.
+    /// The running nodes, each with its incarnation number.
     nodes: BTreeMap<NodeId, (u64, Consensus)>,
     starts: u64,
     cut: BTreeSet<(NodeId, NodeId)>,
@@ -50,7 +50,7 @@ impl SimNetwork {
         Self::default()
     }
 
-    /// The transport for a node that is about to start. Transports from its earlier starts stop working.
+    /// The transport for a node that is about to start. Transports of its earlier incarnations stop working.
     pub fn transport(&self, node: NodeId) -> SimTransport {
         let mut wires = self.wires.lock();
         wires.starts += 1;
@@ -68,7 +68,7 @@ impl SimNetwork {
         self.wires.lock().nodes.remove(&node);
     }
 
-    /// Sets delays and losses of all links.
+    /// Sets the delay and loss rate of all links.
     pub fn set_faults(&self, faults: LinkFaults) {
         self.wires.lock().faults = faults;
     }
@@ -128,7 +128,7 @@ impl SimNetwork {
         self.wires.lock().nodes.get(&node).cloned()
     }
 
-    /// Whether this start of the node is still running. A node may make calls before it is attached.
+    /// Whether this incarnation of the node is still running. A node may make calls before it is attached.
     fn is_current(&self, node: NodeId, start: u64) -> bool {
         self.wires.lock().nodes.get(&node).is_some_and(|(current, _)| *current == start)
     }

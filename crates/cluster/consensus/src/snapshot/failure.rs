@@ -12,7 +12,7 @@ const NAME: &str = "snapshot.failed";
 /// The pause doubles with each failure, because every attempt writes and reads the whole state.
 const FIRST_PAUSE: Duration = Duration::from_secs(10);
 const PAUSE_MAX: Duration = Duration::from_secs(600);
-/// The pause on a full disk, where each attempt temporarily takes space away from the log.
+/// The pause after a failure caused by a full disk, where each attempt temporarily takes space away from the log.
 const FULL_PAUSE: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -77,7 +77,7 @@ impl SnapshotError {
         }
     }
 
-    /// The error with all its causes, without the remedy for a node that cannot start.
+    /// Formats the error with all its causes, but without the advice that is meant for a node that cannot start.
     pub(crate) fn reason(&self) -> String {
         if let Self::Corrupt { reason, .. } = self {
             return (*reason).to_owned();

@@ -34,7 +34,7 @@ pub(crate) struct SnapshotStore {
 }
 
 impl SnapshotStore {
-    /// Finds the newest snapshot and reads it; removes what an interrupted build or transfer left behind.
+    /// Finds and reads the newest snapshot, and removes any leftovers from an interrupted build or transfer.
     pub(crate) fn open(
         disk: Arc<dyn Disk>,
         payloads: &PayloadStore,

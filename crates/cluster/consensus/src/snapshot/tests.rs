@@ -107,7 +107,7 @@ fn impossible_snapshot_lengths_are_rejected() {
 }
 
 #[test]
-fn reading_back_detects_any_damage_and_a_different_state() {
+fn read_back_detects_damage_and_state_mismatches() {
     let disk = Arc::new(SimDisk::new());
     let (file, digest) = (open(&disk).unwrap().0.build(&meta(5), &state(5)).unwrap(), state(5).digest());
     file.read_back(&meta(5), digest).unwrap();

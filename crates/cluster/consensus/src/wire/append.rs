@@ -11,7 +11,7 @@ use crate::pieces::{Gathering, Pieces};
 use crate::types::{Entry, EntryPayload, TypeConfig, term_of};
 use crate::{batch, entry_codec};
 
-/// More entries than openraft puts into one message.
+/// More entries than openraft ever puts into one message.
 const ENTRIES_MAX: u32 = 4096;
 
 /// Sizes of the header before the entries, and of the header before each entry's payload.
@@ -68,8 +68,8 @@ pub(crate) fn decode_append(from: NodeId, body: Bytes) -> Result<Request, WireEr
         }
         let length = reader.u32()? as usize;
         let payload = entry_codec::decode(kind, Pieces::apart(reader.bytes(length)?))?;
-        // An entry that cannot be applied stops a node at every start. Check only the head: decoding all commands would slow down every
-        // write.
+        // An entry that cannot be applied would stop the node at every start. Check only the batch header, because decoding all commands
+        // would slow down every write.
         if let EntryPayload::Normal(batch) = &payload {
             batch::head(batch)?;
         }

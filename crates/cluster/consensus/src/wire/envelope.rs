@@ -37,7 +37,7 @@ const STATUS_OK: u8 = 0;
 const STATUS_REFUSED: u8 = 1;
 const REFUSAL_BYTES_MAX: usize = 1024;
 
-/// The reason for rejecting a request or an answer. The text is sent to the peer.
+/// The reason for rejecting a request or a response. The text is sent to the peer.
 pub(crate) struct Refusal(pub(crate) String);
 
 impl<E: std::error::Error> From<E> for Refusal {
@@ -51,17 +51,17 @@ pub(crate) fn head(kind: Kind) -> [u8; 2] {
     [VERSION, kind as u8]
 }
 
-/// A request with a postcard body.
+/// Encodes a request with a postcard body.
 pub(crate) fn request(kind: Kind, body: &impl Serialize) -> Result<Bytes, WireError> {
     Ok(postcard::to_extend(body, head(kind).to_vec())?.into())
 }
 
-/// An answer with a postcard body.
+/// Encodes a response with a postcard body.
 pub(crate) fn answer(body: &impl Serialize) -> Result<Bytes, Refusal> {
     Ok(postcard::to_extend(body, vec![VERSION, STATUS_OK])?.into())
 }
 
-/// Encodes a refusal as an answer.
+/// Encodes a refusal as a response.
 pub(crate) fn refuse(refusal: Refusal) -> Bytes {
     let text = refusal.0.as_bytes();
     let mut bytes = vec![VERSION, STATUS_REFUSED];
@@ -87,7 +87,7 @@ pub(crate) fn accept_request(message: &Bytes) -> Result<(Kind, Bytes), WireError
     Ok((kind.ok_or(WireError::UnknownKind { found })?, body))
 }
 
-/// Decodes the body of an answer.
+/// Decodes the body of a response.
 pub(crate) fn accept_answer<T: DeserializeOwned>(message: &Bytes) -> Result<T, WireError> {
     let (status, body) = open(message)?;
     match status {

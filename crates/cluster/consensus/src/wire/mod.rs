@@ -1,6 +1,6 @@
 //! Messages between nodes. All input is untrusted: lengths are limited, contents are validated, and nothing panics.
 //!
-//! A request is a version, a kind and a body; an answer is a version, a status and a body. Small bodies use postcard. `AppendEntries` has
+//! A request is a version, a kind and a body; a response is a version, a status and a body. Small bodies use postcard. `AppendEntries` has
 //! custom framing, so that large payloads are not copied.
 
 mod append;

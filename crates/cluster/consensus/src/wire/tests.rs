@@ -109,7 +109,7 @@ fn snapshot_pieces_round_trip_and_bad_ones_are_rejected() {
 }
 
 #[test]
-fn answers_are_distinguished_from_refusals() {
+fn responses_are_distinguished_from_refusals() {
     let answered = answer(&7_u64).unwrap_or_else(refuse);
     assert_eq!(accept_answer::<u64>(&answered).unwrap(), 7);
     let refused = refuse(Refusal("not today".to_owned()));
@@ -123,7 +123,7 @@ fn answers_are_distinguished_from_refusals() {
 
 proptest! {
     #[test]
-    fn garbage_never_panics(bytes in proptest::collection::vec(any::<u8>(), 0..300), flip in any::<usize>()) {
+    fn garbage_never_causes_a_panic(bytes in proptest::collection::vec(any::<u8>(), 0..300), flip in any::<usize>()) {
         let garbage = Bytes::from(bytes);
         let _ = decode_append(LEADER, garbage.clone());
         let _ = SnapshotPiece::decode(LEADER, garbage.clone());

@@ -46,7 +46,7 @@ async fn nothing_is_lost_when_all_nodes_are_killed_together() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn without_a_majority_nothing_is_acknowledged_and_the_error_explains_why() {
+async fn proposals_without_a_majority_fail_with_an_explanation() {
     let mut cluster = Cluster::formed(|config| config.propose_timeout_ms = 2000).await;
     cluster.crash(NodeId(2)).await;
     cluster.crash(NodeId(3)).await;

@@ -32,7 +32,7 @@ async fn the_next_node_takes_over_immediately_when_the_primary_is_known_to_be_de
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_survivor_detecting_the_dead_primary_is_enough() {
+async fn failover_needs_only_one_survivor_to_detect_the_dead_primary() {
     let mut cluster = Cluster::formed(|_| ()).await;
     cluster.crash(NodeId(1)).await;
     cluster.node(2).suspect_dead(NodeId(1), Some(NodeId(2))).await;
@@ -57,7 +57,7 @@ async fn a_silent_primary_is_replaced_in_promotion_order() {
         for (node, rank) in NODES.into_iter().zip(ranks) {
             cluster.node(node.0).set_rank(rank);
         }
-        // Time is paused, so this sleep is exact: a few heartbeats after the cluster forms, and then none.
+        // Time is paused, so this sleep is exact. The primary sends a few heartbeats after the cluster forms, and then crashes.
         tokio::time::sleep(Duration::from_millis(300)).await;
         cluster.crash(NodeId(1)).await;
         let (_, waited) = time(wait_until("a survivor leads", || cluster.primary().is_some())).await;
@@ -75,7 +75,7 @@ async fn writes_and_failover_work_between_distant_sites() {
     }
     let delay = Duration::from_millis(80);
     cluster.network.set_faults(LinkFaults { delay_min: delay, delay_max: delay, losses_per_mille: 0 });
-    // Let the effects of messages sent over the fast links pass. Time is paused, as in all of these tests.
+    // Wait until messages sent over the fast links no longer have any effect. Time is paused, as in all of these tests.
     tokio::time::sleep(Duration::from_secs(5)).await;
     for number in 1..=20 {
         let (written, waited) = time(cluster.node(1).propose(set("far", number))).await;
@@ -90,7 +90,7 @@ async fn writes_and_failover_work_between_distant_sites() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_false_suspicion_loses_nothing() {
+async fn a_false_suspicion_causes_no_data_loss() {
     let cluster = Cluster::formed(|_| ()).await;
     cluster.node(1).propose(set("before", 1)).await.unwrap();
     cluster.node(2).suspect_dead(NodeId(1), Some(NodeId(2))).await;

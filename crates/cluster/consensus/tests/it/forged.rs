@@ -55,7 +55,7 @@ pub(crate) fn snapshot_piece(term: u64, leader: u64, length: usize, offset: usiz
 /// A follower's request for a read index.
 pub(crate) const READ_INDEX_REQUEST: [u8; 2] = [1, 17];
 
-/// The primary's answer, for an index below 128.
+/// The primary's response, for an index below 128.
 pub(crate) fn read_index_answer(index: u8) -> Bytes {
     vec![1, 0, 1, index].into()
 }

@@ -21,7 +21,7 @@ async fn propose_together(cluster: &Cluster, node: u64, count: u64) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn two_hundred_proposals_take_few_entries_and_few_syncs() {
+async fn two_hundred_proposals_share_a_few_entries_and_syncs() {
     for node in [1, 2] {
         let cluster = Cluster::formed(|_| ()).await;
         let latency = DiskFaults { latency_max: Duration::from_millis(1), ..DiskFaults::default() };
@@ -48,7 +48,7 @@ async fn a_lone_proposal_is_not_delayed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn commands_from_one_caller_are_applied_in_order_in_one_entry() {
+async fn one_callers_commands_share_an_entry_and_keep_their_order() {
     let cluster = Cluster::formed(|_| ()).await;
     let commands: Vec<_> = (0..100).map(|number| set("counter", number)).collect();
     let applied = cluster.node(2).propose_many(&commands).await.unwrap();

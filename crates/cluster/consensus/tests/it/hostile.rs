@@ -69,7 +69,7 @@ async fn followers_reject_a_malformed_batch() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_that_its_sender_cannot_have_is_rejected() {
+async fn a_snapshot_that_the_sender_could_not_have_made_is_rejected() {
     let cluster = Cluster::formed(|_| ()).await;
     cluster.node(1).transfer_leadership(NodeId(2)).await.unwrap();
     wait_until("node 2 leads", || cluster.primary() == Some(NodeId(2))).await;

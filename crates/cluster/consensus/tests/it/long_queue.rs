@@ -1,4 +1,4 @@
-//! A queue whose data exceeds the memory limit: nodes keep the data in files, with no visible difference.
+//! When a queue's data exceeds the memory limit, nodes keep it in files and behave the same as before.
 
 use std::time::Duration;
 
@@ -45,7 +45,7 @@ async fn prepare(cluster: &Cluster) {
     }
 }
 
-/// Events whose ids are `numbers`, on a fresh queue.
+/// Publishes events that get the ids `numbers` on a fresh queue.
 async fn publish(cluster: &Cluster, numbers: std::ops::RangeInclusive<u64>) {
     for number in numbers {
         let event = NewEvent::new(KindName::parse("order.created").unwrap(), Payload::new(&data(number)));

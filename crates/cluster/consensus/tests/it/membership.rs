@@ -9,7 +9,7 @@ use flotilla_model::NodeId;
 use crate::harness::{Cluster, NODES, address, set, wait_until};
 
 #[tokio::test(start_paused = true)]
-async fn a_learner_can_follow_become_a_voter_and_leave() {
+async fn a_learner_can_be_promoted_to_voter_and_then_removed() {
     let mut cluster = Cluster::begin(|_| ()).await;
     for node in NODES {
         cluster.start(node).await;

@@ -13,7 +13,7 @@ use flotilla_model::NodeId;
 use crate::forged::{READ_INDEX_REQUEST, read_index_answer};
 use crate::harness::{Cluster, set, time, wait_until};
 
-/// Once armed, answers one read as a new primary with a long uncommitted log does: with the index of its own first entry.
+/// Once armed, responds to one read like a new primary with a long uncommitted log, by returning the index of that primary's first entry.
 struct LongLog {
     network: Arc<SimTransport>,
     is_armed: AtomicBool,

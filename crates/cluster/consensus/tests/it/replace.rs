@@ -31,7 +31,7 @@ async fn damage(cluster: &Cluster) {
     let mut state = State::clone(&view.state);
     state.apply(&set("damage", 1)).unwrap();
     cluster.node(3).replace_state(view.index, state).await.unwrap();
-    // Write enough entries that all recent digests are of the damaged state.
+    // Write enough entries that all recent digests come from the damaged state.
     write(cluster, 0..40).await;
     cluster_caught_up(cluster).await;
 }

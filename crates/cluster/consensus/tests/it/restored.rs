@@ -77,12 +77,12 @@ async fn the_newest_copy_starts_last(configure: fn(&mut Config)) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_from_a_newer_copy_than_the_others_does_not_keep_its_state() {
+async fn a_node_restored_from_a_newer_copy_than_its_peers_discards_its_state() {
     the_newest_copy_starts_last(|_| ()).await;
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_from_a_newer_copy_does_not_keep_a_state_that_is_all_in_snapshots() {
+async fn a_newer_copy_is_discarded_even_if_its_state_is_entirely_in_snapshots() {
     the_newest_copy_starts_last(small_log).await;
 }
 
@@ -111,7 +111,7 @@ async fn the_newest_copy_wins_when_all_copies_start_together() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_that_lost_acknowledged_data_does_not_elect_a_node_that_lacks_it() {
+async fn a_node_that_lost_acknowledged_data_cannot_help_elect_a_stale_primary() {
     let mut cluster = Cluster::formed(|_| ()).await;
     cluster.crash(NodeId(2)).await;
     let old = cluster.disks[&NodeId(2)].copy();

@@ -47,7 +47,7 @@ async fn a_node_that_is_far_behind_catches_up_from_a_snapshot() {
 /// The primary waits up to half a second between attempts to reach a node. The snapshot can overtake such an attempt, which then resumes in
 /// a purged part of the log.
 #[tokio::test(start_paused = true)]
-async fn an_empty_node_receives_the_entries_after_its_snapshot_whenever_it_starts() {
+async fn an_empty_node_catches_up_after_its_snapshot_regardless_of_start_time() {
     for phase in (0..500).step_by(100) {
         let mut cluster = Cluster::formed(|config| {
             config.snapshot_entries = 1_000_000;
@@ -70,7 +70,7 @@ async fn an_empty_node_receives_the_entries_after_its_snapshot_whenever_it_start
 }
 
 #[tokio::test(start_paused = true)]
-async fn the_log_is_bounded_and_the_state_is_recovered_from_snapshot_and_log() {
+async fn the_log_stays_bounded_and_the_state_survives_a_restart() {
     let mut cluster = Cluster::formed(small_log).await;
     write(&cluster, 0..600).await;
     cluster.wait_converged().await;
@@ -117,7 +117,7 @@ fn used_bytes(disk: &SimDisk) -> u64 {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_without_space_for_a_snapshot_keeps_running_and_takes_it_later() {
+async fn a_node_without_space_for_a_snapshot_keeps_running_and_retries_later() {
     let cluster = Cluster::formed(|config| config.segment_bytes = 1 << 20).await;
     let disk = &cluster.disks[&NodeId(3)];
     disk.set_faults(DiskFaults { capacity_bytes: Some(used_bytes(disk) + 100), ..DiskFaults::default() });
@@ -180,7 +180,7 @@ async fn a_failed_snapshot_is_retried_with_increasing_pauses() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_replaced_state_reaches_the_disk_after_its_first_snapshot_failed() {
+async fn a_replaced_state_is_persisted_even_if_its_first_snapshot_fails() {
     let cluster = Cluster::formed(|_| ()).await;
     garble(&cluster, Some("snapshot.building"));
     let view = cluster.node(1).view();
@@ -207,7 +207,7 @@ async fn a_received_snapshot_that_cannot_be_read_back_is_refused_and_reported() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_is_sent_again_while_it_is_installed() {
+async fn a_snapshot_can_be_resent_while_it_is_being_installed() {
     let cluster = Cluster::formed(small_log).await;
     write(&cluster, 0..100).await;
     let snapshot = snapshot_of(&cluster, NodeId(1)).await;

@@ -14,7 +14,7 @@ fn unreadable() -> Command {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_unreadable_command_is_refused_on_the_primary_and_on_a_follower() {
+async fn both_primary_and_follower_reject_an_unreadable_command() {
     let cluster = Cluster::formed(|_| ()).await;
     let nested = Command::Attributed {
         origin: Origin { who: "ada".to_owned(), remote: String::new() },

@@ -41,8 +41,8 @@ impl ActiveSegment {
             .and_then(|()| File::open(shared.layout.segments()))
             .and_then(|directory| directory.sync_all());
         if let Err(error) = begun {
-            // On a full disk every batch ends up here, so do not leave a file behind each time. If removal fails, the next start cleans
-            // up.
+            // On a full disk every batch fails here, so do not leave a file behind each time. If the removal fails, the file is cleaned up
+            // at the next start.
             let _ = std::fs::remove_file(&path);
             return Err(error);
         }

@@ -27,13 +27,13 @@ use super::{
 };
 use crate::{Counters, DiskOperation, StoreError};
 
-/// The maximum batch size. Beyond it, a write takes longer than its sync.
+/// The maximum batch size. For larger batches, the write takes longer than the sync.
 const BATCH_BYTES: usize = 2 << 20;
 
 /// The upper bound for the configurable size limit of small blobs.
 pub(crate) const SMALL_LIMIT_BYTES_MAX: u64 = 1 << 20;
 
-/// How a finished blob enters the index.
+/// How a finished blob is added to the index.
 #[derive(Clone, Debug)]
 pub(crate) enum Entering {
     /// An identical existing blob is kept; a different one is a conflict.
@@ -143,7 +143,7 @@ impl Appender {
         Self { shared, buffer: BatchBuffer::new(BATCH_BYTES + record_bytes) }
     }
 
-    /// Ends when every sender is gone.
+    /// Runs until all senders have been dropped.
     fn run(&mut self, waiting: &Mutex<mpsc::Receiver<Append>>, open: &OpenSegment) {
         // If the previous run panicked, it left a segment whose contents are unknown.
         seal(open.lock().take(), &self.shared);

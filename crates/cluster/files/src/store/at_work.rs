@@ -115,7 +115,7 @@ impl<T: Work> Drop for AtWork<T> {
     fn drop(&mut self) {
         let mut inner = self.inner.lock();
         inner.waiting.clear();
-        // Removing a large file blocks. A value in progress is dropped by its own thread.
+        // Removing a large file blocks, so use a blocking thread. A value that is in use is dropped by the thread that uses it.
         if let Some(value) = inner.value.take() {
             self.runtime.spawn_blocking(move || drop(value));
         }
@@ -126,7 +126,7 @@ impl<T: Work> Drop for AtWork<T> {
 mod tests {
     use super::*;
 
-    /// Records the lengths. An empty batch makes it fail, two chunks make it panic.
+    /// Records the batch lengths. It fails on an empty batch and panics on a batch of two chunks.
     #[derive(Default)]
     struct Lengths(Vec<usize>);
 

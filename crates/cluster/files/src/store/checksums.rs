@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_piece_gets_its_crc_32_however_the_input_is_split() {
+    fn piece_checksums_do_not_depend_on_how_the_input_is_split() {
         let bytes: Vec<u8> = (0..PIECE_BYTES * 2 + 9).map(|at| (at % 251) as u8).collect();
         let pieces = bytes.chunks(PIECE_BYTES as usize);
         let expected: Vec<u8> = pieces.flat_map(|piece| crc32fast::hash(piece).to_le_bytes()).collect();

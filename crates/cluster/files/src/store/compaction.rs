@@ -25,10 +25,11 @@ use crate::{Counters, StoreError};
 const MOVED_PER_FREED: u64 = 4;
 /// The same limit when free space is below twice the reserve, so that space matters more than writes.
 const MOVED_PER_FREED_WHEN_FULL: u64 = 32;
-/// Blobs move in groups that share syncs. Uploads wait behind one group at most.
+/// Blobs are moved in groups that share a sync. An upload waits for at most one group.
 const GROUP_BYTES: u64 = 1 << 20;
 const GROUP_BLOBS: usize = 128;
-/// A segment is shrunk each time this fraction of the reserve has been moved, so that a full disk needs no room for a whole segment.
+/// A segment is shrunk each time this fraction of the reserve has been moved, so that compaction on a full disk does not need room for a
+/// whole segment.
 const STEPS_PER_RESERVE: u64 = 12;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -71,7 +72,7 @@ pub(crate) async fn compact(parts: &Arc<StoreParts>, limit: usize) -> Result<Com
     result.map(|()| report)
 }
 
-/// Seals the open segments whose deleted blobs could then be reclaimed.
+/// Seals open segments if that allows the space of their deleted blobs to be reclaimed.
 async fn seal_wasteful(parts: &Arc<StoreParts>, moved_per_freed: u64) -> Result<(), StoreError> {
     let numbers = parts.shared.index.segments(|segment| {
         let sealed = SegmentUse { sealed: true, ..*segment };
@@ -126,7 +127,7 @@ async fn rewrite(parts: &StoreParts, number: u32, report: &mut CompactionReport)
     remove(parts, number, report).await
 }
 
-/// Takes a group of at least one row from the end.
+/// Removes a group of at least one row from the end, and returns it.
 fn take_group(rows: &mut Vec<IndexRow>) -> Vec<IndexRow> {
     let mut bytes = 0;
     let has_room = |row: &&IndexRow| {

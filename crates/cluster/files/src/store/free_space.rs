@@ -78,7 +78,7 @@ impl FreeSpace {
 
     fn take_above(self: &Arc<Self>, floor_bytes: u64, bytes: u64) -> Result<Room, StoreError> {
         let mut known = self.known.lock();
-        // A request for zero bytes is never refused, however full the disk is: that operation may free space.
+        // A request for zero bytes is never refused, however full the disk is, because the operation may free space.
         if bytes > 0 {
             self.look(&mut known, bytes, floor_bytes)?;
         }

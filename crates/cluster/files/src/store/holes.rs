@@ -24,7 +24,7 @@ const BLOCK: u64 = BLOCK_BYTES as u64;
 /// The unit of `st_blocks` (stat(2)).
 const STAT_BLOCK_BYTES: u64 = 512;
 
-/// The live and the dead records of a sealed segment, each by offset. A full disk may have left the segment without an index.
+/// The live and dead records of a sealed segment, each sorted by offset. A full disk may have left the segment without an index.
 pub(super) fn live_and_dead(shared: &Shared, number: u32) -> io::Result<(Vec<IndexRow>, Vec<IndexRow>)> {
     let contents =
         read_index(&shared.layout, number).map_or_else(|| scan(&shared.layout.segment(number), number), Ok)?;
@@ -34,7 +34,7 @@ pub(super) fn live_and_dead(shared: &Shared, number: u32) -> io::Result<(Vec<Ind
     }))
 }
 
-/// Frees as much of a sealed segment as it can without moving a record. Blocks.
+/// Frees as much of a sealed segment as possible without moving any records. This call blocks.
 pub(super) fn punch(shared: &Shared, number: u32) -> io::Result<()> {
     let Some(before) = shared.index.segment(number) else { return Ok(()) };
     let (live, dead) = live_and_dead(shared, number)?;

@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn live_bytes_follow_every_change() {
+    fn the_live_byte_count_tracks_every_change() {
         let index = Index::default();
         index.segment_written(1, 4 * record_span(100), true);
         for blob in 1..=4 {

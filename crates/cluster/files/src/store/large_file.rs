@@ -175,8 +175,8 @@ impl Drop for LargeFile {
     }
 }
 
-/// A large blob whose bytes are durable, and whose name will be after the next directory sync. If it is dropped before being indexed,
-/// because the caller stopped waiting, it leaves nothing behind.
+/// A large blob whose bytes are durable. Its name becomes durable with the next directory sync. If the caller stops waiting and drops it
+/// before it is indexed, it leaves nothing behind.
 pub(crate) struct FinishedLarge {
     shared: Arc<Shared>,
     blob: BlobId,

@@ -17,12 +17,13 @@ use super::{
 };
 use crate::{BlobDigest, BufferPool, StoreError, StreamError};
 
-/// The size of one read: large, to minimize thread hand-offs.
+/// The size of one read. It is large to minimize thread hand-offs.
 const READ_BYTES: u64 = 512 << 10;
 const _: () = assert!(READ_BYTES.is_multiple_of(PIECE_BYTES), "a read must cover whole pieces");
 /// Concurrent reads per download: while one chunk is sent, the disk reads the next ones. This also bounds a download's memory.
 const READS_AHEAD: usize = 2;
-/// Most files are read only by a step and by one partner, and would just evict other data from the page cache. Further reads use the cache.
+/// The first reads of a blob bypass the page cache; further reads use it. Most files are read only by one step and one partner, and would
+/// just evict other data.
 const READS_OF_FEW: u32 = 2;
 
 pub(crate) struct LargeReader {
@@ -72,7 +73,7 @@ impl LargeReader {
         Ok(Self { blob, entry: entry.clone(), file, direct, checksums })
     }
 
-    /// Blocks.
+    /// This call blocks.
     fn read(&self, pool: &Arc<BufferPool>, part: Range<u64>) -> io::Result<Unchecked> {
         let length = self.entry.length;
         let (read, checksums) = match &self.checksums {

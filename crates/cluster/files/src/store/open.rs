@@ -174,7 +174,8 @@ fn scan_after_crash(layout: &Layout, number: u32) -> io::Result<SegmentContents>
     Ok(contents)
 }
 
-/// Removes an unfinished index, or one whose segment is gone and that would be mistaken for the index of the next segment with that number.
+/// Removes an index that is unfinished or whose segment is gone. It would otherwise be mistaken for the index of the next segment with that
+/// number.
 fn remove_orphan(path: &Path) -> io::Result<()> {
     let is = |wanted: &str| path.extension().is_some_and(|extension| extension == wanted);
     let is_orphan = is("next") || (is("index") && !path.with_extension("segment").try_exists()?);

@@ -115,7 +115,7 @@ impl<R> VerifyingReader<R> {
         Self { inner, expected, hasher: Hasher::default(), matches: None }
     }
 
-    /// Whether all bytes were read and do not match.
+    /// Whether all bytes have been read and do not match the digest.
     pub fn is_damaged(&self) -> bool {
         self.matches == Some(false)
     }

@@ -29,7 +29,7 @@ enum Contents {
 }
 
 impl BlobReader {
-    /// Blocks.
+    /// This call blocks.
     pub(crate) fn open(parts: Arc<StoreParts>, blob: BlobId, purpose: Purpose) -> Result<Self, StoreError> {
         let shared = &parts.shared;
         let mut entry = shared.index.get(blob).ok_or(StoreError::NotFound(blob))?;

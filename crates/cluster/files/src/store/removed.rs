@@ -1,5 +1,5 @@
-//! Remembers copies that were removed while they may still be being written. A removal can overtake the append it refers to, because the
-//! node that abandoned the upload does not wait for that append. Such a copy must not appear afterwards.
+//! Remembers copies that were removed while a write may still have been in progress. A removal can overtake the append it refers to,
+//! because the node that abandoned the upload does not wait for that append. Such a copy must not appear afterwards.
 
 use std::collections::VecDeque;
 

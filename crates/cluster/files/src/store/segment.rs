@@ -1,4 +1,4 @@
-//! Reads segments: the index of a sealed segment, a scan of one left open by a crash, and single records.
+//! Reads the index of a sealed segment, scans a segment that a crash left open, and reads single records.
 
 use std::{fs::File, io, io::Write, os::unix::fs::FileExt, path::Path};
 

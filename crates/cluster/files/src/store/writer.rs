@@ -69,7 +69,7 @@ enum Sums {
     Hash(AtWork<Hasher>),
     /// A small blob is hashed once it is complete.
     Later,
-    /// A copy has a seal. The checksum and the length are cheaper to update here than on another thread.
+    /// A copy is verified against its seal. Its checksum and length are cheaper to update here than on another thread.
     Checksum(crc32fast::Hasher, u64),
     Known(BlobDigest),
 }

@@ -17,7 +17,7 @@ async fn a_flipped_bit_is_found_and_repaired_from_a_holder() {
         let report = files.scrub(None, u64::MAX).await;
         assert_eq!(report.corrupt, [BlobId(blob)]);
         assert!(fleet.node(1).store.is_damaged(BlobId(blob)));
-        // Partners and other nodes get the good copy, or none.
+        // Partners and other nodes get either the good copy or an error.
         let read =
             |holders| ReadRequest { blob: BlobId(blob), digest: digest_of(&bytes), range: ByteRange::ALL, holders };
         let download = files.read(read(vec![NodeId(2)])).await.unwrap();
@@ -103,7 +103,7 @@ async fn unreferenced_blobs_are_swept_only_after_the_grace_period() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_once_referenced_large_blob_is_swept_as_soon_as_a_small_one() {
+async fn a_previously_referenced_large_blob_gets_no_extra_grace_period() {
     let fleet = fleet(1);
     let files = fleet.files(1);
     for blob in 1..=2 {

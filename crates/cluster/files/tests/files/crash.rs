@@ -171,7 +171,7 @@ async fn only_complete_records_survive_from_an_unsynced_batch() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_leftover_index_is_not_used_for_the_next_segment_with_its_number() {
+async fn a_leftover_index_is_not_applied_to_a_new_segment_with_the_same_number() {
     let directory = tempfile::tempdir().unwrap();
     let (live, copy) = (directory.path().join("live"), directory.path().join("copy"));
     let store = open(&live);

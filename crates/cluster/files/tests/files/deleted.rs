@@ -52,7 +52,7 @@ async fn an_open_segment_is_removed_with_its_last_blob() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn holes_in_a_mostly_live_segment_survive_a_crash_and_the_loss_of_the_index() {
+async fn a_punched_segment_survives_a_crash_and_the_loss_of_its_index() {
     let (directory, length) = (tempfile::tempdir().unwrap(), 250_000);
     let place = directory.path().join("running");
     let store = open_with(&place, Arc::new(OpenGate), 0);
@@ -105,7 +105,7 @@ async fn holes_are_punched_on_a_disk_without_room_for_the_new_index() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_segment_is_rewritten_where_holes_do_not_help() {
+async fn a_segment_is_rewritten_if_punching_holes_does_not_help() {
     for (length, has_holes) in [(2_000, true), (100_000, false)] {
         let (directory, disk) = (tempfile::tempdir().unwrap(), Arc::new(FaultyDisk::default()));
         *disk.failing.lock() = (!has_holes).then_some((DiskOperation::Punch, io::ErrorKind::Unsupported));
@@ -128,7 +128,7 @@ async fn a_segment_is_rewritten_where_holes_do_not_help() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_disk_rewrites_a_segment_that_is_larger_than_its_reserve() {
+async fn compaction_on_a_full_disk_rewrites_a_segment_larger_than_the_reserve() {
     let (directory, length, reserve_bytes) = (tempfile::tempdir().unwrap(), 4_000, 4 * MIB);
     let store = open_with(directory.path(), Arc::new(OpenGate), 0);
     fill(&store, 2_000, length).await;
@@ -168,7 +168,7 @@ async fn short_lived_files_are_rarely_rewritten() {
     let (directory, length) = (tempfile::tempdir().unwrap(), 60_000);
     let store = open_with(directory.path(), Arc::new(OpenGate), 0);
     let mut moved = 0;
-    // Each round represents a minute, and a file is kept for ten.
+    // Each round represents a minute, and a file is kept for ten rounds.
     for round in 0..40 {
         for blob in round * 5..round * 5 + 5 {
             put(&store, BlobId(blob), &bytes_of(length, blob as u64)).await.unwrap();

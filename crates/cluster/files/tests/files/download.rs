@@ -62,7 +62,7 @@ async fn corruption_in_transit_is_detected_before_the_last_bytes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_damaged_local_copy_is_served_from_another_node() {
+async fn another_node_serves_the_file_if_the_local_copy_is_damaged() {
     let bytes = bytes_of(40_000, 3);
     let (fleet, request) = fleet_with(&bytes).await;
     let segment = &files_in(&fleet.node(2).store.directory().join("segments"))[0];

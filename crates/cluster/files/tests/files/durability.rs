@@ -38,7 +38,7 @@ async fn many_small_blobs_share_a_sync() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn large_blobs_wait_until_their_bytes_and_name_are_synced() {
+async fn a_large_write_waits_until_its_bytes_and_name_are_synced() {
     let directory = tempfile::tempdir().unwrap();
     let (store, disk) = open_faulty(directory.path());
     put(&store, BlobId(1), &bytes_of(1_000_000, 1)).await.unwrap();
@@ -132,7 +132,7 @@ async fn a_hanging_probe_ties_up_only_one_thread() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_reserve_is_kept_and_announced_lengths_are_refused_early() {
+async fn an_announced_length_that_would_use_the_reserve_is_refused_early() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     let free = store.free_bytes().unwrap();

@@ -31,7 +31,7 @@ async fn concurrent_uploads_do_not_use_up_the_reserve() {
     {
         let directory = tempfile::tempdir().unwrap();
         let (store, disk) = open_small(directory.path(), 48 * MIB);
-        // All uploads start while each one alone would still fit.
+        // Start all uploads while each of them would still fit on its own.
         let begin = |blob| store.writer(BlobId(blob), is_announced.then_some(length)).unwrap();
         let writers: Vec<_> = (0..count).map(begin).collect();
         let results = join_all(writers.into_iter().map(|writer| tokio::spawn(fill(writer, length)))).await;
@@ -68,7 +68,7 @@ async fn freed_space_is_usable_immediately() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_full_disk_is_freed_by_compaction() {
+async fn compaction_frees_space_on_a_full_disk() {
     let directory = tempfile::tempdir().unwrap();
     let (store, disk) = open_small(directory.path(), 32 * MIB);
     let mut count = 0;

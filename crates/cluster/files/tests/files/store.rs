@@ -45,7 +45,7 @@ async fn chunk_sizes_do_not_affect_the_stored_blob() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ranges_stream_exactly_their_bytes() {
+async fn a_range_read_returns_exactly_the_requested_bytes() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     for (blob, size) in [(BlobId(1), 100_000_usize), (BlobId(2), 1_700_000)] {
@@ -63,7 +63,7 @@ async fn ranges_stream_exactly_their_bytes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn contents_are_written_once() {
+async fn a_blob_can_only_be_written_once() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     for (blob, size) in [(BlobId(1), 1_000), (BlobId(2), 1_000_000)] {

@@ -17,7 +17,7 @@ fn ids(numbers: &[u64]) -> Vec<NodeId> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn enough_nodes_hold_the_same_bytes() {
+async fn an_upload_stores_identical_bytes_on_enough_nodes() {
     let fleet = fleet(3);
     for (blob, size) in [(1_u128, 0), (2, 70_000), (3, 5_000_000)] {
         let bytes = bytes_of(size, 4);
@@ -56,7 +56,7 @@ async fn a_small_upload_stays_in_memory() {
         let refused = fleet.files(1).upload(wrong, body(&bytes, 700)).await;
         assert!(matches!(refused, Err(UploadError::WrongChecksum { actual }) if actual == digest_of(&bytes)));
     }
-    // The upload fails before a command could be proposed without a majority.
+    // Without a majority, the upload fails before a command is proposed.
     [2, 3].into_iter().for_each(|node| fleet.node(node).set(Mood::Unreachable));
     let request = UploadRequest { gathered_max: 1_000, ..fleet.request(7, 2, &[2, 3]) };
     let refused = fleet.files(1).upload(request, body(&bytes_of(10, 4), 700)).await;
@@ -64,7 +64,7 @@ async fn a_small_upload_stays_in_memory() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_copy_is_verified_by_its_seal_alone() {
+async fn a_copy_is_verified_only_against_its_seal() {
     let fleet = fleet(1);
     let service = FileService::new(fleet.node(1).store.clone());
     for (blob, size) in [(1, 10_000), (2, 900_000)] {
@@ -91,12 +91,12 @@ async fn a_copy_is_verified_by_its_seal_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_interrupted_copy_leaves_verified_remains_and_no_file() {
+async fn an_interrupted_copy_keeps_its_verified_bytes_but_leaves_no_file() {
     const PIECE: usize = 256 << 10;
     let directory = tempfile::tempdir().unwrap();
     let (store, (queue, mut remains)) = (open(directory.path()), tokio::sync::mpsc::channel(1));
     let service = FileService::new(store.clone()).with_remains(queue);
-    // Even a client that has sent everything must find at least one byte missing.
+    // At least one byte must be missing, even if the client has sent everything.
     for (came, kept) in [(PIECE, 0), (4 * PIECE, 3 * PIECE), (4 * PIECE + 5, 3 * PIECE), (5 * PIECE + 9, 4 * PIECE)] {
         let bytes = bytes_of(came, 1);
         let broken = chunks(&bytes).chain(stream::iter([Err(StreamError::Aborted("cut".into()))]));
@@ -153,7 +153,7 @@ async fn bytes_from_a_slow_client_are_forwarded_before_the_chunk_is_full() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_spare_node_takes_over_however_the_first_one_fails() {
+async fn a_spare_node_takes_over_after_any_kind_of_replica_failure() {
     let bytes = bytes_of(3_000_000, 4);
     for mood in
         [Mood::Unreachable, Mood::FailsAfter(0), Mood::FailsAfter(1_000_000), Mood::HangsAfter(500_000), Mood::Garbles]

@@ -1,6 +1,6 @@
 //! Measures the memory used by a million files in a thousand folders, and how long each large operation blocks all other commands.
 //!
-//! `cargo run --release -p flotilla-model --example large_tree -- 200000`: the argument is the number of transfers kept in the log.
+//! `cargo run --release -p flotilla-model --example large_tree -- 200000`. The argument is the number of transfers kept in the log.
 
 #![expect(clippy::print_stdout, reason = "a measurement for a terminal")]
 

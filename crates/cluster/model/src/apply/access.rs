@@ -47,8 +47,8 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// Revokes the tokens that exceed their owner's new role, or all of them if the owner is gone (`None`). A token never has more rights
-    /// than its owner.
+    /// Revokes the tokens whose role exceeds their owner's new role, or all tokens if the owner was removed (`None`). A token never has
+    /// more rights than its owner.
     pub(super) fn end_api_tokens(&mut self, owner: &AccountName, role: Option<AdministratorRole>) {
         let ends = |token: &ApiToken| token.owner == *owner && !role.is_some_and(|role| role.includes(token.role));
         self.remove_api_tokens(ends);

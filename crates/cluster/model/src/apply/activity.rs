@@ -37,7 +37,8 @@ impl State {
                 self.add_to_feed(crate::FeedFact::Activity { number, row });
             }
         }
-        // Removing twice as many as were added reaches a lowered limit without one long pause.
+        // Remove up to twice as many records as were added. If the limit was lowered, the log then shrinks gradually, without a long
+        // pause.
         let came = if has_limits { rows.iter().map(Activity::records).sum() } else { rows.len() };
         self.forget_activity(2 * came + 1);
         Ok(Outcome::Done)

@@ -24,8 +24,7 @@ impl State {
         useless.or_else(lapsed).map(|(id, _)| Some(id)).ok_or(full)
     }
 
-    /// Ends the attempts on a path that now has a file. An attempt survives only if that is the file it was going to replace, which has
-    /// been put back.
+    /// Ends the attempts on a path that now has a file. An attempt survives only if the file it was going to replace has been put back.
     pub(super) fn end_attempts(&mut self, account: &AccountName, path: &FilePath) {
         if self.uploads.is_empty() || !self.has_attempts() {
             return;

@@ -125,7 +125,7 @@ impl State {
         });
     }
 
-    /// Whether the command puts an SSH key that the account already has, with the same settings and from the same author.
+    /// Whether the command adds an SSH key that the account already has, with the same settings and from the same author.
     fn repeats_key(&self, command: &Command) -> bool {
         let Command::ChangeSshAccess { account, change: SshAccessChange::PutKey(key), .. } = command else {
             return false;

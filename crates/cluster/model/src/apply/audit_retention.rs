@@ -7,7 +7,8 @@ use crate::audit_chain::Link;
 use crate::formats::Feature;
 use crate::state::{State, parameter_names};
 
-/// The maximum number of rows that one command removes, for each of the two reasons. A lowered limit is reached over several commands.
+/// The maximum number of rows that one command removes for each of the two removal reasons. If the limit is lowered, the log shrinks over
+/// several commands.
 const REMOVED_MAX: usize = 1000;
 /// The maximum number of partner rows between two links.
 const RUN_ROWS_MAX: u64 = 100;

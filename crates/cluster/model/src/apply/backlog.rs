@@ -18,7 +18,7 @@ use crate::work::StepReport;
 use super::account_import::ImportPart;
 use super::transfer_notes::AddressedNote;
 
-/// How many rows of queued references a tick counts while the cluster uses the formats of release 0.8.
+/// How many rows of queued reference updates a tick processes while the cluster uses the formats of release 0.8.
 const ROWS_PER_TICK: usize = 16;
 /// Beyond this many jobs, a command that adds a job also finishes the oldest one. A pause is better than an unbounded queue.
 const JOBS_MAX: usize = 1024;
@@ -140,8 +140,8 @@ impl State {
         }
     }
 
-    /// The search misses a file that a partner moves into the part already searched. Its contents stay held, so it still cannot be read or
-    /// listed.
+    /// The search misses a file that a partner moves into a part of the tree that was already searched. The file's contents stay held, so
+    /// it still cannot be read or listed.
     fn drop_names(
         &mut self,
         blobs: Arc<Vec<BlobId>>,

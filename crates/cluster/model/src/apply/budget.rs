@@ -11,7 +11,7 @@ use crate::state::{State, parameter_names};
 /// The default of [`parameter_names::MAX_FILES`].
 const FILES_MAX: u64 = 1_000_000;
 
-/// How much of the state files and folders use, regardless of the size of their contents.
+/// The amount of state that files and folders occupy, regardless of the size of their contents.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Footprint {
     pub(super) files: u64,

@@ -1,4 +1,4 @@
-//! Small contents that are carried in the command that stores them, until their holders have written them to disk.
+//! Small file contents travel inside the command that stores them, and stay in the state until their holders have written them to disk.
 
 use crate::audit::EncodedCommand;
 use crate::ids::{BlobId, NodeId};

@@ -15,7 +15,7 @@ const DUE_MAX: usize = 4096;
 /// occurs while no command can be applied.
 pub const REST_MS: u64 = 15_000;
 
-/// Activity rows removed per tick. At this rate, a day with a million rows is gone within an hour.
+/// The number of activity rows removed per tick. At this rate, a day's worth of a million rows is removed within an hour.
 const FORGOTTEN_MAX: usize = 300;
 
 impl State {
@@ -52,7 +52,7 @@ impl State {
         }
         self.end_old_leases();
         self.forget_keys();
-        // A day is long enough for a repeated join; after that the row is no longer needed.
+        // Keep an expired token for a day, which is long enough for a repeated join.
         let old = |token: &JoinToken| token.expires_ms.saturating_add(86_400_000) <= clock_ms;
         let gone: Vec<_> = self.join_tokens.iter().filter(|(_, token)| old(token)).map(|(hash, _)| *hash).collect();
         for hash in gone {
@@ -72,7 +72,7 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// Extends leases after the log's time was stopped or followed a slow clock, because workers could not know that their leases were
+    /// Extends leases after the log's time has stalled or followed a slow clock, because workers had no way to tell that their leases were
     /// expiring.
     fn prolong_leases(&mut self, by_ms: u64) {
         let leased: Vec<EventId> = self.queue.leased.ids().collect();

@@ -12,7 +12,7 @@ use crate::state::State;
 /// Whether `current` can be skipped because `former` has already run.
 fn is_same_work(former: &Step, current: &Step) -> bool {
     match (former.webhook(), current.webhook()) {
-        // The sealed form of a key changes whenever the key is entered.
+        // The sealed form of a key changes each time the key is re-entered, so compare only the URL.
         (Some(former), Some(current)) => former.url == current.url,
         _ => former == current || (former.kind() == current.kind() && matches!(former.kind(), "when" | "schedule")),
     }
@@ -65,7 +65,7 @@ impl State {
                 let transfer = file.transfer;
                 let row = self.transfers.get(&transfer).ok_or(Rejection::NoSuchTransfer { transfer })?;
                 let properties = self.file(account, &row.path).map_or(&None, |file| &file.properties);
-                // The account's hold put a scan in front of the route. That remains true even if the scan has since released the file.
+                // The account's hold added a scan before the route's steps. That step stays even if the scan has since released the file.
                 let was_scanned_first = event.route.steps.first().and_then(Step::scanner).is_some();
                 let scanner =
                     self.blobs.held.get(&file.blob).or(self.scanner_of(account).filter(|_| was_scanned_first));

@@ -4,7 +4,7 @@ use crate::ids::EventId;
 use crate::mix::mixed;
 use crate::state::{State, parameter_names};
 
-/// Retries are spread by this much in both directions, so that events that failed together are not retried together.
+/// Retry delays vary by up to this much in either direction, so that events that failed together are not retried together.
 const JITTER_PER_MILLE: u64 = 100;
 /// The longest delay that a receiver can request, so that a misconfigured receiver cannot hold events for years.
 const POSTPONED_MAX_MS: u64 = 24 * 3600 * 1000;

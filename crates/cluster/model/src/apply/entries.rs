@@ -1,5 +1,5 @@
-//! Renames, moves, copies and annotates files and folders, and creates and removes folders. Each takes one command, whatever a folder
-//! contains.
+//! Renames, moves, copies and annotates files and folders, and creates and removes folders. Each operation is a single command, regardless
+//! of a folder's size.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ use crate::transfer::TransferState;
 use super::budget::Footprint;
 
 impl State {
-    /// How folders are stored for a change made now.
+    /// The folder storage mode that currently applies to changes.
     pub(super) fn keeping(&self) -> Keeping {
         if self.has_folders() { Keeping::Since(self.header.clock_ms) } else { Keeping::ByFiles }
     }
@@ -177,7 +177,7 @@ impl State {
         self.check_room_of(&new, &entry)?;
         entry.folder().map_or(Ok(()), |folder| self.check_backlog(folder))?;
         self.advance_clock(*now_ms);
-        // The contents must not lose their last reference in between.
+        // The contents must not lose their last reference between the two updates.
         match &entry {
             Entry::File(file) => {
                 self.blobs.refer_to(file.blob);
@@ -236,7 +236,7 @@ impl State {
         self.check_budget(at, Footprint::of(entry))
     }
 
-    /// A file counts as arriving when it loses its temporary name, so its route needs room in the queue.
+    /// A file counts as received when it loses its temporary name, so its route needs room in the queue.
     pub(super) fn check_final_name(
         &self,
         account: &AccountName,

@@ -1,4 +1,4 @@
-//! Handles finished, failed and lost work on an event, and ends events.
+//! Handles completed, failed and lost work on an event, and finishes events.
 
 use crate::event::{EventKind, EventRecord, EventState, Run, Subject};
 use crate::feed::TransferChange;
@@ -15,7 +15,7 @@ use super::run_states::both_reasons;
 pub(super) enum LeaseLoss {
     /// The worker's process is gone.
     ProcessDied,
-    /// The worker showed no progress.
+    /// The worker made no progress.
     NotRenewed,
 }
 
@@ -93,7 +93,7 @@ impl State {
                 self.release_content(file.blob);
                 let state = match end {
                     EventEnd::Completed => TransferState::Processed,
-                    // The file was empty at first, and its contents have arrived since.
+                    // The file was initially empty, and its contents have since arrived.
                     EventEnd::Cancelled if failure.is_none() => TransferState::Processed,
                     _ => TransferState::FailedSubtransmission,
                 };
@@ -131,7 +131,7 @@ impl State {
         let Some(key) = ended.ordering_key() else { return };
         let Some(next) = self.queue.of_key(&ended.account, key).next() else { return };
         let clock_ms = self.header.clock_ms;
-        // The event that ended may not have been the first.
+        // The finished event may not have been the first one with this key.
         let Some(EventState::Blocked { not_before_ms, .. }) = self.events.get(&next).map(|event| event.state.clone())
         else {
             return;
@@ -152,7 +152,7 @@ impl State {
             row.state = state;
             row.ended_ms = Some(now_ms);
             row.failure = failure.map(str::to_owned);
-            // The file does not count as processed while another run has a problem with it.
+            // The file does not count as processed while another of its runs has a problem.
             if state == TransferState::Processed { row.standing().state } else { state }
         });
         // A dead letter's transfer may already have been removed from the transfer log.
@@ -273,7 +273,7 @@ impl EventRecord {
         matches!(self.kind, EventKind::Own(_)) && self.ordering_key().is_none()
     }
 
-    /// The step that a worker has started and that is not safe to repeat, if any.
+    /// The step that a worker has started, if that step is not safe to repeat.
     pub(super) fn doubtful_step(&self) -> Option<u32> {
         let EventState::Leased(lease) = &self.state else { return None };
         lease.begun_step.filter(|step| self.route.steps.get(*step as usize).is_some_and(|step| !step.is_idempotent()))

@@ -52,7 +52,7 @@ impl State {
             match self.change_event(*id, action, route.as_ref()) {
                 Ok(()) => {
                     changed += 1;
-                    // With notes, every change of a run reaches the transfers of its files.
+                    // With transfer notes, every change to a run also updates the transfers of its files.
                     ended_files += if self.run_files.contains(id) && !self.has_transfer_notes() { 0 } else { files };
                 }
                 Err(rejection) => refused.push((*id, rejection)),
@@ -85,7 +85,8 @@ impl State {
             (EventAction::Cancel, S::Ready { .. } | S::Waiting { .. } | S::Blocked { .. } | S::Dead { .. }) => {
                 self.finish_event(id, EventEnd::Cancelled, Some("cancelled"));
             }
-            // The worker is stopped and its report is rejected. Not allowed during a step that may have had an effect.
+            // The worker is stopped and its report is rejected. Cancelling is not allowed during a step that may already have had an
+            // effect.
             (EventAction::Cancel, S::Leased(_)) if event.doubtful_step().is_none() => {
                 self.header.totals.leases_lost += 1;
                 self.record_spare_reports(&event);
@@ -98,7 +99,7 @@ impl State {
                     let end = if progress.is_in_doubt { progress.done + 1 } else { u32::MAX };
                     self.note_sent(&event, *step, progress.done..end);
                 }
-                // The answer only concerns the one file with an unknown outcome; the step continues with its other files.
+                // The operator's decision only concerns the file with the unknown outcome; the step continues with its other files.
                 if progress.is_in_doubt {
                     self.set_progress(
                         id,

@@ -25,7 +25,7 @@ impl State {
     ) -> Result<(), Rejection> {
         let Some(Command::FileStored(mut command)) = file.decode() else { return Err(Rejection::NestedCommand) };
         let FileStored { account, path, blob, .. } = &mut command;
-        // Only an attempt that started after the deletion is certain to have seen a new file.
+        // The file is only certain to be new if the attempt that saw it started after the deletion.
         let is_sent_again = |row: &FetchedFile| {
             row.fate == RemoteFate::Deleted
                 && matches!(event.state, EventState::Leased(lease) if lease.granted_ms > row.since_ms)

@@ -79,8 +79,8 @@ impl State {
         self.file_stored(&command, client_modified_ms)
     }
 
-    /// Checks that the file in a `FileStored` can be recorded. Doing so frees `freed_bytes`. `is_part` means that the contents are an
-    /// upload's only part, and so are already recorded.
+    /// Checks that the file in a `FileStored` can be recorded, given that recording it frees `freed_bytes`. `is_part` means that the
+    /// contents are an upload's only part, and are therefore already recorded.
     pub(super) fn check_file(
         &self,
         command: &FileStored,
@@ -100,7 +100,7 @@ impl State {
     ) -> Result<FileTarget, Rejection> {
         let FileStored { account, path, blob, length, holders, condition, protocol, remote, now_ms, .. } = command;
         if self.blobs.contains(blob) && !is_part {
-            // The transfer's row has already left the log, and an id must never be used for two different contents.
+            // The transfer's row has already been removed from the log, and an id must never be reused for different contents.
             return Err(Rejection::BlobTaken { blob: *blob });
         }
         let copies = self.check_holders(holders)?;
@@ -356,7 +356,7 @@ impl State {
     /// Keeps the transfer log within its limit by removing the oldest finished transfers.
     pub(super) fn prune_transfers(&mut self) {
         let limit = self.number(parameter_names::MAX_TRANSFERS, 200_000) as usize;
-        // Removing two per command reaches a lowered limit without one long pause.
+        // Remove up to two transfers per command. If the limit was lowered, the log then shrinks gradually, without a long pause.
         for _ in 0..2 {
             if self.transfers.len() <= limit.max(1) {
                 return;

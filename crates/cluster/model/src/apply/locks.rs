@@ -32,7 +32,7 @@ impl State {
         self.check_lock_limits(account, token, lock)?;
         self.advance_clock(now_ms);
         self.locks.insert((account.clone(), token), lock.clone());
-        // An empty file that is locked is about to be filled.
+        // A client that locks an empty file is about to write its contents.
         self.put_off_empty_file(account, &lock.path, lock.expires_ms);
         Ok(Outcome::Done)
     }

@@ -94,7 +94,7 @@ impl State {
         });
     }
 
-    /// Records the failed logins on one node. Unknown names are not counted, because their number is unbounded.
+    /// Records the failed logins that one node has seen. Unknown names are not counted, because their number is unbounded.
     pub(super) fn record_failed_logins(&mut self, failed: &[FailedLogins], now_ms: u64) -> Result<Outcome, Rejection> {
         self.advance_clock(now_ms);
         for failures in failed {

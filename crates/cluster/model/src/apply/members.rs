@@ -148,7 +148,7 @@ impl State {
         if self.members.values().any(serves) { Ok(()) } else { Err(Rejection::LastMember) }
     }
 
-    /// Removing a member that is already down cannot cost the quorum.
+    /// Checks that the quorum survives the member's removal. Removing a member that is already down cannot break the quorum.
     pub(super) fn check_quorum_without(&self, member: &Member) -> Result<(), Rejection> {
         let members = self.members.len() - 1;
         let up = self.members.values().filter(|other| other.id != member.id && other.is_up()).count();

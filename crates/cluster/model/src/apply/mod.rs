@@ -75,7 +75,7 @@ pub use schedules::{Firing, Schedule, ScheduleRun};
 pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
 
 impl State {
-    /// Applies one command. Deterministic: the answer and the new state depend only on the old state and the command.
+    /// Applies one command. Deterministic: the result and the new state depend only on the old state and the command.
     pub fn apply(&mut self, command: &Command) -> Result<Outcome, Rejection> {
         let answer = self.dispatch(command);
         if answer.is_ok() {
@@ -85,7 +85,7 @@ impl State {
         answer
     }
 
-    /// One match, however long, so that the compiler catches any unhandled command.
+    /// A single match, despite its length, so that the compiler catches any unhandled command.
     fn dispatch(&mut self, command: &Command) -> Result<Outcome, Rejection> {
         use Command as C;
         let created = self.header.cluster.id != 0;

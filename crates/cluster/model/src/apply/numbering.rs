@@ -8,7 +8,7 @@ use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::state::State;
 
-/// Numbers below this one are tried one by one, so that gaps are filled.
+/// Numbers below this limit are tried in sequence, so that gaps are filled.
 pub(super) const NUMBERED_MAX: u64 = 1000;
 
 /// The name searches of one command. They share a budget, and each continues where the previous search for the same name ended.
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn the_search_ends_when_every_probe_is_taken() {
+    fn the_search_terminates_if_every_probed_number_is_taken() {
         assert_eq!(free_number(1, |_| false), None);
     }
 }

@@ -123,12 +123,12 @@ impl State {
         self.remove_kind_routes(name);
         self.drop_lane_of(name);
         self.forget_keys_of(name);
-        // Ensure that a new account with this name is newer than everything this one has published.
+        // Advance the clock, so that a new account with this name is newer than everything the removed account published.
         self.header.clock_ms += 1;
         Ok(Outcome::Done)
     }
 
-    /// Prevents something dating from `since_ms` from being handed to an account that was created later with the same name.
+    /// Rejects an account that was created after `since_ms`, so that older data is not handed to a new account with the same name.
     pub(super) fn check_same_account(&self, name: &AccountName, since_ms: u64) -> Result<(), Rejection> {
         let is_younger = self.accounts.get(name).is_some_and(|row| row.created_ms > since_ms) && self.has_limits();
         if is_younger { Err(Rejection::FormerAccount { name: name.clone() }) } else { Ok(()) }

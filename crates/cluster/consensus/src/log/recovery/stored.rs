@@ -24,7 +24,7 @@ pub(crate) struct StoredLog {
 }
 
 impl StoredLog {
-    /// `needed` is the first entry that the caller lacks. Blocks.
+    /// Opens the log. `needed` is the first entry that the caller does not have yet. This call blocks.
     pub(crate) fn open(disk: &ReadOnlyDisk, needed: u64) -> Result<Self, LogError> {
         let (index, damage) = match recover(disk, Index::new(0), Config::new(NodeId(1)).segment_bytes) {
             Ok(recovered) => (recovered.index, None),
@@ -48,7 +48,8 @@ fn is_damage(error: &LogError) -> bool {
     }
 }
 
-/// Reads the entries from `needed` up to the next damage. Damage in older segments does not matter: the snapshot covers their entries.
+/// Reads the entries from `needed` up to the first damaged one. Damage in older segments does not matter, because the snapshot covers their
+/// entries.
 fn sound_part(disk: &dyn Disk, needed: u64) -> Result<Index, LogError> {
     let names = disk.list().map_err(LogError::io("list", "the data directory"))?;
     let numbers: Vec<u64> = names.iter().filter_map(|name| segment_number(name)).collect();

@@ -1,4 +1,4 @@
-//! A crash at any moment loses nothing that was acknowledged.
+//! Acknowledged writes survive a crash at any moment.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -134,7 +134,7 @@ async fn reused_segments_lose_nothing_in_crashes() {
 }
 
 #[tokio::test]
-async fn purged_segments_are_removed_or_reused_and_the_rest_is_recovered() {
+async fn recovery_succeeds_after_purged_segments_are_removed_or_reused() {
     let segments = |disk: &SimDisk| disk.list().unwrap().iter().filter(|name| segment_number(name).is_some()).count();
     let disk = Arc::new(SimDisk::new());
     let mut log = open(&disk).unwrap();

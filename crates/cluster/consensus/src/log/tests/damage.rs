@@ -220,7 +220,7 @@ async fn a_torn_tail_is_truncated_and_writing_continues() {
 }
 
 #[tokio::test]
-async fn a_torn_first_write_of_a_segment_leaves_no_commit_of_its_entries() {
+async fn entries_in_a_torn_first_write_of_a_segment_do_not_count_as_committed() {
     let disk = Arc::new(SimDisk::new());
     let mut log = open(&disk).unwrap();
     let mut manifest = Vec::new();
@@ -230,7 +230,7 @@ async fn a_torn_first_write_of_a_segment_leaves_no_commit_of_its_entries() {
         log.save_committed(Some(log_id(1, index))).await.unwrap();
         append(&mut log, vec![sized_entry(1, index, 3000)]).await.unwrap();
     }
-    // As if the crash had come during the third write.
+    // Simulate a crash during the third write.
     disk.crash();
     drop(log);
     disk.damage(MANIFEST_NAME, |bytes| *bytes = manifest).unwrap();
@@ -244,7 +244,7 @@ async fn a_torn_first_write_of_a_segment_leaves_no_commit_of_its_entries() {
 }
 
 #[tokio::test]
-async fn a_full_disk_fails_writes_and_loses_nothing() {
+async fn writes_fail_on_a_full_disk_without_losing_data() {
     let disk = Arc::new(SimDisk::new());
     let mut log = open(&disk).unwrap();
     append_range(&mut log, 1, 0..10).await;
@@ -269,7 +269,7 @@ async fn a_full_disk_fails_writes_and_loses_nothing() {
 }
 
 #[tokio::test]
-async fn a_failed_sync_acknowledges_nothing() {
+async fn nothing_is_acknowledged_after_a_failed_sync() {
     let disk = Arc::new(SimDisk::new());
     let mut log = open(&disk).unwrap();
     append_range(&mut log, 1, 0..3).await;

@@ -1,4 +1,4 @@
-//! Logs written by earlier builds can be opened in full. Existing samples must never change.
+//! Logs written by earlier builds stay fully readable. Existing samples must never change.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ async fn write_samples() {
 }
 
 #[tokio::test]
-async fn a_version_2_log_opens_in_full_and_accepts_appends() {
+async fn a_version_2_log_is_fully_readable_and_accepts_appends() {
     if std::env::var_os("UPDATE_GOLDEN").is_some() && !samples().exists() {
         write_samples().await;
     }
