@@ -155,8 +155,9 @@ impl FromStr for EdgePort {
     type Err = Mismatch;
 
     fn from_str(text: &str) -> Result<Self, Mismatch> {
-        let wrong =
-            || Mismatch::new(format!("\"{text}\" is not a valid Edge port"), "write something like 443=https or 22=sftp");
+        let wrong = || {
+            Mismatch::new(format!("\"{text}\" is not a valid Edge port"), "write something like 443=https or 22=sftp")
+        };
         let (port, service) = text.split_once('=').ok_or_else(wrong)?;
         let port = port.trim().parse().ok().filter(|port| *port > 0).ok_or_else(wrong)?;
         let service = match service.trim().to_ascii_lowercase().as_str() {

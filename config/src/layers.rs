@@ -72,7 +72,11 @@ fn known_variables(
                     Some(near) => format!("did you mean {}? otherwise unset it", node_keys::environment_name(near)),
                     None => "unset it".to_owned(),
                 };
-                problems.push(Problem::new(name, "this environment variable does not match any key in the node file", mend));
+                problems.push(Problem::new(
+                    name,
+                    "this environment variable does not match any key in the node file",
+                    mend,
+                ));
             }
             Meaning::Unknown | Meaning::Other => {}
         }
@@ -127,7 +131,11 @@ fn flatten(prefix: &str, tree: HashMap<String, Value>, layers: &mut Layers) {
             }
             _ if node_keys::find(&key).is_none() => layers.problems.push(unknown(&key)),
             ValueKind::Table(_) | ValueKind::Array(_) | ValueKind::Nil => {
-                layers.problems.push(Problem::new(key, "a single value is expected here", "write a string or a number"));
+                layers.problems.push(Problem::new(
+                    key,
+                    "a single value is expected here",
+                    "write a string or a number",
+                ));
             }
             scalar => {
                 layers.texts.insert(key, scalar.to_string());

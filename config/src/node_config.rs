@@ -355,7 +355,10 @@ fn parse_socket(text: &str) -> Result<SocketAddr, Mismatch> {
         .parse::<SocketAddr>()
         .map_err(|_| Mismatch::new(format!("\"{text}\" is not an IP address with a port"), MEND))?;
     if address.port() == 0 {
-        return Err(Mismatch::new("port 0 would select a different port at each start, so clients could not find it", MEND));
+        return Err(Mismatch::new(
+            "port 0 would select a different port at each start, so clients could not find it",
+            MEND,
+        ));
     }
     Ok(address)
 }
@@ -374,7 +377,9 @@ fn parse_ports(text: &str) -> Result<RangeInclusive<u16>, Mismatch> {
 }
 
 fn parse_date(text: &str) -> Result<Date, Mismatch> {
-    text.trim().parse().map_err(|_| Mismatch::new(format!("\"{text}\" is not a date"), "write a date such as 2027-12-31"))
+    text.trim()
+        .parse()
+        .map_err(|_| Mismatch::new(format!("\"{text}\" is not a date"), "write a date such as 2027-12-31"))
 }
 
 fn parse_ipv4(text: &str) -> Result<Ipv4Addr, Mismatch> {

@@ -212,14 +212,22 @@ pub(crate) const KEYS: &[Key] = &[
         "http://127.0.0.1:4318",
         "The base URL of the OTLP receiver for traces (HTTP, protobuf); /v1/traces is appended.",
     ),
-    number(TELEMETRY_SAMPLE_RATIO, "1.0", "The fraction of files that are traced, from 0 to 1. Use the same value on all nodes."),
+    number(
+        TELEMETRY_SAMPLE_RATIO,
+        "1.0",
+        "The fraction of files that are traced, from 0 to 1. Use the same value on all nodes.",
+    ),
     text(
         TELEMETRY_SERVICE_NAME,
         Absent::Default("flotilla"),
         "flotilla-east",
         "The service name in traces. Use the same value on all nodes.",
     ),
-    number(LIMITS_GATEWAY_CONNECTIONS, "4096", "Maximum concurrent partner connections; further connections are closed immediately."),
+    number(
+        LIMITS_GATEWAY_CONNECTIONS,
+        "4096",
+        "Maximum concurrent partner connections; further connections are closed immediately.",
+    ),
     number(LIMITS_ADMIN_CONNECTIONS, "512", "Maximum concurrent connections to the admin port."),
     number(
         LIMITS_CLUSTER_CONNECTIONS,

@@ -54,7 +54,10 @@ impl std::error::Error for ServersError {}
 /// Parses a `servers` file, preserving the order of the servers.
 pub fn parse(text: &str) -> Result<Vec<Server>, ServersError> {
     if text.len() > FILE_BYTES_MAX {
-        return Err(whole(format!("the text is longer than {FILE_BYTES_MAX} bytes"), "check that this is the correct file"));
+        return Err(whole(
+            format!("the text is longer than {FILE_BYTES_MAX} bytes"),
+            "check that this is the correct file",
+        ));
     }
     let mut servers: Vec<Server> = Vec::new();
     let mut problems = Vec::new();

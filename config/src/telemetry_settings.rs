@@ -81,7 +81,10 @@ pub(crate) fn parse_level(text: &str) -> Result<String, Mismatch> {
         if target.is_empty() || !target.bytes().all(named) || !LEVELS.contains(&level.to_lowercase().as_str()) {
             return Err(Mismatch::new(
                 format!("\"{directive}\" is not a log level"),
-                format!("write one of {}; to set the level of one module, append something like ,flotilla_mesh=debug", LEVELS.join(", ")),
+                format!(
+                    "write one of {}; to set the level of one module, append something like ,flotilla_mesh=debug",
+                    LEVELS.join(", ")
+                ),
             ));
         }
     }

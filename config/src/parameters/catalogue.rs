@@ -220,7 +220,7 @@ pub const CATALOGUE: &[Parameter] = &[
         (10, DAY_S),
         "900",
         Unit::Seconds,
-        "Idle time after which an administrator's browser session ends. Automatic page updates do not count as activity.",
+        "Idle time after which an administrator's browser session ends. Automatic page updates do not count.",
     ),
     integer(
         SESSION_LIFETIME,
@@ -234,7 +234,7 @@ pub const CATALOGUE: &[Parameter] = &[
         (100, 10_000_000),
         "100000",
         Unit::None,
-        "Maximum activity records; the account with the most records loses its oldest first. Refusals may add another 10%.",
+        "Maximum activity records; the account with the most loses its oldest first. Refusals may add another 10%.",
     ),
     integer(
         ACTIVITY_RETENTION,
@@ -254,13 +254,13 @@ pub const CATALOGUE: &[Parameter] = &[
         (100, 10_000_000),
         "100000",
         Unit::None,
-        "Maximum audit records. The oldest are deleted first, but a partner's record never displaces an administrator's.",
+        "Maximum audit records. The oldest are deleted first, but partner records never displace administrator ones.",
     ),
     word(
         CLUSTER_CRYPTO_ALIAS,
         Kind::Name { length_max: 64 },
         "flotilla-cluster",
-        "The alias of the certificate that nodes present to each other, and on every port that has no alias of its own.",
+        "The alias of the certificate that nodes present to each other, and on every port without its own alias.",
     ),
     of_node(integer(
         GMP_THREADS,
@@ -269,7 +269,13 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::None,
         "The number of GMP workers per node, or the maximum if sizing is auto. Takes effect without a restart.",
     )),
-    of_node(integer(GMP_THREADS_MIN, (1, 1000), "4", Unit::None, "The minimum number of GMP workers per node if sizing is auto.")),
+    of_node(integer(
+        GMP_THREADS_MIN,
+        (1, 1000),
+        "4",
+        Unit::None,
+        "The minimum number of GMP workers per node if sizing is auto.",
+    )),
     of_node(word(
         GMP_SIZING,
         Kind::Choice(&["fixed", "auto"]),
@@ -281,7 +287,7 @@ pub const CATALOGUE: &[Parameter] = &[
         (500, 60_000),
         "1000",
         Unit::Milliseconds,
-        "How long a node may be silent before it counts as lost and its events are reassigned. Does not delay elections.",
+        "How long a node may be silent before it is declared lost and loses its events. Does not delay elections.",
     ),
     word(
         CLUSTER_FAIL_BACK,
@@ -358,7 +364,13 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::None,
         "The number of application events retained for stream consumers, up to 64 MiB in total.",
     ),
-    integer(EVENT_RETRIES, (0, 1000), "5", Unit::None, "How many times a failed step is retried before its event is dead-lettered."),
+    integer(
+        EVENT_RETRIES,
+        (0, 1000),
+        "5",
+        Unit::None,
+        "How many times a failed step is retried before its event is dead-lettered.",
+    ),
     integer(
         EVENT_RETRY_DELAY_MAX,
         (0, 7 * DAY_S),
@@ -387,13 +399,7 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::None,
         "The factor by which the retry delay grows with each attempt; 1 keeps it constant.",
     ),
-    integer(
-        EVENT_RETRY_DELAY,
-        (0, DAY_S),
-        "120",
-        Unit::Seconds,
-        "The delay before the first retry of a failed event.",
-    ),
+    integer(EVENT_RETRY_DELAY, (0, DAY_S), "120", Unit::Seconds, "The delay before the first retry of a failed event."),
     word(
         FILES_MAKE_FOLDERS,
         Kind::Boolean,
@@ -481,7 +487,13 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::None,
         "Maximum concurrent uploads per node; one account may use up to half. Further uploads get 503.",
     ),
-    integer(HTTP_SHUTDOWN, (0, 3600), "30", Unit::Seconds, "How long a stopping node waits for running transfers to finish."),
+    integer(
+        HTTP_SHUTDOWN,
+        (0, 3600),
+        "30",
+        Unit::Seconds,
+        "How long a stopping node waits for running transfers to finish.",
+    ),
     integer(
         HTTP_SHUTDOWN_DELAY,
         (0, 300),

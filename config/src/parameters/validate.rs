@@ -51,7 +51,8 @@ pub fn validate(name: &str, text: &str) -> Result<Value, ParameterError> {
         problem: format!("\"{}\" is not accepted", shortened(text)),
         mend: match (parameter.name, text.trim()) {
             (catalogue::CLUSTER_MODE, "passive_legacy") => {
-                "passive_legacy let each node keep a configuration of its own, which breaks clusters: write passive".to_owned()
+                "passive_legacy let each node keep a configuration of its own, which breaks clusters: write passive"
+                    .to_owned()
             }
             _ => format!("write {}{}", parameter.range(), forms(parameter.unit)),
         },

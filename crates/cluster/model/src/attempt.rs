@@ -22,7 +22,7 @@ impl PartialUpload {
         }
     }
 
-    /// Whether the row has no bytes, and only keeps resuming clients away from an older file.
+    /// Whether the row is a mark: it has no bytes, and only prevents resuming clients from appending to an older file.
     pub(crate) fn is_mark(&self) -> bool {
         self.parts.is_empty() && self.replaced().is_some()
     }
@@ -51,7 +51,7 @@ impl State {
         !self.has_attempts() || upgraded.is_some_and(|formats| row.created_ms < formats.changed_ms)
     }
 
-    /// Whether the name is free, or still has the file that an attempt started to replace.
+    /// Whether the name is free, or still refers to the file that an attempt started to replace.
     pub fn is_free_or_has(&self, account: &AccountName, path: &str, replaced: Option<BlobId>) -> bool {
         self.entry(account, path).is_none_or(|entry| entry.file().is_some_and(|file| Some(file.blob) == replaced))
     }

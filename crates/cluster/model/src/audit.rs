@@ -21,7 +21,7 @@ pub struct Origin {
     pub remote: String,
 }
 
-/// A nested command, kept as bytes so that nesting is decoded one level at a time, whoever sent it.
+/// A nested command. It is kept as bytes, so that even untrusted input is decoded only one level at a time.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EncodedCommand(Vec<u8>);
 
@@ -78,7 +78,7 @@ impl std::fmt::Display for AuditId {
     }
 }
 
-/// One change that someone made.
+/// One recorded change.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct AuditRecord {
     pub id: AuditId,

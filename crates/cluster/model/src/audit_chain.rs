@@ -27,7 +27,7 @@ pub(crate) struct Link {
 }
 
 impl Link {
-    /// Builds the row, before it is added to the chain.
+    /// Builds the link's row. It is not yet part of the chain.
     pub(crate) fn row(self) -> AuditRecord {
         AuditRecord {
             id: AuditId(0),
@@ -130,7 +130,7 @@ impl ChainCheck {
         Ok(())
     }
 
-    /// Checks that every gap was made by the log itself.
+    /// Checks that every gap was caused by the log's own retention.
     pub fn finish(&self) -> Result<(), ChainError> {
         self.unrecorded.map_or(Ok(()), |id| Err(ChainError::Unrecorded { id }))
     }
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_can_be_verified_from_any_row() {
+    fn verification_can_start_at_any_row() {
         let rows = chain(1..9);
         let check = checked(&rows).unwrap();
         assert_eq!(check.rows(), 8);

@@ -220,14 +220,14 @@ impl State {
         self.blobs.count(|holders| wanted.is_short(holders))
     }
 
-    /// How many blobs would lack copies without this member. At 0, removing it takes no blob below `Files.replicas`, or below one copy per
-    /// remaining node if there are fewer nodes than that.
+    /// How many blobs would lack copies without this member. If there are none, every blob still has `Files.replicas` copies after the
+    /// removal, or one copy per remaining node if there are fewer nodes than that.
     pub fn contents_in_need_of(&self, leaving: NodeId) -> u64 {
         let wanted = Wanted::of(self);
         let runs = |node: &NodeId| self.members.get(node).is_some_and(Member::is_up);
         self.blobs.count(|holders| {
             if !holders.contains(&leaving) {
-                // Contents lost with other nodes cannot be copied, and are no reason to keep this node.
+                // Contents that were lost with other nodes cannot be copied, so they are not a reason to keep this node.
                 return wanted.is_short(holders) && holders.iter().any(runs);
             }
             // While other nodes are down, no additional copy can be made, so this node's copy is still needed.
@@ -236,8 +236,8 @@ impl State {
         })
     }
 
-    /// Counts the blobs with no copy on another node that is running and not leaving. `apply` only rejects a removal for blobs with no
-    /// other copy at all, so that a dead node can be removed.
+    /// Counts the blobs that have no copy on another node that is running and not leaving. `apply` is less strict, so that a dead node can
+    /// be removed: it only rejects a removal if a blob has no other copy at all.
     pub fn contents_only_on(&self, node: NodeId) -> u64 {
         let wanted = Wanted::of(self);
         let is_elsewhere = |other: &NodeId| *other != node && wanted.running.contains(other);

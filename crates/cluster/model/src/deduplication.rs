@@ -11,7 +11,7 @@ use crate::ids::EventId;
 use crate::names::{AccountName, EventKey};
 use crate::state::{State, parameter_names};
 
-/// The maximum number of keys that one command removes. A lowered limit is reached over several commands.
+/// The maximum number of keys that one command removes. If the limit is lowered, the table shrinks over several commands.
 const FORGOTTEN_MAX: usize = 4096;
 
 /// The event that was published with a key.
@@ -33,7 +33,7 @@ impl State {
         oldest.map_or(window_ms, |row| window_ms.min(self.clock_ms().saturating_sub(row.at_ms)))
     }
 
-    /// The event that was published under the key, within the window.
+    /// The event that was published with this key within the window, if any.
     pub(crate) fn remembered(&self, account: &AccountName, key: &EventKey) -> Option<EventId> {
         let row = self.idempotency_keys.get(&(account.clone(), key.clone()))?;
         let is_recent = row.at_ms.saturating_add(self.deduplication_window_ms()) > self.clock_ms();
@@ -50,8 +50,8 @@ impl State {
         self.keys_by_age.insert(event, key);
     }
 
-    /// Extends recent keys after the log's time was stopped. Clients that published shortly before or during the outage may not know the
-    /// outcome, and will retry now.
+    /// Extends the lifetime of recent keys after the log's time has stalled. Clients that published shortly before or during the outage may
+    /// not know the outcome, and will retry now.
     pub(crate) fn prolong_keys(&mut self, by_ms: u64) {
         let recent_ms = self.clock_ms().saturating_sub(CLOCK_TOLERANCE_MS);
         for key in self.keys_by_age.values().rev() {

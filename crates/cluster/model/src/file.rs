@@ -22,7 +22,7 @@ pub struct FileRecord {
     pub transfer: TransferId,
     /// The modification time reported by the client, if any.
     pub client_modified_ms: Option<u64>,
-    /// When the partner last downloaded the file to its end.
+    /// When the partner last downloaded the whole file.
     pub fetched_ms: Option<u64>,
     pub properties: Properties,
 }
@@ -39,8 +39,8 @@ impl FileRecord {
     }
 }
 
-/// Properties that clients have set on a file or a folder, by name. The state does not interpret them. `None` and an empty map are
-/// equivalent, and only the former is stored.
+/// Properties that clients have set on a file or folder, by name. The state does not interpret them. An empty map is always stored as
+/// `None`.
 pub type Properties = Option<Arc<BTreeMap<String, String>>>;
 
 pub(crate) fn property_bytes(properties: &Properties) -> u64 {

@@ -1,8 +1,8 @@
-//! Which release's formats a cluster uses.
+//! Tracks which release's formats a cluster uses.
 //!
 //! During an upgrade, nodes of two releases read the same log and each other's snapshots, and the administrator may roll back. So until the
 //! upgrade is finished, a node only writes what the previous release can read. A single parameter, [`parameter_names::FORMATS`], records
-//! this: it is set once all members run the new release, and is never lowered.
+//! the formats in use. It is set once all members run the new release, and is never lowered.
 //!
 //! A release that stores or sends something new adds a line to [`FEATURES`], and to [`SNAPSHOTS`] if snapshots change. Commands that need
 //! the feature are listed in [`Command::feature`], and are rejected before they reach the log.
@@ -21,7 +21,7 @@ use crate::state::{State, parameter_names};
 use crate::upload::LENGTH_UNKNOWN;
 use crate::work::WorkEnd;
 
-/// A release as far as formats are concerned: all releases with the same minor version share their formats.
+/// A release, identified by its formats. All releases with the same minor version share the same formats.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Release {
     pub major: u32,
@@ -257,7 +257,7 @@ impl Command {
 
     /// The cluster feature that the command requires.
     ///
-    /// One match, however long, so that the order of its arms is visible in one place.
+    /// This is a single match, despite its length, so that the order of its arms is visible in one place.
     pub fn feature(&self) -> Option<Feature> {
         let has_options = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::WebhookWith { .. }));
         let replaces = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::PublishWith { .. }));
@@ -351,7 +351,8 @@ impl State {
         self.members.values().filter(move |member| !member.knows(release))
     }
 
-    /// Since when all members have been running a program that supports a release's formats. `None` if any member is too old or is down.
+    /// The time since which all members have been running a program that supports a release's formats. `None` if any member is too old or
+    /// is down.
     pub fn runs_since_ms(&self, release: Release) -> Option<u64> {
         let is_ready = |member: &Member| member.is_up() && member.knows(release);
         let started_ms = self.members.values().map(|member| is_ready(member).then_some(member.changed_ms));

@@ -19,10 +19,10 @@ pub struct FormerCluster {
     pub id: u128,
     /// The newest event in the backup.
     pub last_event: EventId,
-    /// The cluster's time at the backup.
+    /// The cluster's time when the backup was taken.
     pub left_ms: u64,
-    /// Whether steps that are unsafe to repeat, and were pending at the backup, wait for an operator. The former cluster may have run them
-    /// since.
+    /// Whether steps that were pending at the time of the backup and are unsafe to repeat must wait for an operator. The former cluster may
+    /// have run them since.
     pub holds_steps: bool,
 }
 

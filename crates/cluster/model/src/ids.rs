@@ -30,7 +30,7 @@ pub struct TransferId(pub u64);
 #[serde(transparent)]
 pub struct BlobId(pub u128);
 
-/// A GMP worker of one node, counted from 1.
+/// A GMP worker on one node, numbered from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct WorkerId(pub u32);
@@ -40,7 +40,7 @@ pub struct WorkerId(pub u32);
 #[serde(transparent)]
 pub struct LaneId(pub u32);
 
-/// SHA-256 of some bytes.
+/// A SHA-256 hash.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Sha256(pub [u8; 32]);

@@ -1,4 +1,4 @@
-//! Company services that the cluster works with, such as a user directory.
+//! External services that the cluster uses, such as a user directory.
 
 use serde::{Deserialize, Serialize};
 
@@ -13,10 +13,10 @@ pub(crate) const INTEGRATIONS_MAX: usize = 50;
 /// The maximum number of sites, keys and calendars. A company may have several per partner.
 pub(crate) const OF_PARTNERS_MAX: usize = 10_000;
 
-/// How every node connects to a service.
+/// The settings that all nodes use to connect to a service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Integration {
-    /// Such as `directory`.
+    /// The kind of service, such as `directory`.
     pub kind: String,
     /// The service's addresses, in the order they are tried.
     pub urls: Vec<String>,
@@ -52,7 +52,7 @@ impl Integration {
     }
 }
 
-/// Counts a directory user's wrong passwords. Too many would lock the user out in the directory.
+/// Counts a directory user's failed password attempts. Too many would lock the user out in the directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct DirectoryRefusals {
     pub count: u32,
@@ -60,7 +60,7 @@ pub struct DirectoryRefusals {
 }
 
 impl DirectoryRefusals {
-    /// How long a wrong password counts. Directories remember them at least this long.
+    /// How long a failed attempt is counted. Directories remember failed attempts at least this long.
     pub const WINDOW_MS: u64 = 15 * 60_000;
 }
 
@@ -97,7 +97,7 @@ impl DirectoryPerson {
 }
 
 impl State {
-    /// The number of wrong passwords for this user in the last 15 minutes.
+    /// The number of failed password attempts for this user in the last 15 minutes.
     pub fn directory_refusals(&self, name: &AccountName, now_ms: u64) -> u32 {
         let row = self.directory_refusals.get(name);
         let recent = row.filter(|row| now_ms < row.first_ms.saturating_add(DirectoryRefusals::WINDOW_MS));

@@ -50,7 +50,7 @@ impl State {
                     Entry::File(file) => file.client_modified_ms.unwrap_or_default(),
                     Entry::Folder(folder) => folder.record().modified_ms,
                 };
-                ensure(time_ms <= TIME_MAX_MS, || format!("{path} has the time {time_ms}"))?;
+                ensure(time_ms <= TIME_MAX_MS, || format!("{path} has the invalid timestamp {time_ms}"))?;
             }
         }
         for (blob, row) in self.quarantine.iter() {
@@ -63,10 +63,12 @@ impl State {
             let distinct: BTreeSet<_> = run.selected.iter().collect();
             ensure(distinct.len() == run.selected.len(), || format!("run {event} has selected a file twice"))?;
             let bytes: usize = run.selected.iter().map(|(path, _)| path.as_str().len()).sum();
-            ensure(bytes <= self.limits.run_path_bytes, || format!("the paths of run {event} have {bytes} bytes"))?;
+            ensure(bytes <= self.limits.run_path_bytes, || {
+                format!("the paths of run {event} total {bytes} bytes, which exceeds the limit")
+            })?;
         }
         let owners_fit = self.locks.values().all(|lock| lock.owner.len() <= self.limits.lock_owner_bytes);
-        ensure(owners_fit, || "the owner of a lock is too long".to_owned())
+        ensure(owners_fit, || "a lock's owner text is too long".to_owned())
     }
 
     /// An account's rows are removed with it.
@@ -158,7 +160,7 @@ impl State {
         ensure(passes.digest() == passes.recomputed_digest(), || {
             "the running digest of the lanes' turns differs from its rows".to_owned()
         })?;
-        ensure(self.tally.is_empty(), || "lane counts were left over".to_owned())
+        ensure(self.tally.is_empty(), || "lane counts from a command were not written".to_owned())
     }
 
     fn check_members(&self) -> Result<(), Violation> {
@@ -172,16 +174,16 @@ impl State {
         }
         let of_members = |node: &crate::ids::NodeId| self.members.contains(node);
         ensure(self.certificates.iter().all(|((node, _), _)| of_members(node)), || {
-            "certificates are stored for a node that is not a member".to_owned()
+            "certificates are stored for a non-member".to_owned()
         })?;
         ensure(self.stopped_tms.iter().all(|(node, _)| of_members(node)), || {
-            "the TM is stopped on a node that is not a member".to_owned()
+            "the TM is marked as stopped on a non-member".to_owned()
         })?;
         ensure(self.leaving.iter().all(|(node, _)| of_members(node)), || {
-            "a node that is not a member is marked as leaving".to_owned()
+            "a non-member is marked as leaving".to_owned()
         })?;
         ensure(self.parameters.iter().filter_map(|((_, node), _)| node.as_ref()).all(of_members), || {
-            "a parameter is stored for a node that is not a member".to_owned()
+            "a parameter is stored for a non-member".to_owned()
         })?;
         ensure(self.secret_rotations.len() <= 1, || "two secret rotations are in progress".to_owned())
     }
@@ -203,13 +205,13 @@ impl State {
             })?;
         }
         let mut of_partners = self.ssh_keys.iter().map(|((owner, _), _)| owner);
-        ensure(of_partners.all(|owner| self.accounts.contains(owner)), || "a key belongs to no account".to_owned())?;
+        ensure(of_partners.all(|owner| self.accounts.contains(owner)), || "an SSH key has no account".to_owned())?;
         let mut with_factor = self.partner_factors.iter().map(|(owner, _)| owner);
-        ensure(with_factor.all(|owner| self.accounts.contains(owner)), || {
-            "a second factor belongs to no account".to_owned()
-        })?;
+        ensure(with_factor.all(|owner| self.accounts.contains(owner)), || "a second factor has no account".to_owned())?;
         let mut with_options = self.account_options.iter().map(|(owner, _)| owner);
-        ensure(with_options.all(|owner| self.accounts.contains(owner)), || "options belong to no account".to_owned())?;
+        ensure(with_options.all(|owner| self.accounts.contains(owner)), || {
+            "account options have no account".to_owned()
+        })?;
         let groups = |owner| self.options_of(owner).groups();
         let mut grouped = self.account_options.iter().flat_map(|(owner, _)| groups(owner));
         ensure(grouped.all(|group| self.partner_groups.contains(group)), || {
@@ -228,7 +230,7 @@ impl State {
     fn check_uploads(&self) -> Result<(), Violation> {
         let mut partial_bytes: BTreeMap<_, u64> = BTreeMap::new();
         for ((account, id), upload) in self.uploads.iter() {
-            ensure(self.accounts.contains(account), || format!("upload {id} belongs to no account"))?;
+            ensure(self.accounts.contains(account), || format!("upload {id} has no account"))?;
             ensure(upload.offset() <= upload.length, || format!("upload {id} is longer than its file"))?;
             ensure(upload.transfer.is_none() || upload.parts.is_empty(), || {
                 format!("upload {id} is finished but still has parts")
@@ -245,11 +247,13 @@ impl State {
             self.uploads.iter().filter_map(|((account, id), row)| Some((row.replaced()?, account.clone(), *id)));
         let is_indexed =
             attempts.collect::<std::collections::BTreeSet<_>>().iter().eq(self.attempts_by_replaced.iter());
-        ensure(is_indexed, || "the index of attempts is wrong".to_owned())?;
+        ensure(is_indexed, || "the attempt index is wrong".to_owned())?;
         ensure(self.upload_expiries.len() == self.uploads.len(), || {
             "the expiry index lists uploads that do not exist".to_owned()
         })?;
-        ensure(partial_bytes.iter().eq(self.partial_bytes.iter()), || "bytes of parts are miscounted".to_owned())?;
+        ensure(partial_bytes.iter().eq(self.partial_bytes.iter()), || {
+            "the byte count of upload parts is wrong".to_owned()
+        })?;
         ensure(self.partner_sessions.are_indexed(), || "partners' sessions are not indexed".to_owned())?;
         for (id, session) in self.partner_sessions.iter() {
             let is_enabled = self.accounts.get(&session.account).is_some_and(|account| account.enabled);
@@ -265,11 +269,13 @@ impl State {
             for file in Walk::of(top).filter_map(Entry::file) {
                 *references.entry(file.blob).or_default() += 1;
                 let row = self.blobs.get(&file.blob).map(|row| (row.length, row.sha256));
-                ensure(row == Some((file.length, file.sha256)), || format!("a file lacks its contents {}", file.blob))?;
+                ensure(row == Some((file.length, file.sha256)), || {
+                    format!("the contents {} of a file are missing", file.blob)
+                })?;
             }
         }
         let uncounted: usize = self.recounts.values().map(|row| row.blobs().count()).sum();
-        ensure(uncounted as u64 == self.uncounted, || "the backlog of references is miscounted".to_owned())?;
+        ensure(uncounted as u64 == self.uncounted, || "the count of queued references is wrong".to_owned())?;
         for row in self.recounts.values() {
             for blob in row.blobs() {
                 let count = references.entry(blob).or_default();
@@ -318,7 +324,7 @@ impl State {
         self.lanes.iter().for_each(|(id, lane)| queue.open_lane(*id, lane));
         self.events.values().for_each(|event| queue.add(event));
         queue.lines.take_places_of(&self.queue.lines);
-        ensure(queue == self.queue, || "the indexes of the event queue are wrong".to_owned())?;
+        ensure(queue == self.queue, || "the event queue indexes are wrong".to_owned())?;
         for event in self.events.values() {
             let id = event.id;
             ensure(id.0 <= self.header.last_event, || format!("event id {id} was never assigned"))?;
@@ -330,7 +336,7 @@ impl State {
                     format!("the lease on {id} would expire unnoticed")
                 })?;
             }
-            ensure(self.lanes.contains(&event.lane), || format!("event {id} is in no lane"))?;
+            ensure(self.lanes.contains(&event.lane), || format!("event {id} belongs to a lane that does not exist"))?;
             self.check_order(event)?;
         }
         let totals = self.header.totals;
@@ -363,14 +369,20 @@ impl State {
     fn check_keys(&self) -> Result<(), Violation> {
         for (event, key) in self.keys_by_age.iter() {
             let row = self.idempotency_keys.get(key);
-            ensure(row.is_some_and(|row| row.event == *event), || format!("the key of event {event} is lost"))?;
+            ensure(row.is_some_and(|row| row.event == *event), || {
+                format!("the idempotency key of event {event} is missing")
+            })?;
         }
-        ensure(self.keys_by_age.len() == self.idempotency_keys.len(), || "keys would never be forgotten".to_owned())
+        ensure(self.keys_by_age.len() == self.idempotency_keys.len(), || {
+            "some idempotency keys would never expire".to_owned()
+        })
     }
 
     fn check_runs(&self) -> Result<(), Violation> {
         ensure(self.runs.iter().all(|(id, _)| self.events.contains(id)), || "a run has no event".to_owned())?;
-        ensure(self.run_files.iter().all(|(id, _)| self.runs.contains(id)), || "files belong to no run".to_owned())?;
+        ensure(self.run_files.iter().all(|(id, _)| self.runs.contains(id)), || {
+            "run files exist without a run".to_owned()
+        })?;
         for ((id, _), _) in self.run_results.iter() {
             let is_leased = self.events.get(id).is_some_and(|event| matches!(event.state, EventState::Leased(_)));
             ensure(is_leased, || format!("results of event {id} have outlived their attempt"))?;
@@ -407,7 +419,7 @@ impl State {
             "the index lists transfers that do not exist".to_owned()
         })?;
         ensure(self.transfer_of_blob.len() == self.transfers.len(), || {
-            "the index lists blobs that belong to no transfer".to_owned()
+            "the index lists blobs that have no transfer".to_owned()
         })
     }
 }

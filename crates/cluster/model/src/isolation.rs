@@ -21,7 +21,7 @@ impl State {
         self.isolated_since_ms().is_some()
     }
 
-    /// Fails if the nodes may contact only each other.
+    /// Fails if the cluster is isolated, so that nodes may only contact each other.
     pub fn check_contact(&self) -> Result<(), Isolated> {
         if self.is_isolated() { Err(Isolated) } else { Ok(()) }
     }

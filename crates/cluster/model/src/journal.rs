@@ -176,7 +176,7 @@ mod tests {
 
     /// Any number of file events may occur between two application events.
     #[test]
-    fn entries_far_apart_are_trimmed_without_visiting_every_id_in_between() {
+    fn trimming_does_not_visit_the_ids_between_distant_entries() {
         let header = JournalHeader { kind: KindName::parse("a").unwrap(), account: AccountName::parse("b").unwrap() };
         let entry = |id| JournalEntry::new(EventId(id), header.clone(), Payload::new(b"{}"), 0);
         let mut journal = Journal::default();

@@ -5,7 +5,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `command`, `outcome`, `apply` | commands, their answers, and what they do |
+//! | `command`, `outcome`, `apply` | commands, their results, and their effects |
 //! | `state`, `table`, `ordered_map`, `shared`, `added`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
 //! | `member`, `trust`, `acme` | members and their certificates |
 //! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |

@@ -33,13 +33,13 @@ pub struct Limits {
     pub run_path_bytes: usize,
     /// Total files in all runs that one operator command ends.
     pub ended_run_files: usize,
-    /// References that a command counts immediately. Larger amounts go to the backlog.
+    /// The number of references that a command counts immediately. Larger numbers go to the backlog.
     pub counted_at_once: usize,
     /// Backlog items processed by each command.
     pub backlog_per_command: usize,
     /// Backlog items processed by each tick. There are four ticks a second while there is a backlog.
     pub backlog_per_tick: usize,
-    /// With more uncounted references than this, copies of large folders have to wait.
+    /// If more references than this are uncounted, requests to copy large folders have to wait.
     pub uncounted_references: u64,
     /// Names that one command tries sequentially when searching for free numbers.
     pub name_probes: usize,

@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn locks_cover_the_right_paths_and_exclude_conflicting_locks() {
+    fn locks_cover_their_paths_and_exclude_conflicting_locks() {
         let lock = |path: &str, is_deep, is_shared| Lock {
             path: path.to_owned(),
             is_deep,

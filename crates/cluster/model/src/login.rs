@@ -62,7 +62,7 @@ pub struct SecondFactor {
     /// Encrypted under a key derived from the cluster secret.
     pub secret: Sealed,
     pub created_ms: u64,
-    /// A code has been required since this time. `None` until the user has proved that they can generate codes.
+    /// The time since which a code is required. `None` until the user has proved that they can generate codes.
     pub confirmed_ms: Option<u64>,
     /// The time step of the last accepted code. Codes for this step or earlier ones are rejected.
     pub last_step: u64,

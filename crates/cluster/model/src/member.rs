@@ -17,9 +17,9 @@ pub struct Cluster {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum MemberRole {
-    /// Serves partners, holds files, runs workers.
+    /// Serves partners, holds files and runs workers.
     Full,
-    /// Votes only.
+    /// Only votes.
     Witness,
 }
 
@@ -85,6 +85,6 @@ pub struct JoinToken {
     pub created_ms: u64,
     pub expires_ms: u64,
     pub created_by: String,
-    /// The member that used the token. A repeated join by the same member gets the same answer.
+    /// The member that used the token. A repeated join by the same member gets the same result.
     pub used_by: Option<NodeId>,
 }

@@ -140,12 +140,12 @@ impl FilePath {
         Self(format!("{folder}{stem}{addition}{extension}").into())
     }
 
-    /// Each folder above the file, nearest last, without a trailing `/`: `a/b/c` gives `a`, `a/b`.
+    /// The file's parent folders from the top down, without a trailing `/`. For `a/b/c` they are `a` and `a/b`.
     pub fn folders(&self) -> impl Iterator<Item = &str> {
         self.0.match_indices('/').map(|(at, _)| &self.0[..at])
     }
 
-    /// This path inside `folder` of another account.
+    /// This path, prefixed with `folder` in another account.
     pub fn inside(&self, folder: &str) -> Result<Self, PathError> {
         let folder = folder.trim_matches('/');
         if folder.is_empty() {
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_come_before_the_extension() {
+    fn the_number_is_inserted_before_the_extension() {
         let numbered = |text: &str| FilePath::parse(text).unwrap().numbered(2).to_string();
         assert_eq!(numbered("a/b.tar.gz"), "a/b.tar (2).gz");
         assert_eq!([numbered(".hidden"), numbered("x")], [".hidden (2)", "x (2)"]);

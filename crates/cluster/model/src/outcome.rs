@@ -35,9 +35,9 @@ pub enum Outcome {
     Completed {
         stale: Vec<EventId>,
     },
-    /// One answer per event, in order.
+    /// One result per event, in order.
     Published(Vec<Publication>),
-    /// How many events changed, and which did not.
+    /// The number of events that changed, and the events that did not.
     EventsChanged {
         changed: u64,
         refused: Vec<(EventId, Rejection)>,
@@ -88,7 +88,7 @@ pub enum Rejection {
     LastMember,
     #[error("the session of node {node} has ended: the node was declared lost, or has restarted")]
     StaleSession { node: NodeId },
-    #[error("the version is {actual}, not {expected}: read it again and repeat the change")]
+    #[error("the version is {actual}, not {expected}: reload the item and repeat the change")]
     VersionConflict { expected: u64, actual: u64 },
     #[error("parameter {name:?} is not set")]
     NoSuchParameter { name: String },
@@ -116,7 +116,7 @@ pub enum Rejection {
     PathIsFolder { path: FilePath },
     #[error("{folder:?} is a file, not a folder")]
     ParentIsFile { folder: String },
-    #[error("the file is not the expected one")]
+    #[error("the existing file does not match the condition")]
     ConditionFailed,
     #[error("the account's quota of {limit} bytes is exceeded")]
     QuotaBytes { limit: u64 },
@@ -128,7 +128,7 @@ pub enum Rejection {
     QueueFull { limit: u64 },
     #[error("the contents {blob} are already recorded")]
     BlobTaken { blob: BlobId },
-    #[error("there are no such contents")]
+    #[error("these contents do not exist")]
     NoSuchBlob,
     #[error("there is no event {event}")]
     NoSuchEvent { event: EventId },
@@ -137,7 +137,7 @@ pub enum Rejection {
     #[error("the lease on event {event} is no longer valid")]
     StaleLease { event: EventId },
     #[error(
-        "{contents} contents are stored on node {node} only: wait until they are copied; 'flotilla servers remove --wait' does that"
+        "{contents} contents are stored on node {node} only: wait until they have been copied, for example with 'flotilla servers remove --wait'"
     )]
     OnlyHolder { node: NodeId, contents: u64 },
     #[error("the event queue has reached its limit of {limit} bytes of data: try again later")]
@@ -168,10 +168,10 @@ pub enum Rejection {
     TooManyRevocations { limit: u64 },
     #[error("CA {fingerprint} is not trusted")]
     NoSuchAuthority { fingerprint: String },
-    #[error("CA {fingerprint} is the current CA of node {node}: renew that first")]
+    #[error("CA {fingerprint} is the current CA of node {node}: renew the node's CA first")]
     AuthorityOfMember { fingerprint: String, node: NodeId },
     #[error(
-        "the CA {fingerprint} has signed {alias:?} of node {node}, which is still valid: renew that first, or force it"
+        "the CA {fingerprint} has signed {alias:?} of node {node}, which is still valid: renew that certificate first, or force the removal"
     )]
     AuthorityInUse { fingerprint: String, node: NodeId, alias: String },
     #[error("at most {limit} CAs can be trusted")]
@@ -238,7 +238,7 @@ pub enum Rejection {
     TooManyUploads { limit: u64 },
     #[error("the upload is complete, but its SHA-256 is {actual}, not the announced one: upload it again")]
     UploadChecksum { actual: Sha256 },
-    #[error("an upload can have at most {limit} parts: send larger ones")]
+    #[error("an upload can have at most {limit} parts: send larger parts")]
     TooManyParts { limit: u64 },
     #[error(
         "account {name:?} has events with ordering keys in the queue, such as {event}: finish, cancel or discard them first"
@@ -248,7 +248,7 @@ pub enum Rejection {
     NoSuchAcmeCertificate { alias: String },
     #[error("the cluster has reached its limit of {limit} ACME certificates")]
     TooManyAcmeCertificates { limit: u64 },
-    #[error("the texts exceed {limit} bytes in total")]
+    #[error("the ACME data exceeds {limit} bytes in total")]
     AcmeTextTooLong { limit: u64 },
     /// Returned before the command reaches the log. `older` lists the members that cannot read it, with their versions.
     #[error("{feature} are new in {release}, and the upgrade to it is not finished: {}", how_to_finish(older))]
@@ -303,12 +303,12 @@ pub enum Rejection {
     IntegrationInUse { name: AccountName, by: String },
     #[error("there is no scanner {name}: add it under integrations first")]
     NoSuchScanner { name: AccountName },
-    #[error("a path would be longer than {limit} bytes: use shorter names, or a folder nearer to the top")]
+    #[error("a path would be longer than {limit} bytes: use shorter names, or a higher-level folder")]
     PathTooLong { limit: u64 },
-    #[error("a path would be more than {limit} levels deep: use a folder nearer to the top")]
+    #[error("a path would be more than {limit} levels deep: use a higher-level folder")]
     PathTooDeep { limit: u64 },
     #[error(
-        "the account would have more than {limit} files: delete some, or have Files.maxPerAccount or its quota of files raised"
+        "the account would have more than {limit} files: delete some, or ask an administrator to raise Files.maxPerAccount or the account's file quota"
     )]
     TooManyAccountFiles { limit: u64 },
     #[error("the properties of the account's files and folders would exceed {limit} bytes in total")]

@@ -41,13 +41,13 @@ pub struct Account {
 }
 
 impl Account {
-    /// The hash for an account that has never had a password. It is well-formed, so that a refusal takes as long as for other accounts, and
-    /// it matches no known password.
+    /// The hash for an account that has never had a password. It matches no known password, but is well-formed, so that a refusal takes as
+    /// long as for other accounts.
     pub const NO_PASSWORD: &str =
         "$argon2id$v=19$m=19456,t=2,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 
-    /// Whether an event published under this name at `published_ms` belongs to this account rather than to an earlier one with the same
-    /// name.
+    /// Whether an event that was published under this name at `published_ms` belongs to this account rather than to an earlier account with
+    /// the same name.
     pub fn has_published(&self, published_ms: u64) -> bool {
         self.created_ms <= published_ms
     }
@@ -81,7 +81,7 @@ pub enum AdministratorRole {
     Administrator,
     Operator,
     Auditor,
-    /// Can view and manage only what belongs to their assigned accounts.
+    /// Can only view and manage the data of the assigned accounts.
     Delegate,
 }
 
@@ -194,7 +194,7 @@ pub enum Step {
     When { selector: Box<Selector>, settings: String },
     /// Passes the files to a virus scanner.
     Scan { scanner: AccountName },
-    /// Ends the route. The steps after it run only when an earlier step has failed permanently.
+    /// Marks the end of the normal steps. The steps after it run only when an earlier step has failed permanently.
     OnFailure,
     /// Like `Command`, but the files that the program writes are the step's results. A run with an unknown outcome is repeated.
     CommandWithFiles { program: String, arguments: Vec<String>, timeout_ms: u64 },

@@ -66,8 +66,8 @@ impl Payload {
         decoded
     }
 
-    /// Finds the offset of an event's data in an encoded row. Little precedes the data, and if the same bytes happen to occur there, that
-    /// match works just as well.
+    /// Finds the offset of an event's data in an encoded row. Only a few bytes precede the data, and if they happen to contain the same
+    /// bytes, that match works just as well.
     pub(crate) fn find(encoded: &[u8], data: &[u8]) -> Option<usize> {
         (0..encoded.len()).find(|at| encoded[*at..].starts_with(data))
     }
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn the_storage_location_makes_no_difference() {
+    fn a_payload_behaves_the_same_in_memory_and_in_a_file() {
         let (payload, moved) = (Payload::new(b"{\"order\":7}"), Payload::new(b"{\"order\":7}"));
         let shelf = Shelf::holding(&payload.read().unwrap());
         let clone = moved.clone();

@@ -15,7 +15,7 @@ static PLANTED: AtomicU8 = AtomicU8::new(NONE);
 pub enum PlantedBug {
     /// The log acknowledges writes that it has not synced.
     AcknowledgeBeforeSync,
-    /// A follower that does not answer is counted as having the entries.
+    /// A follower that does not respond is counted as having the entries.
     SkipQuorum,
     /// A result is accepted although its lease was lost and granted to another worker.
     AcceptStaleLease,

@@ -17,12 +17,12 @@ use crate::state::State;
 /// The maximum number of blobs in one row's list.
 const LISTED_MAX: usize = 256;
 
-/// A row has either a list or a bulk.
+/// A queued reference update. It holds its blobs either as a list or as a [`Bulk`].
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Recount {
     pub(crate) change: Change,
     listed: Vec<BlobId>,
-    /// Snapshots store these in a separate table, which release 0.8 lacks.
+    /// Snapshots store this field in a separate table, which release 0.8 lacks.
     #[serde(skip)]
     pub(crate) bulk: Option<Bulk>,
 }

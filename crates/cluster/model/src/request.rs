@@ -13,7 +13,7 @@ use crate::state::State;
 /// How long a repeated request is recognised.
 const REMEMBERED_MS: u64 = 86_400_000;
 const REQUESTS_MAX: usize = 1000;
-/// Responses are short documents.
+/// The size limit for a stored response. Responses are short documents.
 const ANSWER_BYTES_MAX: usize = 16 * 1024;
 
 /// A request that was carried out under an idempotency key, and its response.

@@ -9,7 +9,7 @@ use crate::audit::AuditId;
 use crate::ids::TransferId;
 use crate::state::{State, parameter_names};
 
-/// The newest records of a cluster in the backup that was restored.
+/// The positions of a cluster's newest records in the backup that was restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RestorePoint {
     /// The id of the former cluster.

@@ -63,7 +63,7 @@ pub(crate) struct RunNotes {
     pub(crate) merged: Option<(TransferId, BTreeSet<TransferId>)>,
     /// The row that represents the run in the transfer log, if the run has failed without a file.
     pub(crate) row: Option<TransferId>,
-    /// Why the last attempt failed or is waiting.
+    /// Why the last attempt failed, or what it is waiting for.
     pub(crate) reason: Option<String>,
     /// Spare reports for the steps that the current attempt has completed.
     pub(crate) unreported: Vec<StepReport>,
@@ -105,12 +105,12 @@ pub enum RunChange {
     Place { account: Option<AccountName>, paths: Vec<FilePath>, moves: bool, replaces: bool },
     /// Deletes the run's files. Ends the step.
     Delete,
-    /// Selects, for later steps, the listed files that are unchanged and belong to no other run. With `adds`, all of them must qualify.
+    /// Selects the listed files for later steps, if they are unchanged and belong to no other run. With `adds`, all of them must qualify.
     /// Ends the step.
     Select { files: Vec<(FilePath, BlobId)>, adds: bool },
-    /// Only moves forward, so that a delayed duplicate of an earlier command cannot clear `is_in_doubt`.
+    /// Records progress. It only moves forward, so that a delayed duplicate of an earlier command cannot clear `is_in_doubt`.
     Progress { done: u32, is_in_doubt: bool },
-    /// The file in doubt was definitely not delivered. The attempt ends after this.
+    /// The file with the unknown outcome was definitely not delivered. The attempt ends after this change.
     NotDelivered,
     /// Reserves values from the account's counter for a name pattern.
     TakeNumbers { pattern: String, count: u32 },

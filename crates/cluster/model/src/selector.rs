@@ -1,4 +1,4 @@
-//! Selects which of an account's routes a file takes.
+//! Selects the route that handles a file.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::party::{Route, Step};
 use crate::state::State;
 use crate::transfer::Protocol;
 
-/// Conditions on a file. All must hold; an empty condition always does.
+/// Conditions on a file. All must be met; an empty condition always matches.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Selector {
     /// The file is in this folder or below it. No leading or trailing slashes.
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_window_follows_daylight_saving_and_spans_midnight() {
+    fn a_window_follows_daylight_saving_time_and_can_span_midnight() {
         let zone_rule = "CET-1CEST,M3.5.0,M10.5.0/3".to_owned();
         let nights = TimeWindow { zone_rule, days: 0b001_1111, from_minute: 22 * 60, until_minute: 6 * 60 };
         for (at, expected) in [

@@ -1,4 +1,4 @@
-//! Values common to many rows, stored once for all of them: events arrive by the hundred, and each must be cheap.
+//! Values that many rows have in common, stored only once. Events arrive by the hundred, so each one must be cheap.
 
 use std::collections::HashSet;
 use std::fmt;

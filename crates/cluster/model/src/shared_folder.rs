@@ -84,7 +84,7 @@ impl State {
         self.place(account, path).owner
     }
 
-    /// Whether a path leads to the same place in another state. That is not the case after a change to the share that it goes through.
+    /// Whether a path resolves to the same place in another state. It does not if the share that contains it has changed.
     pub fn has_same_place(&self, other: &Self, account: &AccountName, path: &str) -> bool {
         self.place(account, path) == other.place(account, path)
     }
@@ -102,7 +102,7 @@ impl State {
         let entry =
             |row: &'a SharedFolder| Some((row.name.as_str(), self.files.top(&row.owner)?.entry(row.folder.as_str())?));
         let mut entries: Vec<_> = folders.filter_map(entry).collect();
-        // If several folders have the same name, the first group's wins.
+        // If several folders have the same name, the folder from the first group wins.
         entries.sort_by_key(|(name, _)| *name);
         entries.dedup_by_key(|(name, _)| *name);
         entries

@@ -1,7 +1,7 @@
-//! The outcome of the cluster's logins at a site.
+//! Tracks the outcome of the cluster's logins at a site.
 //!
-//! Partners lock an account after a few wrong passwords, whichever node sends them. So nodes take turns until a login has succeeded, and a
-//! rejected login pauses the site for all of them.
+//! Partners lock an account after a few wrong passwords, regardless of which node sends them. So nodes take turns until a login has
+//! succeeded, and a rejected login pauses the site on all nodes.
 
 use serde::{Deserialize, Serialize};
 
@@ -36,7 +36,8 @@ pub struct SiteFailure {
 /// A node's report about a site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum SiteNews {
-    /// Requests the turn to log in. Rejected while another login has the turn, or if the node has not yet seen the latest rejected login.
+    /// Requests permission to log in. Rejected while another login is in progress, or if the node has not yet seen the latest rejected
+    /// login.
     LoginBegins {
         rejected_logins: u32,
     },
@@ -50,7 +51,7 @@ pub enum SiteNews {
 }
 
 impl SiteState {
-    /// Other logins stop waiting after this time, because the node whose turn it is may have died.
+    /// Other logins stop waiting after this time, because the node that is logging in may have died.
     pub const TURN_MS: u64 = 15_000;
 
     /// The end of the pause during which no step logs in.

@@ -14,7 +14,7 @@ pub(crate) const SSH_KEY_MAX_BYTES: usize = 8 << 10;
 /// A public key that a partner logs in with.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SshKey {
-    /// As OpenSSH shows it: `SHA256:` and Base64.
+    /// In OpenSSH's format: `SHA256:` followed by Base64.
     pub fingerprint: String,
     /// Algorithm and Base64, as in `authorized_keys`.
     pub public: String,
@@ -53,7 +53,7 @@ impl PartnerFactor {
 /// A key pair by which SSH clients recognise the cluster. All nodes share it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct SshHostKey {
-    /// Such as `ssh-ed25519`. The cluster has one key per algorithm.
+    /// The algorithm name, such as `ssh-ed25519`. The cluster has one key per algorithm.
     pub algorithm: String,
     pub fingerprint: String,
     /// Algorithm and Base64, as in `known_hosts`.

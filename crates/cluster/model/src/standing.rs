@@ -24,7 +24,7 @@ pub struct TransferNotes {
     pub(crate) is_run: bool,
 }
 
-/// A run, other than the transfer's own, that has had a problem. Runs that succeed on the first attempt leave no such record.
+/// A run that has had a problem and is not the transfer's own run. Runs that succeed on the first attempt leave no such record.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub(crate) struct OtherRun {
     pub(crate) event: EventId,
@@ -33,7 +33,7 @@ pub(crate) struct OtherRun {
     pub(crate) state: TransferState,
     pub(crate) failure: Option<String>,
     pub(crate) since_ms: u64,
-    /// The run has ended without finishing the file. The record stays until a later run of the same route does finish it.
+    /// The run has ended without processing the file completely. The record stays until a later run of the same route does so.
     pub(crate) is_over: bool,
 }
 
@@ -74,7 +74,7 @@ impl Transfer {
             worst.failure = worst.failure.or(Some("the file is in the quarantine"));
         }
         for run in &notes.runs {
-            // A run that an operator can still retry wins over an equal state.
+            // At equal severity, a run that an operator can still retry takes precedence.
             if run.state.severity() + u8::from(!run.is_over) > worst.state.severity() {
                 let is_dead = run.state == TransferState::FailedSubtransmission;
                 worst = Standing {

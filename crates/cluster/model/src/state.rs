@@ -39,12 +39,12 @@ use crate::upload::{PartialUpload, UploadId};
 /// copies its defaults into the state.
 pub mod parameter_names {
     pub const MAX_RETRY_COUNT: &str = "EventQueue.maxRetryCount";
-    /// Seconds.
+    /// In seconds.
     pub const RETRY_DELAY: &str = "EventQueue.retryDelayInterval";
-    /// Seconds.
+    /// In seconds.
     pub const INTERNAL_RETRY_DELAY: &str = "EventQueue.internalRetryDelayInterval";
     pub const RETRY_BACKOFF: &str = "EventQueue.retryBackoffFactor";
-    /// Seconds.
+    /// In seconds.
     pub const MAX_RETRY_DELAY: &str = "EventQueue.maxRetryDelayInterval";
     pub const POISON_LIMIT: &str = "EventQueue.poisonLimit";
     pub const MAX_EVENTS: &str = "EventQueue.maxEvents";
@@ -54,10 +54,10 @@ pub mod parameter_names {
     pub const MEMORY_BYTES: &str = "EventQueue.memoryBytes";
     /// The number of events kept in the journal.
     pub const MAX_HISTORY: &str = "EventQueue.maxHistory";
-    /// Seconds.
+    /// In seconds.
     pub const DEDUPLICATION_WINDOW: &str = "EventQueue.deduplicationWindow";
     pub const MAX_DEDUPLICATION_KEYS: &str = "EventQueue.maxDeduplicationKeys";
-    /// Seconds.
+    /// In seconds.
     pub const LEASE_TIMEOUT: &str = "EventQueue.leaseTimeout";
     pub const MAX_OPEN_UPLOADS: &str = "Files.maxOpenUploads";
     /// The file limit for an account without a file quota.
@@ -81,18 +81,18 @@ pub mod parameter_names {
     /// `disabled` limits the cluster to a single member.
     pub const CLUSTER_MODE: &str = "Cluster.mode";
     pub const MAX_ACTIVITY: &str = "Activity.maxRecords";
-    /// Seconds.
+    /// In seconds.
     pub const ACTIVITY_RETENTION: &str = "Activity.retention";
     pub const FEED_KEPT: &str = "Tracking.keptEntries";
     pub const FEED_MAX: &str = "Tracking.maxEntries";
-    /// Seconds.
+    /// In seconds.
     pub const QUARANTINE_RETENTION: &str = "Quarantine.retention";
     pub const MAX_AUDIT_RECORDS: &str = "Audit.maxRecords";
     /// 0 disables lockouts.
     pub const MAX_LOGIN_FAILURES: &str = "Access.maxLoginFailures";
-    /// Seconds.
+    /// In seconds.
     pub const LOCKOUT_WINDOW: &str = "Access.lockoutWindow";
-    /// Seconds.
+    /// In seconds.
     pub const LOCKOUT_DURATION: &str = "Access.lockoutDuration";
 }
 
@@ -345,7 +345,7 @@ impl State {
         (self.number(parameter_names::REPLICAS, 2) as usize).clamp(1, full.max(1))
     }
 
-    /// Equal on any two nodes that have applied the same commands.
+    /// A hash of the state. It is equal on any two nodes that have applied the same commands.
     pub fn digest(&self) -> u64 {
         use std::hash::{Hash, Hasher};
         let mut hasher = rustc_hash::FxHasher::default();

@@ -9,7 +9,7 @@ use crate::party::Sealed;
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct CertificateRecord {
     pub alias: String,
-    /// The chain, the node's own certificate first.
+    /// The certificate chain, starting with the node's own certificate.
     pub chain_pem: String,
     /// SHA-256 of the first certificate's DER encoding, in lower-case hexadecimal.
     pub fingerprint: String,
@@ -48,7 +48,7 @@ pub struct SecretRotation {
     pub started_ms: u64,
     /// Members that have the new secret on disk and accept it; sorted.
     pub adopted: Vec<NodeId>,
-    /// The old secret has been rejected since this time.
+    /// When the rotation finished. The old secret is rejected from then on.
     pub finished_ms: Option<u64>,
 }
 

@@ -49,7 +49,7 @@ pub struct PartialUpload {
     pub length: u64,
     /// The expected SHA-256 of the whole file, if the sender supplied one.
     pub sha256: Option<Sha256>,
-    /// The condition that an existing file must meet when this upload takes its name.
+    /// The condition that an existing file must meet for this upload to replace it.
     pub condition: PutCondition,
     pub created_ms: u64,
     /// In the log's time. Each new part extends it.

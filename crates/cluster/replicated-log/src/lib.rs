@@ -41,7 +41,7 @@ impl fmt::Debug for View {
 pub struct Applied {
     /// Log index of the commands' entry.
     pub index: u64,
-    /// One answer for each command.
+    /// One result for each command.
     pub answers: Vec<Result<Outcome, Rejection>>,
 }
 
@@ -60,7 +60,7 @@ pub enum ProposalError {
     #[error(transparent)]
     Rejected(#[from] Rejection),
     /// The command did not enter the log and never will: there is no primary or no majority, or the queue is full.
-    #[error("the cluster cannot take changes now: {reason}")]
+    #[error("the cluster cannot accept changes right now: {reason}")]
     NotDone { reason: String },
     /// The command may or may not take effect, now or later.
     #[error("it is not known whether the change was made: {reason}")]
@@ -85,18 +85,18 @@ pub trait ReplicatedLog: Send + Sync + 'static {
     fn view(&self) -> View;
 
     /// Returns a view that includes every write acknowledged on any node before the call. Fails with [`ProposalError::NotDone`] if no
-    /// primary with a majority answers, or if this node is far behind.
+    /// primary with a majority responds, or if this node is far behind.
     async fn latest(&self) -> Result<View, ProposalError>;
 
     /// Notifies the caller of newer views.
     fn changes(&self) -> Changes;
 
     /// Proposes commands as one entry and waits until this node has applied it. Never returns [`ProposalError::Rejected`], because each
-    /// command has its own answer.
+    /// command has its own result.
     async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError>;
 
     /// Like [`ReplicatedLog::propose_many`], for statements that hold only while this node is the primary. Fails immediately if no majority
-    /// is answering this node, since the commands would otherwise wait and reach the next primary.
+    /// is responding to this node, since the commands would otherwise wait and reach the next primary.
     async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError>;
 
     /// Proposes one command and waits until this node has applied it.
@@ -104,7 +104,7 @@ pub trait ReplicatedLog: Send + Sync + 'static {
         let applied = self.propose_many(std::slice::from_ref(&command)).await?;
         match applied.answers.into_iter().next() {
             Some(answer) => Ok(Committed { index: applied.index, outcome: answer? }),
-            None => Err(ProposalError::Unknown { reason: "the entry has no answer for the command".to_owned() }),
+            None => Err(ProposalError::Unknown { reason: "the entry has no result for the command".to_owned() }),
         }
     }
 

@@ -20,9 +20,9 @@ const CHECKED_ROWS_MAX: usize = 100;
 pub enum Trouble {
     /// The command does not enter the log.
     Refused,
-    /// The command takes effect, but the answer is lost.
+    /// The command takes effect, but the response is lost.
     AnswerLost,
-    /// The command has no effect, and the answer is lost.
+    /// The command has no effect, and the response is lost.
     Lost,
 }
 
@@ -37,7 +37,7 @@ pub struct MemoryLog {
 #[derive(Default)]
 struct Inner {
     view: View,
-    /// The old view that this node shows while it lags behind.
+    /// The stale view that this node returns while it lags behind.
     old: Option<View>,
     next: VecDeque<Trouble>,
     always: Option<Trouble>,
@@ -56,7 +56,7 @@ pub fn apply(view: &mut View, command: &Command) -> Result<Outcome, Rejection> {
     let rows =
         [state.accounts.len(), state.files.len(), state.events.len(), state.journal.len(), state.transfers.len()];
     if rows.iter().sum::<usize>() < CHECKED_ROWS_MAX {
-        state.check_invariants().expect("the command leaves a sound state");
+        state.check_invariants().expect("the command preserves the invariants");
     }
     answer
 }
@@ -106,7 +106,7 @@ impl MemoryLog {
         }
     }
 
-    /// Freezes this node's view, except when it asks for the latest one.
+    /// Freezes this node's view until the latest view is requested explicitly.
     pub fn lag(&self) {
         let mut inner = self.inner.lock();
         inner.old = Some(inner.view.clone());
@@ -160,7 +160,7 @@ impl ReplicatedLog for MemoryLog {
         if inner.is_cut_off {
             return Err(no_majority());
         }
-        // As on a real node, the view is never older than the last answer.
+        // As on a real node, the view is never older than the last response.
         inner.old = inner.old.as_ref().map(|_| inner.view.clone());
         Ok(inner.view.clone())
     }

@@ -19,11 +19,11 @@ const JOURNAL_BYTES_MAX: u64 = 64 << 20;
 /// The headers shared by all events of one kind in a command, looked up once.
 struct Destination {
     journal: Shared<JournalHeader>,
-    /// `None` without a route: the event is then only journalled, and ends immediately.
+    /// `None` if there is no route. The event is then only journalled, and finishes immediately.
     header: Option<Shared<EventHeader>>,
 }
 
-/// The rows that a command's events add, inserted into the tables together.
+/// The rows for a command's events, which are inserted into the tables together.
 struct Arriving {
     ready: Arrivals,
     events: Vec<EventRecord>,
@@ -69,7 +69,8 @@ impl State {
         self.events.extend(arriving.events);
         self.journal.extend(arriving.entries);
         let history = self.number(parameter_names::MAX_HISTORY, 10_000) as usize;
-        // Trim twice as many as were added, so that a lowered limit is reached without one long pause.
+        // Trim up to twice as many entries as were added. If the limit was lowered, the journal then shrinks gradually, without a long
+        // pause.
         if let Some(lost) = self.journal.trim(history, JOURNAL_BYTES_MAX, 2 * events.len()) {
             self.header.journal_lost = lost;
         }
@@ -100,7 +101,7 @@ impl State {
         Ok(Destination { journal, header: Some(header) })
     }
 
-    /// The route for an account's events of a kind: the exact match, or else the longest matching prefix.
+    /// The route for an account's events of the given kind: the exact match, or else the longest matching prefix.
     pub fn kind_route(&self, account: &AccountName, kind: &str) -> Option<&Arc<Route>> {
         let from = (account.clone(), KindPattern::lowest());
         let own = self.kind_routes.range(from..).take_while(|((owner, _), _)| owner == account);

@@ -62,7 +62,7 @@ impl State {
         self.rename_in_runs(&mut renamed)
     }
 
-    /// Quarantines the files that an ending event has not scanned, which would otherwise stay hidden forever.
+    /// Quarantines the files that a finishing event has not scanned. They would otherwise stay hidden forever.
     pub(super) fn quarantine_unscanned(&mut self, event: &EventRecord) {
         if self.blobs.held.is_empty() {
             return;
@@ -89,7 +89,7 @@ impl State {
         if self.quarantine.contains(&blob) {
             return None;
         }
-        // A removed account's file has nowhere to be released to.
+        // The file cannot be released if its account has been removed.
         let is_orphan = !self.accounts.contains(&one.account)
             || (one.account == event.account && self.check_same_account(&one.account, event.created_ms).is_err());
         if has_limits && !self.blobs.contains(&blob) {
@@ -142,8 +142,8 @@ impl State {
         Ok(())
     }
 
-    /// Stops counting a file as quarantined in its transfer. A deleted file has a `failure`, which is recorded on its event if that still
-    /// exists.
+    /// Removes a file from its transfer's count of quarantined files. `failure` is set if the file was deleted, and is recorded on its
+    /// event if the event still exists.
     fn leave_quarantine(&mut self, file: &QuarantinedFile, failure: Option<&str>) {
         if !self.has_transfer_notes() {
             return;

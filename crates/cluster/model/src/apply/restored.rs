@@ -18,9 +18,9 @@ use crate::table::Table;
 use crate::trust::StoppedTm;
 use crate::work::{StepReport, StepResult, WorkEnd, WorkResult};
 
-/// More ids of one kind than any cluster assigns in a millisecond.
+/// An upper bound on the number of ids of one kind that a cluster can assign per millisecond.
 const IDS_PER_MS: u64 = 100;
-/// Ids after a restore continue from a multiple of this, so that users can recognize the ones from before it.
+/// After a restore, ids continue from a multiple of this, so that users can tell them from earlier ids.
 const ROUND_IDS: u64 = 10_000_000_000;
 
 /// Describes the new cluster for a restored state.
@@ -28,7 +28,7 @@ const ROUND_IDS: u64 = 10_000_000_000;
 pub struct NewHome {
     /// The new cluster's random id.
     pub cluster_id: u128,
-    /// The name of the first node. Its addresses follow.
+    /// The name of the first node. The next fields are its addresses.
     pub name: String,
     pub mesh_address: String,
     pub admin_url: String,
@@ -60,7 +60,7 @@ impl State {
         self.login_sessions = Table::default();
         self.partner_sessions = PartnerSessions::default();
         self.login_failures = Table::default();
-        // The former cluster has finished these downloads, or reported them.
+        // The former cluster has already finished or reported these downloads.
         self.downloads = Table::default();
         self.header.skip_ids(home.now_ms);
         self.header.cluster.id = home.cluster_id;
@@ -93,7 +93,7 @@ impl State {
         Ok(node)
     }
 
-    /// Sets the last value of a `{counter}`. Like [`State::settle`], only before the new cluster has a log.
+    /// Sets the last value of a `{counter}`. Like [`State::settle`], this may only be called before the new cluster has a log.
     pub fn continue_counter(&mut self, account: &AccountName, pattern: &str, last: u64) {
         self.counters.insert((account.clone(), pattern.to_owned()), last);
     }

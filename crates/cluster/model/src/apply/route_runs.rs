@@ -21,11 +21,11 @@ use super::numbering::Numbering;
 /// Longer than any path at a site.
 const DOWNLOAD_PATH_BYTES_MAX: usize = 2048;
 
-/// Tracks the files that one command gives names to.
+/// Tracks the files that one command names.
 #[derive(Default)]
 pub(super) struct Naming {
     numbering: Numbering,
-    /// The receiving accounts. Their budgets are checked at the end, because a step that moves files adds none.
+    /// The receiving accounts. Their budgets are checked at the end, because a step that moves files does not increase the total.
     owners: BTreeSet<AccountName>,
 }
 

@@ -44,7 +44,7 @@ impl State {
         } else if kind.schedule_name().is_some()
             && (is_suspended || old.is_none_or(|old| old.steps.first() != steps.first()))
         {
-            // New times apply from now on, so their past firings do not count as missed.
+            // A changed schedule applies from now on, so its past firing times do not count as missed.
             let mut row = self.schedules.get(&key).cloned().unwrap_or_default();
             row.settled_ms = row.settled_ms.max(self.header.clock_ms);
             row.is_suspended = false;

@@ -21,7 +21,7 @@ impl EventRecord {
     }
 }
 
-/// The reason for a run whose failure steps have failed too. The first failure is the one that an operator has to fix.
+/// The failure reason for a run whose failure steps have also failed. The first failure is the one that an operator has to fix.
 pub(super) fn both_reasons(first: &str, second: &str) -> String {
     format!("{first}; the steps for failures failed too: {second}")
 }
@@ -118,7 +118,7 @@ impl State {
         self.send_notes(vec![(transfers, TransferNote::Completed { event: event.id, route: event.route_key() })]);
     }
 
-    /// Releases the run's files unfinished, so they stay failed. Only the transfer `spared` remains with the run.
+    /// Releases the run's unfinished files, which stay failed. Only the transfer `spared` remains with the run.
     pub(super) fn abandon_transfers(&mut self, event: &EventRecord, failure: &str, spared: Option<TransferId>) {
         if !self.runs.contains(&event.id) || !self.has_transfer_notes() {
             return;

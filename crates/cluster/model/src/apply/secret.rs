@@ -32,8 +32,8 @@ impl State {
             finished_ms: None,
         };
         self.secret_rotations.insert(fingerprint.to_owned(), row);
-        // A secret is rotated when it may be compromised. Tokens that an attacker could derive or has kept must not give access to the new
-        // one.
+        // A secret is rotated when it may be compromised. Join tokens that an attacker has kept or could derive must not give access to
+        // the new secret.
         self.join_tokens = Table::default();
         Ok(Outcome::Done)
     }

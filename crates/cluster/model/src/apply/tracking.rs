@@ -1,4 +1,4 @@
-//! Appends each change to the tracking feed, and trims the oldest entries once all readers have them.
+//! Appends each change to the tracking feed, and trims the oldest entries once all readers have read them.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ const TRIMMED_MAX: u64 = 4096;
 const SHARED_NAMES_MAX: usize = 8;
 
 impl State {
-    /// The position of the newest entry; 0 before the first.
+    /// The position of the newest entry; 0 if there has been none yet.
     pub fn feed_position(&self) -> u64 {
         self.feed.last().map_or(0, |(position, _)| *position)
     }

@@ -23,7 +23,7 @@ pub(crate) enum TransferNote {
         run: OtherRun,
         change: Option<TransferChange>,
     },
-    /// The run has succeeded, which also settles the ended runs of its route.
+    /// The run has succeeded. This also clears the records of earlier failed runs of the same route.
     Completed {
         event: EventId,
         route: (AccountName, String),
@@ -39,7 +39,7 @@ pub(crate) enum TransferNote {
 pub(crate) type AddressedNote = (Vec<TransferId>, TransferNote);
 
 impl State {
-    /// Whether transfers record other runs, the quarantine and additional names. Release 0.8 nodes do not.
+    /// Whether transfers record other runs, the quarantine and additional names. Release 0.8 nodes do not record them.
     pub fn has_transfer_notes(&self) -> bool {
         self.formats().has(Feature::TransferNotes)
     }

@@ -8,7 +8,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::state::{State, parameter_names};
 use crate::upload::{FINISHED_UPLOADS_MAX, LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart};
 
-/// The maximum number of uploads that one command expires. Larger numbers are processed over several ticks.
+/// The maximum number of uploads that one command expires. Any others are expired by later ticks.
 const EXPIRED_MAX: usize = 256;
 
 impl State {
@@ -65,7 +65,7 @@ impl State {
         (open as u64, self.number(parameter_names::MAX_OPEN_UPLOADS, 100))
     }
 
-    /// Whether an upload may get a row as a precaution. Half of the rows are reserved for uploads that need one.
+    /// Whether an upload that may not need a row can get one as a precaution. Half of the rows are reserved for uploads that do need one.
     pub fn has_spare_uploads(&self, account: &AccountName) -> bool {
         let (open, limit) = self.open_uploads(account);
         open < limit / 2
@@ -138,7 +138,7 @@ impl State {
         // A file uploaded in a single part reuses that part, so its bytes need not be written again.
         let is_part = matches!(parts.as_slice(), [part] if part.blob == *blob);
         let blob = *blob;
-        // The state's values override the proposer's.
+        // The values in the state override those from the proposer.
         command.condition = condition;
         if is_part && let Some(row) = self.blobs.get(&blob) {
             command.holders.clone_from(&row.holders);

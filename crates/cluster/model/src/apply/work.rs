@@ -19,7 +19,7 @@ use super::backlog::Job;
 use super::delay::Cause;
 use super::numbering::{NUMBERED_MAX, free_number};
 
-/// The maximum number of leases per claim. This bounds the work of one command and the size of its answer.
+/// The maximum number of leases per claim. This bounds the work of one command and the size of its result.
 const MAX_CLAIM: u32 = 1024;
 /// The maximum number of step reports in a transfer's row. The oldest are dropped first.
 const MAX_REPORTS: usize = 64;
@@ -37,7 +37,7 @@ impl State {
     ) -> Result<Outcome, Rejection> {
         self.check_session(node, session)?;
         self.advance_clock(now_ms);
-        // The node's own pool only learns a moment later that it must stop claiming.
+        // The node's pool may still be claiming, because it sees this state change slightly later.
         if self.stopped_tms.contains(&node) || self.leaving.contains(&node) {
             return Ok(Outcome::Claimed { leases: Vec::new(), more: false });
         }
@@ -71,7 +71,7 @@ impl State {
         Ok(Outcome::Claimed { leases, more: self.ready_count() > 0 })
     }
 
-    /// Returns the lease if it is the currently valid one.
+    /// Returns the event's lease if it is still valid.
     pub(super) fn check_lease(
         &self,
         event: EventId,
@@ -154,7 +154,7 @@ impl State {
         let mut placed = None;
         let is_to_stay = |there: &FileRecord| there.blob == blob || self.came_after(row, file, there);
         let place = if keeps_both {
-            // If the step is no longer ahead, an earlier attempt has published the file, and its receiver may have removed it.
+            // If the event is already past this step, an earlier attempt has published the file, and the receiver may have removed it.
             step.map(|_| self.free_name(target_account, target_path, transfer)).transpose()?.flatten()
         } else {
             let is_there = self.file(target_account, target_path).is_some_and(is_to_stay);
@@ -195,7 +195,8 @@ impl State {
         Ok(placed.filter(|_| keeps_both).map_or(Outcome::Done, |path| Outcome::PublishedAs { path }))
     }
 
-    /// Finds a name for a published file that does not replace a file its receiver has yet to fetch. `None` if the file is already there.
+    /// Finds a name for a published file without replacing a file that the receiver has yet to fetch. Returns `None` if the file is already
+    /// there.
     fn free_name(
         &self,
         account: &AccountName,
@@ -211,7 +212,7 @@ impl State {
                 _ => return Ok(Some(path)),
             }
         }
-        // The receiver has not fetched anything for a long time. Only the quota limits this.
+        // The receiver has not fetched anything for a long time. Only the quota limits the number of such files.
         if !self.has_limits() {
             return Ok(Some(wanted.numbered(self.header.last_transfer)));
         }
@@ -252,7 +253,7 @@ impl State {
     ) -> Result<Outcome, Rejection> {
         self.advance_clock(now_ms);
         let mut stale = Vec::new();
-        // Most events leave only their rows behind and end in id order, so collect them in a run until a result does not continue it.
+        // Most events only have rows to remove, and finish in id order. Collect them in a run until a result breaks the sequence.
         let mut done: Option<Run> = None;
         for result in results {
             let run = done.take_if(|run| run.end() != result.event);

@@ -8,8 +8,8 @@ use crate::names::{AccountName, FilePath};
 use crate::transfer::Protocol;
 use crate::upload::UploadId;
 
-/// Records a file whose bytes are synced on `holders`, together with its follow-up event. Repeating it with the same blob returns the same
-/// answer and changes nothing.
+/// Records a file whose bytes are synced on `holders`, together with its follow-up event. Repeating the command with the same blob returns
+/// the same result and changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FileStored {
     pub account: AccountName,

@@ -38,22 +38,23 @@ pub use people::{
 };
 pub use steps::{ChangeRun, PublishFile};
 
-/// The condition that an existing file must meet when a new file takes its name.
+/// The condition that an existing file must meet for a new file to replace it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum PutCondition {
     Any,
     MustNotExist,
     MustExist,
     MustMatch(Sha256),
-    /// The upload never takes the name: it is a piece of a larger upload.
+    /// The upload never becomes a file, because it is a piece of a larger upload.
     Never,
-    /// The upload row belongs to an SFTP or FTPS attempt that started when the name had these contents, or no file.
+    /// The upload row belongs to an SFTP or FTPS attempt. Holds the contents that the name referred to when the attempt started, if any.
     Attempt(Option<BlobId>),
     /// The upload row represents an expired attempt to replace these contents.
     Lapsed(BlobId),
-    /// The new file appends to these contents, or to nothing. They must still have the name, and no attempt may be replacing them.
+    /// The new file appends to these contents, or to nothing if `None`. The name must still refer to them, and no attempt may be
+    /// replacing them.
     Extends(Option<Sha256>),
-    /// The new file completes the attempt that began at this time, which must still be the current one.
+    /// The new file completes the attempt that began at this time. That attempt must still be the current one.
     Continues(u64),
 }
 
@@ -73,7 +74,7 @@ pub enum EventAction {
     Discard,
     /// Cancels an event that has not ended.
     Cancel,
-    /// Declares that the step with the unknown outcome has happened, or must be run again.
+    /// Declares either that the step with the unknown outcome took effect, or that it must be run again.
     Resolve(ResolveAnswer),
     /// Retries with the current route: from the failed step if the steps before it are unchanged, otherwise from the beginning.
     RetryWithCurrentRoute,
@@ -90,14 +91,14 @@ pub struct ParameterChange {
     pub expected_version: Option<u64>,
 }
 
-/// A placeholder for a command that no release has proposed, so that later variants keep their numbers. It cannot be decoded.
+/// A placeholder for a command that no release has ever proposed, so that later variants keep their numbers. It cannot be decoded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Withdrawn {}
 
 /// One change to the state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Command {
-    /// Advances the time: delays end, and leases and tokens expire.
+    /// Advances the log's time, which ends delays and expires leases and tokens.
     Tick {
         now_ms: u64,
     },
@@ -171,7 +172,7 @@ pub enum Command {
         path: FilePath,
         expected: Option<Sha256>,
     },
-    /// Renames a file. No bytes move.
+    /// Renames a file without moving any bytes.
     MoveFile {
         account: AccountName,
         from: FilePath,
@@ -419,7 +420,7 @@ pub enum Command {
     OpenUpload(OpenUpload),
     AppendToUpload(AppendToUpload),
     /// Completes an upload: records the file described by the nested `FileStored`, under the upload's condition, and removes the parts. The
-    /// file's blob is either a new copy of all bytes or the only part. Repeating the command returns the same answer and changes nothing.
+    /// file's blob is either a new copy of all bytes or the only part. Repeating the command returns the same result and changes nothing.
     FinishUpload {
         account: AccountName,
         id: UploadId,
@@ -434,7 +435,8 @@ pub enum Command {
     EndPartnerSession {
         id: LoginSessionId,
     },
-    /// A nested `FileStored` for the account created at this time. Another account with the same name does not get the file.
+    /// A nested `FileStored` for the account that was created at the given time. A different account with the same name does not get the
+    /// file.
     FileStoredFor {
         account_created_ms: u64,
         file: EncodedCommand,
@@ -445,7 +447,7 @@ pub enum Command {
         change: AcmeChange,
         now_ms: u64,
     },
-    /// A nested `FileStored`, plus the fields that it lacks.
+    /// A nested `FileStored` with additional fields.
     StoreFile {
         /// The creation time of the intended account: another account with the same name does not get the file.
         account_created_ms: Option<u64>,
@@ -601,7 +603,7 @@ pub enum Replaces {
     FileOrFolder,
 }
 
-/// A row whose version a change can be conditional on. Only lists rows whose own commands have no version field.
+/// A row whose version a change can be made conditional on. Rows whose commands have their own version field are not listed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum VersionedRow {
     Account(AccountName),

@@ -25,7 +25,7 @@ pub struct PutAccount {
 #[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct NewAccount {
     pub name: AccountName,
-    /// `None` only for an account that is limited to keys.
+    /// `None` only for an account that can only log in with a key.
     pub password_hash: Option<String>,
     pub enabled: bool,
     pub quota_bytes: Option<u64>,

@@ -6,7 +6,7 @@ use crate::ids::{EventId, NodeId, SessionId};
 use crate::names::{AccountName, FilePath};
 use crate::route_run::RunChange;
 
-/// The `publish` step of a leased event: the file appears in `target_account` too.
+/// The `publish` step of a leased event, which makes the file visible in `target_account` as well.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PublishFile {
     pub event: EventId,
@@ -18,7 +18,7 @@ pub struct PublishFile {
     pub now_ms: u64,
 }
 
-/// A step of a leased event changes files or records its progress.
+/// Changes files or records progress for a step of a leased event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChangeRun {
     pub event: EventId,

@@ -15,7 +15,7 @@ pub struct EventHeader {
     pub account: AccountName,
     pub lane: LaneId,
     pub priority: Priority,
-    /// The node that received the event, and that may claim it first.
+    /// The node that received the event. It may claim the event first.
     pub origin: NodeId,
     /// The steps to run, as they were when the event was published.
     pub route: Arc<Route>,

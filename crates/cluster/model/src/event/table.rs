@@ -46,7 +46,7 @@ impl<V> Default for EventTable<V> {
 /// The position of the event's row in its block, or where it would be inserted.
 fn position<V: OfEvent>(block: &Block<V>, id: EventId) -> Result<usize, usize> {
     let first = block.front().map_or(id, V::event).0;
-    // Without gaps, the position is the difference from the first id.
+    // If the block has no gaps, the position is the offset from the first id.
     let near = id.0.saturating_sub(first) as usize;
     match block.get(near) {
         Some(row) if row.event() == id => Ok(near),
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn a_few_remaining_rows_do_not_keep_the_full_capacity() {
+    fn a_sparse_block_releases_its_unused_capacity() {
         let mut table = EventTable::default();
         table.extend((0..BLOCK_IDS).map(|id| Row(EventId(id), 0)));
         table.remove_run(Run { first: EventId(1), count: BLOCK_IDS - 2 }, |_| {});

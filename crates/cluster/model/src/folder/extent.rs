@@ -22,7 +22,7 @@ impl Extent {
         Self { bytes: self.bytes.max(other.bytes), names: self.names.max(other.names) }
     }
 
-    /// The room left for paths below a folder of this extent, which must itself fit in `room`.
+    /// The room left for paths below a folder with this extent. The folder itself must fit in `room`.
     pub(crate) fn room_below(self, room: Self) -> Self {
         Self { bytes: (room.bytes - self.bytes).saturating_sub(1), names: room.names - self.names }
     }

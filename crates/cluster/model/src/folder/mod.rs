@@ -59,8 +59,8 @@ pub(crate) struct Sums {
     digest: u64,
 }
 
-/// Whether folders exist in their own right, and which time they get. If the cluster's formats have no folders, a folder exists only while
-/// it has files and has no metadata: all nodes must agree, and those running the previous release store nothing more.
+/// Whether folders exist in their own right, and which timestamp they get. If the cluster's formats have no folders, a folder has no
+/// metadata and exists only while it contains files. All nodes must agree, and nodes that run the previous release store nothing more.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Keeping {
     ByFiles,

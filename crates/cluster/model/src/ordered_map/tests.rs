@@ -61,7 +61,7 @@ fn from_both_ends<T>(mut items: impl DoubleEndedIterator<Item = T>, taken: &[boo
 
 proptest! {
     #[test]
-    fn it_behaves_like_a_map_and_clones_stay_unchanged(
+    fn the_map_matches_a_standard_map_and_clones_stay_unchanged(
         changes in changes(),
         start in bound(),
         end in bound(),

@@ -39,7 +39,7 @@ impl Lines {
     }
 
     pub(super) fn join(&mut self, node: NodeId, lane: LaneId, stride: u64) {
-        // Subtract one, or with equal weights the first lane would be served twice before this one.
+        // Subtract one. Otherwise, with equal weights, the first lane would be served twice before this one.
         let pass = self.at(node).next().map_or(0, |(first, _)| first + stride - 1);
         self.passes.insert((node, lane), pass);
         self.turns.insert((node, pass, lane));

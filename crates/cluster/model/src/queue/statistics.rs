@@ -9,7 +9,7 @@ use crate::names::{AccountName, LaneName};
 use crate::outcome::Rejection;
 use crate::state::{State, parameter_names};
 
-/// The maximum number of lane and node pairs examined to find the oldest event overall.
+/// The maximum number of (lane, node) pairs that are examined to find the oldest event overall.
 const LOOKED_AT_MAX: usize = 1024;
 
 /// Event counts for the whole queue, by state.
@@ -133,7 +133,7 @@ impl State {
         Ok(())
     }
 
-    /// The room for more events, by count or by bytes, whichever is tighter.
+    /// The remaining capacity for events, by count or by bytes, whichever is lower.
     pub fn queue_room(&self) -> Room {
         let bounds = self.queue_bounds();
         let filled = |used: u64, limit: u64| used.saturating_mul(1000) / limit.max(1);

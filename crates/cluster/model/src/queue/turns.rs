@@ -24,7 +24,7 @@ pub(crate) struct Choice {
 /// A filter on events. `None` accepts all of them without looking at their rows.
 type Wanted<'a> = Option<&'a dyn Fn(&EventRecord) -> bool>;
 
-/// A lane whose turn has come, with its events at one node.
+/// A lane that is being served, with its events at one node.
 struct Open<'a> {
     runs: Box<dyn Iterator<Item = (ReadyKey, Run)> + 'a>,
     /// The remainder of the run that is being handed out.
@@ -85,7 +85,8 @@ impl State {
         let mut turns = self.queue.lines.at(origin).peekable();
         let mut open: BTreeMap<(u64, LaneId), Open<'_>> = BTreeMap::new();
         while choice.count < count {
-            // A lane is only opened when it is next to be served, so no more lanes are opened than events are wanted.
+            // A lane is only opened when it is about to be served, so the number of open lanes never exceeds the number of requested
+            // events.
             let mut next_turn = None;
             while let Some((pass, lane)) = turns.peek().copied() {
                 if open.first_key_value().is_some_and(|(first, _)| *first < (pass, lane)) {
@@ -100,7 +101,7 @@ impl State {
             let Some(((mut pass, lane), mut served)) = open.pop_first() else { return };
             let next_open = open.first_key_value().map(|(turn, _)| *turn);
             let next = next_turn.into_iter().chain(next_open).min();
-            // Serve this lane until another lane's turn comes.
+            // Serve this lane until it is another lane's turn.
             let mut is_open = true;
             while is_open && choice.count < count && next.is_none_or(|next| (pass, lane) < next) {
                 let times = next.map_or(u64::MAX, |(next_pass, _)| (next_pass - pass).div_ceil(served.stride).max(1));

@@ -12,8 +12,7 @@ use crate::file_tree::{FileTree, FlatRecord};
 use crate::folder::{Entry, Folder, FolderRecord, Keeping, Walk};
 use crate::names::{AccountName, FilePath};
 
-/// How many distinct property sets the reader interns. Copies of a folder share their properties, and must not use more memory after a
-/// restart.
+/// How many distinct property sets the reader interns. Copies of a folder share their properties, and must still do so after a restart.
 const KNOWN_PROPERTIES_MAX: usize = 100_000;
 
 /// A folder and the number of files that follow it. `P` is its path up to version 16, and its depth and name after that. Both are empty for

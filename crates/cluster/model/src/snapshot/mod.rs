@@ -44,7 +44,7 @@ pub enum SnapshotError {
 pub type PlacePayload<'a> = dyn FnMut(&Payload, usize) + 'a;
 
 impl State {
-    /// The version that all nodes can read, unless the state has rows that this version cannot store.
+    /// The snapshot version to write: the one that all nodes can read, unless it cannot store some of the state's rows.
     fn snapshot_version(&self) -> u32 {
         match self.formats().snapshot_version() {
             11.. if !self.files.is_within_depth(FORMER_DEPTH_MAX) => VERSION,

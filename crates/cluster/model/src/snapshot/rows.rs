@@ -129,7 +129,7 @@ impl<'a, 'p> Reader<'a, 'p> {
         self.rows(self.keeps_all)
     }
 
-    /// Reads a table whose rows are needed even just to compute the state's digest.
+    /// Reads a table whose rows must be kept even if only the state's digest is wanted.
     pub(super) fn whole_table<K, V>(&mut self) -> Result<Table<K, V>, SnapshotError>
     where
         K: Ord + Clone + Hash + DeserializeOwned,

@@ -51,7 +51,7 @@ fn stage(state: &mut State, parts: &[Command]) {
 }
 
 #[test]
-fn no_account_exists_before_the_last_command_and_all_exist_after_it() {
+fn accounts_are_only_created_by_the_final_command() {
     let (mut state, (parts, finish)) = (upgraded(), import(2000, 1));
     assert!(parts.len() > 2 && parts.iter().all(|part| part.encoded_bytes() <= Command::BYTES_MAX));
     for part in &parts {
@@ -85,7 +85,7 @@ fn one_rejected_account_leaves_the_state_unchanged() {
 }
 
 #[test]
-fn parts_of_abandoned_imports_expire_and_are_bounded() {
+fn abandoned_import_parts_are_bounded_and_expire() {
     let (mut state, (parts, finish)) = (upgraded(), import(1, 1));
     let (mut untouched, mut crowded) = (state.clone(), state.clone());
     stage(&mut state, &parts);

@@ -69,7 +69,7 @@ fn rows_are_limited_by_age_and_by_count() {
 }
 
 #[test]
-fn files_with_the_same_name_are_numbered_until_they_are_fetched() {
+fn an_unfetched_file_is_kept_and_the_new_file_gets_a_numbered_name() {
     let mut state = three_nodes();
     state.apply(&begin()).unwrap();
     for blob in 1..=4 {
@@ -109,7 +109,7 @@ fn with_room_for(records: u64) -> State {
 }
 
 #[test]
-fn a_flood_displaces_only_its_own_rows() {
+fn a_flood_from_one_account_displaces_only_that_accounts_rows() {
     let mut state = with_room_for(100);
     record(&mut state, vec![downloaded("b", "x", 1, CREATED_MS); 20], CREATED_MS);
     let refused = Activity {
@@ -145,7 +145,7 @@ fn refused(kind: ActivityKind, share: &str, who: &str) -> Activity {
 }
 
 #[test]
-fn refusals_displace_only_refusals_of_the_largest_share() {
+fn a_refusal_displaces_the_oldest_refusal_of_the_largest_share() {
     for (downloads, rows) in [(20, 100), (90, 100), (100, 110)] {
         let mut state = with_room_for(100);
         record(&mut state, vec![downloaded("a", "x", 1, CREATED_MS); downloads], CREATED_MS);

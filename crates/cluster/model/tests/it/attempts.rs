@@ -66,7 +66,7 @@ fn a_file_that_is_being_replaced_cannot_be_extended() {
 }
 
 #[test]
-fn the_newest_attempt_shows_its_longest_row_and_is_the_only_one_that_can_resume() {
+fn only_the_newest_attempt_is_visible_and_can_be_resumed() {
     let mut state = with_old_file();
     for command in [mark(3, 5), append("b", 3, 0, 50, 9, 1), mark(4, 5)] {
         apply(&mut state, command).unwrap();
@@ -120,7 +120,7 @@ fn a_file_being_replaced_cannot_be_extended_through_any_path_or_account() {
 }
 
 #[test]
-fn a_part_stays_when_the_old_file_is_moved_away() {
+fn a_partial_upload_survives_when_the_old_file_is_moved_away() {
     let mut state = with_old_file();
     for command in [mark(1, 5), append("b", 1, 0, 50, 9, 1), relocate("x", "done")] {
         apply(&mut state, command).unwrap();
@@ -158,7 +158,7 @@ fn a_part_from_before_the_upgrade_still_hides_the_old_file() {
 }
 
 #[test]
-fn an_expired_attempt_frees_its_bytes_and_the_old_file_but_still_prevents_appends() {
+fn an_expired_attempt_frees_its_storage_but_still_prevents_appends() {
     let mut state = with_old_file();
     for command in [mark(1, 5), append("b", 1, 0, 50, 9, 1)] {
         apply(&mut state, command).unwrap();
@@ -186,7 +186,7 @@ fn a_cancelled_attempt_prevents_appends_until_it_is_cancelled_again() {
 }
 
 #[test]
-fn marks_have_their_own_limit_and_lapsed_ones_are_evicted() {
+fn marks_have_their_own_limit_and_lapsed_marks_are_evicted() {
     let mut state = with_old_file();
     state.set_limits(Limits { marks: 2, ..Limits::default() });
     for command in [set(parameter_names::MAX_OPEN_UPLOADS, 1), mark(1, 5), mark(2, 5), open_upload("b", 3, "y", 10)] {
@@ -219,7 +219,7 @@ fn parts_in_a_shared_folder_must_fit_in_the_owners_quota() {
 }
 
 #[test]
-fn a_new_version_gets_a_later_second_but_does_not_run_ahead_of_the_clock() {
+fn a_new_version_is_dated_a_second_later_without_outrunning_the_clock() {
     let mut state = with_old_file();
     let second = |state: &State| state.file(&name("b"), &path("x")).unwrap().modified_ms() / 1000;
     let first = second(&state);
@@ -244,7 +244,7 @@ fn conditions_keep_their_encoding() {
 
 proptest! {
     #[test]
-    fn attempts_keep_the_invariants_and_a_refusal_changes_nothing(steps in prop::collection::vec((0..7, 1u8..5), 1..40)) {
+    fn attempts_preserve_the_invariants_and_rejections_change_nothing(steps in prop::collection::vec((0..7, 1u8..5), 1..40)) {
         let mut state = with_old_file();
         state.set_limits(Limits { marks: 2, ..Limits::default() });
         for (blob, (kind, number)) in (2..).zip(steps) {

@@ -9,7 +9,7 @@ fn last(state: &State) -> &AuditRecord {
 }
 
 #[test]
-fn a_change_and_its_row_are_recorded_together() {
+fn a_change_and_its_audit_row_are_recorded_together() {
     let mut state = three_nodes();
     state.apply(&attributed("password", &set("EventQueue.maxRetryCount", 2))).unwrap();
     state.apply(&attributed("password", &set("EventQueue.maxRetryCount", 7))).unwrap();
@@ -257,7 +257,7 @@ fn partners_and_failed_logins_never_displace_an_administrators_row() {
 }
 
 #[test]
-fn no_row_can_be_removed_or_altered_in_a_log_with_gaps() {
+fn tampering_is_detected_in_a_log_with_gaps() {
     let mut state = with_limits(100);
     for partners_rows in [1, 0, 200, 3, 200, 1, 2] {
         write_rows(&mut state, "ada", 1);
@@ -276,7 +276,7 @@ fn no_row_can_be_removed_or_altered_in_a_log_with_gaps() {
 }
 
 #[test]
-fn any_mix_of_rows_stays_bounded_and_verifiable_across_upgrades_and_snapshots() {
+fn the_log_stays_bounded_and_verifiable_across_upgrades_and_snapshots() {
     for (limit, seed) in [(1, 1_u64), (4, 2), (20, 3), (20, 4), (150, 5)] {
         let mut state = three_nodes();
         state.apply(&set("Audit.maxRecords", limit)).unwrap();
@@ -303,7 +303,7 @@ fn any_mix_of_rows_stays_bounded_and_verifiable_across_upgrades_and_snapshots() 
 }
 
 #[test]
-fn an_unchanged_key_writes_no_row() {
+fn adding_an_unchanged_key_writes_no_audit_row() {
     let mut state = with_limits(100);
     for (label, added_ms, rows) in [("one", 1, 1), ("one", 2, 1), ("two", 3, 2)] {
         let key = SshKey {

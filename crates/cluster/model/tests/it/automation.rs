@@ -74,7 +74,7 @@ pub(crate) fn apply(state: &mut State, commands: impl IntoIterator<Item = Comman
     }
 }
 
-/// Applies a change twice, as if the first answer had been lost.
+/// Applies a change twice, as if the first response had been lost.
 pub(crate) fn change(state: &mut State, event: EventId, change: RunChange) {
     let command = change_of(state, event, change);
     apply(state, [command.clone(), command]);
@@ -149,7 +149,7 @@ fn nothing_new_is_stored_before_the_upgrade_is_finished() {
 }
 
 #[test]
-fn results_appear_together_and_a_crash_leaves_none() {
+fn step_results_become_visible_atomically() {
     let mut state = cluster(vec![action(ActionKind::Decompress)]);
     let event = arrives(&mut state, "x.zip", 1);
     change(&mut state, event, result("one", 2));
@@ -189,7 +189,7 @@ fn a_newer_file_with_the_same_name_is_not_deleted() {
 }
 
 #[test]
-fn progress_survives_failure_steps_and_an_unknown_outcome_concerns_one_file() {
+fn progress_through_the_files_survives_failure_steps_and_unknown_outcomes() {
     let mut state = cluster(vec![action(ActionKind::Send), Step::OnFailure, action(ActionKind::Notify)]);
     let event = arrives(&mut state, "x", 1);
     change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: false });
@@ -215,7 +215,7 @@ fn progress_survives_failure_steps_and_an_unknown_outcome_concerns_one_file() {
 }
 
 #[test]
-fn renaming_does_not_save_a_file_from_the_quarantine() {
+fn a_renamed_file_is_still_quarantined() {
     let mut state = cluster(vec![Step::Checksum]);
     let rename = |from, to| Command::MoveFile {
         account: name("a"),
@@ -244,7 +244,7 @@ fn renaming_does_not_save_a_file_from_the_quarantine() {
 }
 
 #[test]
-fn a_firing_runs_once_and_does_not_take_the_files_of_a_failed_run() {
+fn a_firing_runs_once_and_skips_the_files_of_a_failed_run() {
     let mut state = cluster(Vec::new());
     let due = |after| fire(Firing::Due { after_ms: CREATED_MS + after, due_ms: CREATED_MS + after + 1 });
     let select = || RunChange::Select { files: vec![(path("x"), BlobId(1))], adds: false };
@@ -306,7 +306,7 @@ fn an_overtaken_run_does_not_replace_a_newer_file() {
 }
 
 #[test]
-fn only_one_run_takes_a_set_whose_files_all_start_the_route() {
+fn only_one_run_processes_a_set_even_if_each_file_starts_the_route() {
     let mut state = cluster(vec![action(ActionKind::WaitFor)]);
     let events = [arrives(&mut state, "x", 1), arrives(&mut state, "y", 2)];
     for event in events {
@@ -338,7 +338,7 @@ fn a_set_waits_for_the_scans_of_all_its_files() {
 }
 
 #[test]
-fn rows_of_deleted_files_are_removed_even_if_their_folder_is_never_listed_again() {
+fn rows_of_deleted_files_are_removed_without_another_listing() {
     let mut state = cluster(vec![action(ActionKind::Fetch)]);
     let event = arrives(&mut state, "x", 1);
     change(&mut state, event, fetched(1, 2));
@@ -354,7 +354,7 @@ fn rows_of_deleted_files_are_removed_even_if_their_folder_is_never_listed_again(
 }
 
 #[test]
-fn a_restore_suspends_schedules_until_they_are_set_again() {
+fn a_restore_suspends_schedules_until_they_are_saved_again() {
     let mut state = cluster(Vec::new());
     let [name, mesh_address, admin_url, transfer_url] = ["n", "n:1", "https://n:2", "https://n:3"].map(str::to_owned);
     let (authority, now_ms) = (authority("new"), CREATED_MS + 1);
@@ -454,7 +454,7 @@ fn drawn_command(state: &State, (kind, pick): (u8, usize), new: u128) -> Option<
 
 proptest! {
     #[test]
-    fn any_order_of_changes_keeps_the_invariants(draws in prop::collection::vec((0..18_u8, 0..840_usize), 150)) {
+    fn any_sequence_of_changes_preserves_the_invariants(draws in prop::collection::vec((0..18_u8, 0..840_usize), 150)) {
         let scan = Step::Scan { scanner: name("scanner") };
         let mut state = cluster(vec![action(ActionKind::Decompress), scan, Step::OnFailure, action(ActionKind::Move)]);
         for (draw, new) in draws.into_iter().zip(10..) {

@@ -45,7 +45,7 @@ pub(crate) fn fill(state: &mut State) {
 }
 
 #[test]
-fn a_removed_folder_frees_its_contents_a_few_at_a_time() {
+fn the_contents_of_a_removed_folder_are_freed_gradually() {
     let mut state = with_folder(cluster(Vec::new()), 42);
     apply(&mut state, [remove("d")]);
     assert_eq!((state.files.len(), state.blobs.len()), (0, 40));
@@ -53,7 +53,7 @@ fn a_removed_folder_frees_its_contents_a_few_at_a_time() {
 }
 
 #[test]
-fn a_copy_keeps_its_contents_if_the_original_is_removed_before_it_is_counted() {
+fn an_uncounted_copy_keeps_its_contents_if_the_original_is_removed() {
     let mut state = with_folder(cluster(Vec::new()), 42);
     apply(&mut state, [copy("d", "e"), copy("e/0", "f"), remove("d"), remove("e")]);
     work_off(&mut state);
@@ -91,7 +91,7 @@ fn a_single_part_upload_keeps_its_contents_while_a_folder_is_counted() {
 }
 
 #[test]
-fn a_removed_member_is_dropped_from_the_holders_a_few_blobs_at_a_time() {
+fn a_removed_member_is_dropped_from_the_holder_lists_gradually() {
     let mut state = with_folder(cluster(Vec::new()), 42);
     let named = |state: &State| state.blobs.values().filter(|row| row.holders.contains(&NodeId(2))).count();
     apply(&mut state, [Command::RemoveMember { node: NodeId(2), now_ms: CREATED_MS }]);
@@ -143,7 +143,7 @@ fn reports_of_a_large_run_reach_all_its_transfers_in_order() {
 }
 
 #[test]
-fn one_command_ends_a_limited_number_of_run_files() {
+fn one_command_finishes_a_limited_number_of_run_files() {
     let mut state = cluster(Vec::new());
     state.set_limits(Limits { ended_run_files: 5, ..SMALL() });
     let events = [1..6, 6..11].map(|blobs| {
@@ -172,7 +172,7 @@ fn numbering_fills_gaps_and_continues_after_earlier_files() {
 }
 
 #[test]
-fn event_keys_of_a_removed_account_are_ignored_until_they_are_dropped() {
+fn idempotency_keys_of_a_removed_account_are_ignored_until_they_are_dropped() {
     let mut state = with_folder(cluster(Vec::new()), 0);
     let keyed = |number: u8| NewEvent { idempotency_key: key(&number.to_string()), ..new_event("unrouted") };
     published(&mut state, "b", 1, (10..50).map(keyed).collect());

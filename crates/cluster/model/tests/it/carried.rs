@@ -84,7 +84,7 @@ fn a_copy_on_another_node_counts_as_written() {
 }
 
 #[test]
-fn carried_contents_are_dropped_with_their_last_name() {
+fn carried_contents_are_dropped_when_their_last_name_is_removed() {
     let mut scene = Scene::new();
     scene.apply(small("x", 1, b"abc", &[1, 2])).unwrap();
     let copy = Command::CopyEntry(CopyEntry {
@@ -106,7 +106,7 @@ fn carried_contents_are_dropped_with_their_last_name() {
 }
 
 #[test]
-fn a_repeated_command_carries_nothing() {
+fn a_repeated_command_does_not_carry_the_contents_again() {
     let mut scene = Scene::new();
     let command = small("x", 1, b"abc", &[1, 2]);
     let first = scene.apply(command.clone()).unwrap();

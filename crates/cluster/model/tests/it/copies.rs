@@ -83,7 +83,7 @@ fn a_member_is_needed_until_the_others_have_all_copies() {
 }
 
 #[test]
-fn no_more_copies_are_needed_than_nodes_can_hold() {
+fn the_required_copies_are_capped_at_the_number_of_nodes() {
     let mut state = cluster(3, 3, &[&[1, 2, 3], &[2, 3]]);
     assert_eq!(state.contents_short_of_copies(), 1);
     leaves(&mut state, 3);
@@ -137,7 +137,7 @@ fn contents_lost_with_another_node_do_not_block_a_removal() {
 }
 
 #[test]
-fn parts_of_unfinished_uploads_count() {
+fn parts_of_unfinished_uploads_also_need_copies() {
     let mut state = cluster(4, 2, &[]);
     let (account, id) = (name("b"), UploadId(1));
     let open = Command::OpenUpload(OpenUpload {

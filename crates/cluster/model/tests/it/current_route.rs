@@ -29,7 +29,7 @@ fn retry(state: &mut State, event: EventId, kind: &str, steps: Vec<Step>) -> Res
 }
 
 #[test]
-fn a_scheduled_run_continues_after_the_files_that_it_has_sent() {
+fn a_retried_scheduled_run_skips_the_files_it_has_already_sent() {
     use ActionKind::{Compress, Select, Send};
     let again = Err(Rejection::WouldDeliverAgain { event: EventId(1), number: 2 });
     for (done, steps, expected) in [
@@ -50,7 +50,7 @@ fn a_scheduled_run_continues_after_the_files_that_it_has_sent() {
 }
 
 #[test]
-fn files_that_a_restarted_run_does_not_select_again_stay_failed() {
+fn files_stay_failed_if_a_restarted_run_does_not_select_them_again() {
     let mut state = sending();
     let event = run_of(&mut state, 1..3);
     ended(&mut state, event, failed());
@@ -62,7 +62,7 @@ fn files_that_a_restarted_run_does_not_select_again_stay_failed() {
 }
 
 #[test]
-fn a_retried_upload_leaves_its_failure_steps_and_is_not_copied_twice() {
+fn a_retried_upload_exits_its_failure_steps_and_is_not_copied_twice() {
     use ActionKind::{Copy, Notify, Send};
     let mut state = cluster(vec![action(Copy), action(Send), Step::OnFailure, action(Notify)]);
     let event = arrives(&mut state, "x", 1);

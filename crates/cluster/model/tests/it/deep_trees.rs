@@ -23,7 +23,7 @@ fn files(state: &State) -> Vec<(String, u128)> {
 
 /// A chain of 260 folders containing a file was moved to the end of another such chain.
 #[test]
-fn a_snapshot_with_a_folder_that_was_moved_down_opens_and_its_file_can_be_used() {
+fn a_snapshot_is_usable_after_a_folder_was_moved_too_deep() {
     let mut state = sample(include_bytes!("../golden/snapshot-v16-moved-down.bin"), false);
     let folder = format!("{}/{}", chain("b", 260), chain("a", 260));
     assert_eq!(files(&state), [(format!("{folder}/file"), 1)]);
@@ -37,7 +37,7 @@ fn a_snapshot_with_a_folder_that_was_moved_down_opens_and_its_file_can_be_used()
 
 /// Folder 500 of a chain was moved to the top with names such as `a/b/one`. Then a second `a/b/one` and a file `c` were uploaded there.
 #[test]
-fn a_snapshot_with_a_folder_that_was_moved_up_opens_with_all_its_files() {
+fn a_snapshot_keeps_all_files_after_a_deep_folder_was_moved_up() {
     let state = sample(include_bytes!("../golden/snapshot-v16-moved-up.bin"), true);
     let expected = [("top/a/b/one", 1), ("top/a/b/one (2)", 3), ("top/c/two", 2), ("top/c (2)", 4)];
     assert_eq!(files(&state), expected.map(|(path, blob)| (path.to_owned(), blob)));
@@ -75,7 +75,7 @@ fn forty_thousand_nested_folders_need_little_stack_and_a_small_snapshot() {
 }
 
 #[test]
-fn a_row_of_more_than_64_mib_is_read() {
+fn a_row_larger_than_64_mib_can_be_read() {
     let mut state = before_the_upgrade();
     let long = Step::Log { message: "m".repeat(65 << 20) };
     state.apply(&route("a", "file.received", vec![action(ActionKind::Move), long])).unwrap();

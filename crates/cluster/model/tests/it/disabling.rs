@@ -17,7 +17,7 @@ fn is_enabled(state: &State, who: &str) -> bool {
 }
 
 #[test]
-fn a_disabled_administrator_loses_password_access_sessions_and_tokens() {
+fn a_disabled_administrator_loses_all_access() {
     let mut state = three_nodes();
     state.apply(&administrator("ada", Administrator)).unwrap();
     state.apply(&administrator("bob", Operator)).unwrap();

@@ -86,7 +86,7 @@ impl Chooser<'_> {
         self.one_of(0, files.filter_map(|(_, path, file)| Some((FilePath::parse(path.as_str()).ok()?, file.blob))))
     }
 
-    /// Two long pieces and a name of 80 bytes make exactly 4,096 bytes; three chains and two names make exactly 26 names.
+    /// Two long pieces and an 80-byte name make exactly 4,096 bytes; three chains and two names make exactly 26 components.
     fn new_path(&self) -> Option<String> {
         let short = ["x", "y", "x/x", "y/x", "s", "s/x", "s/y"].map(str::to_owned);
         let long = [chain(&"l".repeat(250), 8), chain("d", 8), "m".repeat(self.around(80) as usize)];

@@ -22,7 +22,7 @@ fn at_bank(paths: &[&str]) -> RunChange {
 }
 
 #[test]
-fn a_name_at_a_site_is_known_before_its_delivery_is_confirmed() {
+fn a_remote_name_is_recorded_before_the_delivery_is_confirmed() {
     let mut state = sending();
     let event = run_of(&mut state, 1..4);
     change(&mut state, event, at_bank(&["P1", "P2", "P3"]));
@@ -37,7 +37,7 @@ fn a_name_at_a_site_is_known_before_its_delivery_is_confirmed() {
 }
 
 #[test]
-fn each_file_of_an_archive_has_the_names_of_the_archive() {
+fn each_file_in_an_archive_records_the_archives_names() {
     let mut state = sending();
     apply(&mut state, [schedule(&[ActionKind::Select, ActionKind::Compress, ActionKind::Encrypt, ActionKind::Send])]);
     let event = run_of(&mut state, 1..3);
@@ -60,7 +60,7 @@ fn names_given_by_a_partner_are_recorded_up_to_a_limit() {
 }
 
 #[test]
-fn a_name_at_a_site_displaces_others_in_a_full_row() {
+fn a_remote_name_displaces_other_names_in_a_full_row() {
     let mut state = cluster(vec![action(ActionKind::Decompress), action(ActionKind::Send)]);
     let event = arrives(&mut state, "x.zip", 1);
     for blob in 100..400 {

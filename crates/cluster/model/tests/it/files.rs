@@ -37,7 +37,7 @@ fn with_condition(command: Command, wanted: PutCondition) -> Command {
 }
 
 #[test]
-fn a_repeated_command_gets_the_same_answer_and_changes_nothing() {
+fn a_repeated_command_returns_the_same_result_and_changes_nothing() {
     let mut state = three_nodes();
     let first = state.apply(&stored("a", "x", 1, 1)).unwrap();
     let digest = state.digest();
@@ -46,7 +46,7 @@ fn a_repeated_command_gets_the_same_answer_and_changes_nothing() {
 }
 
 #[test]
-fn file_and_event_are_recorded_together() {
+fn a_file_and_its_event_are_recorded_together() {
     let mut state = three_nodes();
     let stored_with_route = state.apply(&stored("a", "x", 1, 1)).unwrap();
     let expected = Outcome::FileStored { transfer: TransferId(1), event: Some(EventId(1)), replaced: false };
@@ -134,7 +134,7 @@ fn a_folder_can_be_listed() {
 }
 
 #[test]
-fn contents_are_dropped_with_their_last_name_and_event() {
+fn contents_are_dropped_when_no_name_or_event_refers_to_them() {
     let mut state = three_nodes();
     state.apply(&stored("a", "x", 1, 1)).unwrap();
     state.apply(&stored("a", "x", 2, 1)).unwrap();
@@ -176,7 +176,7 @@ fn the_only_holder_of_a_blob_cannot_be_removed() {
 }
 
 #[test]
-fn a_file_sent_to_a_removed_account_does_not_reach_a_new_one_with_its_name() {
+fn a_file_sent_to_a_removed_account_does_not_reach_a_recreated_account() {
     let mut state = three_nodes();
     let made_ms = |state: &State| state.accounts.get(&name("b")).unwrap().created_ms;
     let former_ms = made_ms(&state);

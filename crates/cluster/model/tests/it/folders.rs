@@ -77,7 +77,7 @@ fn a_folder_can_exist_without_files() {
 }
 
 #[test]
-fn before_the_upgrade_is_finished_a_folder_disappears_with_its_last_file() {
+fn a_folder_disappears_with_its_last_file_until_the_upgrade_is_finished() {
     let mut state = three_nodes();
     assert!(matches!(apply(&mut state, make("d")), Err(Rejection::FeatureNotActive { .. })));
     apply(&mut state, stored("b", "d/e/x", 1, 1)).unwrap();
@@ -140,7 +140,7 @@ fn quotas_apply_to_copies() {
 }
 
 #[test]
-fn a_route_waits_for_the_final_name() {
+fn a_route_starts_only_when_the_file_has_its_final_name() {
     let mut state = upgraded();
     apply(&mut state, sent("a", "in/pay.csv.filepart", 1, 10)).unwrap();
     assert!(state.events.is_empty());
@@ -249,7 +249,7 @@ fn locks_exclude_each_other_until_they_expire() {
 }
 
 #[test]
-fn a_deep_path_from_release_0_8_does_no_harm() {
+fn a_deep_path_from_release_0_8_is_harmless() {
     for mut state in [three_nodes(), crate::limits::before_the_upgrade()] {
         let deep = vec!["a"; 2000].join("/");
         apply(&mut state, stored("b", &deep, 1, 1)).unwrap();

@@ -20,7 +20,7 @@ pub(crate) fn refused(of: &str) -> Command {
 }
 
 #[test]
-fn integrations_are_set_resealed_and_removed() {
+fn integrations_can_be_resealed_and_removed() {
     let mut state = three_nodes();
     state.apply(&crate::folders::begin()).unwrap();
     state.apply(&put("corp")).unwrap();
@@ -39,7 +39,7 @@ fn integrations_are_set_resealed_and_removed() {
 }
 
 #[test]
-fn a_users_wrong_passwords_count_for_15_minutes() {
+fn failed_password_attempts_are_counted_for_15_minutes() {
     let mut state = three_nodes();
     state.apply(&crate::folders::begin()).unwrap();
     let ann = name("ann");

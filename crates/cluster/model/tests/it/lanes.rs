@@ -133,7 +133,7 @@ fn a_lane_that_leaves_and_rejoins_gets_no_more_than_its_share() {
 }
 
 #[test]
-fn a_flood_does_not_starve_events_from_a_node_that_claims_none() {
+fn a_flood_does_not_starve_the_events_of_a_node_that_is_not_claiming() {
     for away in [
         Command::NodeLost { node: NodeId(2), session: SessionId(2), reason: "gone".to_owned(), now_ms: CREATED_MS },
         Command::SetTransactionManager { node: Some(NodeId(2)), is_stopped: true, now_ms: CREATED_MS },
@@ -186,7 +186,7 @@ fn the_primary_of_a_passive_cluster_may_claim_everything_immediately() {
 }
 
 #[test]
-fn fresh_urgent_events_do_not_hide_old_ones_from_other_nodes() {
+fn new_urgent_events_do_not_stop_other_nodes_from_stealing_old_ones() {
     let mut state = two_lanes();
     let with = |priority| vec![NewEvent { priority: Priority::new(priority), ..new_event("order.a") }];
     let old = published(&mut state, "a", 1, with(4))[0];
@@ -236,7 +236,7 @@ fn a_lane_is_removed_with_its_account_if_it_is_empty() {
 proptest! {
     /// While all lanes have work, each gets its share to within one event per lane, whatever the claim sizes.
     #[test]
-    fn shares_follow_weights(
+    fn lane_shares_are_proportional_to_their_weights(
         weights in prop::collection::vec(1u32..20, 2..5),
         claims in prop::collection::vec(1u32..40, 1..30),
     ) {

@@ -97,7 +97,7 @@ fn a_moved_folder_keeps_its_paths_within_4096_bytes() {
     assert_eq!(refusal(&mut state, copy("p", &"q".repeat(56))), too_long);
     apply(&mut state, [copy("p", &"q".repeat(55))]);
     state.check_limits().unwrap();
-    // The answer depends only on the current paths, because a restarted node knows nothing about earlier ones.
+    // The result depends only on the current paths, because a restarted node has no record of earlier ones.
     apply(&mut state, [remove(&format!("p/{long}")), relocate("p", &"r".repeat(255))]);
 }
 
@@ -129,7 +129,7 @@ fn times_after_the_year_9999_are_rejected() {
 }
 
 #[test]
-fn doubling_a_folder_stops_at_a_million_files() {
+fn repeatedly_doubling_a_folder_is_stopped_at_a_million_files() {
     let mut state = cluster(Vec::new());
     apply(&mut state, (1..=32).map(|blob| sent("b", &format!("d/{blob}"), blob, 0)));
     let mut double =
@@ -142,7 +142,7 @@ fn doubling_a_folder_stops_at_a_million_files() {
 }
 
 #[test]
-fn an_account_over_its_file_limit_can_do_everything_but_grow() {
+fn an_account_over_its_file_limit_stays_usable_but_cannot_grow() {
     let mut state = cluster(vec![action(ActionKind::Move)]);
     apply(&mut state, (1..=3).map(|blob| sent("b", &format!("d/{blob}"), blob, 5)));
     apply(&mut state, [set("Files.maxPerAccount", 1), sent("b", "d/1", 4, 5), relocate("d", "e"), copy("e/1", "e/2")]);
@@ -161,7 +161,7 @@ fn an_account_over_its_file_limit_can_do_everything_but_grow() {
 }
 
 #[test]
-fn copied_properties_also_count_towards_the_account() {
+fn copied_properties_count_towards_the_account_limit() {
     let mut state = cluster(Vec::new());
     state.set_limits(Limits { account_property_bytes: 100, property_bytes_per_entry: 10, ..Limits::default() });
     apply(&mut state, [make("d"), note("d", 110, None)]);
@@ -194,7 +194,7 @@ fn an_account_can_have_up_to_a_thousand_routes() {
 }
 
 #[test]
-fn a_run_keeps_each_selected_file_once_and_its_paths_are_limited() {
+fn a_runs_selection_has_no_duplicates_and_a_limited_path_size() {
     let mut state = cluster(vec![action(ActionKind::WaitFor); 20]);
     state.set_limits(Limits { run_path_bytes: 10, run_path_names: 3, ..Limits::default() });
     let event = arrives(&mut state, "0123456789", 1);
@@ -237,7 +237,7 @@ fn an_account_with_files_in_the_quarantine_cannot_be_removed() {
 }
 
 #[test]
-fn a_quarantined_file_of_a_removed_account_is_not_released_to_its_successor() {
+fn a_quarantined_file_is_not_released_to_a_recreated_account() {
     let mut state = before_the_upgrade();
     apply(&mut state, [crate::automation::service("scanner"), hold("a"), stored("a", "x", 1, 1)]);
     apply(&mut state, [operate(EventId(1), EventAction::Cancel), Command::RemoveAccount { name: name("a") }]);
@@ -248,7 +248,7 @@ fn a_quarantined_file_of_a_removed_account_is_not_released_to_its_successor() {
 }
 
 #[test]
-fn a_removed_accounts_run_neither_gives_files_to_its_successor_nor_takes_any() {
+fn a_removed_accounts_run_cannot_touch_the_files_of_a_recreated_account() {
     let mut state = cluster(vec![action(ActionKind::Decompress)]);
     let event = arrives(&mut state, "x", 1);
     let deletion = Command::RemoveFile { account: name("a"), path: path("x"), expected: None };

@@ -17,7 +17,7 @@ fn sorted(ids: impl Iterator<Item = EventId>) -> Vec<EventId> {
 
 proptest! {
     #[test]
-    fn listings_agree_with_the_events(commands in prop::collection::vec(any_command(), 1..80), from in 0u64..8) {
+    fn listings_match_a_scan_of_all_events(commands in prop::collection::vec(any_command(), 1..80), from in 0u64..8) {
         let mut state = three_nodes();
         for command in &commands {
             let _ = state.apply(command);
@@ -38,7 +38,7 @@ proptest! {
 }
 
 #[test]
-fn a_lane_is_named_by_an_account_or_a_route() {
+fn a_lane_is_in_use_if_an_account_or_a_route_names_it() {
     let mut state = three_nodes();
     let named = |state: &State, name| state.lane_is_named(&LaneName::parse(name).unwrap());
     assert!(named(&state, "a") && !named(&state, "bulk"));

@@ -29,7 +29,7 @@ fn sessions(state: &State) -> Vec<u128> {
 }
 
 #[test]
-fn a_session_can_be_opened_and_ended_and_expires() {
+fn a_session_ends_on_logout_or_expiry() {
     let mut state = with_administrators();
     opened(&mut state, 1, None).unwrap();
     opened(&mut state, 2, None).unwrap();
@@ -44,7 +44,7 @@ fn a_session_can_be_opened_and_ended_and_expires() {
 }
 
 #[test]
-fn a_new_password_a_new_role_or_removal_ends_all_sessions() {
+fn changing_or_removing_an_administrator_ends_all_their_sessions() {
     let change = |password: &str, role| Command::PutAdministrator {
         name: name("ada"),
         password_hash: Some(password.to_owned()),
@@ -68,7 +68,7 @@ fn a_new_password_a_new_role_or_removal_ends_all_sessions() {
 }
 
 #[test]
-fn a_password_that_has_since_changed_opens_no_session() {
+fn no_session_opens_if_the_password_changed_after_it_was_checked() {
     let mut state = with_administrators();
     let actual = version(&state);
     let late = open_session(1, "ada", actual - 1, None);
@@ -90,7 +90,7 @@ fn the_oldest_session_is_evicted_and_texts_are_truncated() {
 }
 
 #[test]
-fn failures_lock_a_name_for_a_while_and_leave_one_row() {
+fn repeated_failures_cause_a_temporary_lockout_and_one_audit_row() {
     let mut state = with_administrators();
     state.apply(&failed_logins("ada", 9)).unwrap();
     state.apply(&failed_logins("nobody", 9)).unwrap();
@@ -108,7 +108,7 @@ fn failures_lock_a_name_for_a_while_and_leave_one_row() {
 }
 
 #[test]
-fn failures_are_cleared_by_time_by_a_login_or_by_an_administrator() {
+fn failures_are_cleared_by_expiry_or_login_or_unlock() {
     let mut state = with_administrators();
     state.apply(&failed_logins("ada", 9)).unwrap();
     passes(&mut state, 600_000);

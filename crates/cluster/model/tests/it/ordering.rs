@@ -11,7 +11,7 @@ fn keyed(text: &str) -> NewEvent {
 }
 
 #[test]
-fn the_second_event_waits_until_the_first_has_ended() {
+fn the_second_event_waits_until_the_first_has_finished() {
     let mut state = three_nodes();
     let ids = published(&mut state, "a", 1, vec![keyed("k"), keyed("k"), keyed("l")]);
     assert_eq!(claimed(&mut state, 1, 8), [ids[0], ids[2]]);
@@ -44,7 +44,7 @@ fn a_dead_letter_blocks_its_key_until_an_operator_decides() {
 }
 
 #[test]
-fn an_account_can_only_be_removed_when_none_of_its_events_holds_a_key() {
+fn an_account_with_ordered_events_cannot_be_removed() {
     let mut state = three_nodes();
     let id = published(&mut state, "a", 1, vec![keyed("k")])[0];
     let remove = Command::RemoveAccount { name: name("a") };

@@ -49,7 +49,7 @@ fn losing_access_in_any_way_ends_every_session() {
 }
 
 #[test]
-fn a_login_is_rejected_if_the_account_has_changed_since() {
+fn a_login_is_rejected_if_the_account_changed_after_the_password_check() {
     let mut state = logged_in();
     let old = version(&state);
     state.apply(&change(Some("$argon2id$new"), None)).unwrap();

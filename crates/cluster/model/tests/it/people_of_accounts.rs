@@ -38,7 +38,7 @@ fn accounts(state: &State, who: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_delegate_has_the_most_recently_assigned_accounts_that_still_exist() {
+fn a_delegation_lists_only_the_latest_assigned_accounts_that_still_exist() {
     let mut state = with_root();
     let unknown = Err(Rejection::NoSuchAccount { name: name("nobody") });
     assert_eq!(state.apply(&delegate("dora", &["a", "nobody"])), unknown);

@@ -53,7 +53,8 @@ proptest! {
         let mut bad = good.clone();
         let at = at % bad.len();
         bad[at] ^= flip;
-        // A digest is not a checksum, and the snapshot file's own checksum catches what it misses. Decoding just must not panic.
+        // A digest does not detect all damage; the snapshot file's own checksum does. The only requirement here is that decoding does not
+        // panic.
         let _ = State::decode_snapshot(&mut bad.as_slice());
         prop_assert!(State::decode_snapshot(&mut &good[..at]).is_err());
     }

@@ -1,4 +1,4 @@
-//! Application events: accepted individually, limited, and ended immediately if there is nothing to do.
+//! Application events are accepted individually, are subject to limits, and finish immediately if they have no route.
 
 use crate::common::*;
 use flotilla_model::*;
@@ -11,7 +11,7 @@ fn answers(state: &mut State, command: &Command) -> Vec<Publication> {
 }
 
 #[test]
-fn an_event_with_a_route_is_queued_and_one_without_ends_immediately() {
+fn an_event_is_queued_only_if_it_has_a_route() {
     let mut state = three_nodes();
     let ids = published(&mut state, "a", 1, vec![new_event("order.created"), new_event("other")]);
     assert_eq!(ids, [EventId(1), EventId(2)]);
@@ -58,7 +58,7 @@ fn a_queue_that_is_full_by_count_or_by_bytes_rejects_events() {
 }
 
 #[test]
-fn the_queue_reports_tight_room_before_it_is_full() {
+fn the_queue_reports_when_it_is_nearly_full() {
     let mut state = three_nodes();
     state.apply(&set(parameter_names::MAX_EVENTS, 100)).unwrap();
     let mut seen = Vec::new();

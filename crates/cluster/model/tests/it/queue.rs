@@ -58,7 +58,7 @@ fn transfer(state: &State) -> &Transfer {
 }
 
 #[test]
-fn the_receiving_node_may_claim_first_and_other_nodes_after_a_delay() {
+fn other_nodes_must_wait_longer_than_the_receiving_node_to_claim_an_event() {
     let mut state = one_event();
     assert_eq!(claim(&mut state, 2, 2).unwrap(), vec![]);
     tick(&mut state, 100);
@@ -88,7 +88,7 @@ fn a_result_from_a_lost_node_is_rejected() {
 }
 
 #[test]
-fn a_failed_step_is_retried_after_the_delay_and_then_given_up() {
+fn a_failing_step_is_retried_after_a_delay_and_finally_dead_lettered() {
     let mut state = one_event();
     let failed = || WorkEnd::Failed { reason: "503".to_owned(), retryable: true };
     for attempt in 1..=5 {
@@ -112,7 +112,7 @@ fn a_failed_step_is_retried_after_the_delay_and_then_given_up() {
 }
 
 #[test]
-fn an_event_that_kills_its_process_three_times_is_given_up() {
+fn an_event_that_kills_its_process_three_times_is_dead_lettered() {
     let mut state = one_event();
     for node in 1..=3 {
         tick(&mut state, 100 * node);

@@ -106,7 +106,7 @@ fn steps_that_may_have_run_since_the_backup_are_identified() {
 }
 
 #[test]
-fn a_step_that_waits_for_its_retry_is_listed_immediately_and_only_once() {
+fn a_step_awaiting_a_retry_is_listed_immediately_and_only_once() {
     let mut state = at_work();
     let [begun, waiting] = [0, 1].map(|index| state.events.values().nth(index).unwrap().id);
     let succeeded = StepReport {
@@ -135,7 +135,7 @@ fn a_step_that_waits_for_its_retry_is_listed_immediately_and_only_once() {
 }
 
 #[test]
-fn a_stopped_copy_is_isolated_until_a_command_or_another_restore_lifts_it() {
+fn a_stopped_copy_stays_isolated_until_a_command_or_another_restore() {
     let mut state = at_work();
     assert_eq!((state.check_contact(), state.end_of_isolation("ada", 1)), (Ok(()), None));
     state.settle(&NewHome { is_stopped: true, ..home(false) }).unwrap();

@@ -17,7 +17,7 @@ fn report(node: u64, certificates: Vec<CertificateRecord>) -> Command {
 }
 
 #[test]
-fn many_parameters_change_together_or_not_at_all() {
+fn bulk_parameter_changes_are_atomic() {
     let mut state = three_nodes();
     state.apply(&set_all(vec![change("a", Some("1"), None), change("b", Some("2"), None)])).unwrap();
     let version = state.parameter("a", None).unwrap().version;
@@ -56,7 +56,7 @@ fn a_ca_is_removed_when_nothing_needs_it() {
 }
 
 #[test]
-fn a_report_replaces_the_previous_one_and_is_limited_in_size() {
+fn a_certificate_report_replaces_the_previous_one_and_has_a_size_limit() {
     let mut state = three_nodes();
     state.apply(&report(1, vec![certificate("x", "ca1", 1), certificate("y", "ca1", 1)])).unwrap();
     state.apply(&report(2, vec![certificate("x", "ca2", 1)])).unwrap();
@@ -78,7 +78,7 @@ fn a_report_replaces_the_previous_one_and_is_limited_in_size() {
 }
 
 #[test]
-fn revocations_last_as_long_as_their_certificates() {
+fn a_revocation_is_kept_until_its_certificate_expires() {
     let mut state = three_nodes();
     let revoke = |serial: &str, not_after_ms| Command::RevokeCertificate {
         serial: serial.to_owned(),
@@ -237,7 +237,7 @@ fn a_members_contents_move_to_other_nodes_before_it_leaves() {
     assert_eq!(state.apply(&new(&[1])), Err(Rejection::TooFewReplicas { copies: 0, needed: 1 }));
     state.apply(&new(&[1, 2])).unwrap();
 
-    // Other members cannot leave too if no node would remain to hold the files.
+    // The other members cannot all leave as well, because no node would remain to hold the files.
     state.apply(&leave(2, true)).unwrap();
     assert_eq!(state.apply(&leave(3, true)), Err(Rejection::LastMember));
     assert_eq!(state.contents_only_on(NodeId(1)), 2, "who leaves too is no one to rely on");

@@ -113,7 +113,7 @@ fn a_shared_folder_cannot_be_moved_or_removed() {
 }
 
 #[test]
-fn the_rights_of_the_share_and_of_the_account_both_apply() {
+fn both_share_rights_and_account_rights_apply() {
     let mut state = sharing();
     let ann = name("ann");
     let may = |state: &State, right, path| state.allows(&ann, right, path);

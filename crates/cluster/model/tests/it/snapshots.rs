@@ -204,7 +204,7 @@ fn rows(state: &State) -> [(&'static str, usize); 31] {
 
 /// Each new version needs its own sample; `UPDATE_GOLDEN=1` writes the missing one. Existing samples must never change.
 #[test]
-fn snapshots_since_version_9_load_completely_and_give_a_working_state() {
+fn snapshots_since_version_9_load_into_a_complete_working_state() {
     let mut newest = filled_with_folders();
     crate::automation::fill(&mut newest);
     crate::sites::fill(&mut newest);
@@ -252,7 +252,8 @@ fn snapshots_since_version_9_load_completely_and_give_a_working_state() {
             if version >= 15 { (Some(4), Some(5), &[Protocol::Https][..]) } else { (None, None, &[][..]) }
         );
         assert_eq!(state.entry(&name("b"), "ours").is_some(), version >= 15, "version {version}");
-        // During an upgrade, a node writes the previous release's format, which that release must be able to read. No release writes 17.
+        // During an upgrade, a node writes the previous release's format, which that release must be able to read. No release writes
+        // version 17.
         assert!(
             version == 17 || encoded(&state) == sample,
             "version {version} is written in another form than its release wrote it"
@@ -268,7 +269,7 @@ fn snapshots_since_version_9_load_completely_and_give_a_working_state() {
 }
 
 #[test]
-fn too_old_or_too_new_versions_are_rejected_with_their_number() {
+fn an_unsupported_version_is_named_in_the_error() {
     for version in [0, 8, 99] {
         let mut bytes = encoded(&three_nodes());
         bytes[8] = version;

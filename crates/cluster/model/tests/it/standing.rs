@@ -52,7 +52,7 @@ fn row(state: &State, id: u64) -> &Transfer {
 }
 
 #[test]
-fn all_selected_files_follow_their_run_until_it_succeeds() {
+fn selected_files_share_the_state_of_their_run_until_it_succeeds() {
     let mut state = sending();
     let event = run_of(&mut state, 1..4);
     end(&mut state, event, again());
@@ -145,7 +145,7 @@ fn rows_of_a_failed_run_stay_in_a_full_log() {
 }
 
 #[test]
-fn states_of_a_large_run_reach_its_files_in_order() {
+fn state_changes_of_a_large_run_reach_its_files_in_order() {
     let mut state = sending();
     state.set_limits(SMALL());
     let event = run_of(&mut state, 1..21);
@@ -161,7 +161,7 @@ fn states_of_a_large_run_reach_its_files_in_order() {
 }
 
 #[test]
-fn a_quarantined_file_is_a_failure_even_if_its_route_succeeded() {
+fn a_quarantined_file_counts_as_failed_even_if_its_route_succeeded() {
     for (releases, expected) in [(true, Processed), (false, FailedSubtransmission)] {
         let mut state = cluster(Vec::new());
         apply(&mut state, [hold("a")]);
@@ -176,7 +176,7 @@ fn a_quarantined_file_is_a_failure_even_if_its_route_succeeded() {
 }
 
 #[test]
-fn reasons_show_what_a_step_waits_for_and_the_original_failure_after_a_failed_mail() {
+fn the_reason_shows_the_current_wait_or_the_original_failure() {
     let steps = vec![action(ActionKind::Send), Step::OnFailure, action(ActionKind::Notify)];
     for is_scheduled in [false, true] {
         let mut state = cluster(steps.clone());

@@ -84,7 +84,7 @@ fn an_internal_failure_has_its_own_delay() {
 }
 
 #[test]
-fn the_poison_limit_is_a_parameter() {
+fn the_poison_limit_is_configurable() {
     let mut state = three_nodes();
     state.apply(&set(parameter_names::POISON_LIMIT, 1)).unwrap();
     let id = published(&mut state, "a", 1, vec![new_event("order.a")])[0];
@@ -112,7 +112,7 @@ fn one_wrong_clock_does_not_move_the_log_time() {
 }
 
 #[test]
-fn keys_survive_a_pause_in_the_log_time() {
+fn idempotency_keys_survive_a_pause_in_the_log_time() {
     let mut state = three_nodes();
     let event = |text| NewEvent { idempotency_key: key(text), ..new_event("order.a") };
     let publish_at = |text, now_ms| match publish("a", 1, vec![event(text)]) {

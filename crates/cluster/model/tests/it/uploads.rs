@@ -156,7 +156,7 @@ fn an_upload_can_be_cancelled_and_is_removed_with_its_account() {
 }
 
 #[test]
-fn open_uploads_and_remembered_ones_are_bounded() {
+fn open_and_finished_uploads_are_limited_in_number() {
     let mut state = three_nodes();
     apply_all(
         &mut state,

@@ -1,4 +1,4 @@
-//! A single refusal, with its texts made short and printable regardless of what the client sent.
+//! A single refusal. Its texts are truncated and made printable, regardless of what the client sent.
 
 use std::net::IpAddr;
 
@@ -124,7 +124,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn untrusted_text_stays_one_short_line_and_cannot_impersonate_a_user() {
+    fn untrusted_text_is_sanitized_and_cannot_impersonate_a_user() {
         let long = "x".repeat(100_000);
         for (name, shown) in [
             ("nobody", "nobody".to_owned()),

@@ -53,8 +53,8 @@ impl RefusalLog {
         self.add(Entry::new(attempt, &self.log.view().state));
     }
 
-    /// Records a browser login that stops after the password, unless the code follows soon. The code may be sent to another node, so
-    /// `has_code` checks the state for its use.
+    /// Records a browser login that stops after the password, unless the one-time code arrives soon. The code may be sent to another node,
+    /// so `has_code` checks in the state whether it was used.
     pub fn record_unless_code_follows(
         self: &Arc<Self>,
         attempt: RefusedAttempt<'_>,
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_flush_writes_the_counts_of_a_flood_after_an_outage() {
+    async fn a_flush_after_an_outage_writes_the_accumulated_counts() {
         let (log, refusals) = cluster(Release::newest());
         (0..5000).for_each(|number| refusals.record(attempt(&format!("guess{number}"))));
         log.trouble_always(Some(crate::Trouble::Refused));

@@ -19,7 +19,7 @@ const ROWS_OF_ADDRESS_MAX: usize = 250;
 const ROWS_MAX: usize = 1000;
 /// The maximum number of simultaneous counts at each [`Detail`] level.
 const COUNTS_MAX: usize = 25;
-/// Counts are written after this time, or after one second per count if that is longer.
+/// Counts are written after this time, or after one second per pending count if that is longer.
 const COUNTED_FOR: Duration = Duration::from_secs(5);
 /// How many rows may queue up while the cluster accepts no changes. Further refusals are only counted.
 const WAITING_MAX: usize = 2000;
@@ -33,7 +33,7 @@ enum Detail {
     KnownName,
     AllOfUnknownName,
     Address,
-    /// Needs no limit: there is one count for each kind and protocol.
+    /// This level needs no limit, because there is only one count per kind and protocol.
     Nothing,
 }
 
