@@ -59,12 +59,11 @@ pub(crate) fn bracketed(host: &str) -> String {
 
 /// Whether `host` is a DNS name or an IP address (without brackets or port) that another host can dial.
 pub fn check_host(host: &str) -> Result<(), Mismatch> {
-    const MEND: &str =
-        "write the name or IP address by which the other nodes reach this host, such as node-1.example.org";
+    const MEND: &str = "write the name or IP address at which other nodes reach this host, such as node-1.example.org";
     if let Ok(address) = host.parse::<IpAddr>() {
         if address.is_unspecified() {
             return Err(Mismatch::new(
-                format!("{address} means every address of this host, so no other host can connect to it"),
+                format!("{address} is a wildcard address, so no other host can connect to it"),
                 MEND,
             ));
         }

@@ -173,7 +173,7 @@ pub(crate) const KEYS: &[Key] = &[
         FTPS_LISTEN,
         Absent::Unset("FTPS is off on this node"),
         "0.0.0.0:8021",
-        "Where partners upload and download files by FTP over explicit TLS.",
+        "Where partners upload and download files using FTP over explicit TLS.",
     ),
     text(
         FTPS_IMPLICIT_LISTEN,

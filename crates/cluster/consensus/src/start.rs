@@ -56,7 +56,7 @@ pub enum StartError {
     #[error("the data directory cannot be used")]
     Io(#[from] std::io::Error),
     /// Raft rejected the stored data.
-    #[error("raft cannot start: {reason}")]
+    #[error("Raft cannot start: {reason}")]
     Raft {
         /// Raft's own message.
         reason: String,

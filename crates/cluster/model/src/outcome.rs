@@ -137,7 +137,7 @@ pub enum Rejection {
     #[error("the lease on event {event} is no longer valid")]
     StaleLease { event: EventId },
     #[error(
-        "{contents} contents are stored on node {node} only: wait until they have been copied, for example with 'flotilla servers remove --wait'"
+        "{contents} contents are stored on node {node} only: use 'flotilla servers remove --wait' to wait for more copies"
     )]
     OnlyHolder { node: NodeId, contents: u64 },
     #[error("the event queue has reached its limit of {limit} bytes of data: try again later")]
@@ -308,7 +308,7 @@ pub enum Rejection {
     #[error("a path would be more than {limit} levels deep: use a higher-level folder")]
     PathTooDeep { limit: u64 },
     #[error(
-        "the account would have more than {limit} files: delete some, or ask an administrator to raise Files.maxPerAccount or the account's file quota"
+        "the account would have more than {limit} files: delete some, or have its file quota or Files.maxPerAccount raised"
     )]
     TooManyAccountFiles { limit: u64 },
     #[error("the properties of the account's files and folders would exceed {limit} bytes in total")]
