@@ -16,7 +16,7 @@ const PAUSES_MS: [u64; 6] =
 const PAUSE_MAX_MS: u64 = 7 * 24 * 60 * MINUTE_MS;
 /// The pause after a failure that could not be recorded in the log.
 const UNTOLD_PAUSE_MS: u64 = 5 * MINUTE_MS;
-/// An operator has to repair a store that cannot be written.
+/// The pause after a failed installation. An operator has to repair a store that cannot be written.
 const INSTALL_PAUSE_MS: u64 = 10_000;
 
 /// The identity of this node and process.

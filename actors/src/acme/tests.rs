@@ -52,7 +52,7 @@ fn orders(effects: &[Effect]) -> usize {
 }
 
 #[test]
-fn the_primary_orders_one_at_a_time() {
+fn the_primary_orders_one_certificate_at_a_time() {
     let mut cluster = Cluster::new(2);
     let (mut primary, mut other) = (core(1), core(2));
     assert_eq!(primary.decide(cluster.state(), true, at(0)), []);

@@ -17,7 +17,7 @@ use crate::ports::{
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 use crate::ticker::clock_error_ms;
 
-/// Retry pauses and the shortest certificate lifetimes are measured in seconds.
+/// The tick is short because retry pauses and the shortest certificate lifetimes are measured in seconds.
 const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// The credential store writes a few small files and generates at most one key, which takes a few seconds for RSA. A disk that hangs for
 /// longer than this counts as a failure.

@@ -1,6 +1,6 @@
 //! Retry scheduling for the certificates actor. Pure.
 //!
-//! Certificates usually last for months, but only for seconds when renewal is being tried out. Pauses are therefore fractions of the
+//! Certificates usually last for months, but in a test of renewal they may last only seconds. Pauses are therefore fractions of the
 //! lifetime, with an upper bound.
 
 use flotilla_model::CLOCK_TOLERANCE_MS;
@@ -18,7 +18,7 @@ pub(super) struct Attempts {
 
 impl Attempts {
     pub(super) fn is_due(&self, now: Now) -> bool {
-        // After a jump of the wall clock, the result of the last success may be useless at the new time.
+        // After the wall clock has jumped, the last successful result may no longer be valid.
         let has_jumped = began_unix_ms(now).abs_diff(self.began_unix_ms) > CLOCK_TOLERANCE_MS;
         now.monotonic_ms >= self.from_ms || (self.failures == 0 && has_jumped)
     }

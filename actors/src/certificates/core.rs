@@ -20,7 +20,7 @@ use super::wanted::Reader;
 use crate::acme::renews_in_time;
 use crate::ports::{CredentialReport, Now, StoredCertificate, StoredCredentials, Trust};
 
-/// Someone may have changed the store by hand.
+/// The store is read periodically, because an operator may have changed it by hand.
 const INSPECT_EVERY_MS: u64 = 60_000;
 /// TLS checks expiry in whole seconds.
 const END_MARGIN_MS: u64 = 1_000;
@@ -71,7 +71,7 @@ pub struct CertificatesCore {
     wanted: Option<Trust>,
     in_force: Option<Trust>,
     stored: Option<StoredCredentials>,
-    /// This node's CA as listed in the log, and the time since when it has been listed.
+    /// This node's CA as listed in the log, and when it was first seen there.
     authority_listed: Option<(String, u64)>,
     /// Forces a publication with unchanged settings, because the store has changed.
     must_publish: bool,
@@ -288,7 +288,7 @@ impl CertificatesCore {
     fn inspect(&mut self, now: Now) -> Option<Effect> {
         let wanted = self.wanted.as_ref()?;
         let is_due = self.must_inspect || now.monotonic_ms >= self.inspected_ms + INSPECT_EVERY_MS;
-        // A renewal or publication that runs meanwhile changes the result, so the store is read again afterwards.
+        // A concurrent renewal or publication changes the result, so the store is read again afterwards.
         if !is_due || self.jobs.is_inspecting || self.jobs.publishing.is_some() || !self.store.is_due(now) {
             return None;
         }
@@ -353,7 +353,7 @@ impl CertificatesCore {
     }
 
     fn report(&mut self, state: &State, now: Now) -> Option<Effect> {
-        // Until the view shows this process it may be too old, and the log would refuse its session.
+        // The view may be stale until it shows this process, and the log would reject the session.
         self.wanted.as_ref()?;
         let commands = commands(state, self.config, self.stored.as_ref()?, now.unix_ms);
         self.status.is_reported = commands.is_empty();

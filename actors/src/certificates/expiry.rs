@@ -111,7 +111,7 @@ impl Told {
         };
         let holding: Vec<Warning> = endings.iter().filter_map(warning).collect();
         let is_news = |warning: &&Warning| {
-            // A clock that was set back must not repeat an earlier threshold.
+            // Setting the clock back must not repeat the warning for an earlier threshold.
             self.0.get(&warning.fingerprint).is_none_or(|told| *told > warning.expiry.within_days)
         };
         let news: Vec<Warning> = holding.iter().filter(is_news).cloned().collect();
@@ -144,7 +144,6 @@ impl Warning {
     }
 }
 
-/// The event's data.
 #[derive(Serialize)]
 struct Data<'a> {
     node: NodeId,

@@ -1,12 +1,12 @@
 //! Renewal of a certificate that several nodes share: one node issues it and the others adopt it. Partners trust the CA that issued the
-//! shared certificate. If each node issued its own, they would encounter a different CA on each node.
+//! shared certificate. If each node issued its own, partners would encounter a different CA on each node.
 
 use flotilla_model::{CertificateRecord, NodeId, State};
 
 use super::expiry::Life;
 use crate::ports::StoredCertificate;
 
-/// This node's part in the renewal of a shared certificate.
+/// This node's role in the renewal of a shared certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Turn {
     /// This node issues the certificate.
@@ -17,7 +17,7 @@ pub(super) enum Turn {
     Wait,
 }
 
-/// Decides this node's part for a certificate that is due. `has_failed` is true if the last attempt failed.
+/// Decides this node's role in renewing a certificate that is due. `has_failed` is true if the last attempt failed.
 pub(super) fn turn(state: &State, node: NodeId, own: &StoredCertificate, now_ms: u64, has_failed: bool) -> Turn {
     if !own.is_shared {
         return Turn::Issue;

@@ -9,7 +9,7 @@ use crate::ports::Checkpoint;
 
 /// The number of checkpoints kept per node. A node that lags further behind is compared later.
 const CHECKPOINTS_MAX: usize = 64;
-/// Every node has a checkpoint at each multiple of this index, however busy it is. Checkpoints in between are discarded first.
+/// Every node has a checkpoint at each multiple of this interval, however busy it is. Checkpoints in between are discarded first.
 const COMMON_INTERVAL: u64 = 1024;
 
 /// Holds and compares the checkpoints of this node and its peers.
@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_indexes_are_compared_whichever_node_reaches_them_first() {
+    fn digests_are_compared_regardless_of_which_node_reaches_the_index_first() {
         let mut detector = DriftDetector::default();
         assert_eq!(detector.on_other(NodeId(2), checkpoint(100, 7)), None, "not there ourselves");
         assert_eq!(detector.on_own(checkpoint(100, 7)), []);
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn checkpoints_that_all_nodes_have_are_kept_longest() {
+    fn checkpoints_common_to_all_nodes_are_kept_longest() {
         let mut detector = DriftDetector::default();
         for index in 1024..1024 + 2 * CHECKPOINTS_MAX as u64 {
             detector.on_own(checkpoint(index, index));

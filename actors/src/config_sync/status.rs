@@ -1,4 +1,4 @@
-//! Whether the nodes have the same state.
+//! The published result of comparing the nodes' states.
 
 use std::collections::BTreeMap;
 

@@ -4,7 +4,7 @@ use flotilla_model::NodeId;
 
 use crate::ports::Fitness;
 
-/// A node as a possible primary.
+/// A candidate for the primary role.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Candidate {
     pub(crate) node: NodeId,
@@ -18,7 +18,8 @@ pub(crate) struct Candidate {
 /// node that lags further behind than this.
 const LAG_MAX: u64 = 10_000;
 
-/// The pool signals progress several times a second, but a loaded machine may stall it for longer than a disk.
+/// The pool's stall limit, as a multiple of the disk's. The pool signals progress several times a second, but a loaded machine may stall it
+/// for longer than it stalls the disk.
 const WORK_PATIENCE: u64 = 5;
 
 /// The first suitable candidate in promotion order. Nodes that are not in the list come last, ordered by id.

@@ -31,7 +31,7 @@ pub struct FailoverConfig {
 pub struct Patience {
     /// `Cluster.connectionTimeout`.
     pub connection_timeout_ms: u64,
-    /// `Cluster.failback` is `automatic`.
+    /// Whether `Cluster.failback` is `auto`.
     pub fails_back: bool,
 }
 
@@ -176,7 +176,7 @@ impl FailoverCore {
     }
 
     /// Whether a peer has connected since the last call. Such a peer needs a heartbeat immediately. Otherwise it may mistake this process
-    /// for its dead predecessor and suspect it as soon as it becomes the primary.
+    /// for its dead predecessor, and suspect this node as soon as this node becomes the primary.
     pub fn takes_new_link(&mut self) -> bool {
         std::mem::take(&mut self.has_new_link)
     }
@@ -208,7 +208,7 @@ impl FailoverCore {
         &self.status
     }
 
-    /// Detects from the clock that this process was paused. The other nodes kept running, so its information about them is stale.
+    /// Detects from the clock that this process was paused. The other nodes kept running, so this node's information about them is stale.
     fn notice_pause(&mut self, patience: Patience, now_ms: u64) {
         let passed_ms = self.last_ms.map_or(0, |last_ms| now_ms.saturating_sub(last_ms));
         self.last_ms = Some(now_ms);
@@ -298,8 +298,7 @@ impl FailoverCore {
         }
     }
 
-    /// Whether a reachable peer has reported contact with the primary since the primary fell silent for this node. If so, only this node's
-    /// link is down.
+    /// Whether a reachable peer has reported contact with the primary since this node lost contact. If so, only this node's link is down.
     fn others_hear(&self, observed: &Observed<'_>, healths: &BTreeMap<NodeId, Health>, primary: NodeId) -> bool {
         let silent_ms = self.tracks.get(&primary).map_or(0, Track::seen_ms);
         observed.beats.iter().any(|(node, (beat, at_ms))| {

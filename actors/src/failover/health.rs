@@ -36,7 +36,7 @@ pub(crate) struct Track {
     seen_ms: u64,
     /// When the peer was last connected. It may have received responses from this node until then.
     reached_ms: u64,
-    /// The peer's last known process before it was gone.
+    /// The session of the peer's last known process.
     session: Option<SessionId>,
     /// This node has been connected to the peer since it started.
     was_connected: bool,
@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn evidence_counts_immediately_and_silence_after_the_timeout() {
+    fn a_peer_is_dead_immediately_on_evidence_or_after_the_silence_timeout() {
         let since_ms = 0;
         for (level, after_ms, expected) in [
             (LinkLevel::Connected { since_ms }, 0, Health::Alive),
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn redialling_does_not_reset_the_silence() {
+    fn redialling_does_not_reset_the_silence_timer() {
         let mut track = Track::new(LinkLevel::Silent { since_ms: 0 }, 0);
         track.on_level(LinkLevel::Connecting { since_ms: 5 }, 600);
         assert_eq!(track.health(1_000, None, 1_000), Health::Lost);

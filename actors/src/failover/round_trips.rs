@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_slow_only_if_it_is_far_and_much_farther_than_the_other() {
+    fn a_round_trip_is_slow_only_if_it_is_long_and_much_longer_than_the_alternative() {
         assert!(is_slow(Some(100_000), Some(25_000)));
         assert!(!is_slow(Some(99_999), Some(100)), "near enough");
         assert!(!is_slow(Some(400_000), Some(100_001)), "not worth it");

@@ -2,12 +2,12 @@
 
 use flotilla_model::NodeId;
 
-/// The chosen node, and the time since when it has been chosen.
+/// The chosen node, and when it was first chosen.
 #[derive(Debug, Default)]
 pub(super) struct Steady(Option<(NodeId, u64)>);
 
 impl Steady {
-    /// Returns the node once every call for `after_ms` has passed the same node.
+    /// Returns the node once it has been passed in every call for `after_ms`.
     pub(super) fn look(&mut self, node: Option<NodeId>, after_ms: u64, now_ms: u64) -> Option<NodeId> {
         let since_ms = match (node, self.0) {
             (Some(node), Some((same, since_ms))) if node == same => since_ms,

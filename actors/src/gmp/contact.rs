@@ -127,7 +127,7 @@ mod tests {
         contact.on_answer(None, &config, 10_250);
         assert_eq!(contact.closes_ms(1_500), 11_500, "nobody has answered");
         assert!(!contact.begins_to_ask(at(10_250)), "a question that fails immediately is not repeated immediately");
-        // An entry counts once the view shows it, and is dated by its proposal.
+        // An entry counts as contact once the view shows it, as of the time it was proposed.
         contact.on_entry(cluster.view.index + 1, 10_300);
         contact.on_entry(cluster.view.index + 9, 10_900);
         contact.follow(&cluster.view, &config);

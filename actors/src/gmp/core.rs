@@ -85,7 +85,7 @@ impl Pause {
     }
 }
 
-/// The pool's decisions.
+/// The pool's decision logic.
 #[derive(Debug)]
 pub struct PoolCore {
     config: PoolConfig,

@@ -16,7 +16,7 @@ use crate::supervision::{ActorHandle, Observer, Policy, SpawnError, StopError, S
 /// The interval at which an otherwise idle pool handles renewals, retries and delayed steals.
 const TICK: Duration = Duration::from_millis(250);
 
-/// The time beyond its deadline that a stopping pool has to return recalled events. It allows for one log entry and one retry.
+/// The extra time after its deadline that a stopping pool gets to return recalled events. It allows for one log entry and one retry.
 const GIVING_BACK: Duration = Duration::from_secs(3);
 
 /// The dependencies of the pool.

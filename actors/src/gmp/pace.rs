@@ -8,7 +8,7 @@
 /// The prefetch limit. It bounds memory use and the number of events that a lost node delays.
 const PREFETCH_MAX: u32 = 512;
 /// How long a prefetched event may wait just to smooth the load: workers that start together also finish together, and all need an event at
-/// the same time. This is half of the time for which events are reserved for their own node anyway.
+/// the same time. This is half the time for which an event is reserved for its own node in any case.
 const PATIENCE_US: f64 = 100_000.0;
 /// The weight of the newest measurement.
 const NEWEST: f64 = 0.1;

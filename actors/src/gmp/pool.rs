@@ -193,7 +193,7 @@ impl Pool {
         }
     }
 
-    /// Keeps a single alarm, unless an earlier one is requested.
+    /// Sets the single alarm. A pending alarm is replaced only by an earlier one.
     fn set_alarm(&mut self, delay_ms: u64, ctx: &mut Ctx<'_, Self>) {
         let at_ms = self.parts.tools.clock.monotonic_ms() + delay_ms;
         if self.alarm_ms.is_some_and(|alarm_ms| alarm_ms <= at_ms) {

@@ -87,7 +87,7 @@ impl Sizer {
 
     fn must_grow(&self, size: u32, load: Load, now_ms: u64) -> bool {
         let may_grow = now_ms >= self.grown_ms.saturating_add(GROW_EVERY_MS);
-        // Some workers are always between two events.
+        // Even under full load, some workers are always between events.
         let is_short = load.busy >= size - size / 8 && load.waiting > 0;
         let is_urgent = load.oldest_ms >= GROW_AGE_MS || load.waiting >= size;
         may_grow && is_short && is_urgent && load.cpu.is_none_or(|cpu| cpu < CPU_SATURATED)
@@ -101,7 +101,7 @@ impl Sizer {
         let needed = self.needed.max(self.needed_before);
         let kept = needed.saturating_add(needed.div_ceil(SPARE_SHARE)).max(1);
         if kept < size {
-            // Each further step takes two windows again.
+            // The next shrink requires two more windows.
             self.windows = 0;
         }
         kept.min(size)

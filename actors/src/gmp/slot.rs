@@ -38,7 +38,7 @@ impl Job {
 
     fn result(self, worker: WorkerId, mut outcome: WorkOutcome) -> (WorkResult, u64) {
         shorten(&mut outcome);
-        // Step reports are kept for transfers and schedules. Nothing is kept of other events once they are done.
+        // Step reports are kept only for transfers and schedules. Other events leave no record once they are done.
         let has_files =
             self.work.event.file().is_some() || self.work.event.route.steps.iter().any(|step| step.is_automation());
         if outcome.end == WorkEnd::Done && !has_files {

@@ -44,7 +44,7 @@ pub struct PoolStatus {
     pub panics: u64,
     /// Runs that were cut off because a step hung.
     pub hung: u64,
-    /// Runs that left something running, which then had to be stopped.
+    /// Runs that left processes running, which then had to be killed.
     pub leaked: u64,
     /// The mean time that a worker spends on an event.
     pub work_us: u64,

@@ -1,4 +1,4 @@
-//! The events that a node can claim from the queue now. Only here does the pool query the state about events that it does not hold.
+//! The events that a node can claim from the queue now. This is the only place where the pool queries events that it does not hold.
 
 use flotilla_model::{REST_MS, State};
 

@@ -27,7 +27,7 @@ pub(crate) struct WorkerEntry {
     pub(crate) handle: ActorHandle<()>,
 }
 
-/// The location of an event between its hand-over and the collection of its result.
+/// Where an event is, from its hand-over until its result is collected.
 enum Place {
     Queued,
     /// The event is queued, but must be skipped.

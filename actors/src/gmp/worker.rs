@@ -66,7 +66,7 @@ impl Supervised for Worker {
 }
 
 /// Waits until the work ends or has to be abandoned. A run that blocks its thread is left behind, and anything it does later is ignored
-/// because its slot is free.
+/// because its slot has been freed.
 async fn watch(mut working: AbortOnDropHandle<Left>, slot: Arc<Slot>, queue: Arc<WorkQueue>) -> Left {
     tokio::select! {
         biased;

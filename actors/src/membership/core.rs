@@ -58,7 +58,7 @@ pub enum Effect {
 
 /// A learner this close to the end of the log counts as caught up: it receives the rest within a heartbeat.
 const CAUGHT_UP_LAG: u64 = 1_000;
-/// A voter that has been down for this long loses its vote, if another member can take it.
+/// A voter that has been down for this long loses its vote if another member can replace it.
 const LONG_GONE_MS: u64 = 60_000;
 /// The pause after a failure.
 const RETRY_MS: u64 = 1_000;
@@ -205,7 +205,8 @@ impl MembershipCore {
         let voters: BTreeSet<_> = raft.voters.iter().copied().collect();
         let follows = |node: &NodeId| voters.contains(node) || raft.learners.contains(node);
         match &raft.next_voters {
-            // The former primary died halfway through a change. Until it ends, commits need majorities of both the old and the new voters.
+            // The previous primary died halfway through a change. Until the change completes, commits need majorities of both the old and
+            // the new voters.
             Some(next) if next.contains(&own) => return Some(Effect::ChangeVoters(next.clone())),
             // That change would remove this primary's vote, so complete it with different voters.
             Some(_) => {}
@@ -224,7 +225,7 @@ impl MembershipCore {
             Some(Standing {
                 node: *node,
                 votes: voters.contains(node),
-                // Raft also elects a node that has just lost its vote, and reports no progress of the primary itself.
+                // Raft may elect a node that has just lost its vote, and it reports no replication progress for the primary itself.
                 caught_up: (*node == own || has_log(node)) && member.is_up(),
                 long_gone: !member.is_up() && gone_ms >= LONG_GONE_MS,
             })

@@ -110,7 +110,7 @@ fn a_primary_without_a_vote_regains_it() {
 }
 
 #[test]
-fn a_learner_far_behind_or_not_running_does_not_vote() {
+fn a_lagging_or_stopped_learner_does_not_become_a_voter() {
     let mut cluster = Cluster::new(2);
     let mut core = told(&cluster);
     let mut behind = leading(&[1], &[2]);
@@ -169,7 +169,7 @@ fn a_leaving_node_gives_up_the_primary_role_and_its_vote() {
 }
 
 #[test]
-fn a_secondary_changes_nothing() {
+fn a_secondary_does_not_change_the_membership() {
     let cluster = Cluster::new(3);
     let mut core = told(&cluster);
     let secondary = RaftStatus { is_primary: false, ..leading(&[2], &[]) };

@@ -10,7 +10,7 @@ use flotilla_model::NodeId;
 
 const VOTERS_MAX: usize = 5;
 
-/// How many of `members` nodes vote.
+/// The number of voters in a cluster of `members` nodes.
 pub(crate) fn voter_count(members: usize) -> usize {
     match members {
         0..=2 => members,
@@ -34,7 +34,7 @@ pub(crate) fn desired_voters(standings: &[Standing], keep: NodeId) -> BTreeSet<N
     let wanted = voter_count(standings.len());
     let spare = standings.iter().filter(|other| !other.votes && other.caught_up).count();
     let gone = standings.iter().filter(|other| other.votes && other.long_gone).count();
-    // An absent voter loses its vote only if a running member can take it.
+    // An absent voter loses its vote only if a running member can replace it.
     let mut replaced = gone.min(spare);
     let mut stays = Vec::new();
     for standing in standings.iter().rev().filter(|standing| standing.votes) {
@@ -87,7 +87,7 @@ mod tests {
     }
 
     #[test]
-    fn voters_follow_the_members() {
+    fn the_voters_are_chosen_from_the_members() {
         for (members, expected) in [
             ("V", vec![1]),
             ("Vc", vec![1]),

@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn only_a_change_of_settings_is_reported() {
+    async fn only_settings_changes_are_reported() {
         let log = Arc::new(MemoryLog::new(Cluster::new(1).view));
         let mut settings = settings_changes(&(log.clone() as Arc<dyn ReplicatedLog>));
         let mut is_reported = async || tokio::time::timeout(CALM * 10, settings.next()).await.is_ok();
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_urgent_change_does_not_wait() {
+    async fn an_urgent_change_is_reported_immediately() {
         let sender = watch::Sender::new(0);
         let receiver = sender.subscribe();
         let mut calm = calmed_unless(changes(sender.subscribe()), move || *receiver.borrow() > 1);

@@ -96,7 +96,7 @@ pub trait CredentialStore: Send + Sync + 'static {
     /// [`CredentialStore::publish`].
     async fn renew(&self, alias: String) -> Result<(), String>;
 
-    /// Replaces the certificate with this alias by its successor from another node, including the key. It takes effect with the next
+    /// Replaces the certificate and key under this alias with the renewed ones from another node. The change takes effect with the next
     /// [`CredentialStore::publish`].
     async fn adopt(&self, alias: String, from: NodeId) -> Result<(), String>;
 
@@ -138,6 +138,6 @@ pub trait SecretStore: Send + Sync + 'static {
     /// Stops accepting the previous secret.
     async fn retire(&self) -> Result<(), String>;
 
-    /// Builds the commands that reseal values in the state which do not use the current secret.
+    /// Builds the commands that reseal any values in the state that are not sealed with the current secret.
     fn seal_anew(&self, state: &State) -> Result<Vec<Command>, String>;
 }

@@ -10,7 +10,7 @@
 //! - A primary takes the work of a silent node away [`taken_after_ms`] after their last possible contact. The timeout runs from its own
 //!   promotion at the earliest, since the previous primary may have answered the node until then. See `failover`.
 //!
-//! The time of the request counts, because the response may have been delayed for a long time. A frozen process finds the fence closed when
+//! The timeout runs from the request, because the response may have been badly delayed. A frozen process finds the fence closed when
 //! it resumes, since its clock kept running. If there is evidence that a process is gone, no wait is needed, because it cannot continue.
 
 use std::sync::Arc;
@@ -37,7 +37,7 @@ pub(crate) fn taken_after_ms(connection_timeout_ms: u64) -> u64 {
     closes_after_ms(connection_timeout_ms) + MARGIN_MS
 }
 
-/// Steps may start until the fence closes. It is shared by all runs and by the pool, which sets the closing time.
+/// The gate that lets steps start until it closes. All runs share it with the pool, which sets the closing time.
 #[derive(Clone)]
 pub struct Fence {
     clock: Arc<dyn Clock>,

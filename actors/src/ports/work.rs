@@ -58,7 +58,7 @@ pub struct Progress {
 }
 
 impl Progress {
-    /// Creates the progress of a run that starts no step while the fence is closed.
+    /// Creates a progress tracker that lets no step start while the fence is closed.
     pub(crate) fn behind(fence: Fence) -> Self {
         let overdue_at = Instant::now() + BETWEEN_STEPS;
         let noted = Noted {

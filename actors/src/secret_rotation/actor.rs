@@ -50,7 +50,7 @@ impl RotationPorts {
         let applied = self.log.propose_many(std::slice::from_ref(command)).await.map_err(|error| error.to_string())?;
         for rejection in applied.answers.into_iter().filter_map(Result::err) {
             if let Rejection::VersionConflict { .. } = rejection {
-                // The value changed in the meantime, so it is retried.
+                // The value changed in the meantime, so resealing is retried.
                 return Err(rejection.to_string());
             }
             tracing::warn!(value = value(command), %rejection, "a value is still sealed with the previous secret: set it again");

@@ -1,5 +1,5 @@
-//! Rotates the cluster secret while the cluster is running. Each node adopts the new secret and announces that. When all nodes have it, the
-//! primary reseals the values in the state and ends the rotation. Each node then discards the old secret.
+//! Rotates the cluster secret while the cluster is running. Each node adopts the new secret and announces that it has done so. When all
+//! nodes have the new secret, the primary reseals the values in the state and ends the rotation. Each node then discards the old secret.
 //!
 //! No connection is dropped: the secret is only checked when a connection is made, and both secrets are valid during the rotation.
 

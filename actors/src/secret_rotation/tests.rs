@@ -34,7 +34,7 @@ fn both() -> (String, Option<String>) {
 }
 
 #[test]
-fn each_step_follows_from_the_state() {
+fn each_rotation_step_is_derived_from_the_state() {
     let mut cluster = Cluster::new(2);
     let mut core = RotationCore::new(NodeId(1));
     let mut decide = |cluster: &Cluster, is_primary, in_force, ms| {

@@ -72,7 +72,7 @@ impl<A: Supervised> Ctx<'_, A> {
     {
         let address = self.context.address();
         let link = Arc::clone(self.link);
-        // Boxed: tokio's code for a task is compiled for each type of future.
+        // The future is boxed because tokio's task code is compiled separately for each future type.
         let task: LocalBoxFuture<'static, ()> = Box::pin(async move {
             let outcome = tokio::select! {
                 biased;

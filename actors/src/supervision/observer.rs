@@ -41,7 +41,7 @@ impl<T: Clone + PartialEq> Observer<T> {
     pub async fn wait_for(&self, predicate: impl FnMut(&T) -> bool) -> T {
         match self.0.subscribe().wait_for(predicate).await {
             Ok(value) => value.clone(),
-            // `self` holds a sender, so this never happens while we wait.
+            // `self` holds a sender, so the channel cannot close during the wait.
             Err(_closed) => self.get(),
         }
     }

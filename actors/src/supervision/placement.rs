@@ -60,7 +60,7 @@ impl Placement {
             .collect();
         if wait {
             for thread in threads {
-                // A thread that panicked has ended too.
+                // Ignore the result: a thread that panicked has also ended.
                 let _ = thread.join();
             }
         }

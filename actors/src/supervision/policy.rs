@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::restart::RestartPolicy;
 
-/// The consequence when an actor exhausts its restart budget.
+/// The action to take when an actor exhausts its restart budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weight {
     /// The node cannot work without the actor: the process exits with a clear reason, and the other nodes take over.
@@ -18,7 +18,7 @@ pub enum Weight {
 pub struct Liveness {
     /// Pause between pings.
     pub ping_every: Duration,
-    /// A ping not handled within this time marks the actor unresponsive until it is.
+    /// If a ping is not handled within this time, the actor is marked as unresponsive until it handles the ping.
     pub answer_within: Duration,
 }
 
@@ -27,7 +27,7 @@ pub struct Liveness {
 pub struct Policy {
     /// The named Arbiter (one thread) that the actor runs on; created on first use.
     pub group: String,
-    /// Back-off and budget of restarts.
+    /// The restart back-off and budget.
     pub restart: RestartPolicy,
     /// The consequence of an exhausted restart budget.
     pub weight: Weight,

@@ -5,7 +5,7 @@ use std::{collections::VecDeque, time::Duration};
 /// Back-off and budget.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RestartPolicy {
-    /// Restarts allowed in one window; the next failure in it exhausts the budget.
+    /// The number of restarts allowed in one window. One more failure in that window exhausts the budget.
     pub restarts_in_window: u32,
     /// The sliding window in which failures are counted.
     pub window: Duration,
@@ -16,8 +16,8 @@ pub struct RestartPolicy {
 }
 
 impl Default for RestartPolicy {
-    /// Ten restarts a minute, with delays from 10 ms to 5 s. The actor survives a transient fault, while a broken actor is given up within
-    /// seconds so that the other nodes can take over.
+    /// Ten restarts a minute, with delays from 10 ms to 5 s. An actor survives a transient fault, but the supervisor gives up on a broken
+    /// actor within seconds, so that the other nodes can take over.
     fn default() -> Self {
         Self {
             restarts_in_window: 10,
@@ -37,7 +37,7 @@ pub(super) enum Decision {
     GiveUp,
 }
 
-/// The failures that still count.
+/// The recent failures that count against the restart budget.
 #[derive(Debug)]
 pub(super) struct Budget {
     policy: RestartPolicy,

@@ -91,7 +91,7 @@ impl<A: Supervised> Shell<A> {
         let Some(ended) = self.ended.take() else { return };
         self.link.over.cancel();
         let actor = self.actor.take();
-        // A half-destroyed actor may panic again when it is dropped; its end has already been reported.
+        // The actor may be in an inconsistent state and panic again when it is dropped. Its end has already been reported.
         let _ = catch_unwind(AssertUnwindSafe(|| drop(actor)));
         let _ = ended.send(end);
     }

@@ -44,7 +44,7 @@ struct Incarnation<A: Supervised> {
 }
 
 impl<A: Supervised> Supervision<A> {
-    /// Ends when the actor has finished or was stopped.
+    /// Runs until the actor finishes or is stopped.
     pub(super) async fn run(mut self) {
         let (mut budget, born) = (Budget::new(self.policy.restart), Instant::now());
         let name = self.life.get().name;
@@ -205,7 +205,7 @@ fn lost() -> End {
     End::Failed(Failure::new(FailureKind::Stop, "the actor's Arbiter ended".to_owned()))
 }
 
-/// Timers with the same period, or multiples of it, fire at the same moments, so that an idle node wakes up less often.
+/// Timers whose periods are equal or multiples of each other fire together, so that an idle node wakes up less often.
 fn timer(period: Duration) -> tokio::time::Interval {
     static BEGINNING: OnceLock<Instant> = OnceLock::new();
     let now = Instant::now();

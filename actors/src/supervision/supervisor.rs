@@ -20,7 +20,7 @@ use super::supervise::{Stop, Supervision};
 /// An actor could not be put under supervision.
 #[derive(Debug, Error)]
 pub enum SpawnError {
-    /// Two actors with one name could not be told apart in status, metrics and logs.
+    /// Names must be unique, so that actors can be told apart in the status, metrics and logs.
     #[error("an actor named {0} is already supervised")]
     NameTaken(String),
     /// The supervisor has been shut down.
@@ -43,7 +43,7 @@ pub struct Leaked {
     pub names: Vec<String>,
 }
 
-/// Cheap to clone; all clones are the same supervisor.
+/// Supervises the actors of a process. Clones are cheap and refer to the same supervisor.
 #[derive(Clone)]
 pub struct Supervisor {
     inside: Arc<Inside>,
@@ -72,7 +72,7 @@ impl Inside {
 }
 
 impl Supervisor {
-    /// A supervisor whose own tasks, and its actors' offloaded work, run on `runtime`.
+    /// Creates a supervisor that runs its own tasks and its actors' offloaded work on `runtime`.
     pub fn new(runtime: Handle) -> Self {
         let (placement, actors) = (Placement::default(), Mutex::new(Some(BTreeMap::new())));
         Self { inside: Arc::new(Inside { runtime, placement, actors, fatal: Observer::new(None) }) }

@@ -40,7 +40,7 @@ fn deadlines_are_met_and_an_idle_cluster_ticks_rarely() {
 }
 
 #[test]
-fn an_idle_minute_costs_five_entries() {
+fn an_idle_cluster_writes_five_entries_a_minute() {
     let mut core = TickerCore::default();
     let (mut log_clock_ms, mut ticks) = (200_000, 0);
     for now_ms in (200_000..260_000).step_by(250) {
@@ -72,7 +72,7 @@ fn a_failed_tick_is_retried_with_growing_pauses() {
 }
 
 #[test]
-fn clocks_that_differ_or_jump_do_not_delay_deadlines() {
+fn clock_skew_and_clock_jumps_do_not_delay_deadlines() {
     let mut core = TickerCore::default();
     // The previous primary was an hour ahead, so the deadline is due by the log's time but not by this node's clock.
     assert!(core.on_look(&primary(Some(3_700_000), 3_800_000), at(200_000)).is_some());
@@ -117,7 +117,7 @@ fn expired_rows_are_swept_even_under_steady_traffic() {
 }
 
 #[test]
-fn a_wrong_clock_does_not_get_into_the_log() {
+fn the_time_of_a_wrong_clock_is_not_written_to_the_log() {
     let mut core = TickerCore::default();
     let observed = Observed { others_ms: vec![210_000, 210_001], voters: 3, ..primary(None, 200_000) };
     assert_eq!(core.on_look(&observed, at(900_000)), Some(210_001));

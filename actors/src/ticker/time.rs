@@ -37,8 +37,8 @@ impl ClusterTime {
     pub(crate) fn look(&mut self, heard_ms: Option<u64>, log_clock_ms: u64, monotonic_ms: u64) {
         let passed = |known: Now| known.unix_ms + monotonic_ms.saturating_sub(known.monotonic_ms);
         let heard_ms = heard_ms.or_else(|| self.known.map(passed)).unwrap_or(0);
-        // A time that the log has reached is in the past. One look interval is subtracted so that the log's own time does not push
-        // the clock ahead before the next look; the real clocks could then never catch up.
+        // Any time that the log has reached is in the past. One check interval is subtracted so that the log's own time does not push the
+        // clock ahead before the next check; the real clocks could then never catch up.
         let unix_ms = heard_ms.max(log_clock_ms.saturating_sub(LOOK_EVERY_MS));
         self.known = Some(Now { unix_ms, monotonic_ms });
     }

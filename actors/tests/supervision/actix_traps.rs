@@ -92,7 +92,7 @@ fn a_flooded_mailbox_starves_the_actors_timers() {
         address.do_send(Flood);
         let intervals = address.send(Intervals).await.unwrap();
         assert_eq!(intervals, 0);
-        // This task too was starved until the flood was over: a hundred intervals were due and none ran.
+        // This task was also starved until the flood was over: a hundred intervals were due and none ran.
         assert!(flood_until.is_some_and(|until| Instant::now() >= until));
         assert!(handled.load(Ordering::SeqCst) > 100);
         assert!(address.send(Intervals).await.unwrap() <= 1);

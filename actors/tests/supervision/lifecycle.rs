@@ -37,7 +37,7 @@ async fn a_draining_actor_still_gets_turns() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_actor_that_hangs_is_cut_off_and_leaks() {
+async fn a_hung_actor_is_cut_off_and_reported_as_leaked() {
     let supervisor = supervisor();
     let liveness = Liveness { ping_every: Duration::from_millis(5), answer_within: Duration::from_millis(20) };
     let (handle, orders) = spawn(&supervisor, "probe", policy().with_liveness(liveness));
@@ -52,7 +52,7 @@ async fn an_actor_that_hangs_is_cut_off_and_leaks() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_actor_that_was_never_stopped_leaks() {
+async fn an_actor_that_was_never_stopped_is_reported_as_leaked() {
     let supervisor = supervisor();
     let (handle, _) = spawn(&supervisor, "probe", policy());
     incarnation(&handle, 1).await;

@@ -59,7 +59,7 @@ impl Supervised for Stillborn {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn panics_and_errors_in_the_factory_or_first_turn_are_retried() {
+async fn a_failure_in_the_factory_or_the_first_turn_causes_a_restart() {
     let supervisor = supervisor();
     let born = Arc::new(AtomicU32::new(0));
     let factory = move || match born.fetch_add(1, Ordering::SeqCst) {
@@ -75,7 +75,7 @@ async fn panics_and_errors_in_the_factory_or_first_turn_are_retried() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_ordinary_actor_out_of_budget_is_suspended_and_then_restarted() {
+async fn an_ordinary_actor_is_suspended_for_a_while_when_it_runs_out_of_restarts() {
     let supervisor = supervisor();
     let restart = RestartPolicy { window: Duration::from_secs(2), ..quick() };
     let (handle, orders) = spawn(&supervisor, "probe", policy().with_restart(restart));
@@ -88,7 +88,7 @@ async fn an_ordinary_actor_out_of_budget_is_suspended_and_then_restarted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_critical_actor_out_of_budget_is_fatal() {
+async fn an_exhausted_restart_budget_is_fatal_for_a_critical_actor() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", Policy::critical("probes").with_restart(quick()));
     (0..4).for_each(|_| orders.ask(Deed::Panic));

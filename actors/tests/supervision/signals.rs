@@ -1,4 +1,4 @@
-//! Ticks, changes and watchdog pings come from outside the actor, and neither starve nor pile up.
+//! Ticks, changes and watchdog pings come from outside the actor. They are never starved and do not pile up.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -56,7 +56,7 @@ async fn ticks_and_changes_do_not_pile_up() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nothing_is_watched_after_the_stop() {
+async fn a_stopped_actor_no_longer_watches_for_changes() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy());
     incarnation(&handle, 1).await;
@@ -66,7 +66,7 @@ async fn nothing_is_watched_after_the_stop() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hung_actor_is_reported_and_so_is_its_recovery() {
+async fn a_hang_and_the_recovery_from_it_are_both_reported() {
     let supervisor = supervisor();
     let liveness = Liveness { ping_every: Duration::from_millis(5), answer_within: Duration::from_millis(20) };
     let (handle, orders) = spawn(&supervisor, "probe", policy().with_liveness(liveness));

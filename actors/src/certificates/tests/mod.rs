@@ -235,7 +235,7 @@ fn changed_settings_skip_the_back_off_of_the_previous_ones() {
 }
 
 #[test]
-fn reverting_the_settings_does_not_publish_the_failed_ones() {
+fn reverting_the_settings_cancels_the_retry_of_a_failed_publication() {
     let mut cluster = Cluster::new(1);
     let stored = store(0, 365);
     let mut core = running(&mut cluster, &stored, at_day(0));

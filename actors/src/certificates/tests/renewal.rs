@@ -120,7 +120,7 @@ fn one_node_renews_a_shared_certificate_and_the_others_adopt_it() {
 }
 
 #[test]
-fn an_authority_is_renewed_first_and_used_once_all_nodes_had_time_to_trust_it() {
+fn a_ca_is_renewed_first_and_used_once_all_nodes_have_had_time_to_trust_it() {
     let mut cluster = Cluster::new(2);
     let mut stored = store(0, 30);
     stored.authority = Some(own_authority("ca-1", 0, 30 * DAY_MS));
@@ -210,7 +210,7 @@ fn a_certificate_renewed_with_a_wrong_clock_is_renewed_again_immediately() {
 }
 
 #[test]
-fn a_not_yet_valid_authority_is_replaced_only_if_this_process_created_it() {
+fn a_ca_that_is_not_yet_valid_is_replaced_only_if_this_process_created_it() {
     let now = |unix_day: u64, ms: u64| Now { unix_ms: unix_day * DAY_MS + ms, monotonic_ms: 10 * DAY_MS + ms };
     let mut cluster = Cluster::new(1);
     let mut stored = store(0, 100_000);

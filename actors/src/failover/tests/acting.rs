@@ -19,7 +19,7 @@ impl FitnessSource for AlwaysFit {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_dead_primary_is_suspected_and_the_new_one_declares_it_lost() {
+async fn a_dead_primary_is_suspected_and_then_declared_lost_by_its_successor() {
     let supervisor = Supervisor::new(tokio::runtime::Handle::current());
     let clock = Arc::new(SystemClock::default());
     let raft = Arc::new(FakeRaft::new(RaftStatus {

@@ -113,7 +113,7 @@ fn lost(node: u64, reason: &'static str) -> Effect {
 }
 
 #[test]
-fn the_next_in_order_campaigns_immediately_when_the_primary_is_gone() {
+fn the_successor_campaigns_immediately_when_the_primary_is_gone() {
     let mut scene = Scene::new(2, 1);
     scene.links.insert(1, GONE);
     assert_eq!(scene.at(10), [suspect(1, 2), Effect::Campaign]);
@@ -122,14 +122,14 @@ fn the_next_in_order_campaigns_immediately_when_the_primary_is_gone() {
 }
 
 #[test]
-fn a_later_node_defers_to_the_next_in_order() {
+fn a_later_node_defers_to_the_successor() {
     let mut scene = Scene::new(3, 1);
     scene.links.insert(1, GONE);
     assert_eq!(scene.at(10), [suspect(1, 2)]);
 }
 
 #[test]
-fn a_later_node_campaigns_when_the_next_is_also_dead_or_far_behind() {
+fn a_later_node_campaigns_if_the_successor_is_dead_or_far_behind() {
     let mut dead = Scene::new(3, 1);
     dead.links.extend([(1, GONE), (2, GONE)]);
     assert_eq!(dead.at(10), [suspect(1, 3), Effect::Campaign]);
@@ -160,7 +160,7 @@ fn a_restarted_primary_is_not_mistaken_for_its_dead_process() {
 }
 
 #[test]
-fn a_node_that_cannot_resolve_the_primary_but_gets_its_heartbeats_keeps_it() {
+fn a_primary_that_sends_heartbeats_is_kept_even_if_its_address_does_not_resolve() {
     let mut scene = Scene::new(2, 1);
     // The node has just started, and DNS does not resolve the primary's address.
     scene.core = FailoverCore::new(FailoverConfig { node: NodeId(2), session: SessionId(2001) });
@@ -188,7 +188,7 @@ fn each_new_link_triggers_one_heartbeat() {
 }
 
 #[test]
-fn silence_counts_after_the_timeout() {
+fn a_silent_primary_is_suspected_after_the_timeout() {
     let mut scene = Scene::new(2, 1);
     scene.links.insert(1, SILENT);
     scene.beat(3, 100, None, 150);
@@ -208,7 +208,7 @@ fn a_silent_primary_is_not_replaced_while_other_nodes_reach_it() {
 }
 
 #[test]
-fn heartbeats_from_before_the_silence_do_not_count() {
+fn heartbeats_from_before_the_primary_fell_silent_are_ignored() {
     let mut scene = Scene::new(2, 1);
     scene.beat(3, 100, Some(1), 50);
     scene.links.insert(1, SILENT);
@@ -229,7 +229,7 @@ fn a_paused_node_ignores_its_earlier_observations() {
 }
 
 #[test]
-fn a_paused_primary_declares_no_node_lost() {
+fn a_paused_primary_does_not_declare_nodes_lost() {
     let mut scene = Scene::new(1, 1);
     scene.at(100);
     scene.links.extend([(2, SILENT), (3, GONE)]);
@@ -240,7 +240,7 @@ fn a_paused_primary_declares_no_node_lost() {
 }
 
 #[test]
-fn evidence_that_persists_after_a_pause_counts() {
+fn evidence_of_a_failure_that_persists_after_a_pause_is_acted_on() {
     let mut scene = Scene::new(2, 1);
     scene.at(100);
     scene.links.insert(1, GONE);
@@ -280,7 +280,7 @@ fn a_silent_node_keeps_its_work_until_it_is_fenced() {
 }
 
 #[test]
-fn a_primary_that_is_cut_off_declares_no_node_lost() {
+fn an_isolated_primary_does_not_declare_nodes_lost() {
     for (levels, why) in [
         ([SILENT, SILENT], "it is the one that is lost"),
         ([GONE, SILENT], "there is evidence of one, and nobody who would agree"),
@@ -309,7 +309,7 @@ fn heartbeats_of_a_starting_node_count_before_it_is_reachable() {
 }
 
 #[test]
-fn the_primary_declares_a_node_lost_that_never_sent_a_heartbeat() {
+fn a_node_that_never_sent_a_heartbeat_is_declared_lost() {
     let mut scene = Scene::new(1, 1);
     scene.core = FailoverCore::new(FailoverConfig { node: NodeId(1), session: SessionId(1001) });
     scene.links.insert(3, GONE);
@@ -318,7 +318,7 @@ fn the_primary_declares_a_node_lost_that_never_sent_a_heartbeat() {
 }
 
 #[test]
-fn a_secondary_declares_no_node_lost() {
+fn a_secondary_does_not_declare_nodes_lost() {
     let mut scene = Scene::new(2, 1);
     scene.links.insert(3, GONE);
     assert_eq!(scene.run(100, 3_000), []);
@@ -364,7 +364,7 @@ fn a_primary_hands_over_if_its_workers_hang_or_most_peers_receive_nothing_from_i
 }
 
 #[test]
-fn a_primary_with_slow_links_hands_over_and_returns_when_they_recover() {
+fn a_primary_with_slow_links_hands_over_until_the_links_recover() {
     let near = |scene: &mut Scene, node: u64| {
         let (beat, _) = scene.beats.get_mut(&NodeId(node)).unwrap();
         beat.majority_round_trip_us = Some(2_000);

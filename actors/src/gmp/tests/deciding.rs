@@ -179,7 +179,7 @@ fn leases_are_found_even_if_the_response_to_the_claim_was_lost() {
 }
 
 #[test]
-fn work_that_was_ended_externally_is_revoked_at_the_next_comparison() {
+fn an_event_completed_outside_the_pool_is_revoked_at_the_next_comparison() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 1);
     let event = cluster.upload(1, 10);
@@ -251,7 +251,7 @@ fn a_lagging_view_does_not_cause_a_lease_to_be_handed_out_twice() {
 }
 
 #[test]
-fn a_result_without_quorum_is_kept_and_proposed_again() {
+fn a_result_is_kept_and_proposed_again_if_there_is_no_quorum() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 1);
     let event = cluster.upload(1, 10);
@@ -290,7 +290,7 @@ fn a_lost_lease_revokes_the_work_and_its_result_is_dropped() {
 }
 
 #[test]
-fn a_stale_result_is_counted_and_not_repeated() {
+fn a_stale_result_is_counted_and_not_proposed_again() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 1);
     let event = cluster.upload(1, 10);
@@ -380,14 +380,14 @@ fn a_passive_secondary_claims_nothing() {
 }
 
 #[test]
-fn a_restarted_shell_repeats_reports_and_hand_overs_that_were_lost() {
+fn a_restarted_shell_repeats_lost_reports_and_hand_overs() {
     let mut cluster = Cluster::new(1);
     let mut pool = pool(1, 3);
     let events: Vec<_> = (0..3).map(|_| cluster.upload(1, 10)).collect();
     assert_eq!(claim_all(&mut cluster, &mut pool, at(10)), events);
     pool.on_result(done(events[0], 1), 100);
     only_proposal(pool.decide(&cluster.view, at(11)));
-    // The shell dies: the answer is lost, and the third event never reached a worker.
+    // The shell dies: the response is lost, and the third event never reached a worker.
     pool.on_restart(&BTreeSet::from([(events[1], 1)]));
     let effects = pool.decide(&cluster.view, at(12));
     assert_eq!(handed(&effects), [events[2]]);

@@ -8,7 +8,7 @@ use super::bench::{Bench, Mishap};
 use crate::testing::{ChangeCluster, within};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_panic_in_a_step_counts_as_a_failed_attempt_and_the_event_is_retried() {
+async fn a_step_that_panics_is_retried_and_counts_as_a_failed_attempt() {
     let bench = Bench::start(2, |_| {});
     *bench.runner.next.lock() = Some(Mishap::Panic);
     bench.runner.gate.add_permits(1000);
@@ -61,7 +61,7 @@ async fn a_step_that_hangs_is_cancelled_and_the_worker_is_replaced() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 3)]
-async fn a_step_that_blocks_its_thread_is_abandoned_and_its_late_result_is_ignored() {
+async fn a_blocking_step_is_abandoned_and_its_late_result_is_ignored() {
     let bench = Bench::start(1, |_| {});
     *bench.runner.next.lock() = Some(Mishap::Block);
     let (let_go, blocked) = std::sync::mpsc::channel();

@@ -7,7 +7,7 @@ use super::bench::{Bench, SIZING, THREADS, THREADS_MIN};
 use crate::testing::{ChangeCluster, within};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_pool_grows_and_shrinks_live() {
+async fn the_pool_grows_and_shrinks_at_run_time() {
     let bench = Bench::start(1, |_| {});
     bench.log.change_cluster(|cluster| (0..40).for_each(|_| _ = cluster.upload(1, 10)));
     within(bench.gmp.status().wait_for(|status| status.busy == 1)).await;
@@ -95,7 +95,7 @@ async fn a_node_can_override_the_pool_size() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_automatic_pool_grows_with_waiting_events_as_far_as_the_processor_allows() {
+async fn an_automatic_pool_grows_with_the_backlog_until_the_cpu_is_saturated() {
     let bench = Bench::start(40, |cluster| {
         cluster.set(SIZING, Some("auto"));
         cluster.set(THREADS_MIN, Some("2"));

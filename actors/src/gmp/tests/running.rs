@@ -175,8 +175,8 @@ async fn events_queued_behind_long_steps_are_left_to_other_nodes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_panic_of_the_pool_itself_loses_no_event() {
-    // Printing a backtrace may take seconds, in which this node must not lose its work.
+async fn no_event_is_lost_when_the_pool_itself_panics() {
+    // Printing a backtrace may take seconds, and this node must not lose its work during that time.
     let bench = Bench::start(2, |cluster| cluster.set("Cluster.connectionTimeout", Some("20000")));
     bench.log.change_cluster(|cluster| (0..6).for_each(|_| _ = cluster.upload(1, 10)));
     within(bench.gmp.status().wait_for(|status| status.busy == 2)).await;
