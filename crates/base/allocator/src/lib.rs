@@ -22,8 +22,8 @@ pub fn set_up() {
     unsafe { libmimalloc_sys::mi_option_set(ARENA_MAX_OBJECT_SIZE, ARENA_MAX_OBJECT_KIB) }
 }
 
-/// Returns memory that has been free for a second to the system. Call this periodically: mimalloc only looks for such memory when whole
-/// pages are released, which never happens in an idle process.
+/// Gives memory back to the system once it has been free for a second. Call this periodically: mimalloc only looks for such memory when
+/// whole pages are released, which never happens in an idle process.
 pub fn breathe() {
     drop(black_box(Vec::<u8>::with_capacity(BREATH_BYTES)));
 }

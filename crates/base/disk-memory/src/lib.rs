@@ -25,7 +25,7 @@ pub fn huge_pages(length: usize) -> BytesMut {
     let mut pages = at_border(length.next_multiple_of(HUGE_PAGE_BYTES), HUGE_PAGE_BYTES);
     // SAFETY: this only advises the kernel about the pages backing this memory; the contents do not change.
     let advised = unsafe { madvise(pages.as_mut_ptr().cast::<c_void>(), pages.len(), Advice::LinuxHugepage) };
-    // A kernel without huge pages rejects the advice, and small pages work too.
+    // A kernel without huge pages rejects the advice. That is harmless, because small pages work too.
     advised.unwrap_or_default();
     pages
 }

@@ -1,4 +1,4 @@
-//! File attributes. A word of flags states which of them are present.
+//! File attributes. A flags field indicates which attributes are present.
 
 use bytes::{BufMut, BytesMut};
 
@@ -13,15 +13,15 @@ const EXTENDED: u32 = 0x8000_0000;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct SftpAttributes {
     pub length: Option<u64>,
-    /// The ids of the user and the group.
+    /// The user id and the group id.
     pub owner: Option<(u32, u32)>,
     pub mode: Option<u32>,
-    /// Also written as the time of the last access.
+    /// The modification time, which is also written as the access time.
     pub modified_seconds: Option<u32>,
 }
 
 impl SftpAttributes {
-    /// Skips the time of the last access and all extended attributes.
+    /// Reads the attributes, skipping the access time and all extended attributes.
     pub fn read(fields: &mut Fields) -> Result<Self, Malformed> {
         let flags = fields.u32()?;
         let has = |flag: u32| flags & flag != 0;
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn written_attributes_are_read_back() {
+    fn attributes_survive_a_round_trip() {
         let all = SftpAttributes { length: Some(5), owner: Some((1, 2)), mode: Some(0o644), modified_seconds: Some(7) };
         for attributes in [all, SftpAttributes { length: None, mode: None, ..all }, SftpAttributes::default()] {
             let mut out = BytesMut::new();

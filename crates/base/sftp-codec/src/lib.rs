@@ -1,6 +1,8 @@
-//! The packets of SFTP version 3 (draft-ietf-secsh-filexfer-02): numbers, fields and file attributes. The server and the client both use this crate.
+//! The packets of SFTP version 3 (draft-ietf-secsh-filexfer-02): protocol constants, fields and file attributes. The server and the client
+//! both use this crate.
 //!
-//! A packet is its length, its type and its fields. Each side splits its own stream into packets, because their limits differ.
+//! A packet consists of a length, a type and fields. Each side splits its own stream into packets, because the two sides have different
+//! limits.
 
 mod attributes;
 mod numbers;
@@ -15,7 +17,7 @@ pub use numbers::{kind, open, status};
 #[error("the packet is malformed")]
 pub struct Malformed;
 
-/// The fields of a packet, read one after the other.
+/// A reader for the fields of a packet.
 #[derive(Clone, Debug)]
 pub struct Fields(Bytes);
 
@@ -42,7 +44,7 @@ impl Fields {
     }
 }
 
-/// Starts a packet. `id` is the id of the request, or the version in INIT and VERSION.
+/// Starts a packet. `id` is the request id, or the protocol version in INIT and VERSION.
 pub fn begin_packet(kind: u8, id: u32) -> BytesMut {
     let mut out = BytesMut::with_capacity(64);
     out.put_u32(0);
@@ -61,7 +63,7 @@ pub fn put_string(out: &mut BytesMut, bytes: impl AsRef<[u8]>) {
     out.extend_from_slice(bytes.as_ref());
 }
 
-/// Fills in the length. `more_bytes` are sent after the packet as part of it, so that file data need not be copied.
+/// Fills in the length. It includes `more_bytes`, which the caller sends separately so that file data need not be copied.
 pub fn finish_packet(mut out: BytesMut, more_bytes: usize) -> Bytes {
     let length = (out.len() - 4 + more_bytes) as u32;
     out[..4].copy_from_slice(&length.to_be_bytes());
@@ -73,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_packet_has_its_length_type_id_and_fields() {
+    fn a_packet_is_encoded_with_its_header_and_fields() {
         let mut out = begin_packet(kind::REMOVE, 0);
         put_string(&mut out, "ab");
         set_id(&mut out, 7);

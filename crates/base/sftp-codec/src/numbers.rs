@@ -1,6 +1,6 @@
-//! The numbers that the protocol assigns.
+//! The numeric constants of the protocol.
 
-/// Types of packets.
+/// Packet types.
 pub mod kind {
     pub const INIT: u8 = 1;
     pub const VERSION: u8 = 2;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 const FIRST: Duration = Duration::from_millis(10);
-/// Short enough to recover from a transient fault, and long enough that a permanent one does not flood the log.
+/// The longest pause: short enough to recover from a transient fault, and long enough that a permanent one does not flood the log.
 const LONGEST: Duration = Duration::from_secs(10);
-/// Shorter, because a thread's owner has to wait out the pause when it joins the thread.
+/// The limit is lower for a thread, because its owner has to wait out the pause when it joins the thread.
 const LONGEST_OF_THREAD: Duration = Duration::from_secs(1);
 /// A loop that ran this long counts as recovered.
 const STABLE_AFTER: Duration = Duration::from_secs(60);

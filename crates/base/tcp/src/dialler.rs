@@ -104,6 +104,6 @@ pub async fn connect(addresses: &[IpAddr], port: u16, limit: Duration) -> io::Re
 async fn connect_to(address: IpAddr, port: u16, limit: Duration) -> io::Result<TcpStream> {
     match timeout(limit, TcpStream::connect(SocketAddr::new(address, port))).await {
         Ok(connected) => connected,
-        Err(_) => Err(io::Error::new(ErrorKind::TimedOut, format!("no answer within {limit:?}"))),
+        Err(_) => Err(io::Error::new(ErrorKind::TimedOut, format!("no response within {limit:?}"))),
     }
 }

@@ -17,7 +17,7 @@ pub fn listen(address: SocketAddr, queue: i32) -> io::Result<TcpListener> {
         Err(error) if error.raw_os_error() == Some(Errno::AFNOSUPPORT.raw_os_error()) => {
             open(SocketAddr::new(Ipv4Addr::UNSPECIFIED.into(), address.port()), None, queue)
         }
-        // Another program has the port for IPv4. If the system separates the families (`bindv6only`), both programs can use it.
+        // Another program is using the port for IPv4. If the system separates the families (`bindv6only`), both programs can use it.
         Err(error) if error.kind() == ErrorKind::AddrInUse => open(address, None, queue),
         opened => opened,
     }
@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_low_port_names_the_missing_capability() {
+    fn the_error_for_a_privileged_port_names_the_missing_capability() {
         let refused = |port| explained(ErrorKind::PermissionDenied.into(), port).to_string();
         assert!(refused(443).contains("CAP_NET_BIND_SERVICE"), "{}", refused(443));
         assert!(!refused(8443).contains("CAP_NET_BIND_SERVICE"), "{}", refused(8443));

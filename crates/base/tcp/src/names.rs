@@ -18,11 +18,11 @@ use tokio::time::{Instant, timeout};
 
 use crate::race::Candidates;
 
-/// Two unresponsive name servers ahead of a working one take 10 s.
+/// Long enough for two unresponsive name servers to time out (10 s) before a working one is tried.
 pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a lookup may take before previously known addresses are tried. A name server normally answers within milliseconds.
 const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
-/// The limit on remembered names, beyond which the least recently used is dropped. Nodes mainly dial their peers.
+/// The maximum number of remembered names. Beyond it, the least recently used name is dropped. Nodes mainly dial their peers.
 const NAMES_MAX: usize = 1024;
 
 /// Why a name could not be resolved.
@@ -115,7 +115,7 @@ impl Names {
         found.map_err(|_| LookupError::Silence(LOOKUP_TIMEOUT))?
     }
 
-    /// Records that this address of the name works.
+    /// Records a working address for the name.
     pub(crate) fn prove(&self, name: &str, address: IpAddr) {
         if self.change(name, |entry| entry.proven.replace(address)) != Some(address) {
             self.changes.send_replace(());

@@ -1,4 +1,4 @@
-//! Hands a socket that an Edge has passed on to one of this process's listeners.
+//! Hands a socket from an Edge to one of this process's listeners.
 //!
 //! A listener only serves connections that it has accepted. The process therefore connects to its own port, and the listener swaps that
 //! connection for the client's socket. Limits and graceful shutdown apply as for any client, and no bytes are copied. The listener
@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn the_listener_gets_the_socket_and_its_client() {
+    async fn the_listener_receives_the_socket_and_the_client_address() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let listen = listener.local_addr().unwrap();
         let accept = async || {

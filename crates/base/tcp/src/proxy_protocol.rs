@@ -1,4 +1,4 @@
-//! The PROXY protocol, with which a load balancer sends the client's address ahead of all other data.
+//! The PROXY protocol, which a load balancer uses to send the client's address before any other data.
 
 use std::io;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -22,7 +22,7 @@ pub async fn proxied_client(stream: &mut (impl AsyncRead + Unpin)) -> io::Result
         bytes.extend_from_slice(&rest);
         let length = usize::from(u16::from_be_bytes([rest[2], rest[3]]));
         if length > V2_BYTES_MAX {
-            return Err(invalid("it is too long"));
+            return Err(invalid("the header is too long"));
         }
         let begin = bytes.len();
         bytes.resize(begin + length, 0);
@@ -30,7 +30,7 @@ pub async fn proxied_client(stream: &mut (impl AsyncRead + Unpin)) -> io::Result
     } else {
         while !bytes.ends_with(b"\r\n") {
             if !bytes.starts_with(b"PROXY ") || bytes.len() == LINE_BYTES_MAX {
-                return Err(invalid("there is none"));
+                return Err(invalid("the header is missing or not terminated"));
             }
             bytes.push(stream.read_u8().await?);
         }
@@ -63,7 +63,7 @@ fn v6(address: Ipv6Addr, port: u16) -> SocketAddr {
 }
 
 fn invalid(error: impl std::fmt::Display) -> io::Error {
-    io::Error::new(io::ErrorKind::InvalidData, format!("no header of the PROXY protocol: {error}"))
+    io::Error::new(io::ErrorKind::InvalidData, format!("invalid PROXY protocol header: {error}"))
 }
 
 #[cfg(test)]
@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_client_address_is_read_and_the_following_data_is_left() {
+    async fn the_client_address_is_read_without_consuming_the_data_after_it() {
         let ipv4 = [192, 0, 2, 7, 10, 0, 0, 1, 0x30, 0x39, 0x20, 0xfb];
         let mapped = [&[0; 10][..], &[0xff, 0xff, 192, 0, 2, 7], &[0; 16], &[0x30, 0x39, 0, 1]].concat();
         let client = Some("192.0.2.7:12345".parse().unwrap());

@@ -22,8 +22,8 @@ const REFUSAL_GRACE: Duration = Duration::from_millis(350);
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Candidates {
     pub(crate) addresses: Vec<IpAddr>,
-    /// The last working address. If it refuses, the host is up and its process is not, unless another address connects within
-    /// [`REFUSAL_GRACE`].
+    /// The last working address. If it refuses the connection and no other address connects within [`REFUSAL_GRACE`], the host is up but
+    /// its process is not.
     pub(crate) proven: Option<IpAddr>,
 }
 
@@ -105,7 +105,7 @@ fn in_order(addresses: Vec<IpAddr>, proven: Option<IpAddr>) -> Vec<IpAddr> {
 
 /// Combines the errors of all addresses into one, with the kind that reveals most about the host.
 fn summary(mut failures: Vec<Failure>, proven: Option<IpAddr>) -> io::Error {
-    // Errors that mean that this host has no route for an address family reveal nothing about the remote host.
+    // A missing local route for an address family reveals nothing about the remote host.
     let is_no_way = |error: &io::Error| {
         let is_unsupported = error.raw_os_error() == Some(rustix::io::Errno::AFNOSUPPORT.raw_os_error());
         matches!(error.kind(), ErrorKind::NetworkUnreachable | ErrorKind::AddrNotAvailable) || is_unsupported

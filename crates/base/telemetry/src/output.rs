@@ -15,12 +15,12 @@ pub const ROUTE_TARGET: &str = "flotilla::route";
 
 /// Buffered lines are written immediately once they exceed this size.
 const WAITING_BYTES_MAX: usize = 64 << 10;
-/// The limit on buffered output while the reader is not reading. Further lines are dropped and counted.
+/// The limit on buffered output while the reader is stalled. Further lines are dropped and counted.
 const KEPT_BYTES_MAX: usize = 1 << 20;
 /// A ready pipe accepts this many bytes without blocking (`PIPE_BUF`, pipe(7)).
 const CALL_BYTES_MAX: usize = 4 << 10;
-/// How long to wait for a slightly late reader, so that the last lines before a quiet period do not stay buffered. After one such timeout,
-/// there is no more waiting until the reader reads again.
+/// How long to wait for a slow reader, so that the last lines before a quiet period do not stay buffered. After one timeout, the writer
+/// does not wait again until the reader has resumed.
 const PATIENCE: Timespec = Timespec { tv_sec: 0, tv_nsec: 50_000_000 };
 
 /// Writes to standard error. Lines from routes are buffered until [`LogOutput::flush`] or the next line from another component, which is

@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use crate::export::{ExportConfig, ExportGate, Limits, Otlp, Sink, StartError, run};
 use crate::tracer::{Shared, Tracer};
 
-/// The tracing of a process. If it is off, its tracer does nothing.
+/// A process's tracing. If tracing is off, the tracer does nothing.
 #[derive(Debug, Default)]
 pub struct Telemetry {
     tracer: Tracer,

@@ -6,7 +6,7 @@ use flotilla_model::{BlobId, EventId};
 use opentelemetry::{SpanId, TraceId};
 use ring::digest::{Context, SHA256};
 
-/// These strings separate the derivations. Changing them would split a file's trace between nodes with different versions.
+/// Domain separators for the id derivation. Changing them would split a file's trace between nodes with different versions.
 const EVENT_CONTEXT: &[u8] = b"flotilla trace of an event 1";
 const ROOT_CONTEXT: &[u8] = b"flotilla root span of a trace 1";
 
@@ -22,7 +22,7 @@ enum Subject {
 }
 
 impl Trace {
-    /// The trace of a file, identified by the id of its contents, which the node that accepts the upload generates.
+    /// The trace of a file, identified by its blob id. The node that accepts the upload generates that id.
     pub fn of_file(blob: BlobId) -> Self {
         Self(Subject::File(blob))
     }
@@ -86,7 +86,7 @@ mod tests {
     const BLOB: BlobId = BlobId(0x0192_f3a4_b5c6_d7e8_f900_1122_3344_5566);
 
     #[test]
-    fn the_trace_of_a_file_has_the_id_of_its_contents() {
+    fn the_trace_id_of_a_file_is_its_blob_id() {
         assert_eq!(Trace::of_file(BLOB).to_string(), "0192f3a4b5c6d7e8f900112233445566");
     }
 

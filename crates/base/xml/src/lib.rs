@@ -43,8 +43,8 @@ pub enum XmlError {
     Malformed(String),
 }
 
-/// Parses a document. `nodes_max` separately limits the numbers of tags, nodes and attributes, and the total of the namespaces in scope of
-/// all elements that declare one.
+/// Parses a document. `nodes_max` applies separately to the number of tags, of nodes and of attributes. It also limits the namespaces in
+/// scope, summed over all elements that declare a namespace.
 pub fn parse(text: &str, nodes_max: u32) -> Result<Document<'_>, XmlError> {
     measure(text, nodes_max)?;
     let options = ParsingOptions { allow_dtd: false, nodes_limit: nodes_max };

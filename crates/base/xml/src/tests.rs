@@ -46,7 +46,7 @@ fn siblings_and_quoted_tags_do_not_count_as_nesting() {
 }
 
 #[test]
-fn names_attributes_and_sections_are_limited() {
+fn limits_apply_to_names_attributes_and_cdata_sections() {
     check_limit(NAME_BYTES_MAX, XmlError::NameTooLong, |bytes| format!("<{}/>", "a".repeat(bytes)));
     check_limit(NAME_BYTES_MAX, XmlError::NameTooLong, |bytes| format!("<a {}=''/>", "b".repeat(bytes)));
     check_limit(ATTRIBUTES_MAX, XmlError::TooManyAttributes, |count| {

@@ -40,7 +40,7 @@ async fn dial(hosts: &[(&str, Host)], wanted: IpAddr) -> io::Result<()> {
     }
 }
 
-/// The address that connects, or the kind of error, and the elapsed milliseconds.
+/// Returns the address that connected or the error kind, and the elapsed time in milliseconds.
 async fn outcome(hosts: &[(&str, Host)], proven: Option<&str>) -> (Result<String, ErrorKind>, u128) {
     let addresses = hosts.iter().map(|(text, _)| address(text)).collect();
     let candidates = Candidates { addresses, proven: proven.map(address) };
@@ -91,7 +91,7 @@ async fn addresses_that_arrive_late_are_also_tried() {
     let connected = race(known(), Box::pin(more.fuse()), |wanted| dial(&hosts, wanted)).await.unwrap();
     assert_eq!((connected.0, begun.elapsed().as_millis()), (address("10.0.0.2"), 5005));
 
-    // A refusal by the proven address does not wait for an unresponsive name server.
+    // If the proven address refuses, the caller does not wait for an unresponsive name server.
     let hosts = [("10.0.0.1", Refuses(1))];
     let proven = Candidates { proven: Some(address("10.0.0.1")), ..known() };
     let refused = race::<(), _>(proven, pending().fuse(), |wanted| dial(&hosts, wanted)).await;

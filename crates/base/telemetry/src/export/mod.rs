@@ -1,4 +1,4 @@
-//! The export of spans from the process.
+//! Span export.
 
 mod batches;
 mod otlp;

@@ -12,7 +12,7 @@ const MESSAGE: &str = "message";
 /// Longer messages are truncated, since a line is meant for human readers.
 const MESSAGE_BYTES_MAX: usize = 4096;
 const VALUE_BYTES_MAX: usize = 1024;
-/// `tracing` itself allows no more.
+/// The same limit as in `tracing` itself.
 const FIELDS_MAX: usize = 32;
 /// The approximate memory overhead of a line in bytes, in addition to its texts.
 const AROUND_THE_TEXTS: usize = 128;
@@ -47,7 +47,7 @@ impl LogLine {
         if let Some(hidden) = hidden_value(name) {
             self.texts.push_str(hidden);
         } else {
-            // Writing to a String fails only if the value does.
+            // Writing to a String fails only if formatting the value fails.
             let _ = self.texts.write_fmt(value);
             let bytes_max = if name == MESSAGE { MESSAGE_BYTES_MAX } else { VALUE_BYTES_MAX };
             self.texts.truncate(self.texts.floor_char_boundary(start + bytes_max));
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_bounded_and_has_no_secrets() {
+    fn long_lines_are_truncated_and_secrets_are_hidden() {
         let mut line = LogLine::new(Level::WARN, "flotilla_rest", 5);
         line.note("password", format_args!("swordfish"));
         line.note(MESSAGE, format_args!("{}", "ä".repeat(5000)));

@@ -15,7 +15,7 @@ const BEGINNINGS: [&str; 6] = ["flt_", "Bearer ", "Basic ", "password=", "token=
 /// Everything after this marker is hidden, because a key spans many lines.
 const PRIVATE_KEY: &str = "PRIVATE KEY-----";
 
-/// Almost no text contains a sign of a secret, so a single scan is usually enough.
+/// The patterns that indicate a secret. Few texts contain any, so a single scan is usually enough.
 static SIGNS: LazyLock<AhoCorasick> = LazyLock::new(|| {
     let signs = BEGINNINGS.iter().chain([&PRIVATE_KEY]);
     AhoCorasick::new(signs).unwrap_or_else(|error| unreachable!("seven short patterns: {error}"))
@@ -26,7 +26,7 @@ pub(super) fn hidden_value(name: &str) -> Option<&'static str> {
     SECRET_NAMES.iter().any(|secret| name.eq_ignore_ascii_case(secret)).then_some(HIDDEN)
 }
 
-/// The text with anything that looks like a secret hidden.
+/// Returns the text with suspected secrets hidden.
 pub(super) fn without_secrets(text: &str) -> Cow<'_, str> {
     if !SIGNS.is_match(text) {
         return Cow::Borrowed(text);
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn fields_are_hidden_by_their_names() {
+    fn fields_with_sensitive_names_are_hidden() {
         for name in ["password", "Cookie", "TOKEN"] {
             assert_eq!(hidden_value(name), Some(HIDDEN), "{name}");
         }

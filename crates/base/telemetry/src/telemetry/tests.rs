@@ -187,7 +187,7 @@ async fn a_failed_upload_records_where_and_why_it_failed() {
 }
 
 #[tokio::test]
-async fn a_tracer_that_is_off_does_nothing() {
+async fn a_disabled_tracer_does_nothing() {
     let telemetry = Telemetry::off();
     let mut upload_span = telemetry.tracer().upload(&upload(BLOB));
     upload_span.store().end();
@@ -268,7 +268,7 @@ async fn a_panic_loses_only_one_batch() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_batch_is_sent_when_full_or_when_its_first_span_has_waited_long_enough() {
+async fn a_batch_is_sent_when_it_is_full_or_its_linger_time_has_passed() {
     let receiver = Receiver::default();
     let linger = Duration::from_secs(1);
     let telemetry = receiver.telemetry_of(1, 1.0, Limits { queue: 100, batch: 4, linger });
