@@ -55,16 +55,16 @@ pub enum NotSentReason {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum UnknownReason {
     /// No response arrived before the deadline.
-    #[error("no answer before the deadline")]
+    #[error("no response before the deadline")]
     Deadline,
     /// The connection ended before the response arrived.
-    #[error("the connection ended before the answer: {0}")]
+    #[error("the connection ended before the response arrived: {0}")]
     ConnectionEnded(String),
     /// The peer's handler panicked or timed out, or its response was too long to send.
-    #[error("the peer started the request but did not answer: {0}")]
+    #[error("the peer started processing the request but did not respond: {0}")]
     PeerFailed(String),
     /// The response could not be decoded.
-    #[error("the answer is malformed")]
+    #[error("the response is malformed")]
     Malformed,
 }
 

@@ -11,7 +11,7 @@ pub struct LaneLimits {
     pub body_max_bytes: usize,
     /// The limit on requests waiting for a response. Further callers wait until their deadline.
     pub in_flight_max: usize,
-    /// The limit on the bytes of requests in flight, and on the bytes of unwritten responses. Further ones wait.
+    /// The byte limit for requests in flight, and separately for unwritten responses. Further messages wait.
     pub queued_max_bytes: usize,
     /// How often the dialling side sends a ping.
     pub ping_interval: Duration,
@@ -22,7 +22,7 @@ pub struct LaneLimits {
 /// The limits and timeouts of a mesh.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Pings detect a dead machine within a second. Shorter round trips are normal between sites.
+    /// Pings detect a dead machine within a second. Round trips of less than that are normal between sites.
     pub liveness: LaneLimits,
     /// A group-committed append may hold thousands of commands.
     pub raft: LaneLimits,
@@ -32,8 +32,8 @@ pub struct Limits {
     pub chunk_max_bytes: usize,
     /// The maximum size of a bulk stream's header and response.
     pub bulk_header_max_bytes: usize,
-    /// The limit on concurrent uploads to one peer; further ones wait. The component that receives files has its own limit, and gives up on
-    /// a node that makes it wait. This value is therefore the most that any node accepts at a time, whatever its parameters are.
+    /// The limit on concurrent uploads to one peer; further uploads wait. The component that receives files has its own limit, and gives up
+    /// on a node that keeps it waiting. This value therefore covers the highest setting of that limit.
     pub bulk_uploads_max: usize,
     /// The limit on concurrent downloads from one peer; further ones wait. Downloads have a separate limit because one may take hours.
     pub bulk_downloads_max: usize,
@@ -51,7 +51,7 @@ pub struct Limits {
     pub handshakes_max: usize,
     /// The limit on admitted connections. Further ones are refused as busy.
     pub connections_max: usize,
-    /// A batch must be written within this time plus the time that its size takes at [`Limits::write_rate_min_bytes_per_s`]. Otherwise the
+    /// A batch must be written within this time, plus the time needed to send it at [`Limits::write_rate_min_bytes_per_s`]. Otherwise the
     /// peer counts as slow and is disconnected.
     pub write_stall_timeout: Duration,
     /// The lowest acceptable write rate to a peer.

@@ -22,7 +22,7 @@ use crate::refusals::Refusals;
 use crate::rpc::{Serving, serve};
 use crate::tasks::Tasks;
 
-/// The pause when descriptors or memory run out. Waiting lets other tasks release some; spinning does not.
+/// The pause when file descriptors or memory run out. It gives other tasks time to release some.
 const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(50);
 
 /// A dialler may consider a connection admitted before its last message has arrived here. At shutdown that message has this long to arrive,

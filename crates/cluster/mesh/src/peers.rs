@@ -86,7 +86,7 @@ impl Peers {
         self.table.lock().values().for_each(|peer| peer.pool.close());
     }
 
-    /// Makes the table equal to `wanted`. Unchanged peers keep their connections.
+    /// Updates the table to match `wanted`. Unchanged peers keep their connections.
     pub(crate) fn set(self: &Arc<Self>, mut wanted: BTreeMap<NodeId, String>) {
         wanted.remove(&self.admission.identity.node_id);
         let mut table = self.table.lock();

@@ -15,7 +15,7 @@ pub(crate) struct Stats {
     /// unrelated.
     start: Instant,
     own: Traffic,
-    /// The traffic of the whole lane, to which this link adds.
+    /// The totals of the whole lane, which include this link's traffic.
     lane: Arc<Traffic>,
     round_trip_us: AtomicU64,
     last_heard_us: AtomicU64,

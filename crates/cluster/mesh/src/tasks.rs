@@ -22,7 +22,7 @@ impl Tasks {
     }
 
     pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
-        // Boxed: tokio's code for a task is compiled for each type of future.
+        // The future is boxed because tokio's task code is compiled separately for each future type.
         self.tracker.spawn_on(task.boxed(), &self.runtime);
     }
 

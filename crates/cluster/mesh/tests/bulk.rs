@@ -48,7 +48,7 @@ async fn an_upload_may_end_with_a_trailer() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_hundred_mib_go_both_ways_with_bounded_memory() {
+async fn two_hundred_mib_are_transferred_each_way_with_bounded_memory() {
     let (first, second) = Cluster::over_tcp().pair().await;
     upload(&first.mesh, "warm up", 4).await.unwrap();
     let before = resident_kib();
@@ -90,7 +90,7 @@ async fn a_connection_is_reused_after_a_stream_ends_cleanly() {
 }
 
 #[tokio::test]
-async fn an_upload_that_is_dropped_or_aborted_is_an_error_to_its_reader() {
+async fn the_reader_of_a_dropped_or_aborted_upload_gets_an_error() {
     let (first, second) = Cluster::over_tcp().pair().await;
     let mut stream = first.mesh.upload(PEER, "dropped").await.unwrap();
     stream.send(Bytes::from(vec![1; 3 * MIB])).await.unwrap();
@@ -152,7 +152,7 @@ async fn a_failed_download_never_looks_like_a_shorter_successful_one() {
 }
 
 #[tokio::test]
-async fn a_reader_that_goes_away_stops_the_sender() {
+async fn dropping_the_reader_stops_the_sender() {
     let (first, second) = Cluster::over_tcp().pair().await;
     let (_, mut chunks) = first.mesh.download(PEER, "100000").await.unwrap();
     chunks.next().await.unwrap();

@@ -74,7 +74,7 @@ async fn a_graceful_shutdown_is_seen_as_a_farewell() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn silence_without_a_reset_is_only_a_suspicion_and_can_clear() {
+async fn a_silent_peer_is_only_suspected_and_can_recover() {
     let cluster = Cluster::in_memory();
     let (first, _second) = cluster.pair().await;
     wait_for_level(&first, "connected", PeerReachability::is_connected).await;
@@ -104,7 +104,7 @@ async fn links_do_not_run_on_the_thread_that_sets_the_peers() {
 }
 
 #[tokio::test]
-async fn round_trips_are_measured_and_the_status_can_be_shown() {
+async fn round_trips_are_measured_and_reported_in_the_link_status() {
     let (first, _second) = Cluster::over_tcp().pair().await;
     let liveness = || first.mesh.links().into_iter().find(|link| link.lane == Lane::Liveness).unwrap();
     wait_until("a round trip is measured", || liveness().round_trip_us.is_some()).await;
@@ -157,7 +157,7 @@ async fn the_byte_counts_of_a_lane_never_decrease() {
 }
 
 #[tokio::test]
-async fn credentials_and_secrets_change_live_and_no_request_fails() {
+async fn no_request_fails_while_credentials_and_secrets_change() {
     let cluster = Cluster::over_tcp();
     let (first, second) = cluster.pair().await;
     let stop = Arc::new(AtomicBool::new(false));
@@ -301,7 +301,7 @@ async fn a_removed_member_is_disconnected_and_learns_why() {
     let mut stream = first.mesh.upload(PEER, "in the middle").await.unwrap();
     stream.send(Bytes::from(vec![1; 3 << 20])).await.unwrap();
     wait_until("the upload has begun", || second.service.running() == 1).await;
-    // Its certificate remains valid, since another member may present the same one.
+    // The node's certificate remains valid, since another member may present the same one.
     second.mesh.set_barred([NodeId(1)].into());
     wait_until("the upload is cut off", || second.service.running() == 0).await;
     wait_for_level(&first, "barred", |level| matches!(level, PeerReachability::Barred { .. })).await;

@@ -33,7 +33,7 @@ async fn every_lane_carries_requests_and_identifies_the_caller() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn ten_thousand_concurrent_calls_get_their_own_answers() {
+async fn ten_thousand_concurrent_calls_get_their_own_responses() {
     let cluster = Cluster::over_tcp();
     let (first, second) = cluster.pair().await;
     let calls = (0..10_000u32).map(|number| {
@@ -61,7 +61,7 @@ async fn responses_may_arrive_in_any_order() {
 }
 
 #[tokio::test]
-async fn refusals_panics_and_oversized_responses_have_distinct_errors() {
+async fn each_kind_of_handler_failure_has_a_distinct_error() {
     let (first, _second) = Cluster::in_memory().pair().await;
     let call = |body: &'static str| first.mesh.call(PEER, Lane::Liveness, body, TIMEOUT);
     assert_eq!(call("refuse").await, Err(CallError::Refused(Refusal::new(409, "as asked"))));
@@ -121,7 +121,7 @@ async fn calls_beyond_the_limit_wait_and_fail_as_not_sent_at_their_deadline() {
 }
 
 #[tokio::test]
-async fn bytes_in_flight_are_bounded_too() {
+async fn bytes_in_flight_are_bounded() {
     let mut cluster = Cluster::in_memory();
     cluster.limits.control.queued_max_bytes = 100 * 1024;
     let (first, second) = cluster.pair().await;
@@ -136,7 +136,7 @@ async fn bytes_in_flight_are_bounded_too() {
 }
 
 #[tokio::test]
-async fn a_killed_peer_leaves_sent_requests_unknown_and_later_ones_not_sent() {
+async fn calls_to_a_killed_peer_fail_as_unknown_or_as_not_sent() {
     for cluster in [Cluster::in_memory(), Cluster::over_tcp()] {
         let (first, second) = cluster.pair().await;
         let mesh = first.mesh.clone();

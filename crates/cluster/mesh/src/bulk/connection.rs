@@ -16,7 +16,7 @@ use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{RefusedBody, RefusedClass};
 use crate::wire::writer::{WriteEnd, write_frames};
 
-/// The id of a `Refused` frame after which the connection stays in use.
+/// The id that marks a `Refused` frame as non-fatal: the connection can be reused.
 pub(super) const KEPT: u64 = 1;
 
 type Tls = TlsStream<BoxedStream>;
@@ -80,7 +80,7 @@ impl BulkConnection {
     pub(super) async fn refuse(mut self, refused: RefusedBody) {
         let told = self.write(&Frame::new(Kind::Refused, 0, refused.encode())).await;
         if told.is_ok() && self.writer.shutdown().await.is_ok() {
-            // Without reading, the socket would reset and the refusal might be lost.
+            // Closing the socket with unread data would reset it, and the refusal might be lost.
             let _ = tokio::time::timeout(self.limits.write_stall_timeout, self.reader.drain()).await;
         }
     }

@@ -28,7 +28,7 @@ impl ChunkWriter {
         self.write(Frame::new(Kind::Header, 0, header)).await
     }
 
-    /// Sends data, split into chunks if necessary. Waits while the reader is not reading.
+    /// Sends data, split into chunks if necessary. Waits if the reader is not keeping up.
     pub async fn send(&mut self, mut piece: Bytes) -> Result<(), StreamError> {
         if !self.started {
             return Err(StreamError::Header);

@@ -80,7 +80,7 @@ async fn a_complete_stream_is_accepted() {
 }
 
 #[tokio::test]
-async fn a_wrong_length_is_an_error_and_no_success_is_reported() {
+async fn a_stream_with_a_wrong_length_is_never_reported_as_successful() {
     for announced_bytes in [0, 5, 11, u64::MAX] {
         let (end, answer) = upload(vec![open(), chunk(), chunk(), Frame::bare(Kind::End, announced_bytes)]).await;
         assert_eq!(end, Some(Err(StreamError::Short { received_bytes: 10, announced_bytes })));

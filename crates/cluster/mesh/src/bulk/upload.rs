@@ -28,7 +28,7 @@ impl UploadStream {
         Self { connection, lease, waiting_bytes: header.body.len(), waiting: vec![header], sent_bytes: 0 }
     }
 
-    /// Sends data, split into chunks if necessary. Small amounts are buffered. Waits while the receiver is not reading. An error is final,
+    /// Sends data, split into chunks if necessary. Small amounts are buffered. Waits if the receiver is not keeping up. An error is final,
     /// and carries the receiver's refusal if that was the cause.
     pub async fn send(&mut self, mut piece: Bytes) -> Result<(), StreamError> {
         while !piece.is_empty() {

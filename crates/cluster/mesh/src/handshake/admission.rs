@@ -31,11 +31,11 @@ pub(crate) struct Admission {
     pub(crate) secrets: SecretHandle,
     pub(crate) limits: Limits,
     pub(crate) barred: watch::Sender<HashSet<NodeId>>,
-    /// Nodes with earlier releases are refused, because they cannot read what the cluster stores and sends.
+    /// Nodes with earlier releases are refused, because they cannot read the cluster's data formats.
     pub(crate) oldest: Mutex<Release>,
     /// A single permit, so that this node replaces only one connection at a time.
     pub(crate) succession: Semaphore,
-    /// The reasons for cuts that could not be sent over the affected connection. Bounded by nodes times lanes.
+    /// Disconnect reasons that could not be sent over the affected connection. There is at most one for each node and lane.
     untold_cuts: Mutex<HashMap<(NodeId, Lane), CutReason>>,
     pub(super) connector: TlsConnector,
     pub(super) acceptor: TlsAcceptor,
@@ -50,8 +50,8 @@ pub(crate) struct Admitted {
     pub(crate) previous_cut: Option<CutReason>,
 }
 
-/// The certificates that an admitted peer presented, which are verified again when the trust changes, and the certificate that this node
-/// presented.
+/// The certificates of a connection: the peer's chain, which is verified again when the trusted CAs change, and this node's own
+/// certificate.
 #[derive(Clone)]
 pub(crate) struct PeerChain {
     certificates: Arc<[CertificateDer<'static>]>,
@@ -103,7 +103,7 @@ impl Admission {
         })
     }
 
-    /// Remembers why a stuck connection was cut, for the next hello.
+    /// Records why a stuck connection was cut, so that the next hello can report it.
     pub(crate) fn remember_cut(&self, peer: NodeId, lane: Lane, reason: CutReason) {
         self.untold_cuts.lock().insert((peer, lane), reason);
     }
@@ -205,7 +205,7 @@ impl Admission {
         self.credentials.current().info().fingerprint
     }
 
-    /// Returns when this node starts presenting a different certificate.
+    /// Waits until this node starts presenting a different certificate.
     pub(crate) async fn shows_another(&self, certificate: Fingerprint) {
         let mut published = self.credentials.subscribe();
         while self.shown() == certificate {
@@ -215,8 +215,8 @@ impl Admission {
         }
     }
 
-    /// Returns when an admitted peer would now be refused, because its certificate is no longer trusted or it is no longer a member. The
-    /// future is dropped with the connection that it guards.
+    /// Waits until an admitted peer would be refused, because its certificate is no longer trusted or it is no longer a member. The future
+    /// is dropped with the connection that it guards.
     pub(crate) async fn unwelcome(&self, peer: NodeId, chain: &PeerChain) {
         tokio::select! {
             biased;
@@ -231,7 +231,7 @@ impl Admission {
         tokio::time::sleep(BARRED_GRACE).await;
     }
 
-    /// Returns when the peer's certificate is no longer trusted. The future is dropped with the connection that it guards.
+    /// Waits until the peer's certificate is no longer trusted. The future is dropped with the connection that it guards.
     pub(crate) async fn distrusted(&self, chain: &PeerChain) {
         let mut published = self.credentials.subscribe();
         loop {

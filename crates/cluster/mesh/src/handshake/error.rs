@@ -92,10 +92,10 @@ impl fmt::Display for RefusalCode {
             Self::Proof => "the cluster secrets differ; compare `flotilla taeh show-fingerprint` on both nodes",
             Self::Cluster => "it belongs to another cluster",
             Self::NodeId => "it expects a different node; check the servers list and the certificate",
-            Self::Certificate => "it does not accept our certificate; exchange the CA certificates",
+            Self::Certificate => "it does not accept this node's certificate; exchange the CA certificates",
             Self::Busy => "it has too many connections",
-            Self::Malformed => "it did not understand our hello",
-            Self::Barred => "its records show that we are no longer a member",
+            Self::Malformed => "it could not parse this node's hello",
+            Self::Barred => "its records show that this node is no longer a member",
             Self::Other(code) => return write!(formatter, "code {code}, which is unknown to this version"),
         };
         formatter.write_str(text)
@@ -118,10 +118,12 @@ pub enum HandshakeError {
     #[error(transparent)]
     Certificate(#[from] PeerCertificateError),
     /// The peer refused our certificate.
-    #[error("the peer refuses our certificate ({0:?}); exchange the CA certificates, and check expiry and revocation")]
+    #[error(
+        "the peer rejected this node's certificate ({0:?}); exchange the CA certificates, and check expiry and revocation"
+    )]
     OurCertificate(rustls::AlertDescription),
     /// The peer refused us after TLS.
-    #[error("the peer refuses us: {0}")]
+    #[error("the peer refused this node: {0}")]
     RefusedByPeer(RefusalCode),
     /// The bytes received are not the mesh protocol.
     #[error("the peer does not speak the mesh protocol")]
@@ -137,7 +139,7 @@ pub enum HandshakeError {
     #[error("a handshake message is malformed")]
     Malformed,
     /// The nodes have no protocol version in common.
-    #[error("the peer speaks protocol versions {minimum} to {maximum}, we speak {ours}")]
+    #[error("the peer supports protocol versions {minimum} to {maximum}, but this node uses version {ours}")]
     Version {
         /// The peer's lowest version.
         minimum: u16,
@@ -162,7 +164,7 @@ pub enum HandshakeError {
     },
     /// The peer has a different cluster secret.
     #[error(
-        "the peer refuses us: our cluster secret is not theirs, which has the fingerprint {theirs}; run \
+        "the peer refused this node: the cluster secrets differ, and the peer's has the fingerprint {theirs}; run \
          `flotilla taeh import` on the node with the wrong secret, using the output of `flotilla taeh export` on a working node"
     )]
     OurSecret {
@@ -194,13 +196,13 @@ pub enum HandshakeError {
         /// The node that the peer meant to reach.
         meant: NodeId,
     },
-    /// The peer's hello does not fit this connection.
+    /// The peer's hello does not match this connection.
     #[error("node {claimed:?} answered for the wrong lane, or has the same id as this node")]
     OutOfPlace {
         /// The node id that the peer claims.
         claimed: NodeId,
     },
-    /// The cluster has finished an upgrade that the node has missed.
+    /// The node missed an upgrade that the cluster has completed.
     #[error(
         "node {claimed:?} runs {version}, but the cluster uses the formats of {oldest}: install that release on it"
     )]

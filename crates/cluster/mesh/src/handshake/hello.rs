@@ -32,7 +32,7 @@ pub(crate) struct Hello {
     pub(crate) lane: Lane,
     pub(crate) cluster_id: String,
     pub(crate) software_version: String,
-    /// The node that the dialler wants to reach. The acceptor repeats its own id here.
+    /// The node that the dialler wants to reach. The acceptor sends its own id here.
     pub(crate) meant_for: NodeId,
     /// Why the sender cut the previous connection of this lane, if it could not send the reason at the time.
     pub(crate) previous_cut: Option<CutReason>,

@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_is_valid_only_for_its_channel_direction_and_claims() {
+    fn a_proof_is_bound_to_its_channel_direction_and_claims() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let good = hello(&secrets, |_| {});
         let other_channel = ChannelBinding([8; 32]);

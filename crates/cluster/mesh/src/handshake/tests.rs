@@ -76,7 +76,7 @@ async fn an_earlier_release_is_refused_once_the_cluster_uses_newer_formats() {
 }
 
 #[tokio::test]
-async fn a_shared_certificate_without_a_node_id_is_enough_with_the_secret() {
+async fn a_shared_certificate_without_a_node_id_is_accepted_with_the_secret() {
     let cluster = Cluster::new();
     let shared = certificate(&cluster.authority, None);
     let admission = |node| {
@@ -259,7 +259,7 @@ async fn a_node_other_than_the_dialled_one_is_refused() {
 }
 
 #[tokio::test]
-async fn another_cluster_and_a_barred_node_are_refused() {
+async fn nodes_of_other_clusters_and_barred_nodes_are_refused() {
     let cluster = Cluster::new();
     let credentials = Credentials::new(parts(certificate(&cluster.authority, Some(1)), &[&cluster.authority]));
     let elsewhere = admission_with(1, credentials.unwrap(), &cluster.secret, "c2");
@@ -274,7 +274,7 @@ async fn another_cluster_and_a_barred_node_are_refused() {
 }
 
 #[tokio::test]
-async fn garbage_instead_of_tls_is_refused() {
+async fn non_tls_data_is_refused() {
     let cluster = Cluster::new();
     let acceptor = cluster.member(2);
     let outcome = accept_while(&acceptor, async |mut near| {
@@ -287,7 +287,7 @@ async fn garbage_instead_of_tls_is_refused() {
 }
 
 #[tokio::test]
-async fn garbage_instead_of_a_hello_gets_a_refusal() {
+async fn a_malformed_hello_is_refused() {
     let cluster = Cluster::new();
     let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
     for (bytes, expected) in [
@@ -311,7 +311,7 @@ async fn garbage_instead_of_a_hello_gets_a_refusal() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_stalled_peer_times_out_in_its_handshake_step() {
+async fn a_timeout_names_the_handshake_step_in_which_the_peer_stalled() {
     let cluster = Cluster::new();
     let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
     let (near, far) = tokio::io::duplex(1024);
@@ -338,7 +338,7 @@ async fn a_stalled_peer_times_out_in_its_handshake_step() {
 }
 
 #[tokio::test]
-async fn a_lost_connection_has_its_own_error() {
+async fn a_lost_connection_is_reported_as_such() {
     let cluster = Cluster::new();
     let acceptor = cluster.member(2);
     let outcome = accept_while(&acceptor, async |near| drop(near));

@@ -52,7 +52,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pauses_grow_to_the_maximum_and_a_working_connection_resets_them() {
+    fn pauses_grow_to_the_maximum_and_reset_after_a_stable_connection() {
         let ms = Duration::from_millis;
         let mut backoff = Backoff::new(ms(10), ms(1000), 42);
         let mut longest = ms(10);

@@ -176,7 +176,7 @@ impl Link {
             let mut successor = pin!(self.successor(network, admission, terms, running.client.clone()));
             let admitted = loop {
                 tokio::select! {
-                    // Poll rare branches that need no task budget before those that may be ready at every poll.
+                    // Poll the rare branches, which need no task budget, first. The other branches may be ready at every poll.
                     biased;
                     end = &mut running.end => {
                         self.current.send_replace(None);
@@ -264,7 +264,8 @@ impl Link {
         progress.software_version = admitted.map(|admitted| admitted.peer.software_version.clone());
         if let Some(admitted) = admitted {
             progress.connections += 1;
-            progress.last_error = admitted.previous_cut.map(|reason| format!("the peer had cut us off: {reason}"));
+            progress.last_error =
+                admitted.previous_cut.map(|reason| format!("the peer had disconnected this node: {reason}"));
         }
     }
 }

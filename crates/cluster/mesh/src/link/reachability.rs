@@ -123,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reset_and_a_refused_redial_mean_gone() {
+    fn a_peer_is_gone_after_a_reset_and_a_refused_redial() {
         let mut tracker = Tracker::new(1);
         tracker.on_dial_failed(DialFailure::Refused, 2);
         assert_eq!(tracker.level(), PeerReachability::Connecting { since_ms: 1, refused: true });
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[test]
-    fn silence_means_gone_only_after_a_refused_redial() {
+    fn a_silent_peer_is_gone_only_after_a_refused_redial() {
         let mut tracker = Tracker::new(1);
         tracker.on_connected(1);
         tracker.on_ended(&ConnectionEnd::Cut(CutReason::Silent), 2);
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_farewell_and_a_rejection_are_distinguished_from_a_crash() {
+    fn farewells_and_rejections_are_distinguished_from_crashes() {
         let mut tracker = Tracker::new(1);
         tracker.on_connected(1);
         tracker.on_ended(&ConnectionEnd::CutByPeer(CutReason::ShuttingDown), 2);

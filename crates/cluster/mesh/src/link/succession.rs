@@ -17,7 +17,7 @@ pub(super) const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// The minimum time between replacements, however soon the peer's certificate expires.
 const AGE_PAUSE_MIN: Duration = Duration::from_millis(500);
 
-/// The certificates under which a connection was made.
+/// The certificates that a connection was established with.
 pub(super) struct Terms {
     /// The fingerprint of the certificate that this node presented.
     own: Fingerprint,
@@ -33,7 +33,7 @@ impl Terms {
         Self { own: chain.own(), chain: chain.clone(), aged: tokio::time::Instant::now() + pause }
     }
 
-    /// Returns when the connection should be replaced.
+    /// Waits until the connection is due for replacement.
     pub(super) async fn over(&self, admission: &Admission) {
         tokio::select! {
             biased;

@@ -27,7 +27,8 @@ use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{CutReason, RefusedBody};
 use crate::wire::writer::write_all;
 
-/// This is a fraction of the second within which a revocation takes effect on all nodes, and several times the duration of a handshake.
+/// How long a distrusted connection stays open. This is well below the one second in which a revocation must reach all nodes, and several
+/// times the duration of a handshake.
 const DISTRUSTED_GRACE: Duration = Duration::from_millis(300);
 
 /// A handle to the connection; calls may be made from any task.
@@ -65,8 +66,8 @@ impl Shared {
 
     fn answer(&self, id: u64, answer: Result<Bytes, CallError>) {
         let sender = self.waiting.lock().remove(&id);
-        // Without an entry, the caller has given up and a cancellation is being sent. Without a receiver, the caller is giving up right
-        // now.
+        // If there is no entry, the caller has given up and a cancellation is being sent. If there is no receiver, the caller is giving up
+        // right now.
         if let Some(sender) = sender {
             let _ = sender.send(answer);
         }
@@ -118,7 +119,7 @@ impl RequestClient {
         self.shared.waiting.lock().len()
     }
 
-    /// Returns when the peer has a new certificate, which requires a new connection.
+    /// Waits until the peer has a new certificate, which requires a new connection.
     pub(crate) async fn peer_shows_another(&self) {
         self.shared.renewal.notified().await;
     }
@@ -130,12 +131,12 @@ impl RequestClient {
         self.shared.calls.close();
     }
 
-    /// Returns when all calls on a retired connection have finished.
+    /// Waits until all calls on a retired connection have finished.
     pub(crate) async fn answered(&self) {
         self.shared.calls.wait().await;
     }
 
-    /// Whether both are the same connection.
+    /// Whether both handles refer to the same connection.
     pub(crate) fn is(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.shared, &other.shared)
     }
@@ -159,7 +160,7 @@ impl RequestClient {
             let mut writing = std::pin::pin!(writing);
             let traffic = first_of(read_answers(&mut reader, shared, stats), writing.as_mut().map(ConnectionEnd::from));
             let end = tokio::select! {
-                // Poll rare branches that need no task budget before those that may be ready at every poll.
+                // Poll the rare branches, which need no task budget, first. The other branches may be ready at every poll.
                 biased;
                 () = stop.cancelled() => ConnectionEnd::Stopped,
                 () = outstayed(admission, &admitted.chain) => ConnectionEnd::Cut(CutReason::Distrusted),

@@ -108,7 +108,7 @@ mod tests {
     #[test]
     fn a_future_that_wakes_the_other_does_not_reschedule_the_task() {
         let (bell, rung) = (RefCell::new(None::<Waker>), Cell::new(false));
-        // This future waits for the other, which is polled both before and after the wait starts.
+        // This future waits for the other one, which is polled both before and after the wait starts.
         let waiting = poll_fn(|context| {
             *bell.borrow_mut() = Some(context.waker().clone());
             if rung.get() { Poll::Ready(()) } else { Poll::Pending }

@@ -18,7 +18,7 @@ use crate::wire::writer::WriteEnd;
 /// A farewell that cannot be written within this time is dropped.
 const FAREWELL_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// While the peer is sending other traffic, a check and a ping happen only once in this many intervals, to measure the round trip.
+/// While the peer is sending other traffic, pings are needed only to measure the round trip, so one is sent per this many intervals.
 const INTERVALS_WHILE_HEARD: u32 = 5;
 
 /// How a connection ended.
@@ -57,7 +57,7 @@ impl fmt::Display for ConnectionEnd {
         match self {
             Self::Lost(text) => formatter.write_str(text),
             Self::CutByPeer(reason) => write!(formatter, "the peer ended the connection: {reason}"),
-            Self::Cut(reason) => write!(formatter, "we disconnected the peer: {reason}"),
+            Self::Cut(reason) => write!(formatter, "this node disconnected the peer: {reason}"),
             Self::Stopped => formatter.write_str("this node closed the connection"),
         }
     }
@@ -82,8 +82,8 @@ impl From<WriteEnd> for ConnectionEnd {
     }
 }
 
-/// Sends pings, and returns when the peer is silent. Any byte from the peer counts as a response. Silence must show in two consecutive
-/// checks, because after a pause of this process the first check only proves that it was not reading.
+/// Sends pings until the peer goes silent. Any byte from the peer counts as a response. Two consecutive checks must find silence, because
+/// after this process was paused, the first check only proves that it was not reading.
 pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Stats) -> ConnectionEnd {
     let mut was_silent = false;
     loop {
@@ -100,13 +100,13 @@ pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Sta
         // This side only receives responses, so any traffic proves that the link works in both directions.
         let half = limits.silence_timeout / 2;
         let is_heard = silent < half;
-        // Sleep for at most half the silence timeout, so that silence is still detected just as early.
+        // Sleep for at most half the silence timeout, so that detecting silence takes no longer than usual.
         let while_heard = (limits.ping_interval * INTERVALS_WHILE_HEARD).min(half);
         tokio::time::sleep(if is_heard { while_heard } else { limits.ping_interval }).await;
     }
 }
 
-/// Returns when the peer, which sends the pings, has been silent for twice its own timeout.
+/// Waits until the peer, which sends the pings, has been silent for twice its own timeout.
 pub(crate) async fn watch_silence(limits: &LaneLimits, stats: &Stats) -> ConnectionEnd {
     let limit = limits.silence_timeout * 2;
     let mut was_silent = false;

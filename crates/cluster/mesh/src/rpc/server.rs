@@ -36,7 +36,7 @@ pub(crate) struct Serving {
 }
 
 impl Serving {
-    /// Returns when a superseded connection must close.
+    /// Waits until a superseded connection must close.
     async fn over(&self, grace: Duration) {
         self.superseded.cancelled().await;
         let _ = tokio::time::timeout(grace, self.expired.cancelled()).await;
@@ -59,7 +59,7 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
         let traffic =
             first_of(read_requests(&mut reader, &mut jobs, &outbox), writing.as_mut().map(ConnectionEnd::from));
         let end = tokio::select! {
-            // Poll rare branches that need no task budget before those that may be ready at every poll.
+            // Poll the rare branches, which need no task budget, first. The other branches may be ready at every poll.
             biased;
             () = serving.stop.cancelled() => ConnectionEnd::Stopped,
             () = serving.over(admission.limits.drain_timeout) => ConnectionEnd::Cut(CutReason::Superseded),

@@ -179,7 +179,7 @@ async fn handlers_start_in_the_order_in_which_requests_arrive() {
 }
 
 #[tokio::test]
-async fn a_server_that_breaks_the_protocol_is_disconnected_and_calls_fail() {
+async fn calls_fail_when_a_server_is_disconnected_for_breaking_the_protocol() {
     let (client, task, mut raw) = asking(Limits::default()).await;
     let call = tokio::spawn(async move { client.call("x".into(), Instant::now() + HOUR).await });
     assert_eq!(raw.next().await.kind, Kind::Request);
@@ -225,7 +225,7 @@ async fn requests_that_share_an_id_are_counted_separately() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_reads_no_responses_is_cut_off_and_notified_in_the_next_hello() {
+async fn a_peer_cut_off_for_not_reading_gets_the_reason_in_the_next_hello() {
     let (mut raw, task, admission) = served(Limits::default()).await;
     let started = Instant::now();
     for id in 0..10 {
@@ -250,7 +250,7 @@ async fn a_peer_that_reads_no_responses_is_cut_off_and_notified_in_the_next_hell
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_reads_no_requests_is_cut_off_and_queued_calls_fail_as_not_sent() {
+async fn queued_calls_fail_as_not_sent_when_the_peer_stops_reading() {
     let (client, task, raw) = asking(Limits::default()).await;
     let calls: Vec<_> = (0..3)
         .map(|_| {
@@ -303,7 +303,7 @@ async fn a_silent_peer_is_disconnected_by_either_side() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_active_peer_is_pinged_rarely_and_its_silence_is_detected_just_as_early() {
+async fn an_active_peer_is_pinged_less_often_without_delaying_silence_detection() {
     let limits = Limits::default();
     let (_client, task, mut raw) = asking(limits).await;
     let (interval, timeout) = (limits.control.ping_interval, limits.control.silence_timeout);
@@ -332,7 +332,7 @@ async fn an_active_peer_is_pinged_rarely_and_its_silence_is_detected_just_as_ear
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_that_floods_requests_and_never_reads_is_disconnected() {
+async fn a_peer_that_sends_a_flood_of_requests_without_reading_is_disconnected() {
     let mut limits = Limits::default();
     limits.control.in_flight_max = 1;
     // Use a long timeout, so that only the flood can end the connection.

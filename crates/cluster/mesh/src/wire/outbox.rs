@@ -56,7 +56,7 @@ pub(crate) enum PushError {
 /// The writer's next job: frames to write, or the end of the connection.
 pub(crate) enum Batch {
     Frames(Vec<Outgoing>),
-    /// Everything is written and nothing more will come.
+    /// All frames have been written, and no more will be queued.
     Finished,
 }
 
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn pings_are_answered_once_and_first() {
+    fn pending_pings_get_one_pong_ahead_of_other_frames() {
         let outbox = Outbox::default();
         outbox.push(Frame::bare(Kind::Response, 1), None).unwrap();
         for id in 0..100_000 {
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_small_frames_is_refused_and_draining_makes_room() {
+    fn excess_control_frames_are_refused_until_the_queue_drains() {
         let outbox = Outbox::default();
         for id in 0..CONTROL_FRAMES_MAX as u64 {
             outbox.push_control(Frame::bare(Kind::Refused, id)).unwrap();

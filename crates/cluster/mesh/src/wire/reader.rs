@@ -52,7 +52,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
         loop {
             match decode(&mut self.buffer, self.body_max_bytes)? {
                 Ok(frame) => return Ok(frame),
-                // The limit is checked, so the peer cannot make us reserve more than one frame.
+                // The length has been checked against the limit, so the peer cannot make this node reserve more than one frame.
                 Err(missing) => self.buffer.reserve(missing.max(BUFFER_BYTES / 4)),
             }
             let length = self.source.read_buf(&mut self.buffer).await?;

@@ -75,7 +75,7 @@ impl MemoryNetwork {
         Self { name: String::new(), shared: Arc::new(shared) }
     }
 
-    /// The same network as seen by the node of this name.
+    /// Returns the same network as seen by the named node.
     pub fn node(&self, name: &str) -> Self {
         Self { name: name.to_owned(), shared: self.shared.clone() }
     }
@@ -101,12 +101,12 @@ impl MemoryNetwork {
         self.shared.weather.heal();
     }
 
-    /// Breaks all connections between two nodes, as a firewall that forgets them would.
+    /// Breaks all connections between two nodes, like a firewall that has lost its connection state.
     pub fn reset(&self, first: &str, second: &str) {
         self.end_connections(|ends| ends.iter().any(|end| end == first) && ends.iter().any(|end| end == second));
     }
 
-    /// Drops all listeners and connections of a node, as the end of its process would.
+    /// Drops all listeners and connections of a node, as if its process had exited.
     pub fn crash(&self, name: &str) {
         let mut table = self.shared.table.lock();
         let Table { hosts, listeners, .. } = &mut *table;

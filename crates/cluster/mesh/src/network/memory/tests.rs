@@ -53,7 +53,7 @@ async fn broken_connections_end_immediately_and_can_be_reopened() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_crashed_node_refuses_connections_and_its_cleanup_spares_its_successor() {
+async fn cleaning_up_after_a_crash_does_not_remove_the_next_listener() {
     let network = MemoryNetwork::seeded(1);
     let (mut near, _far, listener) = connected(&network).await;
     network.crash("b");
