@@ -35,7 +35,7 @@ const LOOPS: [(&str, Run); 7] = [
     ("contents-sweep", |of| async move { of.replication.keep_house().await }.boxed()),
     // A separate loop, so that replacing a lost copy does not wait while a large file is verified.
     ("contents-check", |of| async move { of.replication.keep_reading().await }.boxed()),
-    // A separate loop, because snapshots are smaller when the state carries fewer contents.
+    // A separate loop, because snapshots are smaller when the state carries less file data.
     ("carried-contents", |of| async move { of.replication.keep_writing().await }.boxed()),
     ("disk-probe", |of| async move { of.health.probe(&of.disk).await }.boxed()),
     ("history", |of| async move { of.history.keep(&of.facts).await }.boxed()),

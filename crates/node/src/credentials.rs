@@ -12,7 +12,7 @@ use flotilla_pki::{Alias, Credentials, CredentialsParts, RevokedSerials, Store};
 use crate::tls_ports::PortCredentials;
 use crate::wiring::{assemble, issue_usable};
 
-/// After its clock is corrected, a node may keep presenting a certificate that its peers refuse for this long.
+/// After a clock correction, this is the longest time for which a node keeps presenting a certificate that its peers refuse.
 const LOOK_EVERY: Duration = Duration::from_secs(3);
 
 /// Picks a certificate to start with. The alias may have changed while this node was down, so any available certificate is used until the
@@ -20,7 +20,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(3);
 pub(crate) fn own_credentials(pki: &Store) -> Result<Credentials> {
     let aliases = pki.list_local()?;
     let (trust, revoked) = (pki.load_trust()?, pki.load_revoked()?);
-    // With a certificate that all peers refuse, the node could never learn of a better one.
+    // If all peers refused its certificate, the node could never learn of a better one.
     if let Some(good) = aliases.iter().find_map(|alias| assemble(pki, alias, trust.clone(), revoked.clone()).ok()) {
         return Ok(good);
     }
@@ -142,7 +142,7 @@ mod tests {
         let store = Store::open(folder.path()).unwrap();
         store.create_authority(&authority("ca")).unwrap();
         let company = Authority::generate(&authority("company")).unwrap();
-        // Their CA is not trusted, so they are as unusable as they would be with a wrong clock.
+        // The CA of these certificates is not trusted, so they are as unusable as they would be with a wrong clock.
         let aliases = ["company", "flotilla-cluster"].map(|alias| issued(&store, &company, alias, 3600));
         let chains = || aliases.each_ref().map(|alias| store.require_local(alias).unwrap().chain);
         let before = chains();

@@ -52,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_distinguished_from_temporary_errors_in_any_context() {
+    fn damage_is_recognised_even_if_the_error_is_wrapped_in_context() {
         let json = serde_json::from_str::<u8>("{").unwrap_err();
         let open = |kind| OpenError::Io { step: "read", source: io_error(kind) };
         let cases: [(anyhow::Error, bool); 8] = [

@@ -224,7 +224,7 @@ pub struct Identity {
     pub cluster_id: String,
     pub cluster_name: String,
     pub node: NodeId,
-    /// The members at the time when this node joined.
+    /// The members at the time this node joined.
     pub seeds: Vec<Seed>,
 }
 

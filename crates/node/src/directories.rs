@@ -10,7 +10,7 @@ use flotilla_ldap::Directories;
 use flotilla_model::NodeId;
 use flotilla_oidc::SignOns;
 
-/// Each probe costs a login at every server.
+/// Each probe requires a login at every server.
 const PROBE_EVERY: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 

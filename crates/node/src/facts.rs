@@ -319,17 +319,17 @@ impl NodeFacts for Facts {
             (status.leader.is_none(), "this node cannot reach a primary"),
             (
                 self.consensus_status(&status).has_lost_quorum(),
-                "the node is the primary but hears no majority: nothing can be acknowledged",
+                "the node is the primary but cannot reach a majority: nothing can be acknowledged",
             ),
             (!announced, "the start of this node is not in the log yet"),
-            // The next node of a rolling upgrade must not stop yet, because the others could not elect a primary.
+            // In a rolling upgrade, the next node must not stop yet, because the remaining nodes could not elect a primary.
             (
                 status.is_restored,
-                "the node has no vote before it has caught up: its data is from an earlier release or a copy",
+                "the node cannot vote until it has caught up: its data is from an earlier release or a copy",
             ),
             (is_witness, "the node is a witness: it serves no partners"),
             (!is_witness && !self.gateway_open.load(Ordering::Relaxed), "the port for partners is not open"),
-            (partners_elsewhere(&self.consensus).is_some(), "the cluster is passive and this node stands by"),
+            (partners_elsewhere(&self.consensus).is_some(), "the cluster is passive and this node is on standby"),
             (self.health.is_draining(), "the node is stopping"),
             (status.fatal_error.is_some(), "the node's log has failed"),
         ]

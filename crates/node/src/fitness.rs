@@ -48,7 +48,7 @@ pub(crate) struct Health {
     start: Instant,
     disk_stall: Stall,
     draining: AtomicBool,
-    /// The worker pool, once it has started, followed by the last beat seen and its time.
+    /// The worker pool, once it has started. `pool_seen` holds its last beat and when that beat was seen.
     pool: OnceLock<Observer<PoolStatus>>,
     pool_seen: Mutex<(u64, Instant)>,
 }
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_disk_that_fails_every_probe_counts_as_stalled_since_the_first() {
+    fn a_disk_stall_is_timed_from_the_first_failed_probe() {
         let stall = Stall::default();
         assert_eq!(stall.lasts_ms(5_000), 0);
         for now_ms in [5_000, 7_000, 9_000] {

@@ -10,10 +10,10 @@ use flotilla_mesh::{Mesh, PeerReachability, Reachability};
 use flotilla_model::NodeId;
 use parking_lot::Mutex;
 
-/// How long after the advance notice refusals are interpreted as the removal.
+/// For this long after the advance notice, refusals are interpreted as a removal.
 const EXPECTED_FOR: Duration = Duration::from_secs(60);
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// A node that is refused by all peers for this long, without notice of a removal, logs the possible causes.
+/// If all peers refuse this node for this long and no removal was announced, the node logs the possible causes.
 const WARN_AFTER: Duration = Duration::from_secs(10);
 
 /// Watches for the removal of this node.

@@ -38,7 +38,7 @@ const LOOKS_AFTER_CHANGE: u32 = 15;
 /// The interval between full scans while the membership is unchanged.
 const FULL_LOOK_INTERVAL: Duration = Duration::from_secs(60);
 const HOUSEKEEPING_INTERVAL: Duration = Duration::from_secs(60);
-/// The bytes verified in each housekeeping interval. A megabyte a second is unnoticeable and covers a terabyte in eleven days.
+/// The bytes verified in each housekeeping interval. One megabyte a second causes no noticeable load and covers a terabyte in eleven days.
 const SCRUB_BYTES: u64 = 64 << 20;
 /// Contents younger than this may belong to an upload whose command is still in flight.
 const SWEEP_GRACE_MS: u64 = 600_000;
@@ -107,7 +107,7 @@ fn pause_after(read_bytes: u64) -> Duration {
 }
 
 impl Replication {
-    /// Creates missing copies. Like the other two loops, it never returns.
+    /// Creates missing copies. Never returns.
     pub(crate) async fn keep_copies(&self) {
         // A stale view may list blobs that have since been removed and swept here. These must not count as missing.
         while self.consensus.linearizable_view().await.is_err() {

@@ -18,7 +18,7 @@ const ASK_EVERY: Duration = Duration::from_secs(10);
 const ASKED_TIME: Duration = Duration::from_secs(60);
 /// How often the status is sent, unless the watchdog requires a shorter interval.
 const TELL_EVERY: Duration = Duration::from_secs(10);
-/// A service manager that does not read must not block the node.
+/// A service manager that does not read its socket must not block the node.
 const SEND_TIMEOUT: Duration = Duration::from_millis(500);
 
 #[derive(Clone)]
@@ -146,7 +146,7 @@ mod tests {
     }
 
     #[test]
-    fn sockets_have_a_path_or_an_abstract_name() {
+    fn the_socket_can_be_a_path_or_an_abstract_name() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("notify");
         let name = format!("flotilla-test-{}", std::process::id());

@@ -16,10 +16,10 @@ use crate::assembly::{Actors, Node};
 const LEADERSHIP_BUDGET: Duration = Duration::from_millis(1500);
 const FAREWELL_BUDGET: Duration = Duration::from_millis(1000);
 const ACTOR_BUDGET: Duration = Duration::from_secs(2);
-/// The pending spans fill a few requests. Spans that the receiver does not accept within this time are lost.
+/// Sending the pending spans takes a few requests. Spans that the receiver does not accept within this time are lost.
 const TRACES_BUDGET: Duration = Duration::from_secs(3);
 const PART_BUDGET: Duration = Duration::from_secs(5);
-/// More than the sum of the budgets of all phases except the first, whose budget is set by parameters.
+/// An upper bound on the combined budgets of all phases except the first, whose budget is set by parameters.
 const OTHER_BUDGETS: Duration = Duration::from_secs(60);
 
 async fn phase(name: &str, budget: Duration, work: impl Future<Output = ()>) {

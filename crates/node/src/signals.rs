@@ -1,5 +1,4 @@
-//! A running node's reaction to each signal that terminals, service managers and log rotation send. The table is in
-//! `docs/how-to/install.md`.
+//! How a running node reacts to signals from terminals, service managers and log rotation. The table is in `docs/how-to/install.md`.
 
 use std::fs::File;
 use std::future::poll_fn;
@@ -72,7 +71,7 @@ impl Signals {
         loop {
             let (signal, reaction) = self.next().await;
             if reaction != Reaction::GoOn {
-                tracing::info!(signal, "told to stop");
+                tracing::info!(signal, "received a stop signal");
                 return reaction;
             }
             tracing::info!(
@@ -82,13 +81,13 @@ impl Signals {
         }
     }
 
-    /// Returns when the node receives a stop signal.
+    /// Waits for a stop signal.
     pub(crate) async fn stop(&mut self) {
         self.next_order().await;
         self.ordered = Some(Instant::now());
     }
 
-    /// Returns at the second stop signal. If the node is stopping on its own, the next signal counts as the first.
+    /// Waits for the second stop signal. If the node is stopping on its own, the next signal counts as the first.
     pub(crate) async fn end_now(&mut self) {
         loop {
             let reaction = self.next_order().await;

@@ -1,4 +1,4 @@
-//! The certificate that each TLS port presents: that of the port's own alias, or the cluster certificate.
+//! The certificate that each TLS port presents: the one under the port's own alias, or else the cluster certificate.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -15,8 +15,8 @@ pub(crate) struct PortCredentials {
     changing: Arc<Mutex<()>>,
 }
 
-/// Exclusive permission to replace the ports' certificates. It keeps a caller that decides from the current certificates from overwriting a
-/// concurrent change.
+/// Exclusive permission to replace the ports' certificates. It lets a caller read the current certificates and replace them without
+/// overwriting a concurrent change.
 pub(crate) struct Change<'a> {
     ports: &'a PortCredentials,
     _turn: MutexGuard<'a, ()>,
@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_made_while_another_is_being_decided_is_not_overwritten() {
+    fn a_concurrent_certificate_change_is_not_overwritten() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path()).unwrap();
         let (lifetime, algorithm) = (Duration::from_secs(3600), KeyAlgorithm::EcdsaP256);

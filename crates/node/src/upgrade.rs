@@ -12,7 +12,7 @@ use flotilla_model::{Command, Feature, Release, State, parameter_names};
 
 use crate::steps::quoted_from;
 
-/// An upgrade takes minutes.
+/// Polling is frequent enough, because an upgrade takes minutes.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// Finishes upgrades when they are due, and applies the consequences on this node. Runs until the node stops.
@@ -79,7 +79,7 @@ mod tests {
 
     const DAY_MS: u64 = 86_400_000;
 
-    /// A one-node cluster that was created with an earlier release and has been running this one since 10 ms.
+    /// A one-node cluster that was created with an earlier release and was upgraded to this release at 10 ms.
     fn upgraded() -> State {
         let mut state = State::default();
         let urls = || ("n1:1".to_owned(), "https://n1:2".to_owned(), "https://n1:3".to_owned());
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn an_upgrade_finishes_a_day_after_the_last_node_and_then_keys_are_quoted() {
+    fn an_upgrade_finishes_a_day_after_the_last_node_is_upgraded() {
         let mut state = upgraded();
         assert_eq!(next(&state, 0, DAY_MS), None);
         assert_eq!(next(&state, DAY_MS, DAY_MS + 10), None, "no node ran for a day");

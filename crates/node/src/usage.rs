@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn this_machine_reports_its_load() {
+    fn the_cpu_load_of_this_machine_can_be_read() {
         let load = ProcStat::default();
         assert_eq!(load.busy_share(), None, "one reading says nothing");
         assert!(load.0.lock().is_some_and(|reading| reading.ticks.total > 0));
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn this_process_reports_its_resource_usage() {
+    fn the_resource_usage_of_this_process_can_be_read() {
         let usage = process_usage().unwrap();
         assert!(usage.resident_bytes > 100_000, "{usage:?}");
         assert!(usage.memory_limit_bytes > Some(usage.resident_bytes), "{usage:?}");

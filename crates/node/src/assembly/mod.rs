@@ -79,7 +79,7 @@ pub(crate) struct Node {
 pub(crate) struct Removed(pub(crate) NodeId);
 
 impl Node {
-    /// Builds a node and waits until it is a serving member. The admin port is available earlier.
+    /// Builds a node and waits until it has joined the cluster and is serving. The admin port opens earlier.
     pub(crate) async fn start(config: NodeConfig, process_log: ProcessLog, loops: Loops) -> Result<Self> {
         let (started, started_ms) = (Instant::now(), now_ms());
         let ground = Ground::read(config)?;
@@ -137,7 +137,7 @@ impl Node {
         })
     }
 
-    /// The node's role, in a few words.
+    /// A short description of the node's role.
     pub(crate) fn in_short(&self) -> String {
         let role = match self.consensus.status().role {
             Role::Primary => "primary",
@@ -235,7 +235,8 @@ async fn wait_announced(consensus: &Consensus, node: NodeId, session: SessionId)
     Ok(())
 }
 
-/// Waits until the configured certificate is active, if this node can present it, so that partners do not see another one in the meantime.
+/// Waits until the configured certificate is active, if this node can present it. Otherwise partners might briefly see a different
+/// certificate.
 async fn wait_certificate(certificates: &Observer<CertificatesStatus>) {
     let is_published = |status: &CertificatesStatus| status.published > 0;
     // The failure may be temporary. After the timeout, serving partners with another certificate is better than not serving them.

@@ -86,7 +86,7 @@ impl PartnerPorts<'_> {
             }
             Err(error) if !settings.is_named => {
                 let reason = error.source.to_string();
-                tracing::warn!(%listen, reason, "there is no SFTP on this node: set sftp.listen to a free port, or to off");
+                tracing::warn!(%listen, reason, "SFTP is disabled on this node: set sftp.listen to a free port, or to off");
                 Ok(None)
             }
             Err(error) => Err(error.into()),

@@ -174,7 +174,7 @@ impl Parts {
         tasks
     }
 
-    /// Builds the administration. From then on, this node also handles admin requests from other nodes over the mesh.
+    /// Builds the admin service. From then on, this node also handles admin requests from other nodes over the mesh.
     pub(super) fn administration(&self) -> Result<Admin> {
         let Self { ground, core, logins, facts, .. } = self;
         let (sftp, ftps) = (&ground.config.sftp, &ground.config.ftps);

@@ -43,7 +43,7 @@ impl Automation {
         self.consensus.status().leader == Some(self.node)
     }
 
-    /// The clients refuse to connect from an isolated copy anyway. The loops pause so that they do not report failures.
+    /// The clients refuse to connect from an isolated cluster anyway. The loops pause so that they do not report failures.
     fn is_isolated(&self) -> bool {
         self.log.view().state.is_isolated()
     }

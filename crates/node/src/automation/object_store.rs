@@ -24,7 +24,7 @@ use super::{Automation, LOOK_EVERY};
 use crate::content_source::ContentReader;
 
 const KEEP_LOCAL_MS: u64 = 3_600_000;
-/// Running downloads and backups may still be reading the object of a deleted file.
+/// Deletion is delayed because running downloads and backups may still be reading the object of a deleted file.
 const DELETION_DELAY_MS: u64 = 600_000;
 /// The limit on tasks of each kind in one round.
 const TASKS_MAX: usize = 1000;
@@ -34,7 +34,7 @@ const FAILURE_PAUSE: Duration = Duration::from_secs(10);
 /// The maximum length of an object's version, which the store chooses and the state keeps.
 const VERSION_BYTES_MAX: usize = 1024;
 
-/// Clusters may share a bucket.
+/// The path of a blob's object. It is specific to the cluster, because clusters may share a bucket.
 pub(crate) fn object_path(state: &State, blob: BlobId) -> String {
     format!("{:032x}/{blob}", state.cluster().id)
 }
@@ -82,13 +82,13 @@ enum Task {
 /// The state of the loop between two rounds.
 #[derive(Default)]
 struct Rounds {
-    /// When each object lost its last file.
+    /// When each object became unreferenced.
     orphans: BTreeMap<BlobId, u64>,
     /// The contents whose task failed, by store. They are retried after the others have had their turn.
     failed: BTreeMap<AccountName, BTreeSet<BlobId>>,
 }
 
-/// All files, without building their paths, because an earlier release may have left folders of any depth.
+/// Iterates over all files without building their paths, because an earlier release may have left folders of any depth.
 fn all_files(state: &State) -> impl Iterator<Item = &FileRecord> {
     let tops = state.accounts.iter().filter_map(|(name, _)| state.folder(name, ""));
     let mut levels: Vec<_> = tops.map(|top| top.entries(None)).collect();

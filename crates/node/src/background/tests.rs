@@ -40,7 +40,7 @@ const KNOWN: [&str; 22] = [
     "tracking",
 ];
 
-/// The blob store's threads, which are tested with a disk that makes them panic.
+/// The name prefix of the blob store's threads. They are tested separately, with a disk that makes them panic.
 const THREADS: &str = "blob-";
 /// This loop ends by itself once it has made its decision.
 const ENDS: &str = "upgrade";
@@ -75,7 +75,7 @@ async fn survives_panics() {
     let statuses = || loops.statuses().into_iter().filter(|status| is_tested_here(&status.name));
     let names: Vec<_> = statuses().map(|status| status.name).collect();
     assert_eq!(names, KNOWN, "a new loop belongs into this list, so that it is tested");
-    // The panic is injected at the loop's next wait, which comes soon.
+    // The panic is injected at the loop's next await point, which it reaches soon.
     for name in KNOWN {
         loops.make_panic(name);
     }

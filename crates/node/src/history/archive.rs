@@ -25,7 +25,7 @@ struct Kept {
 pub(super) struct Archive {
     dir: DataDir,
     means: Mutex<VecDeque<Sample>>,
-    /// Samples of the current ten minutes.
+    /// The samples of the current ten-minute period.
     recent: Mutex<Vec<Sample>>,
 }
 
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unreadable_file_loses_only_the_history() {
+    fn an_unreadable_history_file_is_ignored() {
         let folder = tempfile::tempdir().unwrap();
         let dir = DataDir::new(folder.path());
         for text in ["", "{", r#"{"format_version": 99, "means": []}"#] {

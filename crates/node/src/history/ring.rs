@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn an_hour_is_kept_and_can_be_queried_from_a_given_time() {
+    fn an_hour_of_samples_is_kept_and_can_be_queried_by_time() {
         let ring = Ring::default();
         let count = SAMPLES_MAX as u64 + 5;
         (1..=count).for_each(|number| ring.push(sample(number * SAMPLE_EVERY_MS)));

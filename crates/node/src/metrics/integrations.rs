@@ -62,11 +62,7 @@ impl IntegrationMetrics {
             lag.get_or_create(&IntegrationLabels { integration: name.to_string() })
                 .set((state.feed_position() - position) as i64);
         }
-        registry.register(
-            "tracking_lag_entries",
-            "Entries of the tracking feed that the reader does not have yet",
-            lag,
-        );
+        registry.register("tracking_lag_entries", "Tracking feed entries that the reader has not received yet", lag);
         registry.register("quarantined_files", "Files in quarantine", ConstGauge::new(state.quarantine.len() as i64));
         registry.register(
             "stored_objects",
@@ -85,7 +81,7 @@ impl IntegrationMetrics {
             }
             up.get_or_create(&IntegrationLabels { integration }).set(i64::from(health.failure.is_none()));
         }
-        registry.register("integration_up", "Whether the service answered this node's last request", up);
+        registry.register("integration_up", "Whether the service responded to this node's last request", up);
         registry.register("integration_requests", "Requests to the service", requests);
         super::edges::register(&self.edges, registry);
         self.register_backlog(registry);

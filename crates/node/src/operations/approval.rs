@@ -72,8 +72,11 @@ impl Shown {
         let current = self.ports.of(port).current();
         let (alias, now) = (current.alias(), HttpsChain(&current.parts().local.chain));
         let refused = |reason: String| {
-            let problem =
-                format!("the port for {} of node {} shows the certificate {alias}; {reason}", port.name(), self.node);
+            let problem = format!(
+                "the port for {} of node {} presents the certificate {alias}; {reason}",
+                port.name(),
+                self.node
+            );
             NodeProblem::with_code(409, "certificate-in-use", problem)
         };
         if now.is_for_browsers() && !next.is_for_browsers() {

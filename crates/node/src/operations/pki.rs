@@ -41,7 +41,7 @@ impl Operations {
             deleted.as_ref().and_then(|alias| Some((alias, self.ports_of(&state, alias).first().copied()?)))
         {
             let parameter = self.parameter_of(&state, port);
-            let problem = format!("node {} shows the certificate {alias}: {parameter} names it", self.node);
+            let problem = format!("node {} presents the certificate {alias}: {parameter} selects it", self.node);
             return Err(NodeProblem::with_code(409, "certificate-in-use", problem)
                 .mend("switch the alias first, or renew the certificate"));
         }

@@ -1,4 +1,4 @@
-//! Writes small files carried by the log to this node's disk. Many files share one sync and are reported in one command.
+//! Writes the small files that the log carries to this node's disk. Many files share one sync and are reported in one command.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -59,8 +59,8 @@ pub enum JoinError {
     #[error(transparent)]
     Trust(#[from] TrustError),
     #[error(
-        "{0}: a join by hand needs the cluster secret and the other nodes' CAs first: 'flotilla taeh import --dir …', \
-         'flotilla ca import --dir …'; or join with a token"
+        "{0}: a manual join requires the cluster secret and the other nodes' CAs: run 'flotilla taeh import --dir …' and \
+         'flotilla ca import --dir …' first, or join with a token"
     )]
     Unprepared(String),
     #[error("TLS cannot be set up: {0}")]

@@ -99,7 +99,7 @@ fn ports(place: &Place) -> Vec<Obstacle> {
     for (port, option) in options(place) {
         let address = place.listen(port);
         let Err(error) = listen(address, 1) else { continue };
-        // The service that runs the node may have a permission that this user lacks.
+        // The service that will run the node may have a permission that this user lacks.
         if error.kind() != ErrorKind::PermissionDenied {
             found.push(Obstacle {
                 what: format!("{option}: cannot listen on {address}: {error}"),
@@ -114,7 +114,7 @@ async fn primary_answers(primary: &str, tls: &rustls::ClientConfig) -> Option<Ob
     let unreached = |reason: String| {
         Some(Obstacle {
             what: format!("the primary {primary} cannot be reached: {reason}"),
-            mend: "give the admin URL that the token's command printed, and open port 8444 to this host in the firewall",
+            mend: "use the admin URL that 'flotilla token create' printed, and allow this host to reach port 8444 in the firewall",
         })
     };
     let Some((host, port)) = place_of(primary) else { return unreached("this is not a URL".to_owned()) };
@@ -143,7 +143,7 @@ async fn primary_answers(primary: &str, tls: &rustls::ClientConfig) -> Option<Ob
     };
     // The admin port answers `/livez` without authentication.
     if answer.status().is_client_error() {
-        return unreached("another service answers there, such as the one for partners".to_owned());
+        return unreached("a different service responds at this address, possibly the partner port".to_owned());
     }
     let theirs = answer.headers().get(reqwest::header::DATE)?.to_str().ok()?;
     skew(httpdate::parse_http_date(theirs).ok()?, flotilla_clock::machine_time())
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn clocks_may_differ_by_a_minute() {
+    fn clocks_may_differ_by_up_to_a_minute() {
         let at = |seconds| UNIX_EPOCH + Duration::from_secs(seconds);
         assert_eq!(skew(at(1_000), at(1_060)), None);
         assert!(skew(at(1_000), at(1_061)).unwrap().what.contains("61 s apart"));

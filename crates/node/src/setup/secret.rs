@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn a_running_nodes_folder_is_left_alone() {
+    fn the_folder_of_a_running_node_is_not_modified() {
         let folder = tempfile::tempdir().unwrap();
         let lock = DataDir::new(folder.path()).lock().unwrap();
         let secret = ClusterSecret::generate().unwrap();

@@ -43,7 +43,7 @@ fn certificate_parameters(name: &str, names: Vec<String>, node: u64) -> IssuePar
     }
 }
 
-/// Why the trust of a node could not be set up.
+/// Why a node's CA and certificate could not be set up.
 #[derive(Debug, thiserror::Error)]
 pub enum TrustError {
     #[error(transparent)]

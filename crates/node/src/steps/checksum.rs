@@ -1,4 +1,5 @@
-//! The `checksum` step: reports the SHA-256 that was computed during the upload. If the route asks for it, the step reads the whole file and compares.
+//! The `checksum` step: reports the SHA-256 that was computed during the upload. If the route requests it, the step also reads the whole
+//! file and verifies the hash.
 
 use flotilla_actors::ports::Progress;
 use flotilla_model::EventRecord;

@@ -21,8 +21,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(300);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The shortest webhook timeout is one millisecond.
 const HALVINGS_MAX: u32 = 19;
-/// Far more clients than routes need at one time. At this limit the cache is cleared, since most entries belong to routes that have
-/// changed.
+/// The cache limit, far above the number of clients that routes need at one time. At this limit the cache is cleared, since most entries
+/// belong to routes that have changed.
 const CLIENTS_MAX: usize = 256;
 /// Some filters reject requests without a user agent.
 const USER_AGENT: &str = concat!("flotilla/", env!("CARGO_PKG_VERSION"));
@@ -73,7 +73,7 @@ impl HttpClients {
 
     /// Describes an error with its causes, and adds a hint if a CA is missing. The URL is omitted because it may contain a password.
     pub(super) fn explain(&self, error: &reqwest::Error) -> String {
-        let text = if error.is_timeout() { "no answer in time" } else { "the request failed" };
+        let text = if error.is_timeout() { "no response in time" } else { "the request failed" };
         let causes = causes(error).skip(1).map(|cause| format!(": {cause}"));
         format!("{text}{}{}", causes.collect::<String>(), self.missing_trust(error))
     }

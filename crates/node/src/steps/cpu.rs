@@ -15,7 +15,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 /// Under load, such a thread gets about a tenth of the CPU time of a runtime thread (sched(7): each step of niceness is a factor of 1.25).
 pub(super) const NICENESS: i32 = 10;
-/// The pieces queued per thread, so that a thread never waits for its next one. Further callers wait in order.
+/// The number of pieces queued per thread, so that a thread never waits for its next piece. Further callers wait in order.
 const READY_FOR_EACH: usize = 2;
 
 type Job = Box<dyn FnOnce() + Send>;

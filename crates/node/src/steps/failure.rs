@@ -22,7 +22,7 @@ pub(super) enum StepFailure {
 }
 
 impl StepFailure {
-    /// The message for the report of the step; `None` if the step does not count as run.
+    /// The message for the step's report; `None` if the step does not count as having run.
     pub(super) fn reported(&self) -> Option<&str> {
         match self {
             Self::Failed { message, .. }

@@ -147,7 +147,7 @@ impl Steps {
         WorkOutcome { steps: progress.ended(), end: WorkEnd::Done }
     }
 
-    /// After a step that found no files, all steps are skipped until the next one that looks for files.
+    /// If a step finds no files, the following steps are skipped up to the next step that looks for files.
     fn is_skipped(&self, work: &WorkItem, step: &Step) -> bool {
         let (state, event) = (self.log.view().state, work.event.id);
         !matches!(step.kind(), "select" | "fetch")
@@ -187,7 +187,7 @@ impl Steps {
         progress: &Progress,
         seen: &StepWatch<'_>,
     ) -> Result<String, StepFailure> {
-        // Steps that wait are boxed, or every run would allocate and copy room for the largest of them.
+        // Steps that wait are boxed. Otherwise every run's future would be as large as the largest step, and costly to allocate and copy.
         if let Some(call) = step.webhook() {
             return Box::pin(self.webhook(&work.event, index, &call, seen.traceparent())).await;
         }

@@ -7,7 +7,7 @@ pub(super) fn one_line(bytes: &[u8]) -> String {
     words.filter(|word| !word.is_empty()).collect::<Vec<_>>().join(" ")
 }
 
-/// The first `bytes_max` bytes at most of a text that may have been cut anywhere, without a partial character at the end.
+/// Returns up to `bytes_max` bytes from the start of a text, without a partial character at the end. The input may be cut off anywhere.
 pub(super) fn beginning(bytes: &[u8], bytes_max: usize) -> String {
     let cut = &bytes[..bytes.len().min(bytes_max)];
     let mut text = one_line(&cut[..cut.len() - half_character(cut)]);

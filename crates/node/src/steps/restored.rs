@@ -8,9 +8,9 @@ use super::Steps;
 pub(super) const REASON: &str = FormerCluster::DOUBT;
 
 impl Steps {
-    /// The report that a non-repeatable step gets after a restore instead of running, until an operator has decided about it.
+    /// After a restore, a non-repeatable step does not run until an operator has decided. Returns the report for such a step.
     pub(super) fn held_back(&self, work: &WorkItem, index: u32, step: &Step, worker: WorkerId) -> Option<StepReport> {
-        // The first check saves most steps from reading the state.
+        // The first check lets most steps skip reading the state.
         let is_harmless = step.is_idempotent() && !step.is_automation();
         if is_harmless || !self.log.view().state.waits_after_restore(&work.event, index) {
             return None;

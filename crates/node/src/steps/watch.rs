@@ -9,7 +9,7 @@ use flotilla_telemetry::{EventRun, EventSpan, LogOutput, RunEnd, StepEnd, StepSp
 use super::StepFailure;
 use crate::metrics::WorkMetrics;
 
-/// The tracer, metrics and log settings with which runs are observed.
+/// The tracer, metrics and log settings used to observe runs.
 #[derive(Clone, Default)]
 pub(crate) struct Watch {
     pub(crate) cluster_id: u128,
@@ -66,7 +66,7 @@ impl Watch {
         RunWatch { span, time: WorkerTime { worker, started: Instant::now(), metrics: &self.metrics } }
     }
 
-    /// A file has one trace starting at its upload, and an event has one starting at its publication.
+    /// A file's trace starts at its upload, and an event's trace starts at its publication.
     fn trace_of(&self, event: &EventRecord) -> Trace {
         match (event.file(), event.options.as_ref().and_then(|options| options.trace_id)) {
             (Some(file), _) => Trace::of_file(file.blob),

@@ -23,9 +23,9 @@ use zeroize::Zeroizing;
 
 /// A reachable node applies the log within a heartbeat. A slower node can answer slightly later, because the CA retries.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(10);
-/// A node that has sent no heartbeat for this long is assumed not to answer the CA either.
+/// A node that has sent no heartbeat for this long is assumed to be unreachable for the CA too.
 const SILENCE_MAX_MS: u64 = 5_000;
-/// The pause between attempts to record an issued certificate. It counts towards the CA's rate limits, so it must not be lost.
+/// The pause between attempts to record an issued certificate. The certificate counts towards the CA's rate limits, so it must not be lost.
 const TELL_AGAIN_AFTER: Duration = Duration::from_secs(2);
 
 /// The components needed to order certificates from an ACME CA.

@@ -133,8 +133,8 @@ impl NodeCredentials {
         if refusals.is_empty() { Ok(report) } else { Err(refusals.join("; ")) }
     }
 
-    /// The fallback credentials while the certificate of the wanted alias is unusable: the current certificate, unless it has expired. In
-    /// that case, another certificate that the other nodes accept, so that this node stays in the cluster and can be given a new one.
+    /// The fallback credentials while the configured certificate is unusable. The node keeps its current certificate unless that has
+    /// expired. It then picks another one that its peers accept, so that it stays in the cluster and can be given a new certificate.
     fn instead(
         &self,
         current: &Credentials,

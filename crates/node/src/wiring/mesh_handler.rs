@@ -1,7 +1,7 @@
-//! The mesh's handler, which serves the requests that other nodes send to this one.
+//! The mesh's handler, which serves requests from other nodes.
 //!
-//! The mesh starts listening before the components behind it are built. Until a component is set, its callers get a refusal that the node
-//! is starting.
+//! The mesh starts listening before the components behind it are built. Until a component is set, its requests are refused with "the node
+//! is starting".
 
 use std::sync::{Arc, OnceLock};
 

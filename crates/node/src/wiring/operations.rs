@@ -41,15 +41,15 @@ pub(super) async fn ask_other(mesh: &Mesh, node: NodeId, request: &NodeRequest) 
     };
     let answer = mesh.call(node, Lane::Control, tagged(OPERATION, &body), deadline).await;
     let answer = answer.map_err(|error| problem(node, &error))?;
-    let unreadable = |error| NodeProblem::internal(format!("the answer of node {node} cannot be read: {error}"));
+    let unreadable = |error| NodeProblem::internal(format!("the response from node {node} cannot be read: {error}"));
     serde_json::from_slice::<Result<NodeAnswer, NodeProblem>>(&answer).map_err(unreadable)?
 }
 
 fn problem(node: NodeId, error: &CallError) -> NodeProblem {
     match error {
-        CallError::NotSent(_) => NodeProblem::unavailable(format!("node {node} is not reached: {error}"))
+        CallError::NotSent(_) => NodeProblem::unavailable(format!("node {node} cannot be reached: {error}"))
             .mend("see flotilla status; if only this node cannot reach it, ask it directly"),
-        CallError::Unknown(_) => NodeProblem::unknown(format!("node {node} gave no answer: {error}"))
+        CallError::Unknown(_) => NodeProblem::unknown(format!("node {node} did not respond: {error}"))
             .mend("check what it did before trying again"),
         CallError::Refused(refusal) if refusal.code == CODE_STARTING => {
             NodeProblem::unavailable(format!("node {node} is starting")).mend("try again in a moment")
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_response_survives_a_round_trip_and_an_unknown_request_is_rejected() {
+    fn responses_round_trip_and_unknown_requests_are_rejected() {
         let answer: Result<NodeAnswer, NodeProblem> = Err(NodeProblem::wrong_state("busy"));
         let bytes = encode_json(&answer).unwrap();
         assert_eq!(serde_json::from_slice::<Result<NodeAnswer, NodeProblem>>(&bytes).unwrap(), answer);
@@ -86,8 +86,8 @@ mod tests {
         let refused = |code| CallError::Refused(Refusal::new(code, "unknown variant `OfTheFuture`"));
         let cases = [
             (CallError::NotSent(NotSentReason::NoSuchPeer(NodeId(3))), 503, "not a known peer", "flotilla status"),
-            (CallError::NotSent(NotSentReason::Deadline), 503, "not reached", "flotilla status"),
-            (CallError::Unknown(UnknownReason::Deadline), 504, "gave no answer", "before trying again"),
+            (CallError::NotSent(NotSentReason::Deadline), 503, "cannot be reached", "flotilla status"),
+            (CallError::Unknown(UnknownReason::Deadline), 504, "did not respond", "before trying again"),
             (refused(CODE_STARTING), 503, "is starting", "in a moment"),
             (refused(CODE_MALFORMED), 500, "did not understand the request: unknown variant", "version"),
             (refused(CODE_FAILED), 500, "did not carry out the request", "its log"),

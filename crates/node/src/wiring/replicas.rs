@@ -99,7 +99,7 @@ mod tests {
     use flotilla_mesh::Limits;
 
     #[test]
-    fn the_mesh_upload_limit_covers_the_largest_max_uploads_parameter() {
+    fn the_mesh_allows_as_many_uploads_as_the_parameter_can_be_set_to() {
         let Some(Kind::Integer { max, .. }) = find("Gateway.maxUploads").map(|parameter| parameter.kind) else {
             panic!("the parameter is a number");
         };

@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_of_certificates_from_public_cas_are_resealed_with_the_current_secret() {
+    fn acme_keys_are_resealed_with_the_current_secret() {
         let [new, old, strange] = [(); 3].map(|()| ClusterSecret::generate().unwrap());
         let seal = |secret: &ClusterSecret, value: &[u8]| {
             Sealed(secret.derive(Purpose::SealedValues).seal(&acme_context("site"), value).unwrap())

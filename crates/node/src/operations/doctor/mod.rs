@@ -60,7 +60,7 @@ impl Operations {
             snapshot_failure: self.consensus.snapshot_failure(),
             process: process_usage(),
             contents: Some(contents),
-            // Read the clock last, because the caller assumes that the response was made midway between its own two clock readings.
+            // Read the clock last, because the caller assumes that the response was created midway between its own two clock readings.
             now_ms: machine_ms(),
         }
     }

@@ -71,7 +71,7 @@ async fn look_up_back(address: IpAddr) -> Result<String, String> {
     // The system call has no timeout, so its thread may stay blocked for a while.
     let looking = tokio::task::spawn_blocking(move || dns_lookup::lookup_addr(&address));
     let looked = timeout(REVERSE_DEADLINE, looking).await;
-    let looked = looked.map_err(|_| format!("no answer within {REVERSE_DEADLINE:?}"))?;
+    let looked = looked.map_err(|_| format!("no response within {REVERSE_DEADLINE:?}"))?;
     looked.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
 }
 

@@ -54,7 +54,7 @@ impl Receiver {
             Err(error) if causes(&error).any(|cause| cause.is::<Connected>()) => Ok(took()),
             Err(error) => {
                 let innermost = causes(&error).last().map(ToString::to_string).unwrap_or_default();
-                let reason = if error.is_timeout() { format!("no answer within {DEADLINE:?}") } else { innermost };
+                let reason = if error.is_timeout() { format!("no response within {DEADLINE:?}") } else { innermost };
                 let refused_certificate = refused_certificate(&error).is_some();
                 Err(Unreached { reason: reason + &http.missing_trust(&error), refused_certificate })
             }

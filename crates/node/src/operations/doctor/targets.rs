@@ -88,7 +88,7 @@ pub(super) fn of(state: &State) -> Vec<Target> {
     targets
 }
 
-/// This node's ports that are unknown to other nodes.
+/// This node's partner ports, which other nodes do not know about.
 pub(super) fn of_partners(state: &State, node: NodeId, ports: &[u16]) -> Vec<Target> {
     let member = state.members.get(&node).filter(|member| member.is_full());
     let host = member.and_then(|member| place_of(&member.transfer_url)).map(|(host, _)| host);

@@ -125,7 +125,7 @@ pub(super) fn renew(store: &Store, around: &Surroundings<'_>, alias: &str) -> Re
     let issuer = trust.issuer_of(&old.chain, within_life_ms).map(|issuer| issuer.fingerprint);
     let is_internal = issuer.is_some_and(|issuer| around.internal.contains(&issuer));
     if !is_internal {
-        let problem = format!("the certificate {alias} comes from {}, which is not the CA of a node", info.issuer);
+        let problem = format!("the certificate {alias} was issued by {}, which is not the CA of a node", info.issuer);
         return Err(NodeProblem::wrong_state(problem).mend(format!("ask that CA: flotilla cert csr --alias {alias}")));
     }
     let mut parameters = IssueParameters::renewing(&old).map_err(|error| of_store(StoreError::Import(error)))?;

@@ -90,7 +90,7 @@ impl FolderPki {
         }
     }
 
-    /// Trusts the CAs of a file (PEM, DER, PKCS#7).
+    /// Trusts the CAs in a file (PEM, DER or PKCS#7).
     pub fn import_authorities(&self, file: &[u8]) -> Result<Vec<AuthorityView>, NodeProblem> {
         let added = self.store.import_authorities(file).map_err(of_store)?;
         let added: Vec<String> = added.iter().map(ToString::to_string).collect();

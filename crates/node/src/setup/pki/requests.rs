@@ -18,7 +18,7 @@ pub(super) fn make(
         Some(name) => name.clone(),
         None => around.name()?.to_owned(),
     };
-    // A company's CA certifies names that other hosts use, but not localhost.
+    // A company's CA certifies the names that other hosts use, but not localhost.
     let names = if request.names.is_empty() { vec![common_name.clone()] } else { request.names.clone() };
     let made = CertificateRequest::generate(&common_name, &names, request.algorithm).map_err(of_authority)?;
     store.add_request(&alias, &made).map_err(of_store)?;

@@ -45,7 +45,7 @@ enum Supply {
     None(Loss),
 }
 
-/// The contents that the new node gets.
+/// The totals of the contents that the new node receives.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct ContentTotals {
     pub from_folders: u64,
@@ -91,8 +91,8 @@ fn supply_from_entries(replayed: &Replayed, supplies: &mut BTreeMap<BlobId, Supp
 }
 
 impl Inventory {
-    /// Reads and verifies the copies in the folders and in the state. For other blobs, checks whether the object exists in `stores`.
-    /// Blocks.
+    /// Reads and verifies the copies in the folders and in the state. For the remaining blobs, checks whether the object exists in
+    /// `stores`. This call blocks.
     pub(super) fn take<'a>(
         replayed: &Replayed,
         folders: impl Iterator<Item = &'a OldFolder>,
@@ -162,7 +162,7 @@ impl Inventory {
         totals
     }
 
-    /// Fills the store of `new`. A corrupt object counts as a loss; any other failure aborts the recovery. Blocks.
+    /// Fills the store of `new`. A corrupt object counts as a loss; any other failure aborts the recovery. This call blocks.
     pub(super) fn copy(
         &mut self,
         state: &State,

@@ -7,7 +7,7 @@ use flotilla_consensus::Replayed;
 use flotilla_model::Command;
 use serde::Serialize;
 
-/// The deepest nesting of commands that the state accepts is far below this.
+/// The nesting limit. It is far above any nesting of commands that the state accepts.
 const NESTING_MAX: usize = 8;
 
 /// A log entry in a report.
@@ -35,7 +35,7 @@ fn describe(mut command: Command) -> String {
         command = inner;
     }
     let mut name = FirstWord::default();
-    // The writer ends the formatting with an error as soon as it has the name.
+    // The writer aborts formatting with an error as soon as it has the name.
     let _ = write!(name, "{command:?}");
     let name = name.0;
     match &command {
@@ -65,7 +65,7 @@ fn inner(command: &Command) -> Option<Command> {
     }
 }
 
-/// Keeps the letters at the beginning of a `Debug` form, which are the name of the variant.
+/// Keeps the leading letters of the `Debug` output, which are the variant's name.
 #[derive(Default)]
 struct FirstWord(String);
 

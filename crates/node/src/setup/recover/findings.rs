@@ -31,7 +31,7 @@ pub struct Findings {
     pub events: u64,
     pub unfinished_uploads: u64,
     pub contents: ContentTotals,
-    /// The complete list, by account and path.
+    /// The complete list of missing files, by account and path.
     pub missing: Vec<MissingFile>,
     pub room: Room,
     pub warnings: Vec<String>,
@@ -92,7 +92,7 @@ impl Findings {
     }
 }
 
-/// A reason to prefer the folder of another node.
+/// Returns a reason to prefer another node's folder, if there is one.
 fn doubt_about(survivor: &OldFolder, state: &State) -> Option<&'static str> {
     let dir = &survivor.dir;
     let Ok(Some(identity)) = dir.read_json::<Identity>(&dir.identity_file()) else {

@@ -45,7 +45,7 @@ fn check_apart(old: &Path, new: &Path) -> Result<(), RecoverError> {
     Ok(())
 }
 
-/// Compares inodes, so that a second mount of `outer` counts too.
+/// Compares inodes, so that `outer` is also recognised under a second mount point.
 fn contains(outer: &Path, inner: &Path) -> io::Result<bool> {
     let identity = |path: &Path| fs::metadata(path).map(|metadata| (metadata.dev(), metadata.ino()));
     let outer = identity(outer)?;

@@ -70,15 +70,15 @@ pub enum RecoverError {
     Secret(#[from] StoreError),
     #[error("{0}; {remedy}", remedy = remedy(.0))]
     Replay(ReplayError),
-    #[error("the log holds no cluster up to entry {index}: use the folder of another node, or a backup")]
+    #[error("the log contains no cluster up to entry {index}: use the folder of another node, or a backup")]
     NoCluster { index: u64 },
     #[error("the files in {folder:?} cannot be read: {reason}")]
     Files { folder: PathBuf, reason: String },
     #[error("contents {content} cannot be copied: {reason}")]
     Copy { content: String, reason: String },
     #[error(
-        "the object store at the site {site} cannot be read: {reason}; try again when it is available, or give up the files that only \
-         it has with --without-object-store"
+        "the object store at the site {site} cannot be read: {reason}; try again when it is available, or add --without-object-store \
+         to give up the files that exist only there"
     )]
     ObjectStore { site: String, reason: String },
     #[error("the recovery ended unexpectedly: {reason}")]
@@ -101,7 +101,7 @@ fn remedy(error: &ReplayError) -> String {
 }
 
 /// Applies the survivor's log and discards the result. `begins` is called with the index of each entry before it is applied. Run this in a
-/// separate process, because an entry that exhausts the stack or memory kills the process without an error being returned. Blocks.
+/// separate process, because an entry that exhausts the stack or memory kills the process instead of returning an error. This call blocks.
 pub fn rehearse_replay(survivor: &Path, stop_before: Option<u64>, begins: &mut dyn FnMut(u64)) {
     // The real replay reports any errors. Freeing a large state would only waste time.
     std::mem::forget(replay(&DataDir::new(survivor).raft(), stop_before, begins));
@@ -155,7 +155,7 @@ impl Recovery {
         let folders = std::iter::once(&self.survivor).chain(&self.others);
         let inventory =
             Inventory::take(&replayed, folders, self.options.reads_object_stores.then_some(&stores), meter)?;
-        // Snapshot and log together are an upper bound for the new snapshot.
+        // The combined size of snapshot and log is an upper bound for the new snapshot.
         let data_bytes = inventory.totals(&state).bytes + bytes_below(&raft);
         let room = Room::at(&place.dir, data_bytes);
         let findings =

@@ -21,7 +21,7 @@ use crate::setup::trust::receiver_trust;
 /// The limit on concurrent requests. The site's own connection limit also applies.
 const LOOKUPS_MAX: usize = 16;
 
-/// Used on a thread that may block; the requests run on `runtime`.
+/// Used from a blocking thread; the requests run on `runtime`.
 pub(super) struct ObjectStores {
     state: Arc<State>,
     services: Services,

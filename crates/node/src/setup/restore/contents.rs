@@ -17,7 +17,7 @@ const SMALL_BYTES: u64 = 256 << 10;
 const SMALL_MAX: usize = 64;
 const CHUNK_BYTES: usize = 256 << 10;
 
-/// Used on a thread that may block; the store works on `runtime`.
+/// Used from a blocking thread; the store itself runs on `runtime`.
 pub(in crate::setup) struct ContentWriter {
     store: BlobStore,
     runtime: Handle,

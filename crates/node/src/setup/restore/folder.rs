@@ -1,5 +1,5 @@
-//! The folder that a restore or a recovery fills. While a marker file shows it as unfinished, no node starts from it, and either command
-//! may empty it.
+//! The target folder of a restore or recovery. While it is marked as unfinished, no node can start from it, and either command may empty
+//! it.
 
 use std::fs::{self, File};
 use std::io;
@@ -44,7 +44,7 @@ pub struct Room {
 }
 
 impl Room {
-    /// `root` need not exist yet. Files of an interrupted attempt count as free, since the next one removes them.
+    /// `root` need not exist yet. Space used by an interrupted attempt counts as free, since the next attempt removes those files.
     pub(in crate::setup) fn at(root: &Path, data_bytes: u64) -> Self {
         let disk = std::path::absolute(root).ok().and_then(|root| root.ancestors().find_map(|one| statvfs(one).ok()));
         let left_bytes = if marker(root).exists() { bytes_below(root) } else { 0 };
@@ -62,7 +62,7 @@ impl Room {
     }
 }
 
-/// The total size of all files under a folder that can be listed.
+/// The total size of the files under a folder, skipping subfolders that cannot be listed.
 pub(in crate::setup) fn bytes_below(folder: &Path) -> u64 {
     let items = fs::read_dir(folder).into_iter().flatten().flatten();
     let bytes =
@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_non_empty_folder_is_left_alone_and_an_interrupted_restore_starts_over() {
+    fn a_non_empty_folder_is_refused_unless_it_holds_an_interrupted_restore() {
         let place = tempfile::tempdir().unwrap();
         let root = place.path().join("node");
         let unfinished = Unfinished::begin(&root, Some(1)).unwrap();

@@ -1,4 +1,4 @@
-//! The parts of the former cluster that an operator has to look at after a restore.
+//! The parts of the former cluster that an operator has to check after a restore.
 
 use flotilla_model::State;
 use flotilla_routes::{CounterGap, counter_gaps};
@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::RestoreOptions;
 
-/// A `{counter}` that has skipped the numbers which the former cluster may have used.
+/// A `{counter}` that was advanced past any numbers that the former cluster may have used.
 #[derive(Clone, Debug, Serialize)]
 pub struct ContinuedCounter {
     pub account: String,

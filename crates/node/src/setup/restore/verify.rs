@@ -28,7 +28,7 @@ pub struct Verified {
     pub content_bytes: u64,
     /// Contents that no node could supply when the backup was made.
     pub missing: Vec<String>,
-    /// These are also detected in archives from releases that did not list them.
+    /// Files without contents. They are detected even in archives from releases that did not list them.
     pub files_without_contents: MissingFiles,
     /// Sealed values that the archive's secrets cannot decrypt. The cluster could not decrypt them either.
     pub unopened: Vec<String>,

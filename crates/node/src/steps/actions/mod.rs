@@ -128,7 +128,7 @@ impl<'a> StepRun<'a> {
         }
     }
 
-    /// Records the names before the first delivery, so that a search also finds a file whose outcome is unknown.
+    /// Records the remote names before the first delivery, so that a search also finds a file whose outcome is unknown.
     async fn named_at_site(&self, site: &str, paths: Vec<FilePath>) -> Result<Vec<FilePath>, StepFailure> {
         if self.state().has_transfer_notes() {
             let done = self.noted().done;
@@ -208,7 +208,8 @@ impl<'a> StepRun<'a> {
             change,
             now_ms: now_ms(),
         });
-        // The log would reject an oversized command with the same error as during an election, and the step would be retried.
+        // Check the size here: the log would reject an oversized command with the same error as during an election, and the step would be
+        // retried.
         let bytes = command.encoded_bytes();
         if bytes > Command::BYTES_MAX {
             return Err(StepFailure::permanent(format!(
@@ -229,7 +230,7 @@ impl<'a> StepRun<'a> {
         }
     }
 
-    /// Checks less often the longer the run has waited, because each check costs two log entries.
+    /// The interval between checks grows with the time that the run has waited, because each check costs two log entries.
     fn waiting(&self, message: String) -> StepFailure {
         let age_ms = now_ms().saturating_sub(self.work.event.created_ms);
         StepFailure::Waiting { message, delay_ms: (age_ms / 10).clamp(1000, 60_000) }

@@ -88,7 +88,7 @@ struct NewResult {
     chunks: mpsc::Receiver<Option<Bytes>>,
 }
 
-/// Where the thread writes its results, one after the other.
+/// The sink to which the thread writes its results, one at a time.
 pub(super) struct Results(mpsc::Sender<NewResult>);
 
 struct ChunkWriter<'a>(&'a mpsc::Sender<Option<Bytes>>);
@@ -126,7 +126,7 @@ impl StepRun<'_> {
         ContentReader::new(&self.steps.files, &self.steps.log, file.blob, Some(self.progress.clone()))
     }
 
-    /// Lets `make` read the run's files, and holds the results that it writes.
+    /// Runs `make` on the run's files, and holds the results that it writes.
     pub(super) async fn make<T: Send + 'static>(
         &self,
         make: impl FnOnce(Vec<InputFile>, &Results) -> Made<T> + Send + 'static,
@@ -142,7 +142,7 @@ impl StepRun<'_> {
             failure: Arc::clone(&failure),
         };
         let (inputs, (sender, mut results)) = (self.files.iter().map(input).collect(), mpsc::channel(1));
-        // The thread ends at its next write when this future is dropped.
+        // If this future is dropped, the thread ends at its next write.
         let thread = tokio::task::spawn_blocking(move || make(inputs, &Results(sender)));
         // Held results do not count against a quota yet, and many small archives may unpack to any size.
         let account = self.files.first().map_or(&self.work.event.account, |one| &one.account);
@@ -179,7 +179,7 @@ impl StepRun<'_> {
         Ok(stored.length)
     }
 
-    /// Names from archives and sites follow the same rule as those from partners.
+    /// Applies the spelling rule for partners' file names to names from archives and sites.
     pub(super) fn spelled(&self, account: &flotilla_model::AccountName, path: FilePath) -> FilePath {
         FilePath::parse(&flotilla_file_space::spelled(&self.state(), account, path.as_str())).unwrap_or(path)
     }

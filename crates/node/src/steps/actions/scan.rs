@@ -8,7 +8,7 @@ use flotilla_sites::Source;
 
 use super::{Report, StepFailure, StepRun, listed};
 
-/// The limit for all reasons of a run together, since a log entry holds at most 512 KiB.
+/// The size limit for all reasons of a run combined, since a log entry holds at most 512 KiB.
 const REASONS_BYTES_MAX: usize = 250_000;
 const REASON_BYTES_MAX: usize = 500;
 
@@ -47,7 +47,7 @@ impl StepRun<'_> {
         }
     }
 
-    /// A running scanner may fail on one file, which is no reason to let that file pass.
+    /// Whether the scanner is down. A running scanner may fail on one file, but that file must not be let through.
     async fn is_down(&self, name: &str) -> bool {
         match self.steps.services.scanner(name) {
             Ok(scanner) => scanner.probe().await.is_err(),

@@ -1,4 +1,4 @@
-//! The `send` step. The log marks a delivery as in doubt just before the one action that the partner can see, and as done just after it.
+//! The `send` step. A delivery is logged as in doubt just before the only action that is visible to the partner, and as done just after it.
 //!
 //! An attempt that finds a delivery in doubt checks the site. An operator has to decide only if that check is inconclusive.
 
@@ -101,7 +101,7 @@ impl StepRun<'_> {
                 self.change(RunChange::NotDelivered).await?;
                 self.answer_of(site, Err(error)).await
             }
-            // The partner has a file, and another check cannot show whether it is the right one.
+            // The partner has received a file, and checking again cannot show whether it is correct.
             Err(CommitError::Unknown(
                 error @ (SiteError::Damaged(_) | SiteError::WrongSize { .. } | SiteError::Incomplete(_)),
             )) => Err(unknown(delivery, site, &error)),

@@ -36,7 +36,7 @@ fn with_signers(detail: String, mut signers: Vec<String>) -> String {
     if signers.is_empty() { detail } else { format!("{detail}, signed by {}", signers.join(", ")) }
 }
 
-/// The remark about an input whose parts were not all included in the results.
+/// The remark for an input that had parts left out of the results.
 fn left_out_of(name: &str, parts: &[String]) -> Option<String> {
     (!parts.is_empty()).then(|| format!("{name}: {}", parts.join(", ")))
 }
@@ -227,7 +227,7 @@ impl StepRun<'_> {
                     let reading = flotilla_files::collect(self.steps.read(&file).await?.chunks, SIGNATURE_BYTES_MAX);
                     Some(reading.await.map_err(|error| StepFailure::retryable(format!("{path}: {error}")))?)
                 }
-                // The run includes the signatures themselves.
+                // The run's files include the signature files themselves.
                 None if paths.contains(&one.file.path) && *path != one.file.path => None,
                 None => return Err(StepFailure::retryable(format!("the signature {path} is missing"))),
             });
@@ -272,7 +272,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_archive_keeps_the_folders_below_the_common_prefix() {
+    fn an_archive_keeps_the_folder_structure_below_the_common_prefix() {
         for (paths, expected) in [
             ("out/a/x out/b/x", "a/x b/x"),
             ("out/x", "x"),

@@ -32,7 +32,7 @@ impl ProcessGroup {
         }
     }
 
-    /// Call this immediately after reaping the leader, before its id can be reused. Returns the processes that it left behind, if any.
+    /// Call this immediately after reaping the leader, before its id can be reused. Returns any processes that the leader left behind.
     pub(super) fn leader_has_ended(mut self) -> Option<Survivors> {
         let id = self.leader.take()?;
         test_kill_process_group(id).is_ok().then_some(Survivors(id))

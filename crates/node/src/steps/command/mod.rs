@@ -85,7 +85,7 @@ impl Steps {
         Ok((directory.clone(), directory.join(name)))
     }
 
-    /// The contents of the event's file, from this node or another, or else the event's data.
+    /// The program's input: the contents of the event's file, read from this node or another, or the event's data if it has no file.
     async fn input(&self, event: &EventRecord) -> Result<BoxStream<'static, Result<Bytes, String>>, StepFailure> {
         match &event.subject {
             Subject::File(file) => Ok(self.read(file).await?.chunks.map_err(|error| error.to_string()).boxed()),
@@ -165,7 +165,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_way_of_ending_maps_to_a_step_outcome() {
+    fn every_kind_of_program_exit_maps_to_a_step_outcome() {
         let failed = |message: &str, retryable| StepFailure::Failed { message: message.to_owned(), retryable };
         let unknown = |message: &str| StepFailure::OutcomeUnknown { message: message.to_owned() };
         for (end, idempotent, expected) in [
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn only_start_errors_that_may_be_temporary_are_retried() {
+    fn a_failed_start_is_retried_only_if_the_error_may_be_temporary() {
         for (error, expected) in [
             (Error::from(ErrorKind::NotFound), false),
             (Error::from(ErrorKind::PermissionDenied), false),

@@ -28,7 +28,7 @@ pub(super) struct Invocation<'a> {
     pub(super) program: &'a Path,
     pub(super) arguments: &'a [String],
     pub(super) directory: &'a Path,
-    /// Nothing else is inherited.
+    /// The complete environment. Nothing is inherited from the node.
     pub(super) environment: Vec<(&'static str, String)>,
     pub(super) timeout: Duration,
     /// Set if other nodes may repeat the program when this node is lost.
@@ -114,7 +114,7 @@ fn spawn(invocation: &Invocation<'_>) -> io::Result<Child> {
         .spawn()
 }
 
-/// Feeds the program its input until it exits. An error means that the input ended prematurely.
+/// Feeds input to the program until it exits. An error means that the input ended prematurely.
 async fn feed_and_wait<E: ToString>(
     child: &mut Child,
     stdin: &mut Option<ChildStdin>,

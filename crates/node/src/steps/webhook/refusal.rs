@@ -1,4 +1,4 @@
-//! The details of a receiver's refusal: the reason in the response body, and the time to retry.
+//! The details of a receiver's refusal: the reason in the response body, and when to retry.
 
 use std::time::{Duration, SystemTime};
 

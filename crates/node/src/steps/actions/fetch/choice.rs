@@ -23,7 +23,7 @@ pub(super) struct Choice<'a> {
     pub names: Vec<String>,
     pub temporary: TemporaryNames<'a>,
     pub known: &'a Known,
-    /// The folder that holds the files that were moved at the site.
+    /// The folder at the site to which fetched files are moved.
     pub archive: Option<&'a str>,
 }
 
@@ -32,7 +32,7 @@ fn split(path: &str) -> (&str, &str) {
 }
 
 impl Choice<'_> {
-    /// Returns the folder for moved files as `path` spells it, if `path` is in it. Many servers ignore case.
+    /// If `path` is inside the folder for moved files, returns that folder as `path` spells it. Many servers ignore case.
     fn archive_of<'p>(&self, path: &'p str) -> Option<&'p str> {
         let archive = self.archive?;
         let end = path.match_indices('/').nth(archive.matches('/').count()).map_or(path.len(), |(end, _)| end);

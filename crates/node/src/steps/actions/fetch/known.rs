@@ -37,24 +37,24 @@ impl Known {
         Self { source, rows: state.fetched_from(source).collect() }
     }
 
-    /// The row of a file that is stored and needs no further download.
+    /// The row of a file that is already stored and need not be downloaded again.
     pub(super) fn stored(&self, file: &RemoteFile) -> Option<FetchedFile> {
         let row = self.rows.get(&hash(&file.path)).copied();
         row.filter(|row| row.version == listed_version(file) && row.fate != RemoteFate::Deleted)
     }
 
-    /// A server that caches its listings may still show such a file.
+    /// Whether this file was deleted after it was fetched. A server that caches its listings may still show it.
     pub(super) fn was_deleted(&self, path: &str) -> bool {
         self.rows.get(&hash(path)).is_some_and(|row| row.fate == RemoteFate::Deleted)
     }
 
-    /// Whether a file of this name is stored and has stayed at the site, but has another time or size now.
+    /// Whether a file with this name was stored and left at the site, but now has a different time or size.
     pub(super) fn is_renewed(&self, file: &RemoteFile) -> bool {
         let is_present = self.rows.get(&hash(&file.path)).is_some_and(|row| row.fate == RemoteFate::Present);
         is_present && file.modified_ms.is_some() && self.stored(file).is_none()
     }
 
-    /// The row changes that follow from a listing, split so that each fits into one command.
+    /// The row changes that result from a listing, split so that each batch fits into one command.
     pub(super) fn news(&self, listing: &Listing) -> Vec<RunChange> {
         let (there, now_ms) = (listing.files.iter().map(|file| hash(&file.path)).collect::<BTreeSet<_>>(), now_ms());
         // Files in a folder that cannot be listed still exist, and must not be fetched again later.

@@ -1,6 +1,6 @@
 //! The `fetch` step. The command that stores a file also records its version at the site, so no failure can cause it to be fetched twice.
 //!
-//! A failing file does not block the others. The step lists it in its failure at the end.
+//! A file that fails does not block the others. The step fails at the end and lists such files.
 
 mod choice;
 mod known;
@@ -58,7 +58,7 @@ impl StepRun<'_> {
         let mut tally = Tally::default();
         let ended = fetching.all(&mut tally).await;
         let earlier = fetching.report_failures(&tally, ended).await?;
-        // Earlier attempts count too.
+        // Files fetched by earlier attempts count too.
         if self.noted().done == 0 {
             if step.required {
                 return Err(StepFailure::permanent(format!(
@@ -76,7 +76,7 @@ impl StepRun<'_> {
 }
 
 impl Fetching<'_> {
-    /// An error ends the attempt before all files have been tried.
+    /// Fetches all chosen files. An error ends the attempt before all of them have been tried.
     async fn all(&self, tally: &mut Tally) -> Result<(), StepFailure> {
         let (mut session, listing) = self.list().await?;
         if let Some(path) = self.run.state().downloads.get(&self.run.work.event.id)
@@ -107,7 +107,7 @@ impl Fetching<'_> {
             }
         }
         self.explain_missing(&session, tally).await?;
-        // A retry must fail too as long as the lost file has not come.
+        // Retries must also fail until the lost file has arrived.
         self.note_download(tally.first_lost.as_deref()).await
     }
 
@@ -147,7 +147,7 @@ impl Fetching<'_> {
         }
     }
 
-    /// A file that is listed again although the server does not find it would be skipped in every run.
+    /// If the server keeps listing a file that it cannot find, every run would skip that file.
     async fn explain_missing(&self, session: &Session, tally: &mut Tally) -> Result<(), StepFailure> {
         if tally.not_found.is_empty() {
             return Ok(());

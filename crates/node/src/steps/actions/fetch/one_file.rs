@@ -38,7 +38,7 @@ impl From<StepFailure> for Setback {
 
 /// The effect of a download on the file at the site.
 enum After {
-    /// The size is the same, but the time is new. Some servers stamp each download, so only the contents identify the file.
+    /// The size is unchanged, but the time is new. Some servers update the time at each download, so only the contents identify the file.
     Touched(RemoteFile),
     Gone,
     Other,
@@ -62,7 +62,7 @@ impl After {
 /// A file that the cluster has stored.
 pub(super) struct Taken {
     pub blob: BlobId,
-    /// The file as the site must still show it for a deletion. `None` if only a later run can confirm its contents.
+    /// The state that the file must still have at the site to be deleted. `None` if only a later run can confirm its contents.
     pub removable: Option<RemoteFile>,
 }
 
@@ -190,7 +190,7 @@ impl Fetching<'_> {
         let Some(row) = same_contents.or_else(|| row_with(version)) else { return Ok(None) };
         let removable = match after {
             After::Touched(now) => same_contents.map(|_| now),
-            // The next message of a mailbox may have the same name, size and time.
+            // In a mailbox, the next message may have the same name, size and time.
             After::Gone => self.note_deleted(file, row.blob).await.map(|()| Some(file.clone()))?,
             After::Other => Some(file.clone()),
         };
@@ -212,7 +212,7 @@ impl Fetching<'_> {
             }
             Presence::Unchanged(_) => {
                 self.clear_away(session, &file.path).await?;
-                // If it counted as deleted, the file would be fetched again in every run.
+                // If the file were recorded as deleted, every run would fetch it again.
                 if matches!(session.presence(file).await, Ok(Presence::Unchanged(_))) {
                     return Err(SiteError::Failed("the site has confirmed its removal, but still has it".into()).into());
                 }
@@ -234,7 +234,7 @@ impl Fetching<'_> {
         let Some(folder) = &self.move_to else { return session.remove(path).await };
         let target = format!("{folder}/{}", self.below(path));
         match session.move_file(path, &target).await {
-            // Yesterday's file had the same name. A server without `stat` reports only a general failure.
+            // An earlier file had the same name. A server without `stat` reports only a general failure.
             Err(SiteError::Exists(_) | SiteError::Failed(_)) => {
                 session.move_file(path, &format!("{target}.{}", now_ms())).await
             }

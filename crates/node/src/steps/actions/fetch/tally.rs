@@ -1,4 +1,4 @@
-//! The outcome of one attempt of `fetch` for each file, and its report.
+//! The per-file outcomes of one `fetch` attempt, and the resulting report.
 
 use flotilla_sites::readable;
 
@@ -56,12 +56,12 @@ pub(super) struct Tally {
     /// Listed files that the server did not find. They become notes or failures at the end.
     pub not_found: Vec<String>,
     pub first_lost: Option<String>,
-    /// Oddities of files that were fetched.
+    /// Remarks about files that were fetched despite an anomaly.
     remarks: Reasons,
-    /// Files that need no person: a later run takes them.
+    /// Skipped files that need no operator, because a later run will fetch them.
     notes: Reasons,
     failures: Reasons,
-    /// Files that are neither here nor at the site. No later attempt would notice them.
+    /// Files that are neither stored here nor still at the site. No later attempt would notice that they are missing.
     lost: Reasons,
     may_pass: bool,
 }
@@ -128,14 +128,14 @@ impl Tally {
     pub(super) fn log(&self, site: &str, with_failures: bool) {
         for (remark, paths) in self.remarks.0.iter().filter(|_| self.remarks.is_cut(REMARKS_BYTES_MAX)) {
             for paths in paths.chunks(20) {
-                tracing::warn!(site, files = paths.join(", "), remark, "fetch took unusual files");
+                tracing::warn!(site, files = paths.join(", "), remark, "fetched files with anomalies");
             }
         }
         let lists =
             [(&self.lost, true), (&self.failures, with_failures), (&self.notes, self.notes.is_cut(NOTES_BYTES_MAX))];
         for (reason, paths) in lists.iter().filter(|(_, is_logged)| *is_logged).flat_map(|(list, _)| &list.0) {
             for paths in paths.chunks(20) {
-                tracing::warn!(site, files = paths.join(", "), reason, "fetch left files out");
+                tracing::warn!(site, files = paths.join(", "), reason, "the fetch step skipped files");
             }
         }
     }
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_report_lists_lost_files_first_and_counts_those_that_do_not_fit() {
+    fn a_report_lists_lost_files_first_and_counts_the_files_it_omits() {
         let mut tally = Tally::default();
         (0..1000).for_each(|number| tally.fail(&format!("f{number}"), "denied", true));
         assert!(tally.may_pass());

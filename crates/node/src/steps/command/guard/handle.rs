@@ -12,7 +12,7 @@ use super::{GUARD_ARGUMENT, Order, monotonic_ms};
 
 /// The running executable, even if its file has been replaced since.
 const OWN_PROGRAM: &str = "/proc/self/exe";
-/// How often a program's deadline is extended at the guard.
+/// How often the node sends the guard a new deadline for a program.
 const TELL_EVERY: Duration = Duration::from_millis(250);
 /// The node gets this long to stop its programs itself, so that it can record the reason.
 const GRACE_MS: u64 = 100;
