@@ -1,4 +1,4 @@
-//! The types of private key that this crate can generate.
+//! The private key types that this crate can generate.
 //!
 //! `ring` generates and uses the elliptic-curve keys. It can sign with RSA keys but not generate them, so the `rsa` crate is used for that
 //! purpose only.
@@ -74,8 +74,8 @@ impl KeyAlgorithm {
         Ok(PrivateKey::from_pkcs8(pair.serialize_der()))
     }
 
-    /// The key type for renewing a certificate: that of its key, or the next stronger supported one. `None` if the algorithm is not
-    /// supported.
+    /// The key type for renewing a certificate: the type of its current key, or the next stronger supported type. `None` if the algorithm
+    /// is not supported.
     pub fn of_certificate(der: &[u8]) -> Result<Option<Self>, CertificateError> {
         let (_, certificate) = x509_parser::parse_x509_certificate(der).map_err(|_| CertificateError::Unreadable)?;
         Ok(match size(&certificate) {

@@ -27,7 +27,7 @@ impl fmt::Debug for AnyCertificate {
 }
 
 impl ClientCertVerifier for AnyCertificate {
-    /// A browser prompts its user to choose a certificate, so request one only when it can be used.
+    /// A request makes a browser prompt its user for a certificate, so send one only when a certificate can be used.
     fn offer_client_auth(&self) -> bool {
         (self.0)()
     }

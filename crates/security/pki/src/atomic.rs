@@ -46,7 +46,7 @@ fn write_synced(folder: &Path, path: &Path, bytes: &[u8], visibility: Visibility
     file.sync_all()
 }
 
-/// Gives a file that root created in a service user's folder to that user: the node runs as that user and must be able to read it.
+/// If root created a file in a service user's folder, makes that user its owner. The node runs as that user and must be able to read it.
 pub fn give_to_owner(made: &File, folder: &Path) -> io::Result<()> {
     match heir(&made.metadata()?, folder)? {
         Some((user, group)) => fchown(made, Some(user), Some(group)),
@@ -54,7 +54,7 @@ pub fn give_to_owner(made: &File, folder: &Path) -> io::Result<()> {
     }
 }
 
-/// The user and group that should own a new entry of `folder`, if they differ from its creator: only when root created it.
+/// The user and group that should own a new entry of `folder`. Returns `None` unless root created the entry in another user's folder.
 fn heir(made: &fs::Metadata, folder: &Path) -> io::Result<Option<(u32, u32)>> {
     let owner = fs::metadata(folder)?;
     Ok((made.uid() == 0 && owner.uid() != 0).then(|| (owner.uid(), owner.gid())))

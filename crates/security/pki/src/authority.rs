@@ -58,7 +58,7 @@ pub enum AuthorityError {
     #[error("certificate cannot be signed: {0}")]
     Sign(#[source] rcgen::Error),
     /// A name is not valid in a certificate.
-    #[error("{name:?} is neither a DNS name nor an IP address; give host names in ASCII")]
+    #[error("{name:?} is neither a DNS name nor an IP address; host names must be in ASCII")]
     Name { name: String },
     /// The lifetime is zero or extends beyond the year 9999.
     #[error("a lifetime of {lifetime_s} s is not possible")]
@@ -136,7 +136,7 @@ impl Authority {
         check_lifetime(parameters.lifetime)?;
         set_validity_and_serial(&mut certificate, lifetime)?;
         let signed = certificate.signed_by(public_key, &issuer).map_err(AuthorityError::Sign)?;
-        // The CA itself ends the chain, so that a joining node can compare it with the fingerprint it was given.
+        // The chain ends with the CA itself, so that a joining node can compare it with the fingerprint it was given.
         Ok(vec![signed.der().clone(), self.certificate.clone()])
     }
 

@@ -19,7 +19,7 @@ use crate::usable::UnusableCertificate;
 /// An upper bound on the size of a file with one key and its chain.
 pub const BUNDLE_MAX_BYTES: usize = pkcs12::FILE_MAX_BYTES;
 
-/// The keys and certificates read from a file, before they are ordered into a chain.
+/// The keys and certificates read from a file, before they are assembled into a chain.
 pub(crate) struct Found {
     pub(crate) keys: Vec<(Option<String>, PrivateKey)>,
     pub(crate) certificates: Vec<CertificateDer<'static>>,
@@ -28,7 +28,7 @@ pub(crate) struct Found {
 /// One key and its chain, starting with the leaf certificate.
 #[derive(Clone, Debug)]
 pub struct Bundle {
-    /// The alias that the file gave the certificate.
+    /// The certificate's alias in the file.
     pub name: Option<String>,
     /// The chain; never empty.
     pub chain: Vec<CertificateDer<'static>>,
@@ -90,7 +90,7 @@ impl Bundle {
         }
         match Content::of(file)? {
             Content::Pem(blocks) => read_pem(blocks, password)?.into_bundle(),
-            // The file contains only certificates, as CAs send them.
+            // The file contains only certificates, like a typical reply from a CA.
             Content::Binary(bytes) if in_binary(&bytes).is_ok() => Err(BundleError::MissingKey),
             Content::Binary(bytes) => pkcs12::read(&bytes, password.ok_or(Pkcs12Error::PasswordNeeded)?)?.into_bundle(),
             Content::Unknown => Err(ForeignForm::of_binary(file).map_or(BundleError::Unrecognised, Into::into)),
@@ -184,7 +184,7 @@ impl Found {
     }
 }
 
-/// Builds the chain by following the issuers from the leaf certificate for as long as they are available.
+/// Builds the chain by following the issuers from the leaf certificate until no further issuer is found.
 pub(crate) fn chain_of(
     own: CertificateDer<'static>,
     all: &[CertificateDer<'static>],

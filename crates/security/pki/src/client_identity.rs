@@ -1,4 +1,4 @@
-//! A client certificate with its key, with which the nodes log in to an external server.
+//! A client certificate and key that the nodes use to log in to an external server.
 
 use std::sync::Arc;
 

@@ -53,7 +53,7 @@ pub enum CredentialsError {
     #[error("certificate {alias}: no CA is trusted; import the CA certificates of the nodes")]
     NoTrust { alias: Alias },
     /// The certificate is expired, revoked, issued by an untrusted CA, or not valid for both clients and servers.
-    #[error("certificate {alias} would be refused by our own trust settings: {source}")]
+    #[error("certificate {alias} would be refused by this node's own trust settings: {source}")]
     Untrusted {
         alias: Alias,
         /// The error with which peers would refuse the certificate.
@@ -64,7 +64,7 @@ pub enum CredentialsError {
     Unusable { alias: Alias, source: UnusableCertificate },
     /// HTTPS clients could not build a path from the certificate to a CA.
     #[error(
-        "certificate {alias}: the CA certificates that come with it have not issued it, or have expired; import it with its chain"
+        "certificate {alias}: the accompanying CA certificates did not issue it, or have expired; import it with its chain"
     )]
     Chain { alias: Alias },
 }

@@ -1,4 +1,4 @@
-//! Entry point for the fuzz targets in `tests/fuzz`: the private parser of BER.
+//! The entry point to the private BER parser, for the fuzz targets in `tests/fuzz`.
 
 /// Returns the DER form of one BER element. For tests.
 pub fn ber_to_der(bytes: &[u8]) -> Option<Vec<u8>> {

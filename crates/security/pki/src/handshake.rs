@@ -1,4 +1,5 @@
-//! The signatures of TLS handshakes. Verifiers differ in the certificates that they trust; all of them check signatures with these methods.
+//! Verification of TLS handshake signatures. The verifiers trust different certificates, but all of them check signatures with these
+//! methods.
 
 /// The last three methods of `ServerCertVerifier` and `ClientCertVerifier`.
 macro_rules! handshake_signatures {

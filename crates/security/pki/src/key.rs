@@ -22,7 +22,7 @@ pub enum Purpose {
     CachedAuthentication,
     /// Private keys at rest.
     KeyFiles,
-    /// The fingerprint with which operators compare secrets.
+    /// The fingerprint that operators use to compare secrets.
     Fingerprint,
     /// Join permits for hosts whose secret was imported manually.
     JoinByHand,

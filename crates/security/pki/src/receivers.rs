@@ -24,7 +24,7 @@ use crate::tls::{HTTPS_VERSIONS, crypto_provider};
 /// How long the system's CAs are cached. Reading them takes a few milliseconds.
 const SYSTEM_ROOTS_KEPT: Duration = Duration::from_secs(60);
 
-/// The certificates that are trusted for one receiver: CA certificates, or its own.
+/// The certificates that are trusted for one receiver: CA certificates, or the receiver's own certificate.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReceiverAuthorities(Vec<CertificateDer<'static>>);
 

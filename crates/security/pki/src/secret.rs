@@ -60,7 +60,7 @@ impl ClusterSecret {
         derive(&self.bytes, purpose)
     }
 
-    /// 16 hexadecimal digits with which operators can compare secrets without revealing them.
+    /// A fingerprint of 16 hexadecimal digits, which lets operators compare secrets without revealing them.
     pub fn fingerprint(&self) -> String {
         let key = self.derive(Purpose::Fingerprint);
         let digest = ring::digest::digest(&ring::digest::SHA256, key.bytes());
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn two_generated_secrets_differ_and_debug_shows_neither() {
+    fn generated_secrets_are_unique_and_hidden_from_debug_output() {
         let first = ClusterSecret::generate().unwrap();
         let second = ClusterSecret::generate().unwrap();
         assert_ne!(first, second);
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn the_length_has_a_minimum_and_a_maximum() {
+    fn the_secret_length_is_limited_in_both_directions() {
         for (length, accepted) in [(0, false), (31, false), (32, true), (4096, true), (4097, false)] {
             let made = ClusterSecret::from_bytes(Zeroizing::new(vec![7; length]));
             assert_eq!(made.is_ok(), accepted, "{length}");

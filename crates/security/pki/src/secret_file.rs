@@ -57,7 +57,7 @@ pub enum SecretFileError {
 
 fn mend_of(error: &io::Error) -> &'static str {
     match error.kind() {
-        io::ErrorKind::PermissionDenied => "give it to the user that the node runs as, with `chown`",
+        io::ErrorKind::PermissionDenied => "use `chown` to make the node's user its owner",
         _ => "copy the file from a member, or let the node join again",
     }
 }

@@ -1,4 +1,4 @@
-//! Signs short statements of a node with its internal CA.
+//! Signs a node's short statements with its internal CA.
 //!
 //! Certificates begin with a DER tag and statements begin with a fixed text, so a signature on one cannot pass as a signature on the other.
 

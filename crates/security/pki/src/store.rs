@@ -80,7 +80,7 @@ pub enum StoreError {
     },
     /// An internal CA already exists.
     #[error(
-        "this node has an internal CA (SHA-256 {fingerprint}); `flotilla ca renew` replaces it and keeps it trusted"
+        "this node already has an internal CA (SHA-256 {fingerprint}); `flotilla ca renew` replaces it and keeps it trusted"
     )]
     AuthorityPresent { fingerprint: Fingerprint },
     /// There is no internal CA.
@@ -96,7 +96,9 @@ pub enum StoreError {
     #[error("the data to import is not usable: {0}")]
     Import(#[source] CertificateError),
     /// The alias is already in use.
-    #[error("there is a certificate with the alias {alias}; choose another alias, delete it, or import with --replace")]
+    #[error(
+        "a certificate with the alias {alias} already exists; choose another alias, delete it, or import with --replace"
+    )]
     AliasTaken { alias: Alias },
     /// The alias has no certificate.
     #[error("there is no local certificate with the alias {alias}; `flotilla cert list` shows the available ones")]

@@ -56,7 +56,7 @@ pub enum UnusableCertificate {
     KeyMismatch { subject: String },
     /// The key type is not supported for TLS.
     #[error(
-        "the private key is of a kind that is not supported; use RSA with 2048 to 4096 bits, ECDSA over P-256 or P-384, or Ed25519"
+        "the private key type is not supported; use RSA with 2048 to 4096 bits, ECDSA over P-256 or P-384, or Ed25519"
     )]
     KeyUnsupported,
 }

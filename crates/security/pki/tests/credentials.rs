@@ -42,7 +42,7 @@ fn every_key_type_yields_working_credentials() {
 }
 
 #[test]
-fn a_key_of_another_certificate_is_refused() {
+fn a_key_that_belongs_to_another_certificate_is_refused() {
     let authority = authority("a");
     let mut local = local(&authority, 1);
     local.key = common::local(&authority, 1).key;
@@ -50,7 +50,7 @@ fn a_key_of_another_certificate_is_refused() {
 }
 
 #[test]
-fn a_certificate_of_an_untrusted_authority_is_refused() {
+fn a_certificate_from_an_untrusted_authority_is_refused() {
     let (ours, foreign) = (authority("ours"), authority("foreign"));
     let refused = Credentials::new(parts(local(&foreign, 1), &[&ours])).unwrap_err();
     assert!(matches!(refused, CredentialsError::Untrusted { .. }), "{refused}");
@@ -157,7 +157,7 @@ fn a_trust_store_accepts_only_authorities_and_ignores_duplicates() {
 
 proptest::proptest! {
     #[test]
-    fn damaged_certificates_cause_errors_and_never_panics(position in 0usize..2000, value: u8, cut in 0usize..2000) {
+    fn damaged_certificates_return_errors_instead_of_panicking(position in 0usize..2000, value: u8, cut in 0usize..2000) {
         static DER: std::sync::LazyLock<Vec<u8>> =
             std::sync::LazyLock::new(|| local(&authority("a"), 1).chain[0].to_vec());
         let mut damaged = DER.clone();

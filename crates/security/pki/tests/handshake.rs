@@ -21,7 +21,7 @@ fn server_refuses(result: Result<Ends, Refusals>) -> Error {
 }
 
 #[test]
-fn nodes_with_exchanged_authorities_speak_tls_1_3_and_learn_each_others_id() {
+fn nodes_that_trust_each_other_use_tls_1_3_and_identify_each_other() {
     let (first_ca, second_ca) = (authority("first"), authority("second"));
     let first = handle(local(&first_ca, 1), &[&first_ca, &second_ca]);
     let second = handle(local(&second_ca, 2), &[&first_ca, &second_ca]);

@@ -56,7 +56,7 @@ fn a_step_can_trust_its_own_ca_or_the_receivers_certificate() {
 }
 
 #[test]
-fn only_certificates_are_read() {
+fn pem_blocks_other_than_certificates_are_ignored() {
     let pem = ReceiverAuthorities::parse(authority("company").certificate()).unwrap().to_pem();
     let key = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
     for text in [format!("{key}{pem}"), format!("\u{feff}{pem}"), pem.replace('\n', "\r\n")] {

@@ -64,7 +64,7 @@ fn keys_are_private_and_sealed_with_the_secret() {
 }
 
 #[test]
-fn without_a_secret_keys_are_plain_pem_that_other_tools_read() {
+fn keys_are_stored_as_plain_pem_if_there_is_no_secret() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let ca = authority("ca");
@@ -74,7 +74,7 @@ fn without_a_secret_keys_are_plain_pem_that_other_tools_read() {
 }
 
 #[test]
-fn errors_name_damaged_and_missing_files() {
+fn errors_name_the_damaged_or_missing_file() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     store.save_authority(&authority("ca")).unwrap();
@@ -140,7 +140,7 @@ fn renewing_an_authority_keeps_the_old_one_trusted_and_deletes_its_key() {
 }
 
 #[test]
-fn authority_imports_are_atomic_and_a_removal_keeps_the_rest_of_a_file() {
+fn authorities_are_imported_atomically_and_removed_individually() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     let (first, second) = (authority("first"), authority("second"));

@@ -12,7 +12,7 @@ pub struct AuthorizedKey {
     /// The line number, starting at 1.
     pub line: usize,
     pub key: PublicKeyText,
-    /// The networks from `from="…"`. Empty allows all.
+    /// The networks from `from="…"`. An empty list allows all addresses.
     pub networks: Vec<String>,
     /// From `expiry-time="…"`.
     pub expires_ms: Option<u64>,
@@ -29,7 +29,7 @@ pub enum LineError {
     Expiry { line: usize, time: String },
     #[error("line {line}: a certificate authority belongs in the parameter Sftp.certificateAuthorities")]
     Authority { line: usize },
-    #[error("line {line}: an option lacks its closing quote")]
+    #[error("line {line}: an option is missing its closing quote")]
     Quotes { line: usize },
     #[error(
         "line {line}: the option {option:?} is unknown or cannot be enforced: remove it, and limit the account instead"
@@ -190,7 +190,7 @@ mod tests {
     const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
 
     #[test]
-    fn keys_keep_their_limits() {
+    fn imported_keys_keep_their_restrictions() {
         let text = format!(
             "# partners\n\n{KEY} ann\n\
              from=\"192.0.2.7,10.1.*.*,2001:db8::/32\",no-pty,command=\"internal-sftp -d \\\"/in, out\\\"\" {KEY} bob\n\
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_limit_that_cannot_be_enforced_is_an_error() {
+    fn a_restriction_that_cannot_be_enforced_is_an_error() {
         for (options, expected) in [
             ("from=\"*.example.com\"", "is neither an address nor a network"),
             ("from=\"!10.0.0.1\"", "is neither an address nor a network"),

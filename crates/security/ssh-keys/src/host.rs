@@ -1,4 +1,4 @@
-//! The keys by which SSH clients recognise the cluster. Their private parts are in the log, sealed under the cluster secret.
+//! The host keys that identify the cluster to SSH clients. The private keys are stored in the log, sealed with the cluster secret.
 
 use flotilla_model::{AccountName, Sealed, SshHostKey};
 use flotilla_pki::{KeyError, Purpose, SecretSet};
@@ -12,9 +12,11 @@ use crate::public::{PublicKeyError, checked};
 /// An error in creating or importing a host key.
 #[derive(Debug, thiserror::Error)]
 pub enum HostKeyError {
-    #[error("the key cannot be read: give the host's private key, such as ssh_host_ed25519_key, without a passphrase")]
+    #[error(
+        "the key cannot be read: provide the host's private key, such as ssh_host_ed25519_key, without a passphrase"
+    )]
     Unreadable,
-    #[error("this is the public key: give the file without .pub")]
+    #[error("this is the public key: use the file without .pub")]
     Public,
     #[error(transparent)]
     Refused(#[from] PublicKeyError),
@@ -44,7 +46,7 @@ pub fn begin_host_keys(secrets: &SecretSet, now_ms: u64) -> Result<Vec<SshHostKe
     algorithms.into_iter().map(make).collect()
 }
 
-/// Imports the key of another server, which its partners already trust.
+/// Imports another server's host key, which partners already trust.
 pub fn import_host_key(
     text: &str,
     secrets: &SecretSet,

@@ -5,7 +5,7 @@ use flotilla_model::SshKey;
 use crate::authorized_keys::{AuthorizedKey, LineError, network, parse_authorized_keys};
 use crate::public::{PublicKeyError, parse_public_key};
 
-/// The text of the keys, and the limits that apply to every line that does not have its own.
+/// The keys as text, and the default restrictions for lines that specify none.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NewKeys<'a> {
     /// One key, or a whole `authorized_keys` file.
@@ -17,7 +17,7 @@ pub struct NewKeys<'a> {
     pub now_ms: u64,
 }
 
-/// The reason why none of the keys is added.
+/// Why the keys were rejected. None of them is added.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NewKeysError {
     #[error(transparent)]
@@ -34,7 +34,7 @@ impl NewKeys<'_> {
     /// Returns all the keys, or the reasons why some cannot be imported with their intended meaning.
     pub fn read(self) -> Result<Vec<SshKey>, NewKeysError> {
         let mut networks = Vec::new();
-        // A list of only blank entries must be an error, or it would remove the limit that it was meant to set.
+        // A list with only blank entries must be an error. Otherwise it would remove the restriction that it was meant to set.
         let has_one = self.networks.iter().any(|text| !text.trim().is_empty());
         for text in self.networks.iter().map(|text| text.trim()).filter(|text| !text.is_empty() || !has_one) {
             networks.push(network(text).ok_or_else(|| NewKeysError::Network(text.to_owned()))?);

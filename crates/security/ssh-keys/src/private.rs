@@ -16,20 +16,20 @@ const BCRYPT_ROUNDS_MAX: u32 = 1000;
 const ARGON2_KIB_MAX: u64 = 128 << 10;
 const ARGON2_WORK_KIB_MAX: u64 = 4 << 20;
 
-/// The reason why a text cannot be read as a private key.
+/// Why a text cannot be read as a private key.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoginKeyError {
-    #[error("this is a public key; give the private one")]
+    #[error("this is a public key; provide the private key")]
     Public,
     #[error("this is not an RSA, ECDSA or Ed25519 private key in OpenSSH, PEM or PuTTY format")]
     Unreadable,
-    #[error("the key is encrypted; give its passphrase too")]
+    #[error("the key is encrypted; provide its passphrase too")]
     PassphraseNeeded,
     #[error("the passphrase does not decrypt the key")]
     WrongPassphrase,
-    #[error("decrypting the key would take too much work; give a copy of the key without a passphrase")]
+    #[error("decrypting the key would take too much work; provide a copy of the key without a passphrase")]
     TooCostly,
-    #[error("the key's cipher is not supported; give a copy of the key without a passphrase")]
+    #[error("the key's cipher is not supported; provide a copy of the key without a passphrase")]
     UnknownCipher,
 }
 
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn damaged_and_costly_keys_are_refused() {
+    fn keys_that_are_damaged_or_too_costly_to_decrypt_are_refused() {
         let key = crate::begin_client_key("").unwrap().private;
         for text in ["", "password", &key[..key.len() / 2]] {
             assert_eq!(unlock_private_key(text, None), Err(LoginKeyError::Unreadable), "{text}");

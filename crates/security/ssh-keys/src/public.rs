@@ -7,7 +7,7 @@ const RSA_BITS_MIN: usize = 2048;
 const RFC_4716_BEGIN: &str = "---- BEGIN SSH2 PUBLIC KEY ----";
 const RFC_4716_END: &str = "---- END SSH2 PUBLIC KEY ----";
 
-/// The reason why a text is not a usable public key.
+/// Why a text is not a usable public key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PublicKeyError {
     #[error("the text is empty: paste the line from the file that ends with .pub")]
@@ -16,7 +16,7 @@ pub enum PublicKeyError {
     Private,
     #[error("this is a certificate: add its CA to Sftp.certificateAuthorities instead")]
     Certificate,
-    #[error("there is more text after the first line: give only one key")]
+    #[error("there is more text after the first line: provide only one key")]
     Several,
     #[error("this is not an SSH public key, which begins with its algorithm, such as ssh-ed25519")]
     Malformed,
@@ -119,7 +119,7 @@ mod tests {
     const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
 
     #[test]
-    fn a_key_is_parsed_the_same_however_it_was_pasted() {
+    fn a_key_is_parsed_regardless_of_how_it_was_pasted() {
         let plain = parse_public_key(KEY).unwrap();
         assert!(plain.fingerprint.starts_with("SHA256:"), "{}", plain.fingerprint);
         assert_eq!((plain.public.as_str(), plain.comment.as_str()), (KEY, ""));
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn other_texts_are_refused_with_a_reason() {
+    fn invalid_keys_are_refused_with_a_reason() {
         for (text, expected) in [
             ("", PublicKeyError::Empty),
             ("-----BEGIN OPENSSH PRIVATE KEY-----\nb3Bl\n-----END OPENSSH PRIVATE KEY-----", PublicKeyError::Private),

@@ -8,7 +8,7 @@
 
 use std::borrow::Cow;
 
-/// Deeper than any real file. The limit bounds recursion and copying.
+/// The nesting limit, which bounds recursion and copying. No real file is nested this deeply.
 const DEPTH_MAX: usize = 32;
 
 const CONSTRUCTED: u8 = 0x20;

@@ -24,7 +24,7 @@ impl Content {
         if let Some(text) = text.as_deref().filter(|text| text.contains(BEGIN)) {
             let blocks = pem::parse_many(plain_lines(text).as_bytes()).map_err(|_| CertificateError::Damaged)?;
             return Ok(match blocks.as_slice() {
-                // PKCS#12 has no text form of its own, but some programs send it like this.
+                // PKCS#12 has no standard text form, but some programs wrap it in PEM.
                 [container] if container.tag() == "PKCS12" => {
                     Self::Binary(Zeroizing::new(container.contents().to_vec()))
                 }
@@ -76,8 +76,8 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> String {
     text
 }
 
-/// Removes byte-order marks, of which concatenated files have several, and empty lines, which the parser treats as the end of a block's
-/// headers. Keys in OpenSSL's legacy encrypted format have such headers, so they keep their empty line.
+/// Removes byte-order marks and empty lines. Concatenated files may have several marks, and the parser treats an empty line as the end of a
+/// block's headers. Keys in OpenSSL's legacy encrypted format have such headers, so they keep their empty line.
 fn plain_lines(text: &str) -> Zeroizing<String> {
     let has_headers = text.contains("Proc-Type:");
     let mut plain = Zeroizing::new(String::with_capacity(text.len() + 1));

@@ -12,10 +12,10 @@ use zeroize::Zeroizing;
 use super::{Pkcs12Error, container};
 use crate::forms::ber::to_der;
 
-/// The limit on iterations in the whole file, which takes a few seconds. OpenSSL writes 2048 to 600,000 for each of three items, and
+/// The limit on iterations for the whole file. This many take a few seconds. OpenSSL writes 2048 to 600,000 for each of three items, and
 /// keytool 10,000.
 pub(super) const ITERATIONS_MAX: u64 = 4_000_000;
-/// Deeper than any real file. The limit bounds recursion.
+/// The nesting limit, which bounds recursion. No real file is nested this deeply.
 const DEPTH_MAX: usize = 32;
 
 const PBKDF2: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.5.12");
@@ -253,7 +253,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn junk_is_an_error_and_never_a_panic(bytes: Vec<u8>) {
+        fn junk_input_returns_an_error_instead_of_panicking(bytes: Vec<u8>) {
             let _ = super::super::read(&bytes, "password");
         }
     }

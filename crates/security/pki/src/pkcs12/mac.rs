@@ -30,7 +30,7 @@ pub(super) fn verify(mac: &MacData, password: &str, contents: &[u8]) -> Result<(
     };
     let length = algorithm.digest_algorithm().output_len();
     let key = derive(password, mac.mac_salt.as_bytes(), Pkcs12KeyType::Mac, mac.iterations, length);
-    // Some characters cannot be part of any password of such a file.
+    // Key derivation fails for characters that a PKCS#12 password cannot contain.
     let key = key.map(Zeroizing::new).map_err(|_| Pkcs12Error::WrongPassword)?;
     let key = hmac::Key::new(algorithm, &key);
     hmac::verify(&key, contents, mac.mac.digest.as_bytes()).map_err(|_| Pkcs12Error::WrongPassword)

@@ -145,7 +145,7 @@ impl Store {
         Ok(added)
     }
 
-    /// Stops trusting a CA, regardless of its file names. For the node's own CA, the key is removed too.
+    /// Stops trusting a CA, whichever files contain it. For the node's own CA, the key is removed too.
     pub fn remove_authority(&self, fingerprint: Fingerprint) -> Result<(), StoreError> {
         let _turn = self.turn();
         let is_it = |chain: &[CertificateDer<'static>]| chain.iter().any(|one| Fingerprint::of(one) == fingerprint);
@@ -177,7 +177,7 @@ impl Store {
             self.write_public(&format!("trust/{}.pem", info.fingerprint), &to_pem(certificate))?;
         }
         for stem in self.stems("trust")? {
-            // Keep files that an operator has added, whose names are not fingerprints.
+            // Keep files whose names are not fingerprints, because an operator added them.
             let Ok(fingerprint) = stem.parse::<Fingerprint>() else { continue };
             if !trust.contains(fingerprint) {
                 remove_if_present(&self.folder.join(format!("trust/{stem}.pem")))?;

@@ -49,7 +49,8 @@ impl Store {
         Ok(Some((chain, key.ok_or_else(missing)?)))
     }
 
-    /// Removes both files, the key first. After a crash, a leftover certificate shows what is missing, whereas a leftover key would not.
+    /// Removes both files, starting with the key. After a crash, a leftover certificate shows what is missing, whereas a leftover key would
+    /// not.
     pub(super) fn remove_pair(&self, stem: &str) -> Result<(), StoreError> {
         let _turn = self.turn();
         for ending in ["key.next", "key", "pem"] {

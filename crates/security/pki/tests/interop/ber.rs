@@ -29,7 +29,7 @@ fn check(bench: &Bench, local: &flotilla_pki::LocalCertificate) {
 }
 
 #[test]
-fn we_read_what_nss_exports() {
+fn files_exported_by_nss_can_be_read() {
     for algorithm in [KeyAlgorithm::EcdsaP256, KeyAlgorithm::Rsa2048] {
         let (_, local) = certificate(algorithm);
         let bench = Bench::new();
@@ -47,7 +47,7 @@ fn we_read_what_nss_exports() {
 }
 
 #[test]
-fn we_read_what_bouncy_castle_exports() {
+fn files_exported_by_bouncy_castle_can_be_read() {
     for algorithm in [KeyAlgorithm::EcdsaP256, KeyAlgorithm::Rsa2048] {
         let (_, local) = certificate(algorithm);
         let bench = Bench::new();

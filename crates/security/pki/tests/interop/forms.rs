@@ -1,4 +1,4 @@
-//! Certificates and keys in all the formats that operators have.
+//! Certificates and keys in all the formats that operators may supply.
 
 use flotilla_pki::{Bundle, BundleError, CERTIFICATES_MAX_BYTES, CertificateError, KeyAlgorithm, read_certificates};
 

@@ -5,7 +5,7 @@ use flotilla_pki::{Bundle, KeyAlgorithm, Pkcs12Profile};
 use crate::programs::{Bench, PASSWORD, certificate, now_ms};
 
 #[test]
-fn keytool_reads_what_we_export() {
+fn keytool_can_read_exported_files() {
     for algorithm in [KeyAlgorithm::EcdsaP256, KeyAlgorithm::Ed25519, KeyAlgorithm::Rsa2048] {
         let (_, local) = certificate(algorithm);
         for profile in [Pkcs12Profile::Modern, Pkcs12Profile::Legacy] {
@@ -23,7 +23,7 @@ fn keytool_reads_what_we_export() {
 }
 
 #[test]
-fn we_read_what_keytool_exports() {
+fn files_exported_by_keytool_can_be_read() {
     for kind in ["-keyalg EC -groupname secp256r1", "-keyalg RSA -keysize 2048", "-keyalg Ed25519"] {
         for legacy in ["", "-J-Dkeystore.pkcs12.legacy "] {
             let bench = Bench::new();

@@ -1,4 +1,4 @@
-//! OpenSSL 3.
+//! Interoperability with OpenSSL 3.
 
 use base64::Engine;
 use flotilla_pki::{
@@ -21,7 +21,7 @@ fn same(read: &LocalCertificate, written: &LocalCertificate) {
 }
 
 #[test]
-fn openssl_reads_what_we_export() {
+fn openssl_can_read_exported_files() {
     for algorithm in KINDS {
         let (authority, local) = certificate(algorithm);
         for (profile, flags) in [(Pkcs12Profile::Modern, ""), (Pkcs12Profile::Legacy, " -legacy")] {
@@ -72,7 +72,7 @@ fn containers_modified_by_text_tools_can_be_read() {
 }
 
 #[test]
-fn we_read_what_openssl_exports() {
+fn files_exported_by_openssl_can_be_read() {
     for algorithm in KINDS {
         let (_, local) = certificate(algorithm);
         let bench = Bench::new();

@@ -20,7 +20,7 @@ fn sign(bench: &Bench, request: &str, days: &str, extensions: &str) {
 }
 
 #[test]
-fn a_company_ca_signs_a_request_and_the_reply_becomes_the_certificate() {
+fn a_request_signed_by_a_company_ca_becomes_the_local_certificate() {
     for algorithm in [KeyAlgorithm::EcdsaP384, KeyAlgorithm::Rsa2048, KeyAlgorithm::Ed25519] {
         let bench = Bench::new();
         let store = Store::open(bench.path("pki")).unwrap();
