@@ -175,7 +175,7 @@ impl<A: Supervised> Supervision<A> {
                     if is_late != is_unresponsive {
                         is_unresponsive = is_late;
                         self.life.change(|life| life.unresponsive = is_late);
-                        tracing::warn!(actor = self.life.get().name, is_unresponsive, "the responsiveness of an actor changed");
+                        tracing::warn!(actor = self.life.get().name, is_unresponsive, "an actor's responsiveness changed");
                     }
                 }
             }

@@ -40,7 +40,7 @@ struct Node {
 struct World {
     random: StdRng,
     now_ms: u64,
-    /// Whether messages get from one node to another.
+    /// Whether each node's messages reach each other node.
     is_up: [[bool; 3]; 3],
     nodes: [Node; 3],
     /// The links of nodes 1 and 2: the last contact with each peer, and whether the link is connected.

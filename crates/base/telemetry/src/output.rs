@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn any_other_line_is_written_immediately_after_the_buffered_lines() {
+    fn a_line_that_is_not_from_a_route_flushes_the_buffer() {
         let calls = log(|_| {
             tracing::info!(target: "node", "one");
             tracing::info!(target: ROUTE_TARGET, "two");

@@ -88,7 +88,7 @@ impl Telemetry {
         if let Some(export) = self.export
             && let Err(error) = export.await
         {
-            tracing::warn!(%error, "the export of traces did not stop cleanly");
+            tracing::warn!(%error, "trace export did not stop cleanly");
         }
     }
 }

@@ -75,7 +75,7 @@ pub(crate) struct Node {
 
 /// The node is no longer a member.
 #[derive(Debug, thiserror::Error)]
-#[error("node {0} was removed from the cluster: to use the host again, join it with an empty folder")]
+#[error("node {0} was removed from the cluster: to use the host again, run 'flotilla join' with an empty folder")]
 pub(crate) struct Removed(pub(crate) NodeId);
 
 impl Node {

@@ -26,7 +26,7 @@ impl Operations {
             ReplaceError::Log(_) => NodeProblem::internal(error.to_string()),
         })?;
         let digest = self.consensus.view().digest;
-        tracing::warn!(%from, index = at, "the state of this node was rebuilt from another node's");
+        tracing::warn!(%from, index = at, "rebuilt this node's state from another node");
         Ok(NodeAnswer::Rebuilt { from, index: at, digest: format!("{digest:016x}") })
     }
 

@@ -324,7 +324,7 @@ async fn contents_carried_by_the_log_are_written_to_disk() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn carried_contents_do_not_wait_for_a_lost_node() {
+async fn contents_carried_by_the_log_are_written_without_waiting_for_a_lost_node() {
     let scene = Scene::start().await;
     let state = || Arc::clone(&scene.replication.consensus.view().state);
     let replicas = |value: &str| Command::SetParameter {

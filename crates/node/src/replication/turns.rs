@@ -1,5 +1,5 @@
-//! Round-robin selection of contents when more copies are needed than one round makes. Copies that cannot be made now must not block
-//! the rest.
+//! Round-robin selection of blobs when one round cannot make all the missing copies. Copies that cannot be made now must not block the
+//! rest.
 
 use std::mem;
 

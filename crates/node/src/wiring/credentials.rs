@@ -159,7 +159,7 @@ impl NodeCredentials {
                     return Ok(another);
                 }
                 Err(error) => {
-                    tracing::warn!(error, "the certificate for the other nodes has expired, and no other is available")
+                    tracing::warn!(error, "the cluster certificate has expired, and no other certificate is available")
                 }
             }
         }

@@ -50,7 +50,7 @@ pub enum CertificateError {
     #[error("not a readable X.509 certificate")]
     Unreadable,
     /// A PEM file without a certificate, or with a damaged one.
-    #[error("no certificate in it (`-----BEGIN CERTIFICATE-----`)")]
+    #[error("no certificate found (`-----BEGIN CERTIFICATE-----`)")]
     NoCertificate,
     /// The PEM data between BEGIN and END is malformed.
     #[error("the PEM text is damaged; transfer or copy it again")]
@@ -62,7 +62,7 @@ pub enum CertificateError {
     #[error(transparent)]
     Foreign(#[from] ForeignForm),
     /// More certificates than a chain can sensibly have.
-    #[error("more than {CHAIN_LENGTH_MAX} certificates in it")]
+    #[error("the file contains more than {CHAIN_LENGTH_MAX} certificates")]
     TooMany,
     /// A CA certificate was needed.
     #[error("{subject} is not a CA certificate (basic constraints)")]

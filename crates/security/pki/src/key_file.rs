@@ -41,7 +41,7 @@ pub struct PrivateKey {
 pub enum KeyFileError {
     /// No PKCS#8 PEM block.
     #[error(
-        "no PKCS#8 private key in it (`-----BEGIN PRIVATE KEY-----`); convert it with `openssl pkcs8 -topk8 -nocrypt`"
+        "no PKCS#8 private key found (`-----BEGIN PRIVATE KEY-----`); convert the key with `openssl pkcs8 -topk8 -nocrypt`"
     )]
     Format,
     /// The key is sealed in a newer version's format.

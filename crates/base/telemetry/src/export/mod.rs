@@ -30,7 +30,7 @@ pub struct ExportConfig {
 pub enum StartError {
     #[error("the HTTP client for traces cannot be created")]
     Client(#[source] reqwest::Error),
-    #[error("the export of traces cannot be set up: see telemetry.otlp_endpoint and the OTEL_EXPORTER_OTLP_ variables")]
+    #[error("trace export cannot be set up: see telemetry.otlp_endpoint and the OTEL_EXPORTER_OTLP_ variables")]
     Exporter(#[source] opentelemetry_otlp::ExporterBuildError),
 }
 

@@ -126,7 +126,7 @@ async fn run(context: &JobContext, request: Frame) {
             unknown(CODE_PANIC, "its handler panicked")
         }
         Ok(Ok(Ok(body))) if body.len() > context.limits.body_max_bytes => {
-            unknown(CODE_ANSWER_TOO_LONG, "its response exceeds the limit of the lane")
+            unknown(CODE_ANSWER_TOO_LONG, "its response exceeds the lane's size limit")
         }
         Ok(Ok(Ok(body))) => Ok(body),
         Ok(Ok(Err(refusal))) => Err(RefusedBody::new(RefusedClass::Application, refusal.code, refusal.text)),

@@ -21,7 +21,7 @@ pub enum CutReason {
     #[error("silent: nothing was received in time")]
     Silent,
     /// A frame exceeded the limit of the lane.
-    #[error("it sent a frame that exceeds the limit of the lane")]
+    #[error("it sent a frame that exceeds the lane's size limit")]
     FrameTooLong,
     /// A frame was malformed or unexpected.
     #[error("it sent a malformed frame")]

@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn work_is_counted_wherever_it_appears_in_the_file() {
+    fn iterations_are_counted_wherever_they_appear_in_the_file() {
         // 4,000,001 iterations in one item, spread over many items, and inside an encrypted container.
         let much = pbe(&[0x3d, 0x09, 0x01]);
         let many: Vec<u8> = std::iter::repeat_n(pbe(&[0x01, 0x86, 0xa0]), 41).flatten().collect();
