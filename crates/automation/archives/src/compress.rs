@@ -56,7 +56,7 @@ impl Input<'_> {
     }
 }
 
-/// Writes one archive. Zip drops each input before it asks for the next; gzip and zstd require exactly one.
+/// Writes one archive. For zip, each input is dropped before the next is requested; gzip and zstd require exactly one input.
 pub fn compress<'a>(
     format: Format,
     inputs: &mut dyn Iterator<Item = Input<'a>>,
@@ -105,9 +105,9 @@ impl Write for ZipOutput<'_> {
     }
 }
 
-/// Writes a zip archive whose entries `fill` adds. After a failure the archive gets no directory.
+/// Writes a zip archive with the entries that `fill` adds. After a failure, no directory is written.
 ///
-/// The library would finish the archive when it is dropped, and print a failure of that to standard error, which is the node's log.
+/// Otherwise the library would finish the archive on drop and print any error to standard error, which is the node's log.
 pub fn stream_zip<E: From<io::Error>>(
     output: &mut dyn Write,
     fill: impl FnOnce(&mut ZipWriter<StreamWriter<ZipOutput<'_>>>) -> Result<(), E>,

@@ -7,7 +7,7 @@ use std::{
 
 use crate::{ArchiveError, ReadSeek, blocks::Blocks, members::Members, names::without_extension, unzip::unzip};
 
-/// Small files can have any ratio without harm.
+/// The ratio limit does not apply to small files, which are harmless.
 const RATIO_FREE_BYTES: u64 = 1 << 20;
 /// A window of 32 MiB; the regular levels, up to 19, need 8 MiB.
 const ZSTD_WINDOW_LOG_MAX: u32 = 25;
@@ -58,7 +58,7 @@ pub fn decompress(
             decoder.window_log_max(ZSTD_WINDOW_LOG_MAX)?;
             deliver_only_file(&mut decoder).map(|()| Vec::new())
         }
-        // A zip archive is recognised by its end, and may begin with a program.
+        // A zip archive is recognised by its end record, and may begin with an executable.
         _ => unzip(input, limits.files_max, code_page, &mut |path, contents| budget.deliver(path, contents, each)),
     }
 }
@@ -89,7 +89,7 @@ impl Budget {
     }
 }
 
-/// Remembers its failure, which the callback may replace or ignore.
+/// Stores its own error, because the callback may replace or ignore it.
 struct BudgetReader<'a> {
     contents: &'a mut dyn Read,
     budget: &'a mut Budget,

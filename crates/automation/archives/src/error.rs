@@ -18,7 +18,7 @@ pub enum ArchiveError {
     LeadingData(u64),
     #[error("the file is one part of a split archive; ask the sender for a single-part archive")]
     Split,
-    #[error("the name {0:?} is neither UTF-8 nor in code page {1}; set code_page to that of the sender")]
+    #[error("the name {0:?} is neither UTF-8 nor in code page {1}; set code_page to the sender's code page")]
     WrongCodePage(String, u32),
     #[error("the archive is damaged or incomplete ({0}); ask the sender to send it again")]
     Damaged(String),

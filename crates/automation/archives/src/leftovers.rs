@@ -14,7 +14,7 @@ const SPLIT_MARKERS: [&[u8]; 2] = [b"PK\x07\x08", b"PK00"];
 const PROGRAMS: [&[u8]; 5] = [b"MZ", b"\x7fELF", b"#!", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
 const OTHER_ARCHIVES: [&[u8]; 3] = [b"\x1f\x8b\x08", b"\x28\xb5\x2f\xfd", b"BZh"];
 
-/// Bytes that fill a record, or that a transfer in text mode appends. 0x1a ends a file in DOS.
+/// Whether the byte is record padding or is appended by a text-mode transfer. 0x1a is the DOS end-of-file marker.
 pub(crate) fn is_padding(byte: u8) -> bool {
     matches!(byte, 0 | 0x1a | b' ' | b'\t' | b'\r' | b'\n')
 }
@@ -25,7 +25,7 @@ pub(crate) struct Layout {
     pub gaps: Vec<Range<u64>>,
     /// The last header of the directory, or the end record of an empty archive.
     pub last_record: u64,
-    /// Whether the positions in the directory count from the start of the file, as after `zip -A`.
+    /// Whether the directory's offsets are relative to the start of the file, as after `zip -A`.
     pub counts_prefix: bool,
 }
 

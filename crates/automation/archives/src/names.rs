@@ -11,7 +11,7 @@ const PATH_BYTES_MAX: usize = 1024;
 pub(crate) struct Names(BTreeSet<String>);
 
 impl Names {
-    /// Returns the safe form of `name`, unless an earlier file or its folder has that path.
+    /// Returns the safe form of `name`. Fails if it collides with an earlier file or folder.
     pub(crate) fn add(&mut self, name: &str) -> Result<String, ArchiveError> {
         let path = safe_path(name)?;
         let folded = path.to_lowercase();

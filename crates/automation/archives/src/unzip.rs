@@ -26,7 +26,7 @@ const LOCAL_HEADER_BYTES_MIN: u64 = 30;
 const DATA_DESCRIPTOR_BYTES_MAX: u64 = 24;
 const UNIX_TYPE_MASK: u32 = 0o170_000;
 const UNIX_FOLDER: u32 = 0o040_000;
-/// No type, a regular file, and a pipe, which `zip` records for its standard input.
+/// The accepted file types: unspecified, regular file, and pipe, which `zip` records for its standard input.
 const UNIX_FILE_TYPES: [u32; 3] = [0, 0o100_000, 0o010_000];
 /// The first bytes of a file `._NAME`, in which macOS keeps the attributes of NAME.
 const APPLE_DOUBLE: &[u8] = b"\0\x05\x16\x07";
@@ -49,7 +49,7 @@ struct ListedEntry {
     start: u64,
     compressed_bytes: u64,
     has_descriptor: bool,
-    /// The position of its header in the directory.
+    /// The position of the entry's header in the directory.
     record: u64,
 }
 
@@ -109,8 +109,8 @@ fn open(mut input: Blocks<'_>, files_max: u32) -> Result<ZipArchive<Blocks<'_>>,
     })
 }
 
-/// The library reserves memory for the announced number before it reads an entry (APPNOTE 4.3.14 and 4.3.15). It looks for the end record in as many
-/// bytes as it may read.
+/// The library allocates memory for the declared number of entries before it reads any (APPNOTE 4.3.14 and 4.3.15). It searches for the end
+/// record as far as its read allowance permits.
 fn announced_zip64_entries(input: &mut Blocks<'_>, tail_bytes: u64) -> Result<u64, ArchiveError> {
     let tail = input.bytes_at(input.length.saturating_sub(tail_bytes), tail_bytes)?;
     let announced = |record: &[u8]| if record.starts_with(b"PK\x06\x06") { number(record, 32, 8) } else { 0 };

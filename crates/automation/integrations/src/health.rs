@@ -1,5 +1,5 @@
-//! Tracks whether this node can reach each service: recorded at each use, probed in the background, and tested on request. The state of a
-//! site is cluster-wide.
+//! Tracks whether this node can reach each service. Health is recorded at each use, probed in the background, and tested on request. A
+//! site's state is cluster-wide.
 
 use std::collections::BTreeMap;
 use std::error::Error;
@@ -86,7 +86,7 @@ impl Services {
         }
     }
 
-    /// Carries out a real operation at each server of an integration.
+    /// Tests each server of an integration with a real operation.
     pub async fn test(&self, name: &AccountName, row: &Integration) -> Vec<Check> {
         let servers = if row.urls.is_empty() { vec![String::new()] } else { row.urls.clone() };
         let check = |server: String| async move {

@@ -25,7 +25,7 @@ pub struct NewSecrets {
     /// A password or key given without a part name.
     pub unnamed: Option<Password>,
     pub parts: SecretChanges,
-    /// Decrypts a new key or certificate.
+    /// The passphrase that decrypts a new key or certificate.
     pub passphrase: Option<Password>,
 }
 
@@ -34,7 +34,7 @@ fn part_of(kind: &str, unnamed: &str) -> SecretPart {
 }
 
 impl SecretParts {
-    /// Returns `None` if no cluster secret opens the sealed value.
+    /// Returns `None` if no cluster secret can decrypt the sealed value.
     pub fn open(secrets: &SecretSet, name: &AccountName, row: &Integration) -> Option<Self> {
         let Some(sealed) = &row.secret else { return Some(Self::default()) };
         let keys = secrets.keys(Purpose::SealedValues);
@@ -102,7 +102,7 @@ impl SecretParts {
             if parts.contains_key(&part) {
                 return Err(SettingError::new("password", format!("the part {part} is given twice")));
             }
-            // A site with a password or a key keeps one of them, as it did before secrets had parts.
+            // If a site has only a password or only a key, a new one replaces it, as was the case before secrets had parts.
             let login = [SecretPart::Password, SecretPart::PrivateKey];
             if !login.iter().all(|part| self.0.contains_key(part)) {
                 self.0.retain(|part, _| !login.contains(part));

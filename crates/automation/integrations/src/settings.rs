@@ -8,10 +8,11 @@ use flotilla_model::{AccountName, Feature, Integration, State};
 use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};
 use flotilla_timetable::Holidays;
 
-/// The site settings that release 0.8 supports. Its nodes cannot use a site that has any other.
+/// The site settings that release 0.8 supports. A 0.8 node cannot use a site that has any other setting.
 const SITE_SETTINGS_OF_0_8: &str = "user host_keys certificates endpoint region proxy max_connections max_rate timeout skip_checksum skip_temporary_name";
 
-/// Validates new settings and, for a key, fills in the derived ones. `former` is the row whose secret is kept if no new one is given.
+/// Validates new settings and, for a key, fills in the derived ones. `former` is the existing row, whose secret is kept if no new one is
+/// provided.
 pub fn check_service(
     state: &State,
     service: &mut Service,
@@ -44,7 +45,7 @@ pub fn check_service(
         }
         Service::PgpKey(settings) => return complete_key(&mut settings.public_key, secret, former),
         Service::Store(settings) if settings.older_than.is_none() && settings.larger_than.is_none() => {
-            Err(("older_than", "give an age, a size, or both".to_owned()))
+            Err(("older_than", "specify an age, a size, or both".to_owned()))
         }
         Service::Store(settings) => {
             let site = AccountName::parse(&settings.site).ok().and_then(|name| state.integrations.get(&name));
@@ -88,7 +89,7 @@ fn complete_key(armored: &mut String, secret: Option<&str>, former: Option<&Inte
     if former.and_then(public_key).is_none_or(|old| old.fingerprint() != key.fingerprint()) {
         usable.map_err(|error| SettingError::new(field, why_unusable(&key, &error)))?;
     }
-    // A private key cannot be read back, and files that were encrypted to it need it.
+    // A private key cannot be exported, and it is still needed for files that were encrypted to it.
     if former
         .filter(|row| row.secret.is_some())
         .and_then(public_key)
@@ -153,7 +154,7 @@ pub fn detail(state: &State, name: &AccountName, row: &Integration) -> Option<St
     }
 }
 
-/// Hosts and ports that a node dials for a service.
+/// The hosts and ports that a node connects to for a service.
 pub fn hosts(row: &Integration) -> Vec<(String, u16)> {
     let urls = match Service::of(row) {
         Some(Service::Site(site)) => site.proxy.or(site.endpoint).map_or_else(|| row.urls.clone(), |url| vec![url]),

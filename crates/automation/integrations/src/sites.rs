@@ -1,4 +1,4 @@
-//! Logins to sites. The nodes take turns until one succeeds, and no node logs in while the site is held back after a rejected login.
+//! Logins to sites. Nodes take turns until a login succeeds. After a rejected login, the site is held back and no node logs in.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::{ServiceError, Services};
 const TRUSTED_MS: u64 = 10_000;
 /// An unchanged failure is recorded again after this time.
 const REPEAT_MS: u64 = 60_000;
-/// A test runs on all nodes at the same time. A rejection this recent counts for the other nodes too.
+/// A test runs on all nodes at the same time, so a rejection within this interval also applies to the other nodes.
 const SAME_TEST_MS: u64 = 3000;
 const TURN_POLL: Duration = Duration::from_millis(20);
 
@@ -68,21 +68,21 @@ impl Services {
 
     async fn connect_as(&self, name: &str, caller: Caller) -> Result<Session, ConnectError> {
         let (row, site) = (self.row(Integration::SITE, name)?, self.site(name)?);
-        // Waiting for a connection can take long, so take the turn only afterwards.
+        // Waiting for a connection slot can take a long time, so claim the login turn afterwards.
         let slot = site.slot().await?;
         let login = self.begin_login(row.0, &row.1, caller).await?;
         let session = match site.connect_in(slot).await {
             Ok(session) if login.has_turn => session.check_login().await.map(|()| session),
             session => session,
         };
-        // Without a turn, an HTTP client has not sent anything yet.
+        // If it did not need a turn, an HTTP client has not sent anything yet.
         if login.has_turn || session.is_err() {
             login.end(session.as_ref().err()).await;
         }
         Ok(session?)
     }
 
-    /// Records the result of a request to a site, unless it concerns one file or folder only.
+    /// Records the result of a request to a site, unless the result concerns only one file or folder.
     pub async fn note_site(&self, name: &str, error: Option<&SiteError>) {
         let is_news = error.is_none_or(|error| error.concerns_site() || matches!(error, SiteError::Interrupted(_)));
         if is_news && let Ok((name, row)) = self.row(Integration::SITE, name) {
@@ -135,7 +135,7 @@ impl Services {
                 }));
             }
             let is_trusted = row.failure.is_none() && row.answered_ms + TRUSTED_MS > now_ms();
-            // A site that is down would make each waiting login use up its timeout in turn.
+            // If the site is down, each waiting login would otherwise time out, one after another.
             let is_down = row.rejected_logins == 0 && row.failure.is_some_and(|failure| failure.at_ms >= began_ms);
             if is_trusted || is_down || (site.secret.is_none() && row.rejected_logins == 0) {
                 break;
@@ -182,7 +182,7 @@ impl Login<'_> {
             Some(error) if self.has_turn || !is_known(&error.to_string()) => {
                 SiteNews::Failed { reason: error.to_string() }
             }
-            // A connection that is still open says nothing about the next login.
+            // An open connection does not prove that the next login will succeed.
             None if self.has_turn || (row.failure.is_some() && row.rejected_logins == 0) => SiteNews::Answered,
             _ => return,
         };

@@ -8,7 +8,7 @@ pub use mailer::Mailer;
 pub use oauth::check_mail_secret;
 pub use settings::{check_address, check_mail};
 
-/// A field of the integration, and its problem.
+/// The name of an invalid integration field, and the reason.
 pub type Invalid = (&'static str, String);
 
 #[derive(Debug, thiserror::Error)]
@@ -22,7 +22,7 @@ pub enum MailError {
 }
 
 impl MailError {
-    /// The mail may have been delivered nevertheless; repeat it with the same id.
+    /// The mail may still have been delivered, so a retry must use the same id.
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Unavailable { .. })
     }

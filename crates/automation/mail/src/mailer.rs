@@ -79,7 +79,7 @@ impl Mailer {
         result
     }
 
-    /// Connects, logs in and names the sender. Sends no mail.
+    /// Connects, logs in and checks that the server accepts the sender. Sends no mail.
     pub async fn test(&self, url: &str) -> Result<String, MailError> {
         let relay = Relay::parse(url, self.settings.without_tls).map_err(MailError::Invalid)?;
         let mut connection = self.connect(&relay).await?;
@@ -162,7 +162,8 @@ impl Mailer {
         let login = async {
             let credentials = Credentials::new(user.to_owned(), token.text.to_string());
             let answer = connection.command(commands::Auth::new(Mechanism::Xoauth2, credentials, None)?).await?;
-            // Gmail refuses with a challenge, and gives its reason after an empty line. lettre's own login would hide it.
+            // Gmail refuses a login with a challenge, and sends the reason only after an empty line. lettre's own login would hide that
+            // reason.
             if answer.has_code(334) { connection.command("\r\n").await } else { Ok(answer) }
         };
         self.run(relay, SmtpStage::TokenLogin, login).await?;
@@ -186,7 +187,7 @@ impl Mailer {
         for authority in &self.authorities {
             builder = builder.add_root_certificate(authority.clone());
         }
-        // The CAs of the operating system are read from disk.
+        // This reads the operating system's CAs from disk.
         match tokio::task::spawn_blocking(|| builder.build_rustls()).await {
             Ok(built) => built.map_err(|error| MailError::Invalid(format!("cannot use the CAs: {error}"))),
             Err(error) => Err(MailError::Unavailable {
@@ -207,14 +208,14 @@ impl Mailer {
         let (permanent, reason) = match tokio::time::timeout(timeout, work).await {
             Ok(Ok(value)) => return Ok(value),
             Ok(Err(error)) => (error.is_permanent() || error.is_client(), error.to_string()),
-            Err(_) => (false, format!("no answer within {timeout:?}")),
+            Err(_) => (false, format!("no response within {timeout:?}")),
         };
-        // Before the login, a refusal concerns this server alone, and the next one may work.
+        // A refusal before the login is specific to this server, so the next one may work.
         let (stage, refused, fix) = match stage {
             SmtpStage::Connection => ("the connection", false, "; check the address and the CA"),
             SmtpStage::StartTls => ("the start of TLS", false, "; check the port and the CA"),
             SmtpStage::Login if refuses_passwords(&reason) => {
-                ("the login", permanent, "; the server accepts no passwords: set oauth_token_url and oauth_client_id")
+                ("the login", permanent, "; the server does not accept passwords: set oauth_token_url and oauth_client_id")
             }
             SmtpStage::Login => ("the login", permanent, "; check user and the secret"),
             SmtpStage::TokenLogin => ("the login", permanent, TOKEN_REMEDY),

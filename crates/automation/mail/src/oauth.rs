@@ -42,7 +42,7 @@ impl OauthSecret {
         let field = |name: &str| {
             let text =
                 fields[name].as_str().filter(|text| !text.is_empty()).map(|text| Zeroizing::new(text.to_owned()));
-            text.ok_or_else(|| format!("a secret in JSON needs client_secret and refresh_token, and has no {name}"))
+            text.ok_or_else(|| format!("a JSON secret needs client_secret and refresh_token, but {name} is missing"))
         };
         Ok(Self { client_secret: field("client_secret")?, refresh_token: Some(field("refresh_token")?) })
     }
@@ -92,7 +92,7 @@ impl TokenSource {
         Ok(Some(Self { http, url, client_id, scope, secret, timeout, kept: Mutex::default() }))
     }
 
-    /// Returns the cached token, or a new one after four fifths of its lifetime. `server` is used in errors.
+    /// Returns the cached token, or fetches a new one once 80% of its lifetime has passed. `server` is used in errors.
     pub(crate) async fn token(&self, server: &str) -> Result<AccessToken, MailError> {
         let getting = async {
             let mut kept = self.kept.lock().await;
@@ -101,7 +101,7 @@ impl TokenSource {
             }
             Ok(kept.insert(self.request(server).await?).clone())
         };
-        let late = |_| self.unavailable(server, &format!("no answer within {:?}", self.timeout));
+        let late = |_| self.unavailable(server, &format!("no response within {:?}", self.timeout));
         tokio::time::timeout(self.timeout, getting).await.map_err(late)?
     }
 
@@ -148,7 +148,7 @@ impl TokenSource {
         while let Some(piece) = response.chunk().await.map_err(with_causes)? {
             body.extend_from_slice(&piece);
             if body.len() > ANSWER_BYTES_MAX {
-                return Err(format!("the response has more than {ANSWER_BYTES_MAX} bytes"));
+                return Err(format!("the response is larger than {ANSWER_BYTES_MAX} bytes"));
             }
         }
         Ok((response.status(), serde_json::from_slice(&body).unwrap_or_default()))
@@ -163,7 +163,7 @@ impl TokenSource {
         let code = answer["error"].as_str().unwrap_or("no token");
         let remedy = match code {
             "invalid_client" => {
-                "check oauth_client_id, and set the value of a client secret that has not expired, not its id"
+                "check oauth_client_id, and use the value of an unexpired client secret, not its id"
             }
             "unauthorized_client" => "check oauth_client_id, and the tenant in oauth_token_url",
             "invalid_scope" | "invalid_resource" => "check oauth_scope",

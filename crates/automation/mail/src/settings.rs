@@ -8,7 +8,7 @@ use crate::Invalid;
 
 pub fn check_mail(urls: &[String], settings: &MailSettings) -> Result<(), Invalid> {
     if urls.is_empty() {
-        return Err(("urls", "name a server, such as smtp://mail.example.org:587".to_owned()));
+        return Err(("urls", "specify a server, such as smtp://mail.example.org:587".to_owned()));
     }
     for url in urls {
         Relay::parse(url, settings.without_tls).map_err(|problem| ("urls", problem))?;
@@ -27,7 +27,7 @@ fn check_oauth(settings: &MailSettings) -> Result<(), Invalid> {
     let is_plain_https = |url: Url| url.scheme() == "https" && url.username().is_empty() && url.password().is_none();
     let (field, problem) = match &settings.oauth_token_url {
         None if settings.oauth_client_id.is_none() && settings.oauth_scope.is_none() => return Ok(()),
-        None => ("oauth_token_url", "OAuth needs the address at which the provider issues tokens"),
+        None => ("oauth_token_url", "OAuth needs the URL of the provider's token endpoint"),
         Some(url) if !Url::parse(url).is_ok_and(is_plain_https) => {
             ("oauth_token_url", "the address must begin with https://, and must not contain a user or a password")
         }

@@ -1,7 +1,7 @@
-//! ASCII armour as mail programs and editors leave it: quoted, indented, re-wrapped, with any line endings, or in UTF-16.
+//! Reads ASCII armour that mail programs or editors have altered: quoted, indented, re-wrapped, with any line endings, or in UTF-16.
 //!
-//! The library's reader is strict about lines, and ignores everything after the first block. This one reads the whole input.
-//! It ignores the checksum, as RFC 9580 (section 6.1) requires.
+//! The library's reader is strict about lines, and ignores everything after the first block. This one reads the whole input. It ignores the
+//! checksum, as RFC 9580 (section 6.1) requires.
 
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
@@ -15,7 +15,7 @@ const DASHES: &[u8] = b"-----";
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 /// Longer lines are read in pieces.
 const PIECE_BYTES: usize = 16 << 10;
-/// The padding and the checksum, even if quoted-printable has turned each `=` into `=3D`.
+/// Room for the padding and the checksum, even if quoted-printable has turned each `=` into `=3D`.
 const CHECKSUM_BYTES_MAX: usize = 13;
 
 /// The type of a block, according to its first line.
@@ -78,7 +78,7 @@ impl<'a> Armor<'a> {
             [0xfe, 0xff, text @ ..] => (Box::new(Utf16::new(behind(text), u16::from_be_bytes)), Place::Outside),
             bytes => {
                 let bytes = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes);
-                // A packet begins with a high bit, but so does a greeting such as "Überweisung".
+                // The first byte of a packet has its high bit set, but so does that of a word such as "Überweisung".
                 let packets = bytes.trim_ascii_start();
                 if packets.first() >= Some(&0x80) && packets.iter().any(|byte| is_binary(*byte)) {
                     (Box::new(behind(packets)), Place::BeforeBinary)
@@ -131,7 +131,7 @@ impl<'a> Armor<'a> {
     }
 
     fn pass_over(&mut self, text: &[u8]) -> Result<(), PgpError> {
-        // Either case is the remainder of another message.
+        // Both cases indicate the remains of another message.
         if text.iter().any(|byte| is_binary(*byte)) {
             return Err(PgpError::DataOutsideArmor);
         }

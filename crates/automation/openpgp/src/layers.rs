@@ -22,7 +22,7 @@ const PACKETS_BYTES_MAX: usize = 256 << 10;
 const BLOCK_BYTES_MAX: usize = 12 << 20;
 /// Enough for the file, its encryption and two layers of compression.
 const LAYERS_MAX: usize = 4;
-/// Each signature costs a pass over the contents.
+/// Each signature requires one pass over the contents.
 pub(crate) const SIGNATURES_MAX: usize = 16;
 
 /// The remaining allowance of each layer, outermost first.

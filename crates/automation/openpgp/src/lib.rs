@@ -1,6 +1,6 @@
 //! OpenPGP for route steps: keys, and messages of any size in constant memory. All functions block.
 //!
-//! **Output is unchecked until the function returns `Ok`**: integrity and signatures come at the end of a message.
+//! **Output is unchecked until the function returns `Ok`**: the integrity check and signatures are at the end of a message.
 //! The caller holds the output back, and discards it after an error.
 //!
 //! | file | subject |
@@ -8,11 +8,11 @@
 //! | `error` | errors, and the guard against library panics |
 //! | `public_key` | reading key files; partners' keys |
 //! | `private_key` | importing and generating our own keys |
-//! | `validity` | which key or subkey may do what, and when |
+//! | `validity` | the permitted uses and validity periods of keys and subkeys |
 //! | `write` | encrypting and signing |
 //! | `packets` | the packets of a message that is being written |
 //! | `read` | decrypting and verifying |
-//! | `armor`, `utf16` | ASCII armour as mail programs and editors leave it |
+//! | `armor`, `utf16` | ASCII armour that mail programs or editors have altered |
 //! | `cleartext` | the text of a cleartext-signed message |
 //! | `unix_lines` | conversion of CRLF to LF in text contents |
 //! | `layers` | unwrapping a hostile message within limits |

@@ -1,6 +1,6 @@
 //! The packets of a message that is being written (RFC 9580, sections 4.2 and 10.3).
 //!
-//! The library's message builder accepts a file name but writes an empty one, and some receivers name the decrypted file by it.
+//! The library's message builder accepts a file name but writes an empty one, and some receivers use it to name the decrypted file.
 //! So the packets are assembled here. The library still produces the signatures and the ciphertext.
 
 use std::io::{self, BufRead, Chain, Cursor, Read, Write};
@@ -25,7 +25,7 @@ pub(crate) struct Packet<R> {
 }
 
 impl<R: Read> Packet<R> {
-    /// The body is `start` and then `rest`.
+    /// The body is `start` followed by `rest`.
     pub(crate) fn new(tag: Tag, start: Vec<u8>, rest: R) -> Self {
         Self { body: Cursor::new(start).chain(rest), part: Cursor::new(vec![0xc0 | u8::from(tag)]), has_ended: false }
     }

@@ -1,4 +1,4 @@
-//! Key files as people send them, and public keys.
+//! Public keys, and parsing of key files in the forms that people send.
 
 use std::{
     fmt,
@@ -59,7 +59,7 @@ impl PublicKey {
         self.validity.user.clone()
     }
 
-    /// The time at which the key can no longer encrypt or can no longer sign, whichever is earlier.
+    /// The earliest time at which the key loses the ability to encrypt or to sign.
     pub fn expires_ms(&self) -> Option<u64> {
         let ends = [Purpose::Encrypt, Purpose::Sign].into_iter().filter_map(|purpose| {
             let usable = self.validity.serving(purpose).filter(|component| component.revoked_ms == NEVER);

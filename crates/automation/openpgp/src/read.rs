@@ -1,4 +1,4 @@
-//! Decrypting and verifying. A signature counts if its key was valid when it was made; expired keys still decrypt.
+//! Decryption and verification. A signature is accepted if its key was valid at signing time. Expired keys can still decrypt.
 
 use std::io::{self, Read, Write};
 
@@ -189,7 +189,7 @@ fn session_key(packets: &[Esk], keys: &[PrivateKey]) -> Result<PlainSessionKey, 
         {
             return Ok(session_key);
         }
-        // Wrong padding gives the same error as altered contents, so that the message cannot serve as a padding oracle.
+        // Invalid padding returns the same error as altered contents, to prevent a padding oracle.
         error = PgpError::Damaged;
     }
     Err(error)
@@ -237,7 +237,7 @@ fn verify_contents(
     verified.map(|()| key.fingerprint()).map_err(|_| PgpError::BadSignature)
 }
 
-/// Requires that the message has been read to its end.
+/// The message must have been read to its end.
 fn verify_inline(message: &Message<'_>, signed_by: &[PublicKey]) -> Result<String, PgpError> {
     let Message::Signed { reader, .. } = message else { return Err(PgpError::NotSigned) };
     let packets = reader.signatures().ok().flatten().ok_or(PgpError::Damaged)?;

@@ -1,5 +1,5 @@
-//! Rules for the use of keys (RFC 9580, sections 5.2.3 and 10), which the library leaves to its caller.
-//! Only signatures that the primary key has really made count; the newest one applies.
+//! Key usage rules (RFC 9580, sections 5.2.3 and 10), which the library leaves to its caller. Only verified signatures by the primary key
+//! are considered, and the newest one applies.
 
 use pgp::{
     composed::{SignedPublicKey, SignedPublicSubKey},
@@ -27,7 +27,7 @@ pub(crate) struct Component {
     pub is_elgamal: bool,
     pub created_ms: u64,
     pub expires_ms: u64,
-    /// Signatures from this time on are void: 0 for a key that may be compromised.
+    /// Signatures made at or after this time are invalid. 0 for a key that may be compromised.
     pub revoked_ms: u64,
     encrypts: bool,
     signs: bool,
@@ -134,7 +134,7 @@ impl Validity {
         [&self.primary].into_iter().chain(&self.subkeys).filter(move |component| component.serves(purpose))
     }
 
-    /// Chooses the newest usable component, as GnuPG does, or reports what ruled out the last one.
+    /// Chooses the newest usable component, as GnuPG does, or reports why the last candidate was rejected.
     pub(crate) fn choose(
         &self,
         purpose: Purpose,

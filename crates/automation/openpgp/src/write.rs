@@ -112,7 +112,7 @@ impl<R: Read> Serialize for Streamed<R> {
 }
 
 fn write_message(packets: impl Read, output: &mut dyn Write, armor: bool) -> Result<(), PgpError> {
-    // Armour arrives line by line.
+    // The armour is written line by line, so buffer the output.
     let (packets, mut output) = (Streamed(RefCell::new(packets)), BufWriter::with_capacity(64 << 10, output));
     let written = if armor {
         armor::write(&packets, BlockType::Message, &mut output, None, true)
@@ -128,7 +128,7 @@ fn signing(key: &PrivateKey, now_ms: u64) -> Result<(&dyn SigningKey, SignatureC
     // The library implements its trait for this box, but not for the bare reference.
     let mut config =
         SignatureConfig::from_key(OsRng, &Box::new(key), SignatureType::Binary).map_err(PgpError::create)?;
-    // A signature that is older than its key is invalid, and the key may come from a clock that is ahead.
+    // A signature that is older than its key is invalid, and the key may have been created on a machine whose clock is ahead.
     let time = timestamp(now_ms.max(u64::from(key.created_at().as_secs()) * 1000));
     let mut data =
         vec![SubpacketData::SignatureCreationTime(time), SubpacketData::IssuerFingerprint(key.fingerprint())];

@@ -14,7 +14,7 @@ use crate::{Naming, Placeholders, Times};
 /// The settings are stored with each waiting event.
 const SETTINGS_BYTES_MAX: usize = 8 << 10;
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
-/// A worker is blocked for this time.
+/// Limited because the wait blocks a worker.
 const STABLE_MS_MAX: u64 = 600_000;
 /// The code pages that `flotilla-archives` decodes.
 const CODE_PAGES: [u32; 15] = [437, 737, 850, 852, 857, 862, 866, 874, 932, 936, 949, 950, 1250, 1251, 1252];
@@ -37,7 +37,7 @@ pub fn step_of(action: &Action) -> Result<Step, SettingError> {
     if settings.len() > SETTINGS_BYTES_MAX {
         return Err(SettingError::new(
             "type",
-            format!("the settings of a step may have at most {SETTINGS_BYTES_MAX} bytes"),
+            format!("a step's settings must not exceed {SETTINGS_BYTES_MAX} bytes"),
         ));
     }
     check_values(action)?;
@@ -86,7 +86,7 @@ fn check_values(action: &Action) -> Result<(), SettingError> {
         Action::Notify(step) if step.to.is_empty() => ("to", "name at least one address"),
         Action::Rename(step) if step.name.is_none() => ("name", "the new name is missing"),
         Action::Copy(step) | Action::Move(step) if [&step.account, &step.folder, &step.name] == [&None; 3] => {
-            ("folder", "give an account, a folder or a name")
+            ("folder", "specify an account, a folder or a name")
         }
         Action::Sign(step) if step.detached && step.deletes_original => {
             ("deletes_original", "a detached signature needs its file")
@@ -157,18 +157,18 @@ fn selector(step: &WhenStep) -> Result<Selector, SettingError> {
     let pair =
         |text: &String| text.split_once('=').map(|(key, pattern)| (key.trim().to_owned(), pattern.trim().to_owned()));
     let metadata = step.metadata.iter().map(pair).collect::<Option<_>>();
-    let metadata = metadata.ok_or_else(|| SettingError::new("metadata", "write something like protocol=sftp"))?;
+    let metadata = metadata.ok_or_else(|| SettingError::new("metadata", "use a form such as protocol=sftp"))?;
     let [min_bytes, max_bytes] = [&step.min_size, &step.max_size].map(|size| size.as_ref().map(|size| size.bytes()));
     let days = if step.days.is_empty() {
         Some(0x7f)
     } else {
         step.days.iter().try_fold(0, |all, text| Some(all | days(text)?))
     };
-    let days = days.ok_or_else(|| SettingError::new("days", "write something like mon-fri or sat,sun"))?;
+    let days = days.ok_or_else(|| SettingError::new("days", "use a form such as mon-fri or sat,sun"))?;
     let hours = step.hours.as_deref().unwrap_or("0:00-24:00").split_once('-');
     let hours = hours.and_then(|(from, until)| minute(from).zip(minute(until)));
     let (from_minute, until_minute) =
-        hours.ok_or_else(|| SettingError::new("hours", "write something like 08:00-17:30"))?;
+        hours.ok_or_else(|| SettingError::new("hours", "use a form such as 08:00-17:30"))?;
     let window =
         TimeWindow { zone_rule: zone(step.time_zone.as_deref())?.posix_rule(), days, from_minute, until_minute };
     let window = (step.hours.is_some() || !step.days.is_empty()).then_some(window);
@@ -188,7 +188,7 @@ fn minute(text: &str) -> Option<u16> {
     Some(hour * 60 + minute).filter(|all| minute < 60 && *all <= 24 * 60)
 }
 
-/// Checks that each step is allowed at its position. The error holds the position of the first that is not.
+/// Checks that each step is allowed at its position. The error holds the position of the first misplaced step.
 pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, String)> {
     let (mut has_files, mut has_branch) = (kind.is_of_files(), false);
     for (position, step) in steps.iter().enumerate() {

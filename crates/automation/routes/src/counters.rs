@@ -1,7 +1,7 @@
-//! The values at which `{counter}` continues after a restore.
+//! The values from which `{counter}` continues after a restore.
 //!
-//! The backup does not record how many numbers the former cluster has used since. Ids skip billions, but a counter has to fit its width. So
-//! each counter skips a generous estimate, and the operator is told the result.
+//! A backup cannot record how many numbers the original cluster used after it was taken. Ids can skip billions of values, but a counter has
+//! to fit its width. So each counter skips a generous estimate, which is reported to the operator.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ const DAY_MS: u64 = 86_400_000;
 const USUAL_GAP: u64 = 10_000;
 /// A nearly exhausted counter still skips this many, even if the numbers gain a digit.
 const LEAST_GAP: u64 = 10;
-/// The days after the backup may have been this much busier than those before.
+/// The days after the backup are assumed to be at most this many times busier than the days before it.
 const PEAK_FACTOR: u64 = 4;
 
 /// One counter of a restored cluster.
@@ -68,7 +68,8 @@ fn estimate(last: u64, highest: Option<u64>, per_day: u64, elapsed_ms: u64) -> u
     let usual = highest.map_or(USUAL_GAP, |highest| highest.div_ceil(10).min(USUAL_GAP));
     let at_peak = per_day.saturating_mul(PEAK_FACTOR);
     let generous = usual.max(at_peak.saturating_mul(elapsed_ms.div_ceil(DAY_MS).max(1)));
-    // The margin leaves half of the remaining numbers. The likely use is always skipped, because a duplicate is worse than a longer name.
+    // The safety margin uses at most half of the remaining numbers. Numbers that were probably used are always skipped, because a
+    // duplicate is worse than a longer name.
     let room = highest.and_then(|highest| highest.checked_sub(last)).map_or(u64::MAX, |left| left / 2);
     let likely = per_day.saturating_mul(2).saturating_mul(elapsed_ms).div_ceil(DAY_MS);
     generous.min(room).max(likely).max(LEAST_GAP)
@@ -79,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_gap_covers_the_likely_use_and_keeps_the_width_if_it_can() {
+    fn the_gap_skips_probably_used_numbers_and_keeps_the_width_if_possible() {
         for (pattern, last, per_day, hours, expected) in [
             ("{counter}", 0, 0, 1, 10_000),
             ("{counter:20}", 7, 1, 1, 10_000),

@@ -14,7 +14,8 @@ fn times_of(steps: &[Step]) -> Option<ScheduleStep> {
     if let Action::Schedule(times) = action_of(steps.first()?)? { Some(times) } else { None }
 }
 
-/// Checks the cron line of `steps`, unless the route's `former` steps have the same line. `formats` is the cluster's format release.
+/// Checks the cron line of `steps`, unless the route's previous steps, `former`, have the same line. `formats` is the cluster's format
+/// release.
 pub fn check_new_cron_line(steps: &[Step], former: &[Step], formats: Release, now_ms: u64) -> Result<(), SettingError> {
     let Some(ScheduleStep { cron: Some(line), time_zone, .. }) = times_of(steps) else { return Ok(()) };
     if times_of(former).and_then(|times| times.cron).as_ref() == Some(&line) {
@@ -25,7 +26,7 @@ pub fn check_new_cron_line(steps: &[Step], former: &[Step], formats: Release, no
     let problem = match CronAmbiguity::of(&line) {
         Some(ambiguity) => ambiguity.advice,
         None if timetable.next_after(now_ms).is_none() => {
-            "all times of this line are in the past; check its years".to_owned()
+            "all times in this line are in the past; check its years".to_owned()
         }
         // A 0.8 primary would silently skip the schedule.
         None if timetable.has_extended_syntax() && !formats.has(Feature::ServiceSettings) => {
@@ -48,7 +49,7 @@ mod tests {
     use super::*;
     use crate::step_of;
 
-    /// In January 2027.
+    /// A time in January 2027.
     const NOW_MS: u64 = 1_800_000_000_000;
 
     fn steps(line: &str) -> Vec<Step> {

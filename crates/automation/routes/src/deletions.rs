@@ -49,6 +49,6 @@ pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u
         }
     }
     let files = deleted?.len() as u64;
-    // Files in a folder that another account shares count for that account.
+    // Files in a folder shared by another account count towards that account's usage.
     Some(Deletions { files, files_later: later, files_total: state.usage(account).files.max(files + later) })
 }

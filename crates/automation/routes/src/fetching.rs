@@ -36,7 +36,7 @@ impl Marker<'_> {
     }
 }
 
-/// The folder under which a pattern puts all files: the folders before its first placeholder.
+/// The folder under which a pattern puts all files: the part of the path before the first placeholder.
 pub fn archive_of(pattern: &str) -> &str {
     let fixed = match pattern.split_once('{') {
         Some((before, _)) => before.rsplit_once('/').map_or("", |(folders, _)| folders),
@@ -47,7 +47,7 @@ pub fn archive_of(pattern: &str) -> &str {
 
 pub(crate) fn check_fetch(step: &FetchStep) -> Result<(), SettingError> {
     if step.marker.as_deref().is_some_and(|pattern| !Marker(pattern).is_valid()) {
-        let why = "write a name without wildcards, with {name} or {stem} at most once, such as {name}.done";
+        let why = "use a name without wildcards that contains {name} or {stem} at most once, such as {name}.done";
         return Err(SettingError::new("marker", why));
     }
     let Some(move_to) = step.move_to.as_deref().map(|pattern| pattern.trim_matches('/')) else { return Ok(()) };
@@ -57,7 +57,7 @@ pub(crate) fn check_fetch(step: &FetchStep) -> Result<(), SettingError> {
     let why = if step.deletes {
         "choose either deletes or move_to"
     } else if move_to.is_empty() || move_to == folder {
-        "name a different folder from the one being fetched"
+        "specify a different folder from the one being fetched"
     } else if step.recursive && (archive.is_empty() || format!("{folder}/").starts_with(&format!("{archive}/"))) {
         "with recursive, begin with a fixed folder that holds only moved files, such as done/{date}"
     } else {

@@ -1,4 +1,4 @@
-//! Where the results of a step go.
+//! Computes the paths of a step's results.
 
 use flotilla_api::{Action, CompressionFormat};
 use flotilla_model::FilePath;

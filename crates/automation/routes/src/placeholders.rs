@@ -22,7 +22,7 @@ pub struct Placeholders<'a> {
     /// When the file arrived, or when the run was scheduled. It is the same in every attempt.
     pub at_ms: u64,
     pub files: &'a [WorkFile],
-    /// `{counter}` of the first file.
+    /// The `{counter}` value for the first file.
     pub first_number: u64,
     pub reason: &'a str,
 }

@@ -1,4 +1,4 @@
-//! The dry run of actions: which files each would work on, and under which names.
+//! The dry run: which files each action would process, and how it would name the results.
 
 use flotilla_api::Action;
 use flotilla_model::{AccountName, FileSubject, State, WorkFile};
@@ -28,7 +28,7 @@ impl<'a> Plan<'a> {
         Self { state, account, event, at_ms, files, remaining: 0 }
     }
 
-    /// Returns what the step does, its files (one per line), and why it would fail.
+    /// Returns a description of the step, its files (one per line), and the reason why it would fail, if any.
     pub fn advance(&mut self, action: &Action) -> (String, Option<String>, Option<String>) {
         match self.effect(action) {
             Ok((does, names)) => match names.as_slice() {

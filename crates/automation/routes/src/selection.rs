@@ -12,7 +12,7 @@ use crate::names::abridged;
 /// The maximum number of files that one run selects, oldest first; the next run gets the rest. Their names must fit into one log entry.
 pub const SELECTED_MAX: usize = 2000;
 const NAMES_BYTES_MAX: usize = 200_000;
-/// The total size of a `wait-for`'s distinct patterns, expanded for all files of the run.
+/// The limit on the total size of a `wait-for` step's distinct patterns, after expansion for all files of the run.
 const PATTERNS_BYTES_MAX: usize = 4 << 20;
 
 /// The files that a step has found.
@@ -43,13 +43,13 @@ impl Placeholders<'_> {
 struct Collector<'a> {
     oldest: BTreeMap<(u64, FilePath), &'a FileRecord>,
     offered: usize,
-    /// The number of files without a valid path, and the first of them or its folder. In earlier releases, moving a folder could create
-    /// such paths.
+    /// The number of files without a valid path, and the path or folder of the first such file. In earlier releases, moving a folder could
+    /// create such paths.
     left_out: Option<(u64, String)>,
 }
 
 impl<'a> Collector<'a> {
-    /// Offers each file in a folder that `is_wanted` accepts by its name and row, unless it is reserved.
+    /// Visits each file in a folder whose name and row `is_wanted` accepts, unless the file is reserved.
     ///
     /// Folders that other accounts share with this one are entered only if named explicitly, because a rule for the root folder must not
     /// delete their files.
@@ -124,7 +124,7 @@ impl<'a> Collector<'a> {
     }
 }
 
-/// Leaves out files that are incomplete, and files that another run has not finished with. It may walk through all files of the account.
+/// Skips incomplete files and files that another run is still processing. May walk all of the account's files.
 pub fn selected(
     state: &State,
     account: &AccountName,
@@ -200,7 +200,7 @@ pub fn awaited(
                 missing.push(Some(pattern));
             }
             if bytes > PATTERNS_BYTES_MAX {
-                return Err(format!("the names to wait for have more than {PATTERNS_BYTES_MAX} bytes: wait for fewer"));
+                return Err(format!("the names to wait for exceed {PATTERNS_BYTES_MAX} bytes: wait for fewer files"));
             }
         }
     }
@@ -221,7 +221,7 @@ pub fn awaited(
     let found = Selection { missing: missing.into_iter().flatten().collect(), ..collector.into_selection(account) };
     if step.include && found.files.len() < count {
         return Err(format!(
-            "{count} files match, and one run takes at most {SELECTED_MAX} with {NAMES_BYTES_MAX} bytes of paths: narrow the patterns"
+            "{count} files match, but one run is limited to {SELECTED_MAX} files and {NAMES_BYTES_MAX} bytes of paths: narrow the patterns"
         ));
     }
     Ok(found)

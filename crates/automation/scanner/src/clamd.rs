@@ -28,7 +28,7 @@ pub(crate) async fn read_reply(reader: &mut (impl AsyncBufRead + Unpin)) -> io::
     } else if let Some(threat) = line.strip_suffix(" FOUND") {
         Ok(ScanReply::Stopped(Verdict::of_threat(threat.trim_start_matches("stream: "))))
     } else if line.starts_with("INSTREAM size limit exceeded") {
-        Ok(ScanReply::Stopped(Verdict::NotScanned { reason: "the file exceeds StreamMaxLength of clamd".to_owned() }))
+        Ok(ScanReply::Stopped(Verdict::NotScanned { reason: "the file exceeds clamd's StreamMaxLength".to_owned() }))
     } else {
         Err(io::Error::other(format!("the response is \"{}\"; see clamd's log", printable(&line))))
     }

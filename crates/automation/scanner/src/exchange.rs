@@ -15,7 +15,7 @@ use crate::source::Source;
 use crate::{ScanError, Verdict, clamd, icap};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// After a failed write, the server's reason may still be on its way.
+/// After a failed write, the server's error response may still arrive.
 const LAST_ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A response, before it is compared with the bytes that were sent.
@@ -61,7 +61,7 @@ pub(crate) async fn exchange(
         }
     });
     let (reply, sent) = tokio::select! {
-        // A response that is already waiting arrived before the last byte.
+        // Poll the response first: if one is already waiting, it arrived before the last byte was sent.
         biased;
         reply = &mut receiving => (reply, None),
         sent = send(server, writer, timeout, name, source) => match sent {

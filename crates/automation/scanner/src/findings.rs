@@ -44,7 +44,7 @@ impl ScanFindings {
         }
     }
 
-    /// One threat outweighs any number of parts that were not examined. `None`: nothing was reported.
+    /// A threat takes precedence over any parts that were not examined. Returns `None` if nothing was reported.
     pub(crate) fn verdict(&self) -> Option<Verdict> {
         if let Some(threat) = self.names.iter().find(|name| self.reason_not_scanned(name).is_none()) {
             return Some(Verdict::Infected { threat: threat.clone() });

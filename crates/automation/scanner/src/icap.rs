@@ -1,4 +1,4 @@
-//! ICAP `RESPMOD` (RFC 3507). Requests offer no preview, since servers use it to pass files unread.
+//! ICAP `RESPMOD` (RFC 3507). Requests do not offer a preview, because servers use previews to pass files without reading them.
 
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,11 +1,11 @@
-//! Clients for virus scanners. A file is clean only if the scanner answers after it has received the last byte.
+//! Clients for virus scanners. A file is clean only if the scanner responds after it has received the last byte.
 //!
 //! The caller decides what happens to a file that is not scanned.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `scanner` | the order of servers, and the acceptance test |
-//! | `server` | addresses, checks of settings, connections |
+//! | `server` | addresses, validation of settings, connections |
 //! | `source` | the contents of a file, counted and repeatable |
 //! | `exchange` | sending and receiving at the same time |
 //! | `icap` | RFC 3507 |
@@ -32,7 +32,7 @@ pub use server::check_scanner;
 /// The contents of a file.
 pub type Chunks = futures::stream::BoxStream<'static, io::Result<bytes::Bytes>>;
 
-/// A field of the integration, and its problem.
+/// The name of an invalid integration field, and the reason.
 pub type Invalid = (&'static str, String);
 
 /// The result of a scan.

@@ -1,4 +1,4 @@
-//! A scanner with several servers, and the test that it finds viruses.
+//! A scanner with several servers, and the acceptance test that checks whether it detects viruses.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -43,7 +43,7 @@ impl Scanner {
     /// Scans a whole file. Empty files and files above `max_size` are not sent.
     pub async fn scan(&self, name: &str, length: u64, contents: Chunks) -> Result<Verdict, ScanError> {
         if length > self.max_bytes {
-            let reason = format!("the file has {length} bytes, but max_size is {} bytes", self.max_bytes);
+            let reason = format!("the file is {length} bytes long, but max_size is {} bytes", self.max_bytes);
             return Ok(Verdict::NotScanned { reason });
         }
         let mut source = Source::new(length, contents);
@@ -60,7 +60,7 @@ impl Scanner {
         expect(self.ask_in_order("probe.txt", alone(HARMLESS)).await?, false, "a harmless file", CHECK_RULES)
     }
 
-    /// Checks that one server distinguishes harmless files from EICAR, up to the end of a file of `max_size`.
+    /// Checks that one server distinguishes harmless files from EICAR, even at the end of a file of `max_size` bytes.
     pub async fn test(&self, url: &str) -> Result<String, ScanError> {
         let server = Server::parse(url).map_err(ScanError::Settings)?;
         let length = self.max_bytes as u32;
@@ -70,7 +70,7 @@ impl Scanner {
             ("test-1.txt", alone(HARMLESS), false, "a harmless file", CHECK_RULES),
             ("test-2.txt", alone(&eicar()), true, "the test virus", CHECK_RULES),
             ("test-3.zip", at_end_of_archive(&eicar(), length), true, hidden.as_str(), CHECK_LIMITS),
-            // A scanner that blocks every large file passes the case above.
+            // Needed because a scanner that blocks every large file would pass the case above.
             ("test-4.zip", at_end_of_archive(HARMLESS, length), false, large.as_str(), CHECK_LIMITS),
         ];
         for (name, mut source, infected, sample, fix) in cases {

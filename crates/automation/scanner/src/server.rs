@@ -1,4 +1,4 @@
-//! Addresses of scanners, and connections to them.
+//! Scanner addresses and connections.
 
 use std::io;
 use std::time::{Duration, Instant};
@@ -13,13 +13,13 @@ use url::Url;
 
 use crate::{Invalid, ScanError};
 
-/// A server that failed is tried last for this long.
+/// How long a failed server stays at the end of the order.
 const DEMOTION: Duration = Duration::from_secs(30);
 
 /// Checks addresses and settings without I/O.
 pub fn check_scanner(urls: &[String], settings: &ScannerSettings) -> Result<(), Invalid> {
     if urls.is_empty() {
-        return Err(("urls", "name a server, such as icap://scanner.example.org/avscan".to_owned()));
+        return Err(("urls", "specify a server, such as icap://scanner.example.org/avscan".to_owned()));
     }
     for url in urls {
         Server::parse(url).map_err(|problem| ("urls", problem))?;

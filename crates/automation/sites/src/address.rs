@@ -11,7 +11,7 @@ use crate::names::is_plain;
 use crate::pinning::parse_fingerprint;
 use crate::sftp::{TrustedHostKeys, check_older_algorithms};
 
-/// The field that is wrong, and why.
+/// The name of an invalid field, and the reason.
 type Mistake = (&'static str, String);
 
 #[derive(Clone)]
@@ -45,7 +45,7 @@ impl SiteAddress {
             ("https" | "http", false) => Ok(Self::WebDav(url)),
             ("s3", _) if is_label(&host) && url.port().is_none() => Ok(Self::S3 { bucket: host, prefix: inner.into() }),
             ("file", true) => Ok(Self::Folder(format!("/{inner}").into())),
-            _ => Err("write sftp://host/folder, https://host/folder, s3://bucket/prefix or file:///folder".into()),
+            _ => Err("use sftp://host/folder, https://host/folder, s3://bucket/prefix or file:///folder".into()),
         }
     }
 }
@@ -81,11 +81,11 @@ fn require(holds: bool, field: &'static str, message: &str) -> Result<(), Mistak
 fn check_encryption(settings: &SiteSettings) -> Result<(), Mistake> {
     let encryption = settings.encryption.as_deref();
     let is_known = matches!(encryption, None | Some("AES256" | "aws:kms" | "aws:kms:dsse"));
-    require(is_known, "encryption", "write AES256, aws:kms or aws:kms:dsse")?;
+    require(is_known, "encryption", "use AES256, aws:kms or aws:kms:dsse")?;
     let Some(key) = &settings.kms_key else { return Ok(()) };
     let is_name = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic());
-    require(is_name, "kms_key", "write the id, the ARN or the alias of the key")?;
-    require(encryption != Some("AES256"), "kms_key", "AES256 uses no KMS key; remove `encryption` or `kms_key`")
+    require(is_name, "kms_key", "specify the key's id, ARN or alias")?;
+    require(encryption != Some("AES256"), "kms_key", "AES256 does not use a KMS key; remove `encryption` or `kms_key`")
 }
 
 /// Checks the addresses and settings of a site. An error names the field.
@@ -94,9 +94,9 @@ pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'sta
     let proxy = settings.proxy.as_deref().map(parse_url).transpose().map_err(|why| ("proxy", why))?;
     require(proxy.iter().all(|url| url.scheme() == "http"), "proxy", "write the proxy as http://host:port")?;
     if let Some(user) = &settings.proxy_user {
-        require(proxy.is_some(), "proxy_user", "a login at a proxy needs the setting `proxy`")?;
+        require(proxy.is_some(), "proxy_user", "a proxy login needs the `proxy` setting")?;
         let is_name = !user.is_empty() && !user.contains(|character: char| character == ':' || character.is_control());
-        require(is_name, "proxy_user", "write a name without colons or control characters")?;
+        require(is_name, "proxy_user", "use a name without colons or control characters")?;
     }
     let require_private = |url: &Url, field| {
         let is_local = url.scheme() == "http" && is_loopback(url) && proxy.iter().all(is_loopback);
@@ -107,7 +107,7 @@ pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'sta
     for url in urls {
         match SiteAddress::parse(url).map_err(|why| ("urls", why))? {
             SiteAddress::Sftp { .. } => require(!user.is_empty(), "user", "SFTP needs a login name")?,
-            SiteAddress::S3 { .. } => require(!user.is_empty(), "user", "S3 needs the id of an access key")?,
+            SiteAddress::S3 { .. } => require(!user.is_empty(), "user", "S3 needs an access key id")?,
             SiteAddress::WebDav(url) => require_private(&url, "urls")?,
             SiteAddress::Folder(_) => {}
         }
@@ -119,13 +119,13 @@ pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'sta
     check_older_algorithms(&settings.older_algorithms).map_err(|why| ("older_algorithms", why))?;
     let are_fingerprints = settings.certificates.iter().all(|text| parse_fingerprint(text).is_some());
     require(are_fingerprints, "certificates", "write each SHA-256 fingerprint as 64 hexadecimal digits")?;
-    require(settings.region.as_deref().is_none_or(is_label), "region", "write a region such as eu-central-1")?;
+    require(settings.region.as_deref().is_none_or(is_label), "region", "specify a region such as eu-central-1")?;
     check_encryption(settings)?;
     let is_bucket = |url: &String| matches!(SiteAddress::parse(url), Ok(SiteAddress::S3 { .. }));
     for (field, value) in [("encryption", &settings.encryption), ("kms_key", &settings.kms_key)] {
         require(value.is_none() || urls.iter().all(is_bucket), field, "only s3:// sites have this setting")?;
     }
     require(settings.max_connections != Some(0), "max_connections", "at least one connection must be allowed")?;
-    require(settings.max_rate.iter().all(|rate| rate.bytes() > 0), "max_rate", "the rate must be above zero")?;
-    require(settings.timeout.iter().all(|span| span.milliseconds() > 0), "timeout", "the timeout must be above zero")
+    require(settings.max_rate.iter().all(|rate| rate.bytes() > 0), "max_rate", "the rate must be greater than zero")?;
+    require(settings.timeout.iter().all(|span| span.milliseconds() > 0), "timeout", "the timeout must be greater than zero")
 }

@@ -24,7 +24,7 @@ impl Proof {
             Self::Checksum => "size and SHA-256 compared",
             Self::Size => "size compared",
             Self::Name => "confirmed by the server, but not compared",
-            Self::Nothing => "confirmed by the server, which allows no comparison",
+            Self::Nothing => "confirmed by the server, which does not allow a comparison",
         }
     }
 }
@@ -52,7 +52,7 @@ impl Session {
         }
     }
 
-    /// Describes what the site shows under the name of a delivery whose outcome is unknown.
+    /// Describes what the site has at the target path of a delivery whose outcome is unknown.
     pub async fn describe_target(&self, delivery: &Delivery) -> String {
         match self.look(&delivery.path).await {
             Ok(Sight::Absent) => "the file is not there: ask the partner whether they have taken it".into(),
@@ -75,7 +75,7 @@ impl Session {
         source: Option<&dyn Source>,
     ) -> Result<()> {
         let sent = RemoteFile { path: path.into(), length: delivery.length, modified_ms: None, version: String::new() };
-        let advice = "if the site allows no downloads, set `skip_checksum`";
+        let advice = "if the site does not allow downloads, set `skip_checksum`";
         let mut pieces = self.whole(&sent, seen, 0).map_err(|error| error.advising(advice));
         let (mut hash, mut length) = (Context::new(&SHA256), 0);
         while length <= delivery.length

@@ -1,4 +1,4 @@
-//! Stages and commits deliveries, and determines unknown outcomes.
+//! Stages and commits deliveries, and resolves unknown outcomes.
 
 use crate::comparison::Proof;
 use crate::download::Retries;
@@ -10,7 +10,7 @@ use crate::s3::MultipartUpload;
 use crate::session::{Sight, make_folders};
 use crate::{Session, Source};
 
-const RENAMING_ADVICE: &str = "if the site allows no renaming, set `skip_temporary_name`";
+const RENAMING_ADVICE: &str = "if the site does not allow renames, set `skip_temporary_name`";
 
 /// A file to deliver to a site.
 #[derive(Debug, Clone)]
@@ -36,14 +36,15 @@ pub struct Staged {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Finding {
     Delivered,
-    /// The temporary file still exists, or only another commit can show that it does not. Continue with [`Session::stage_again`].
+    /// The temporary file still exists, or only another commit can reveal whether it does. Continue with [`Session::stage_again`].
     NotDelivered,
     /// The partner may have collected the file.
     Unknown,
 }
 
 impl Session {
-    /// Does everything that the partner cannot see, resuming an earlier attempt where possible. After `Vanished` the outcome is unknown.
+    /// Performs the steps that are invisible to the partner, resuming an earlier attempt where possible. After `Vanished`, the outcome is
+    /// unknown.
     pub async fn stage(&self, delivery: &Delivery, source: &dyn Source) -> Result<Staged> {
         check_path(&delivery.path)?;
         self.check_free(delivery).await?;
@@ -136,14 +137,15 @@ impl Session {
         Ok(if is_delivered { Finding::Delivered } else { Finding::Unknown })
     }
 
-    /// A mailbox hands each file out once, so a file that the partner can see is read only where that is known to be harmless.
+    /// A mailbox server allows one download per file, so a file that is visible to the partner is read back only where that is known to be
+    /// safe.
     fn reads_final_name(&self, link: &SiteLink) -> bool {
         let settings = &self.site.config.settings;
         let is_harmless = matches!(link, SiteLink::Bucket(_)) || !settings.skip_temporary_name || settings.read_back;
         is_harmless && !settings.skip_checksum
     }
 
-    /// If the server does not report whether the name exists, the request that creates it must guard against that.
+    /// If the server does not report whether the name exists, the request that creates the file must prevent overwriting.
     async fn check_free(&self, delivery: &Delivery) -> Result<()> {
         if !delivery.replaces && matches!(self.look(&delivery.path).await?, Sight::File(_)) {
             return Err(SiteError::Exists(delivery.path.clone()));
@@ -162,7 +164,7 @@ impl Session {
         };
         // Servers also report a generic failure for a file that the partner has collected.
         Err(match self.look(&path).await {
-            // A gateway that has given up waiting for its back end may still carry the renaming out.
+            // A gateway that has timed out waiting for its back end may still perform the rename.
             Ok(Sight::File(_)) if matches!(error, SiteError::Failed(_)) => {
                 CommitError::Unknown(SiteError::Failed(format!("{error}; {RENAMING_ADVICE}")))
             }
@@ -173,12 +175,12 @@ impl Session {
         })
     }
 
-    /// Some gateways confirm a renaming that they have only queued, or never carry out.
+    /// Some gateways confirm a rename that they have only queued, or that they never perform.
     async fn check_renamed(&self, temporary: &str, delivery: &Delivery) -> Result<(), CommitError> {
         if matches!(self.look(temporary).await, Ok(Sight::File(_)))
             && matches!(self.look(&delivery.path).await, Ok(Sight::Absent))
         {
-            let why = format!("the site has confirmed the renaming, but the file is still named {temporary:?}");
+            let why = format!("the site confirmed the rename, but the file is still named {temporary:?}");
             return Err(CommitError::Unknown(SiteError::Failed(why)));
         }
         Ok(())
@@ -205,7 +207,7 @@ impl Session {
             }
         }
         let advice = "if the site refuses the temporary name, set `skip_temporary_name`";
-        // A comparison may have restored the connection.
+        // A comparison may have re-established the connection.
         let SiteLink::Tree(tree) = self.link().await? else { return Err(SiteError::Missing(path)) };
         match self.write(&*tree, &path, WriteMode::Replace, delivery, source).await {
             Ok(()) | Err(SiteError::NotClosed(_)) => self.compare_temporary(&path, delivery, source).await,

@@ -81,7 +81,7 @@ struct ResumingReader {
     file: RemoteFile,
     left: Range<u64>,
     pieces: Option<Pieces>,
-    /// The server's checksum, and that of the bytes so far.
+    /// The server's checksum, and the running checksum of the bytes read so far.
     checksum: Option<([u8; 32], Context)>,
     /// The last piece, held back while the final checks run.
     last: Bytes,
@@ -139,7 +139,7 @@ impl ResumingReader {
 }
 
 async fn check_unchanged(session: &Session, file: &RemoteFile, is_opened: bool) -> Result<()> {
-    // S3 serves one version of an object, which `open` compares.
+    // S3 serves a single version of an object, and `open` has checked that version.
     if is_opened && matches!(session.link().await?, SiteLink::Bucket(_)) {
         return Ok(());
     }

@@ -23,7 +23,7 @@ pub enum SiteError {
     /// All bytes of a file were written, but the close request got no response.
     #[error("the site did not confirm the end of the file: {0}")]
     NotClosed(String),
-    /// The site or the proxy rejected the credentials. Repeating them may lock the account.
+    /// The site or the proxy rejected the credentials. Retrying with them may lock the account.
     #[error("{0}")]
     LoginRejected(String),
     /// An identity or an operation was rejected.
@@ -47,12 +47,13 @@ pub enum SiteError {
          If the site collects every file, set `skip_temporary_name`; if it hands each file out once, set `skip_checksum`"
     )]
     Vanished(String),
-    /// The site failed in the middle of a file that the partner can see. Its size proves nothing, since later blocks may have been written.
+    /// The site failed partway through a file that the partner can see. The file's size proves nothing, since later blocks may have been
+    /// written.
     #[error(
-        "the site failed while the file was written under its final name, so the partner may have a part of it: {0}"
+        "the site failed while the file was being written under its final name, so the partner may have part of it: {0}"
     )]
     Incomplete(String),
-    /// A download has brought something other than the file. It must start again from the first byte.
+    /// A download returned something other than the file, and must restart from the first byte.
     #[error("{0}")]
     Unexpected(String),
     #[error("cannot read the file to send: {0}")]

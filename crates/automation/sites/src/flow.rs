@@ -95,14 +95,14 @@ pub(crate) fn at_least(pieces: Pieces, bytes: u64) -> Pieces {
     .boxed()
 }
 
-/// Makes a stream signal each piece that is taken from it.
+/// Wraps a stream so that it signals each time a piece is read.
 pub(crate) fn signalling(pieces: Pieces) -> (Pieces, Arc<Notify>) {
     let signal = Arc::new(Notify::new());
     let sender = signal.clone();
     (pieces.inspect(move |_| sender.notify_one()).boxed(), signal)
 }
 
-/// Runs the work, and passes each signal on to the source.
+/// Runs `work`, and forwards each progress signal to the source.
 pub(crate) async fn reporting<T>(source: &dyn Source, signal: &Notify, work: impl Future<Output = T>) -> T {
     let mut work = pin!(work);
     loop {
@@ -114,7 +114,8 @@ pub(crate) async fn reporting<T>(source: &dyn Source, signal: &Notify, work: imp
     }
 }
 
-/// Reads a source. If the length is wrong, or the checksum when reading from offset 0, an error replaces the last piece.
+/// Reads a source. If its length is wrong, an error replaces the last piece. When reading from offset 0, the checksum is verified in the
+/// same way.
 pub(crate) async fn contents(source: &dyn Source, delivery: &Delivery, offset: u64) -> Result<Pieces> {
     let unreadable = |error: io::Error| SiteError::Source(error.to_string());
     let different = || SiteError::Source("the contents do not have the recorded size and checksum".into());

@@ -25,7 +25,7 @@ use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode
 use crate::site::SiteContext;
 
 const FOLDER_FLAGS: OFlags = OFlags::DIRECTORY.union(OFlags::CLOEXEC);
-/// Bytes between two syncs, so that no sync outlasts the timeout.
+/// The number of bytes between two syncs, chosen so that no sync exceeds the timeout.
 const SYNC_BYTES: u64 = 64 * 1024 * 1024;
 
 pub(crate) struct NodeFolder {
@@ -109,7 +109,7 @@ fn explain(path: &str, error: &io::Error) -> SiteError {
         ErrorKind::NotFound => SiteError::Missing(path.into()),
         ErrorKind::AlreadyExists => SiteError::Exists(path.into()),
         _ if matches!(Errno::from_io_error(error), Some(Errno::LOOP | Errno::NOTDIR)) => {
-            SiteError::Refused(format!("{path:?} leads through a symbolic link or a file; use real folders"))
+            SiteError::Refused(format!("{path:?} passes through a symbolic link or a file; use real folders"))
         }
         ErrorKind::PermissionDenied | ErrorKind::IsADirectory | ErrorKind::InvalidFilename => {
             SiteError::Refused(format!("the node cannot use {path:?}: {error}"))

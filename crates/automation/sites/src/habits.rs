@@ -45,12 +45,12 @@ struct Probing<'a> {
     session: &'a Session,
     delivery: Delivery,
     habits: Habits,
-    /// Where the probe file is; `None` when it is gone.
+    /// The path of the probe file, or `None` once it is gone.
     path: Option<String>,
     has_read: bool,
 }
 
-/// Separates a server's refusal from a failure that ends the probe.
+/// Distinguishes a refusal by the server from a failure that ends the probe.
 fn verdict<T>(result: Result<T>) -> Result<Result<T>> {
     match result {
         Err(error) if error.concerns_site() || matches!(error, SiteError::Interrupted(_)) => Err(error),
@@ -120,7 +120,7 @@ impl Probing<'_> {
 
     async fn examine(&mut self) -> Result<()> {
         let Some(path) = self.path.clone() else { return Ok(()) };
-        // `look` would hide the times that the site is configured to ignore.
+        // Use `stat`, because `look` would hide the times that the site is configured to ignore.
         let first = verdict(self.session.stat(&path).await)?;
         tokio::time::sleep(TIME_STEP).await;
         match (first, verdict(self.session.stat(&path).await)?) {

@@ -80,7 +80,7 @@ impl Http {
         if is_partial && !header(&response, "content-range").starts_with(&format!("bytes {offset}-")) {
             return Err(SiteError::malformed("HTTP"));
         }
-        // Some proxies answer "202 Accepted" with a note while they prepare the file.
+        // Some proxies return "202 Accepted" with a notice while they prepare the file.
         if !is_partial && response.status() != StatusCode::OK {
             return Err(SiteError::Failed(format!("the server answered {} instead of the file", response.status())));
         }
@@ -97,12 +97,12 @@ impl Http {
     }
 }
 
-/// The length of the whole file, if a partial answer states it.
+/// The length of the whole file, if a partial response includes it.
 pub(crate) fn complete_length(response: &Response) -> Option<u64> {
     header(response, "content-range").rsplit_once('/')?.1.parse().ok()
 }
 
-/// Reads the checksum from RFC 9530, RFC 3230 or S3. A checksum of parts ends in `-N` and is no valid base64.
+/// Reads the checksum from an RFC 9530, RFC 3230 or S3 header. A multipart checksum ends in `-N` and is not valid base64.
 fn offered_sha256(response: &Response) -> Option<[u8; 32]> {
     let digests = ["repr-digest", "digest"].into_iter().flat_map(|name| header(response, name).split(','));
     digests
@@ -151,7 +151,7 @@ pub(crate) fn status_error(status: StatusCode, path: &str, detail: &str) -> Site
         404 | 410 => SiteError::Missing(path.into()),
         412 => SiteError::Exists(path.into()),
         401 => SiteError::LoginRejected(format!("{text}; check the user and the secret")),
-        407 => SiteError::LoginRejected(format!("{text}; check the login at the proxy")),
+        407 => SiteError::LoginRejected(format!("{text}; check the proxy login")),
         403 => SiteError::Refused(format!("{text}; check the user's rights")),
         300..=399 => {
             SiteError::Refused(format!("{text}; redirects are not followed, so correct the address or region"))

@@ -1,6 +1,6 @@
 //! Clients for sites: partners' servers, buckets, and folders on the nodes.
 //!
-//! A delivery has two halves. `stage` does everything that the partner cannot see, and may be repeated; `commit` makes the file visible.
+//! A delivery has two phases. `stage` does the work that is invisible to the partner, and may be repeated; `commit` makes the file visible.
 //! Paths are relative to the base of the site, with `/` between names; the empty path is the base.
 //!
 //! | file | subject |
@@ -11,7 +11,7 @@
 //! | `listing` | listings, and what they leave out |
 //! | `download` | reading a range of a file whose size is known |
 //! | `whole_file` | reading a file to its end |
-//! | `delivery` | staging, committing, and finding out what happened |
+//! | `delivery` | staging, committing, and resolving unknown outcomes |
 //! | `comparison` | comparing a sent file with its original |
 //! | `habits` | probing a server's quirks with a test file |
 //! | `flow` | the rate limit, progress, and the bytes of a source |
@@ -26,7 +26,7 @@
 //! | `repeats` | pauses before HTTP retries |
 //! | `xml` | XML responses, within limits |
 //! | `pinning` | certificates accepted by fingerprint |
-//! | `proxy` | tunnels through a proxy, and the login there |
+//! | `proxy` | proxy tunnels and proxy logins |
 //! | `rejections` | logins that fail before an HTTP request is sent |
 
 mod address;

@@ -8,12 +8,12 @@ use crate::protocol::{FolderEntries, check_count};
 use crate::session::Sight;
 use crate::{RemoteFile, Session};
 
-/// The length at which an invalid path is cut.
+/// The length to which an invalid path is truncated.
 const SHOWN_CHARACTERS_MAX: usize = 200;
 /// The placeholder version for several files that share a name.
 const REPEATED_VERSION: &str = "repeated";
 
-/// The contents of a folder. Temporary files of deliveries are in none of the lists.
+/// The contents of a folder. The temporary files of deliveries are excluded from all lists.
 #[derive(Debug, Default)]
 pub struct Listing {
     /// Sorted by path.
@@ -67,7 +67,7 @@ impl Listing {
         }
         let why = match (is_plain(name), path.len() <= PATH_BYTES_MAX) {
             (true, true) => return Some(path),
-            (true, false) => format!("the path has more than {PATH_BYTES_MAX} bytes"),
+            (true, false) => format!("the path is longer than {PATH_BYTES_MAX} bytes"),
             (false, _) => "the name is empty, or contains a slash, a backslash or a control character".to_owned(),
         };
         self.leave_out(&path, is_folder, SiteError::Refused(format!("{why}; ask the partner to rename it")));

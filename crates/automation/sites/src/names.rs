@@ -7,9 +7,9 @@ use crate::error::{Result, SiteError};
 
 pub(crate) const PATH_BYTES_MAX: usize = 1024;
 const TEMPORARY_PREFIX: &str = ".flotilla-";
-/// Nextcloud and ownCloud forbid the first, so WebDAV uses the second.
+/// Nextcloud and ownCloud forbid `.part`, so WebDAV uses `.tmp`.
 pub(crate) const TEMPORARY_SUFFIXES: [&str; 2] = [".part", ".tmp"];
-/// In a name that is not UTF-8, each byte above 127 is stored as the character at this offset, in the last private-use plane.
+/// In a name that is not UTF-8, each byte above 127 is mapped to a character in the last private-use plane by adding this offset.
 const BYTE_OFFSET: u32 = 0x10_fe00;
 
 /// Whether a name stays inside its folder on every kind of server.

@@ -61,7 +61,7 @@ pub(crate) enum WriteMode {
 
 #[async_trait]
 pub(crate) trait SiteProtocol: Send + Sync {
-    /// Examines the base and describes the result.
+    /// Checks the site's base folder and describes the result.
     async fn probe(&self) -> Result<String>;
     async fn entries(&self, folder: &str) -> Result<FolderEntries>;
     /// Returns `None` unless the path is a regular file. `Refused` means that the server withholds the information.

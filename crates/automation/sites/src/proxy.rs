@@ -1,4 +1,4 @@
-//! A site's HTTP proxy: tunnels, and the login at the proxy.
+//! A site's HTTP proxy: tunnels and authentication.
 
 use std::io;
 
@@ -16,7 +16,7 @@ use crate::site::SiteContext;
 
 const ANSWER_BYTES_MAX: usize = 8192;
 
-/// Returns the value of `Proxy-Authorization`, if the site has a login at its proxy.
+/// Returns the value of `Proxy-Authorization`, if the site has proxy credentials.
 fn authorization(config: &SiteConfig) -> Result<Option<Zeroizing<String>>> {
     let Some(user) = &config.settings.proxy_user else { return Ok(None) };
     let password = config.further_secrets.proxy_password.as_str();
@@ -59,7 +59,7 @@ pub(crate) async fn dial(site: &SiteContext, host: &str, port: u16) -> Result<Tc
     let status = within(site.timeout, asking).await?.map_err(unreachable)?;
     match status.split(' ').nth(1) {
         Some("200") => Ok(stream),
-        // tinyproxy answers a wrong password with 401.
+        // tinyproxy returns 401 for a wrong password.
         Some("401" | "407") => Err(rejection()),
         _ => Err(unreachable(io::Error::other(format!("the proxy answered {status:?} to CONNECT {target}")))),
     }
@@ -79,8 +79,8 @@ async fn ask_for_tunnel(stream: &mut TcpStream, target: &str, authorization: Opt
     Ok(printable(String::from_utf8_lossy(&answer).lines().next().unwrap_or_default()))
 }
 
-/// Logs in at the proxy of a WebDAV or S3 site. The HTTP client hides the status with which a proxy refuses a tunnel,
-/// so a wrong password could look like an outage and be sent again and again. Other failures are left to the requests.
+/// Logs in to the proxy of a WebDAV or S3 site. When a proxy refuses a tunnel, the HTTP client hides the status, so a wrong password could
+/// look like an outage and be retried indefinitely. Other failures are left for the actual requests to report.
 pub(crate) async fn check_login(site: &SiteContext, address: &SiteAddress) -> Result<()> {
     let settings = &site.config.settings;
     let target = |url: &Url| (host_of(url).to_owned(), url.port_or_known_default().unwrap_or(443));

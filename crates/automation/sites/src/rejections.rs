@@ -7,7 +7,7 @@ use rustls::AlertDescription as Alert;
 use crate::error::SiteError;
 use crate::proxy;
 
-/// Recognises a rejected login in one cause of the HTTP client's error.
+/// Checks whether one cause of an HTTP client error indicates a rejected login.
 pub(crate) fn of_connection(cause: &(dyn Error + 'static)) -> Option<SiteError> {
     let Some(rustls::Error::AlertReceived(alert)) = cause.downcast_ref() else {
         // The type of this error is private to hyper-util.

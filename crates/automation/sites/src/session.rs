@@ -37,7 +37,7 @@ pub struct Session {
     pub(crate) site: Arc<SiteContext>,
     address: Arc<SiteAddress>,
     link: Arc<Mutex<SiteLink>>,
-    /// Some servers report every file as missing, so such a report counts only after `stat` has found a file.
+    /// Some servers report every file as missing, so such a report is trusted only after `stat` has found at least one file.
     has_seen_a_file: Arc<AtomicBool>,
     _slot: Arc<OwnedSemaphorePermit>,
 }
@@ -66,7 +66,7 @@ impl Session {
         Ok(link.clone())
     }
 
-    /// Fails if the server does not accept the login. Over HTTP, this takes a request.
+    /// Fails if the server does not accept the login. Over HTTP, this requires a request.
     pub async fn check_login(&self) -> Result<()> {
         if !matches!(*self.address, SiteAddress::WebDav(_)) {
             return Ok(());

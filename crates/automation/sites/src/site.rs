@@ -25,7 +25,7 @@ const TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);
 
 /// Everything needed to reach a site.
 pub struct SiteConfig {
-    /// Addresses of the same files, tried in order when connecting.
+    /// Alternative addresses for the same files, tried in order when connecting.
     pub urls: Vec<String>,
     pub settings: SiteSettings,
     /// The password, the secret access key, or a bearer token for HTTPS without a user.
@@ -114,7 +114,7 @@ impl Site {
         Err(SiteError::Invalid("a site needs an address".into()))
     }
 
-    /// Logs in at one address and examines the base, without changing anything.
+    /// Logs in at one address and checks the base folder, without changing anything.
     pub async fn test(&self, url: &str) -> Result<String> {
         check(&[url.to_owned()], &self.context.config.settings)?;
         let busy = |_| SiteError::Failed("all connections are in use; try later or raise `max_connections`".into());

@@ -22,7 +22,7 @@ impl Session {
         self.whole(listed, seen, expected).map_err(io::Error::other).boxed()
     }
 
-    /// An end before `expected` bytes is confirmed with a second request.
+    /// If the file ends before `expected` bytes, a second request confirms the end.
     pub(crate) fn whole(&self, listed: &RemoteFile, seen: Option<RemoteFile>, expected: u64) -> Pieces {
         let reader = WholeReader {
             session: self.clone(),
@@ -60,7 +60,7 @@ struct WholeReader {
     incoming: Option<Incoming>,
     /// More reliable than a listed size.
     announced_end: Option<u64>,
-    /// The server's checksum, and that of the bytes so far.
+    /// The server's checksum, and the running checksum of the bytes read so far.
     checksum: Option<([u8; 32], Context)>,
     retries: Retries,
 }
@@ -79,7 +79,7 @@ impl WholeReader {
                         && ![self.expected, self.file.length].contains(&self.offset) =>
                 {
                     return Err(SiteError::Unexpected(format!(
-                        "the resumed download has {} bytes instead of {}, so it must start again",
+                        "the resumed download has {} bytes instead of {}, so it must restart",
                         self.offset, self.expected
                     )));
                 }
@@ -150,8 +150,7 @@ impl WholeReader {
         Ok(Some(piece))
     }
 
-    /// After a broken connection, checks whether the file is gone even though all its listed bytes have arrived. Fails unless reading may
-    /// continue.
+    /// After a broken connection, checks whether all listed bytes have arrived and the file is now gone. Fails if reading cannot continue.
     async fn was_taken_whole(&mut self) -> Result<bool> {
         let path = &self.file.path;
         let is_gone = match self.session.look(path).await? {
@@ -177,7 +176,7 @@ impl WholeReader {
         Ok(incoming)
     }
 
-    /// A download is discarded only if the file can be read again. An unanswered query is no reason to discard it.
+    /// A download is discarded only if the file can be read again, and never just because a query got no response.
     async fn check_unchanged(&mut self, last_version: Option<&String>) -> Result<()> {
         let is_suspect = match last_version {
             Some(version) => *version != self.file.version,

@@ -90,7 +90,7 @@ fn legal_text(bytes: Vec<u8>) -> String {
     String::from_utf8_lossy(&bytes).replace(is_illegal, "\x7f")
 }
 
-/// The entries of a listing. Only children count: nested entries would each copy the same text.
+/// The entries of a listing. Only direct children are returned, because nested entries would each copy the same text.
 pub(crate) fn children<'a, 'input>(
     node: Node<'a, 'input>,
     name: &'static str,
@@ -114,6 +114,6 @@ pub(crate) fn text_of<'a>(node: Node<'a, '_>, name: &'static str) -> &'a str {
 pub(crate) fn token_of(node: Node<'_, '_>, name: &'static str) -> Result<String> {
     match text_of(node, name) {
         token if token.len() <= TOKEN_BYTES_MAX => Ok(token.to_owned()),
-        _ => Err(SiteError::malformed(&format!("S3 ({name} has more than {TOKEN_BYTES_MAX} bytes)"))),
+        _ => Err(SiteError::malformed(&format!("S3 ({name} is longer than {TOKEN_BYTES_MAX} bytes)"))),
     }
 }

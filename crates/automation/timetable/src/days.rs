@@ -1,4 +1,4 @@
-//! The day and the weekday of a cron line, with `L`, `W` and `#`.
+//! The day-of-month and weekday fields of a cron line, including `L`, `W` and `#`.
 
 use jiff::civil::{Date, Weekday};
 
@@ -92,7 +92,7 @@ impl DayRule {
     }
 }
 
-/// The nearest day from Monday to Friday within the month of `date`. `None` if the month lacks the day.
+/// The nearest weekday (Monday to Friday) within the month of `date`. `None` if the month has no such `day`.
 fn workday_near(date: Date, day: i8) -> Option<i8> {
     Some(match Date::new(date.year(), date.month(), day).ok()?.weekday() {
         Weekday::Saturday if day == 1 => 3,

@@ -26,7 +26,7 @@ fn is_valid(line: &CronLine<'_>) -> bool {
     Cron::new(line).is_ok()
 }
 
-/// `?` belongs to the day or the weekday. Elsewhere it shows that the author counted the fields differently.
+/// `?` belongs in the day or weekday field. Anywhere else, it shows that the author assumed a different field order.
 fn misplaced_question_mark(line: &CronLine<'_>) -> Option<CronAmbiguity> {
     if ![line.second, line.minute, line.hour, line.month, line.year].iter().any(|field| field.contains('?')) {
         return None;
@@ -42,7 +42,7 @@ fn misplaced_question_mark(line: &CronLine<'_>) -> Option<CronAmbiguity> {
         ),
         (true, false) => format!("six fields begin with seconds here, but with minutes in AWS; write \"{wrapped}\""),
         (false, true) => {
-            format!("? belongs in the day or the weekday; check the order of the fields, or write \"{plain}\"")
+            format!("? belongs in the day or weekday field; check the order of the fields, or write \"{plain}\"")
         }
         (false, false) => return None,
     };
@@ -54,7 +54,7 @@ fn weekdays_in_names(line: &CronLine<'_>, numbering: WeekdayNumbering) -> Option
     DayRule::of_week(&list, numbering).ok().map(|rules| in_names(&rules))
 }
 
-/// The numberings of the schedulers that accept such a line.
+/// The weekday numberings of the schedulers that accept such a line.
 fn numberings(line: &CronLine<'_>) -> &'static [WeekdayNumbering] {
     use WeekdayNumbering::{Crontab, Quartz, Spring};
     // Quartz and AWS require a question mark. Crontab, Spring and Kubernetes number the days alike, and the last two accept one.
@@ -68,7 +68,7 @@ fn numberings(line: &CronLine<'_>) -> &'static [WeekdayNumbering] {
 }
 
 fn weekday_numbers(line: &CronLine<'_>) -> Option<CronAmbiguity> {
-    // Names that replace `*/2` must still be required together with the day.
+    // If `*/2` is replaced by names, both the weekday and the day must still match.
     let plus = if is_wildcard(line.day) || line.takes_either_day() { "" } else { "+" };
     let rewritten = |numbering| {
         let weekday = format!("{plus}{}", weekdays_in_names(line, numbering)?);

@@ -24,7 +24,7 @@ pub use self::{dialects::CronAmbiguity, holidays::Holidays, timetable::Timetable
 pub enum TimetableError {
     #[error("{0:?} is not a known time zone; use a name such as Europe/Berlin or UTC")]
     UnknownZone(String),
-    #[error("{0:?} is not a holiday; write 2027-03-26 for one day, or 12-25 for every year")]
+    #[error("{0:?} is not a valid holiday; write 2027-03-26 for one day, or 12-25 for every year")]
     InvalidHoliday(String),
     #[error(
         "a cron expression has 5 fields (minute, hour, day, month, weekday), 6 with seconds first, or 7 with years last, not {0}"

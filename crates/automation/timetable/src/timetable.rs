@@ -31,7 +31,7 @@ impl Timetable {
     /// Reads five fields, six with seconds first, seven with years last, AWS's `cron(…)`, or a shorthand such as `@daily`.
     /// Check new lines with [`crate::CronAmbiguity`] too.
     ///
-    /// With fixed hours, times that the clock skips fire once at the end of the gap, and repeated times fire the first
+    /// With fixed hours, times that the clock skips fire once at the end of the gap, and repeated times fire only the first
     /// time. With wildcard hours (`*`, `*/2`), the schedule fires whenever the clock shows a matching time.
     pub fn cron(expression: &str, zone: Zone, holidays: Holidays) -> Result<Self, TimetableError> {
         let cron = CronLine::split(expression).and_then(|line| Cron::new(&line));
@@ -45,7 +45,7 @@ impl Timetable {
         matches!(&self.recurrence, Recurrence::Cron(cron) if cron.is_extended)
     }
 
-    /// Fires at multiples of `interval` since 1970 in UTC. The zone only decides when holidays begin and end.
+    /// Fires at multiples of `interval` since 1970 in UTC. The zone only determines when holidays begin and end.
     pub fn every(interval: Duration, zone: Zone, holidays: Holidays) -> Result<Self, TimetableError> {
         if !(Duration::from_secs(1)..=INTERVAL_MAX).contains(&interval) {
             return Err(TimetableError::InvalidInterval);

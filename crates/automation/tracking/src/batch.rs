@@ -10,7 +10,7 @@ pub(crate) const BATCH_MAX_ENTRIES: usize = 500;
 /// One consistent view of the feed and the state.
 pub trait Feed: Send + Sync {
     fn last_position(&self) -> u64;
-    /// A first position above `position + 1` means a gap.
+    /// If the first returned position is greater than `position + 1`, there is a gap.
     fn after(&self, position: u64, limit: usize) -> Vec<(u64, Arc<FeedEntry>)>;
     /// Transfers, activity and audit as of `last_position`, for the back-fill.
     fn state(&self) -> &State;

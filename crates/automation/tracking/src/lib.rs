@@ -30,10 +30,10 @@ pub use postgres::SCHEMA;
 pub use settings::check_tracker;
 pub use tracker::Tracker;
 
-/// A field of the integration, and its problem.
+/// The name of an invalid integration field, and the reason.
 pub type Invalid = (&'static str, String);
 
-/// After any error, repeat the call with the same position.
+/// After any error, retry the call with the same position.
 #[derive(Debug, thiserror::Error)]
 pub enum TrackingError {
     #[error("{0}")]
@@ -47,5 +47,5 @@ pub enum TrackingError {
 type Cause = Box<dyn Error + Send + Sync>;
 
 async fn within<T, E: Into<Cause>>(timeout: Duration, work: impl Future<Output = Result<T, E>>) -> Result<T, Cause> {
-    tokio::time::timeout(timeout, work).await.map_err(|_| format!("no answer within {timeout:?}"))?.map_err(Into::into)
+    tokio::time::timeout(timeout, work).await.map_err(|_| format!("no response within {timeout:?}"))?.map_err(Into::into)
 }

@@ -1,5 +1,5 @@
-//! The cluster to which each record belongs. A restored cluster delivers the records of its backup under the id of the former cluster, so
-//! that readers recognise the ones they already have.
+//! Determines the cluster to which each record belongs. A restored cluster delivers the records from its backup under the original
+//! cluster's id, so that readers recognise the ones they already have.
 
 use flotilla_model::{RestorePoint, State};
 
@@ -25,7 +25,7 @@ impl<'a> Lineage<'a> {
         self.owner(|point| position <= point.feed_position)
     }
 
-    /// The first cluster whose backup has the record.
+    /// The first cluster whose backup contains the record.
     pub(crate) fn owner(&self, has_record: impl Fn(&RestorePoint) -> bool) -> &str {
         self.former().find(|(point, _)| has_record(point)).map_or(self.own, |(_, name)| name)
     }

@@ -1,4 +1,4 @@
-//! Addresses of readers, filters by type, and their checks.
+//! Reader addresses and type filters, and their validation.
 
 use flotilla_config::TrackingSettings;
 use flotilla_model::{ActivityKind, TransferChange};
@@ -11,7 +11,7 @@ use crate::event::TYPE_PREFIX;
 pub fn check_tracker(urls: &[String], settings: &TrackingSettings) -> Result<(), Invalid> {
     let servers = parse_all(urls).map_err(|problem| ("urls", problem))?;
     let Some(first) = servers.first() else {
-        return Err(("urls", "name a server, such as https://monitor.example.org/events".to_owned()));
+        return Err(("urls", "specify a server, such as https://monitor.example.org/events".to_owned()));
     };
     if servers.iter().any(|server| server.kind != first.kind) {
         return Err(("urls", "all addresses must be of the same kind; add an integration for each kind".to_owned()));

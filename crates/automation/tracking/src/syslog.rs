@@ -1,7 +1,7 @@
 //! Syslog (RFC 5424) over TLS (RFC 5425).
 //!
 //! Syslog has no acknowledgements, and a write to a dead connection succeeds. So each batch has its own connection, and
-//! counts as delivered only when the server closes it in answer to `close_notify` (RFC 5425, 4.4), which follows the last
+//! counts as delivered only when the server closes it in response to `close_notify` (RFC 5425, 4.4), which follows the last
 //! message. A server that closes with unread messages causes a reset instead.
 
 use std::io::ErrorKind;

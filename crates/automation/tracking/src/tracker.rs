@@ -15,7 +15,7 @@ use crate::postgres::{self, DatabaseSession};
 use crate::settings::{ReaderAddress, ReaderKind, parse_all, selects};
 use crate::{Cause, Feed, Lineage, TrackingError, check_tracker, cloud_event, gap_event, http, syslog};
 
-/// A server that failed is tried last for this long.
+/// How long a failed server stays at the end of the order.
 const DEMOTION: Duration = Duration::from_secs(30);
 
 /// Everything needed to reach a reader's servers.
@@ -63,7 +63,7 @@ impl Tracker {
     /// Delivers one batch after `position` and returns the new position.
     ///
     /// A database uses its own position, so the result may be below `position`; it never exceeds the end of the view.
-    /// Every wait has a deadline. Add no deadline for the whole call, since a back-fill is one long transaction.
+    /// Every wait has a deadline. Do not put a deadline on the whole call, since a back-fill is one long transaction.
     pub async fn advance(&self, position: u64, feed: &dyn Feed) -> Result<u64, TrackingError> {
         let mut servers = self.servers.lock().await;
         let mut ordered: Vec<_> = servers.iter_mut().collect();

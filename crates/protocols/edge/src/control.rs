@@ -71,7 +71,7 @@ impl Edges {
         }
     }
 
-    /// Renews the keys of both sides when they are due. Every node tries, and the log accepts the first. Never returns.
+    /// Renews the keys of both sides when they are due. Every node tries, and the log accepts the first renewal. Never returns.
     pub(crate) async fn keep_keys_fresh(&self, edge: &Edge) {
         let lifetime_ms = u64::from(edge.settings.renew_every_seconds) * 1000;
         loop {

@@ -137,7 +137,7 @@ impl Folder {
         self.add_next_keys(owner, Identity::generate()?, false)
     }
 
-    /// Keeps the relay's own key, so that the former cluster still gets far enough to read why it is refused.
+    /// Keeps the relay's own key, so that the previous cluster can still connect and learn why it is refused.
     pub(crate) fn begin_take_over(&mut self, owner: Fingerprint) -> Result<Fingerprint, FolderError> {
         let path = self.path.join(KEY);
         let key_pem = std::fs::read_to_string(&path).map_err(|error| FolderError::File { path, error })?;
@@ -158,7 +158,7 @@ impl Folder {
         Ok(certificate)
     }
 
-    /// After a crash between the two files, the next connection repeats both steps.
+    /// After a crash between writing the two files, the next connection repeats both steps.
     fn finish_renewal(&mut self, next: &NextKeys) -> Result<(), FolderError> {
         let path = self.path.join(KEY);
         write_private(&path, next.key_pem.as_bytes()).map_err(|error| FolderError::File { path, error })?;
@@ -179,7 +179,7 @@ impl Folder {
         self.saved.cluster.as_ref().map(|served| served.id.as_str())
     }
 
-    /// Whether a node has a key of this Edge, but belongs to another cluster than the served one.
+    /// Whether a node has a key for this Edge, but does not belong to the cluster that the Edge serves.
     pub(crate) fn is_of_second_cluster(&self, certificate: Fingerprint, cluster: Option<&NodeCluster>) -> bool {
         let is_renewed = |next: &NextKeys| next.owner == certificate && !next.takes_over;
         if !self.is_owner(certificate) && !self.saved.renewals.iter().any(is_renewed) {
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn old_keys_work_until_new_ones_are_used_across_restarts() {
+    fn old_keys_keep_working_across_restarts_until_new_ones_are_used() {
         let folder = tempfile::tempdir().unwrap();
         let code = Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
         let [old, committed, lost] = [b"1", b"2", b"3"].map(|der| Fingerprint::of(der));
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn one_cluster_is_served_until_another_takes_over_across_restarts() {
+    fn the_owner_is_served_across_restarts_until_another_cluster_takes_over() {
         let folder = tempfile::tempdir().unwrap();
         let code = Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
         let [old, new, stranger] = [b"1", b"2", b"3"].map(|der| Fingerprint::of(der));
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn the_settings_of_version_1_are_read() {
+    fn version_1_settings_can_be_read() {
         let folder = tempfile::tempdir().unwrap();
         Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
         let sample = include_str!("../tests/edge-v1.json");

@@ -26,7 +26,7 @@ pub enum IdentityError {
     Make(#[from] rcgen::Error),
     #[error("the key cannot be used: {0}")]
     Tls(#[from] Error),
-    #[error("the file has no certificate and key")]
+    #[error("the file does not contain a certificate and a key")]
     Pem,
     #[error("the system's random number generator failed")]
     Random,
@@ -75,12 +75,12 @@ impl Identity {
     }
 }
 
-/// The name by which a node asks for a certificate. A relay has several during a renewal.
+/// The server name that a node uses to request a certificate. A relay has several certificates during a renewal.
 pub(crate) fn server_name(certificate: Fingerprint) -> String {
     format!("{:.32}.flotilla-edge", certificate.to_string())
 }
 
-/// The code printed by `flotilla edge init`, with which both sides authenticate each other on first contact.
+/// The code printed by `flotilla edge init`. Both sides use it to authenticate each other on first contact.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub struct Code {
     pub fingerprint: [u8; FINGERPRINT_BYTES],

@@ -74,7 +74,7 @@ async fn accept(shared: Arc<Shared>, listener: TcpListener, port: EdgePort) {
                 let Some(counted) = shared.admissions.enter(&shared.settings.borrow(), client.ip()) else { continue };
                 let _ = flotilla_tcp::prepare(&stream);
                 let shared = Arc::clone(&shared);
-                // Ends with the connection.
+                // The task ends with the connection.
                 tokio::spawn(async move {
                     serve(&shared, &stream, Assignment { service: port.service, client }).await;
                     drop(counted);

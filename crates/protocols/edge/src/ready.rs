@@ -1,4 +1,4 @@
-//! The nodes' connections that wait on the relay, and how a partner gets one.
+//! The nodes' idle connections to the relay, and their assignment to partners.
 
 use std::collections::VecDeque;
 use std::io;
@@ -35,7 +35,7 @@ struct Offer {
 pub(crate) struct ReadyConnections {
     /// Oldest first. Each node keeps a fixed number here.
     offers: Mutex<VecDeque<Offer>>,
-    /// Wakes the HTTPS and SFTP partners, respectively, that are waiting for an offer.
+    /// Wakes partners that are waiting for an offer. There is one `Notify` for HTTPS and one for SFTP.
     https: Notify,
     sftp: Notify,
     /// Whether any node can accept partners.
@@ -43,7 +43,7 @@ pub(crate) struct ReadyConnections {
 }
 
 impl ReadyConnections {
-    /// Keeps a node's connection until a partner takes it, the node is silent, or its key is replaced.
+    /// Holds a node's connection until it is assigned to a partner, the node stops responding, or its key is replaced.
     pub(crate) async fn keep(
         &self,
         mut stream: NodeStream,
@@ -125,7 +125,7 @@ impl ReadyConnections {
                 match timeout(TAKING, hand_over(offer, assignment)).await {
                     Ok(Ok(socket)) => return socket,
                     Ok(Err(error)) => tracing::debug!(node, %error, "a node did not accept a partner"),
-                    // Drop all offers of a silent node, since each would delay a partner just as long.
+                    // Drop all offers from an unresponsive node, since each would delay a partner just as long.
                     Err(_) => self.offers.lock().retain(|offer| offer.node != node),
                 }
             }
@@ -143,7 +143,7 @@ async fn hand_over(offer: Offer, assignment: &Assignment) -> io::Result<TcpStrea
     send(&mut stream, assignment).await?;
     loop {
         match receive_byte(&mut stream).await? {
-            // An answer to the last ping.
+            // A reply to the last ping.
             PING => {}
             TAKEN => break,
             _ => return Err(io::ErrorKind::InvalidData.into()),

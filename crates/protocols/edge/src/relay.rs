@@ -1,4 +1,4 @@
-//! The process in the DMZ: nodes connect to it and wait, and each partner takes one of their connections.
+//! The process in the DMZ. Nodes connect to it and wait, and each partner is assigned one of their connections.
 
 use std::io;
 use std::net::SocketAddr;
@@ -101,7 +101,7 @@ impl Relay {
             };
             let Ok(stranger) = Arc::clone(&strangers).try_acquire_owned() else { continue };
             let shared = Arc::clone(&self.shared);
-            // Ends with the connection.
+            // The task ends with the connection.
             tokio::spawn(async move {
                 let _ = flotilla_tcp::prepare(&stream);
                 let met = timeout(HELLO_TIMEOUT, shared.meet(stream, peer)).await;

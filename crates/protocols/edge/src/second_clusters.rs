@@ -1,4 +1,4 @@
-//! Clusters that have a key of this Edge and are refused, such as restored copies. The served cluster is told about them.
+//! Clusters that have a key for this Edge but are refused, such as restored copies. They are reported to the served cluster.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -14,7 +14,7 @@ const CLUSTERS_MAX: usize = 8;
 /// The node controls its name and id, and the report must fit in one document.
 const NAME_CHARACTERS_MAX: usize = 100;
 
-/// The description and the time of the last attempt, by the id of the cluster.
+/// The description and the time of the last attempt, by cluster id.
 #[derive(Default)]
 pub(crate) struct SecondClusters(Mutex<BTreeMap<Option<String>, (String, Instant)>>);
 
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cluster_is_reported_while_it_dials_and_is_not_served() {
+    fn a_refused_cluster_is_reported_while_it_keeps_dialling() {
         let (clusters, start) = (SecondClusters::default(), Instant::now());
         let at = |second| start + Duration::from_secs(second);
         for second in [0, 50] {

@@ -16,7 +16,7 @@ const PIPE_BYTES: usize = 1 << 20;
 /// Linux grants a user 64 MiB for pipes. Slow receivers can hold all pipes; further bytes then pass through a buffer.
 pub(crate) const PIPES_MAX: usize = 48;
 const BUFFER_BYTES: usize = 64 << 10;
-/// Time for the last bytes of one direction after the other has ended.
+/// The time allowed for the remaining bytes in one direction after the other direction has ended.
 const LINGER: Duration = Duration::from_secs(10);
 
 /// The read end and the write end.
@@ -64,7 +64,7 @@ impl Pipes {
         ended
     }
 
-    /// Returns the number of bytes, which is 0 at the end.
+    /// Returns the number of bytes forwarded, or 0 at the end of the stream.
     async fn forward_some(&self, from: &TcpStream, to: &TcpStream) -> io::Result<usize> {
         from.readable().await?;
         let taken = self.permits.try_acquire().ok().and_then(|permit| Some((permit, self.take()?)));
@@ -87,7 +87,7 @@ impl Pipes {
         let used = self.empty.lock().pop();
         used.or_else(|| {
             let pipe = pipe_with(PipeFlags::CLOEXEC | PipeFlags::NONBLOCK).ok()?;
-            // A smaller pipe is only slower.
+            // Ignore a failure: a smaller pipe is slower, but works.
             let _ = fcntl_setpipe_size(&pipe.1, PIPE_BYTES);
             Some(pipe)
         })
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_response_follows_a_half_close_with_and_without_pipes() {
+    async fn a_response_arrives_after_a_half_close_with_and_without_pipes() {
         let sent: Vec<u8> = (0..5_000_000_u32).map(|at| (at % 251) as u8).collect();
         for pipes in [Pipes::new(0), Pipes::new(1)] {
             let ((mut partner, outer), (inner, mut node)) = (pair().await, pair().await);

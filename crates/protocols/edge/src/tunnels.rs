@@ -80,7 +80,7 @@ pub(crate) struct Endpoint {
     address: HostPort,
     tls: TlsConnector,
     name: ServerName<'static>,
-    /// The keys predate the restore that created this cluster, so the former cluster has them too.
+    /// The keys predate the restore that created this cluster, so the original cluster has them too.
     is_inherited: bool,
 }
 
@@ -188,7 +188,7 @@ impl Edges {
             let welcome: Welcome = receive(&mut stream).await?;
             Ok::<_, io::Error>((stream, welcome))
         };
-        let connected = timeout(CONNECT_TIMEOUT, connecting).await.map_err(|_| to.unreachable("no answer in time"))?;
+        let connected = timeout(CONNECT_TIMEOUT, connecting).await.map_err(|_| to.unreachable("no response in time"))?;
         let (stream, welcome) = connected.map_err(|error| to.unreachable(error))?;
         match welcome.refusal {
             Some(refusal) => Err(EdgeError::Refused(refusal)),
@@ -251,7 +251,7 @@ impl Edges {
     }
 
     async fn serve(self: Arc<Self>, edge: Arc<Edge>, stop: CancellationToken) {
-        // With inherited keys, the control connection only makes the refusal known to both clusters.
+        // With inherited keys, the control connection serves only to notify both clusters of the refusal.
         let is_own = !edge.endpoint.is_inherited;
         tokio::select! {
             () = stop.cancelled() => {}
@@ -286,7 +286,7 @@ impl Edges {
         let Some(assignment) = stop.run_until_cancelled(next_assignment(&mut stream)).await else { return Ok(()) };
         let Assignment { service, client } = assignment?;
         let taking = async {
-            // If the port is closed, the Edge gets no answer and gives the partner to another node.
+            // If the port is closed, the Edge gets no response and assigns the partner to another node.
             let own = dial_own_port(self.ports.of(service).ok_or(io::ErrorKind::Unsupported)?).await?;
             send_byte(&mut stream, TAKEN).await?;
             let (mut socket, _) = stream.into_inner();

@@ -33,7 +33,7 @@ pub(crate) const TAKE_OVER: &str = "if that cluster is gone, run 'flotilla edge 
 pub(crate) struct Hello<I> {
     pub(crate) version: u32,
     pub(crate) node: String,
-    /// Nodes before release 0.9 send none.
+    /// Nodes before release 0.9 omit this field.
     #[serde(default)]
     pub(crate) cluster: Option<NodeCluster>,
     pub(crate) intent: I,
@@ -73,7 +73,7 @@ pub(crate) enum Intent {
 pub(crate) struct Welcome {
     /// Why the node was refused.
     pub(crate) refusal: Option<String>,
-    /// The relay's next certificate, in answer to [`Intent::Renew`].
+    /// The relay's next certificate, in response to [`Intent::Renew`].
     pub(crate) renewed: Option<Fingerprint>,
 }
 

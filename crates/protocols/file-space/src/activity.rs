@@ -18,8 +18,8 @@ const GATHERED_FOR: Duration = Duration::from_secs(1);
 /// Limits on the rows and bytes in one proposal, which shares log entries with uploads.
 const PROPOSED_MAX: usize = 500;
 const PROPOSED_BYTES_MAX: usize = Command::BYTES_MAX / 4;
-/// The buffer for rows while the cluster accepts no changes. An account gets at most half of the space that the others leave free; its
-/// excess rows are dropped and counted in the server log.
+/// The size of the buffer for rows while the cluster cannot accept changes. An account may use at most half of the space that other
+/// accounts leave free; its excess rows are dropped and counted in the server log.
 const PENDING_BYTES_MAX: usize = 32 << 20;
 /// An upper bound on the size of a row excluding its strings, in memory and in the log.
 const ROW_BYTES: usize = 200;
@@ -68,7 +68,7 @@ impl Pending {
         *self.bytes_of.entry(row.account.clone()).or_default() += bytes_of(row);
     }
 
-    /// The oldest rows that fit into one proposal.
+    /// Removes and returns the oldest rows that fit into one proposal.
     fn take(&mut self) -> Vec<Activity> {
         let (mut rows, mut bytes) = (Vec::new(), 0);
         while rows.len() < PROPOSED_MAX
@@ -168,7 +168,7 @@ impl Recorder {
         let mut pending = self.pending.lock();
         pending.add(row.shortened());
         if !std::mem::replace(&mut pending.is_reporting, true) {
-            // Ends when nothing is left to report.
+            // The task ends when nothing is left to report.
             self.runtime.spawn(Arc::clone(self).report());
         }
     }
@@ -190,7 +190,7 @@ impl Recorder {
         tokio::join!(self.refusals.flush(), self.write());
     }
 
-    /// Proposes the collected rows. While the cluster accepts no changes, they are kept for the next attempt.
+    /// Proposes the collected rows. If the cluster cannot accept changes, they are kept for the next attempt.
     async fn write(&self) {
         loop {
             let (rows, dropped) = {
@@ -198,7 +198,7 @@ impl Recorder {
                 (pending.take(), std::mem::take(&mut pending.dropped))
             };
             for (account, rows) in dropped {
-                tracing::warn!(%account, rows, "a partner's activity came too fast, and some of it was not recorded");
+                tracing::warn!(%account, rows, "a partner's activity arrived too fast, so some of it was not recorded");
             }
             if rows.is_empty() {
                 return;

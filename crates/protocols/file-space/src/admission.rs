@@ -73,7 +73,7 @@ pub fn check_folder_above(
     }
 }
 
-/// A reserved slot among the uploads of this node; dropping it frees the slot.
+/// One of this node's upload slots. Dropping it frees the slot.
 pub struct UploadSlot {
     _slot: Slot,
     _presence: Option<Presence>,
@@ -120,7 +120,7 @@ fn shed(partners: &Partners, uploads_max: usize) -> Problem {
 pub struct Copies {
     /// The number of copies, including the one on this node.
     pub replicas: usize,
-    /// The other nodes that can take a copy.
+    /// The other nodes that can store a copy.
     candidates: Vec<NodeId>,
 }
 
@@ -146,7 +146,7 @@ impl Copies {
     }
 }
 
-/// The other nodes that can take a copy.
+/// The other nodes that can store a copy.
 pub fn candidates(state: &State, node: NodeId) -> Vec<NodeId> {
     let takes_copies = |member: &&flotilla_model::Member| {
         member.is_full() && member.is_up() && member.id != node && state.keeps_contents(member.id)
@@ -159,7 +159,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn copies_are_spread() {
+    fn copies_are_spread_across_nodes() {
         let copies = Copies { replicas: 2, candidates: vec![NodeId(2), NodeId(3), NodeId(4)] };
         let first: std::collections::BTreeSet<_> = (0..9).map(|blob| copies.rotated(BlobId(blob))[0]).collect();
         assert_eq!(first.len(), 3);

@@ -27,7 +27,7 @@ pub enum Repeat {
 #[derive(Debug)]
 pub struct Committed {
     pub outcome: Outcome,
-    /// Whether an earlier attempt had an unknown outcome. If it took effect, `outcome` describes the repetition, which saw its result.
+    /// Whether an earlier attempt had an unknown outcome. If that attempt took effect, `outcome` describes the retry, which ran after it.
     pub after_unknown: bool,
 }
 
@@ -37,7 +37,7 @@ pub enum CommitError {
     /// This attempt changed nothing. If `after_unknown` is set, an earlier attempt may still have taken effect, and the state may have
     /// moved on since.
     Rejected { rejection: Rejection, after_unknown: bool },
-    /// Nothing was changed, nor will it be.
+    /// Nothing was changed, and the command cannot take effect later.
     NotDone(String),
     /// The change is not authorised, and was not proposed.
     Refused(Problem),

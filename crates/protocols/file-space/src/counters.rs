@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 #[derive(Debug, Default)]
 pub struct Counters {
-    /// Bytes of files and of other bodies.
+    /// Bytes received, in files and in other request bodies.
     pub bytes_in: AtomicU64,
     pub bytes_out: AtomicU64,
     pub uploads_in_flight: AtomicU64,

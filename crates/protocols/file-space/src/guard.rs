@@ -1,6 +1,6 @@
 //! Rate-limits password checks by the number of recent failures, even when many checks run concurrently.
 //!
-//! Failures are counted per account and address. After several, no password is checked for a while, not even the right one. A check is
+//! Failures are counted per account and address. After several failures, even the right password is refused for a while. A check is
 //! slow, so each check in progress counts as a failure until it finishes. Requests that are blocked only by such checks wait for them, so a
 //! client that uses the right password on many connections is not refused.
 
@@ -158,7 +158,7 @@ mod tests {
         let (mut attempts, now) = (attempts(1), Instant::now());
         for (key, is_checked) in [
             (of("ann", "2001:db8::1"), true),
-            // The same /64.
+            // An address in the same /64.
             (of("ann", "2001:db8::ffff"), false),
             (of("ann", "2001:db8:0:1::1"), true),
             (of("bob", "2001:db8::1"), true),

@@ -7,14 +7,14 @@
 //! |---|---|
 //! | `partners` | [`Partners`]: the log, the files and the limits that the protocols of a node share |
 //! | `partner` | a partner who is logged in over SFTP or FTPS |
-//! | `login`, `guard` | names and passwords, and the limit for wrong ones |
+//! | `login`, `guard` | password logins, and the limit on failed attempts |
 //! | `second_factor` | one-time codes |
 //! | `authority` | authorisation of every operation: [`Caller::authorise`] |
 //! | `space` | the file space, which accepts only a [`Permit`] |
 //! | `spelling` | which names are equivalent |
 //! | `port` | SFTP and FTPS connections, and their limits before login |
 //! | `admission`, `slots`, `pressure` | whether a file may be uploaded now |
-//! | `limits` | how many connections and transfers an account has at a time, and how fast they are |
+//! | `limits` | per-account limits on connections, transfers and bandwidth |
 //! | `commit` | proposing a command until its outcome is known |
 //! | `activity` | recording logins, downloads and namespace changes |
 //! | `problem`, `codes`, `refusals` | errors that partners see |

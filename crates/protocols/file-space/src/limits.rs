@@ -26,7 +26,7 @@ pub(crate) struct Limits {
     paces: Mutex<HashMap<(AccountName, Direction), Arc<Pace>>>,
 }
 
-/// An SFTP connection, or a transfer over HTTPS. It counts until this is dropped.
+/// An SFTP connection or an HTTPS transfer. It counts towards the account's limit until this value is dropped.
 pub struct Presence {
     limits: Arc<Limits>,
     account: AccountName,
@@ -43,7 +43,7 @@ impl Drop for Presence {
 }
 
 impl Limits {
-    /// Fails with the limit if the account has reached it.
+    /// If the account has reached its limit, returns the limit as the error.
     fn enter(self: &Arc<Self>, account: &AccountName, limit: Option<u32>) -> Result<Presence, u32> {
         let mut present = self.present.lock();
         let count = present.get(account).copied().unwrap_or_default();

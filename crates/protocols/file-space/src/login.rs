@@ -18,10 +18,10 @@ use crate::partners::{Partners, now_ms};
 use crate::problem::Problem;
 use crate::refusals::RETRY_AFTER_S;
 
-/// The longest time that a login waits for a cluster without a primary.
+/// The longest time that a login waits while the cluster has no primary.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The time that a client is told to wait. Wrong passwords count for three times as long.
+/// The time that a client is told to wait. Wrong passwords are remembered three times as long.
 const DIRECTORY_PAUSE_S: u64 = 300;
 
 const WRONG_PASSWORD: &str = "wrong password";
@@ -61,7 +61,7 @@ impl Partners {
         state.account_named(&name).map_or(Some("no account has this name"), |row| shut_out(&state, row, client))
     }
 
-    /// Starts a check. Refuses it, and records the refusal, while this account and address have too many failed logins.
+    /// Starts a check. If this account and address have too many failed logins, refuses the check and records the refusal.
     pub(crate) async fn begin_check<'a>(
         &'a self,
         (name, account): (&'a str, Option<&AccountName>),
@@ -250,7 +250,7 @@ async fn matching(
     if verify(partners, credentials, stored.as_deref()).await? {
         return Ok(Some(state));
     }
-    // Count the failure now. An attacker who gets no quick success could disconnect before this check completes.
+    // Count the failure now, because an attacker who does not get a quick success could disconnect before this check completes.
     attempt.is_wrong = true;
     // The account may be newer than this node's state.
     let state = partners.latest_or_refuse().await?;

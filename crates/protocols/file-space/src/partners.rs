@@ -28,12 +28,12 @@ pub use flotilla_clock::now_ms;
 /// Longer files are cheaper to stream to their holders: the log sends carried bytes to all nodes, and the holders write them twice.
 const CARRIED_MAX_BYTES: usize = 16 << 10;
 
-/// The longest time that a "not found" waits for a cluster without a primary. An election takes less.
+/// How long a lookup waits before reporting "not found" while the cluster has no primary. An election takes less time.
 const LATEST_TIMEOUT: Duration = Duration::from_secs(2);
 const LATEST_PAUSE: Duration = Duration::from_millis(100);
 
-/// Returns where partners are served instead while this node is on standby (`Cluster.mode` is passive and another node is the primary). The
-/// string is empty if that is currently unknown.
+/// While this node is on standby (`Cluster.mode` is passive and another node is the primary), returns the address that serves partners
+/// instead. The string is empty if that address is currently unknown.
 pub type Standby = Arc<dyn Fn() -> Option<String> + Send + Sync>;
 
 #[derive(Clone, Debug)]
@@ -123,7 +123,7 @@ impl Partners {
         })
     }
 
-    /// The newest state that this node knows. Never waits.
+    /// This node's newest state. Never waits.
     pub fn state(&self) -> Arc<State> {
         self.log.view().state
     }
@@ -133,12 +133,12 @@ impl Partners {
         timeout(LATEST_TIMEOUT, self.log.latest()).await.ok()?.ok().map(|view| view.state)
     }
 
-    /// Like `latest`, but fails on timeout. Use this before reporting something as missing, which a partitioned node cannot know.
+    /// Like `latest`, but fails on timeout. Use this before reporting something as missing, since a partitioned node's state may be stale.
     pub async fn latest_or_refuse(&self) -> Result<Arc<State>, Problem> {
         self.latest().await.ok_or_else(cannot_know)
     }
 
-    /// Like `latest_or_refuse`, for clients that cannot be told to retry. Waits through an election, as a commit does.
+    /// Like `latest_or_refuse`, for clients that cannot be told to retry. Waits for an election to finish, as a commit does.
     pub(crate) async fn latest_in_time(&self) -> Result<Arc<State>, Problem> {
         let asking = async {
             loop {

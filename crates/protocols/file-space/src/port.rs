@@ -142,8 +142,8 @@ impl Port {
         place
     }
 
-    /// Stops accepting work, gives transfers `graceful` to finish, and stores the bytes received by the rest. Returns whether all of them
-    /// finished.
+    /// Stops accepting work and waits up to `graceful` for transfers to finish, then stores the bytes that unfinished transfers have
+    /// received. Returns whether all transfers finished.
     pub async fn stop(&self, graceful: Duration, partners: &Partners) -> bool {
         self.draining.cancel();
         self.connections.close();

@@ -48,7 +48,7 @@ pub fn full() -> Problem {
     problem.retry_after_s(RETRY_AFTER_S)
 }
 
-/// Refuses an upload that could not start its event.
+/// Refuses an upload whose event could not be queued.
 pub fn check_upload(state: &State, account: &AccountName) -> Result<(), Problem> {
     if Pressure::of_upload(state, account) == Pressure::Full { Err(full()) } else { Ok(()) }
 }

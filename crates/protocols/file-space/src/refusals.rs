@@ -78,7 +78,7 @@ impl From<Rejection> for Problem {
     }
 }
 
-/// The data of an event cannot be read from this node's disk.
+/// For event data that cannot be read from this node's disk.
 impl From<std::io::Error> for Problem {
     fn from(error: std::io::Error) -> Self {
         Self::new(&codes::INTERNAL, format!("cannot read the event's data: {error}; use another node"))

@@ -63,7 +63,7 @@ async fn spend_code(
     }
 }
 
-/// The secret for the partner's authenticator, until the factor is confirmed. An account without a factor gets a new one.
+/// Returns the secret for the partner's authenticator, until the factor is confirmed. Creates a factor if the account has none.
 pub async fn enrol(
     partners: &Partners,
     state: &State,

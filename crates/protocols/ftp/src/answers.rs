@@ -1,4 +1,4 @@
-//! Handles the commands of a logged-in partner, and those that need no login.
+//! Handles the commands of a logged-in partner, and the commands that do not require a login.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -184,7 +184,7 @@ impl Session {
             }
             "UMASK" if is_mode => {}
             "CHMOD" | "UMASK" => {
-                return refused(501, "write SITE CHMOD MODE PATH or SITE UMASK MODE, with an octal mode");
+                return refused(501, "use SITE CHMOD MODE PATH or SITE UMASK MODE, with an octal mode");
             }
             "HELP" => return Ok(Reply::new(214, "CHMOD UMASK HELP")),
             _ => return refused(502, "only SITE CHMOD, SITE UMASK and SITE HELP are supported"),
@@ -225,7 +225,7 @@ impl Session {
         if command.verb == "PASV" && address.is_none() {
             return refused(425, "the connection uses IPv6: send EPSV");
         }
-        let failed = |error: std::io::Error| Reply::new(425, format!("no port for the transfer: {error}"));
+        let failed = |error: std::io::Error| Reply::new(425, format!("cannot open a port for the transfer: {error}"));
         let passive = Passive::open(local, config.passive_ports.as_ref()).await.map_err(failed)?;
         let port = passive.port().map_err(failed)?;
         self.passive = Some(passive);

@@ -7,7 +7,7 @@ use bytes::{Buf, BytesMut};
 use flotilla_file_space::{Problem, codes};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-/// The longest path has 4,096 bytes.
+/// A path can be up to 4,096 bytes long.
 const LINE_BYTES_MAX: usize = 8 << 10;
 /// Telnet's IAC, IP and DM: some clients send them before ABOR.
 const TELNET: [u8; 3] = [0xff, 0xf4, 0xf2];
@@ -25,7 +25,7 @@ pub(crate) struct Control {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Reply {
     pub(crate) code: u16,
-    /// Lines between the first and the last one.
+    /// The lines between the first and the last line of the reply.
     pub(crate) body: Vec<String>,
     pub(crate) text: String,
 }
@@ -68,7 +68,7 @@ impl From<Problem> for Reply {
         } else if problem.code().status.is_server_error()
             || is(&[&codes::LOCKED, &codes::UPLOAD_BUSY, &codes::TOO_MANY_ATTEMPTS])
         {
-            // Clients try again later.
+            // This code makes clients retry later.
             450
         } else {
             550
@@ -143,7 +143,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn bytes_before_tls_end_the_connection() {
+    async fn bytes_sent_before_the_tls_handshake_close_the_connection() {
         let (mut client, server) = tokio::io::duplex(100);
         client.write_all(b"AUTH TLS\r\nUSER eve\r\n").await.unwrap();
         let mut control = Control::new(Box::new(server));

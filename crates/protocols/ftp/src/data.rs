@@ -26,7 +26,7 @@ const READ_BYTES: usize = 256 << 10;
 pub(crate) struct Passive(TcpListener);
 
 impl Passive {
-    /// `address` is the local address at which the client reached this node.
+    /// `address` is the local address that the client connected to.
     pub(crate) async fn open(address: IpAddr, ports: Option<&RangeInclusive<u16>>) -> io::Result<Self> {
         let Some(ports) = ports else { return TcpListener::bind((address, 0)).await.map(Self) };
         // Start each search at a different port, so that a reconnecting client does not get its previous one.

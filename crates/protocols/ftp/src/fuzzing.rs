@@ -14,7 +14,7 @@ pub struct FuzzedCommand {
     pub argument: Vec<u8>,
     /// The argument as the path of a listing.
     pub listed: Vec<u8>,
-    /// The argument's first word as a time, in the form that the server shows.
+    /// The argument's first word parsed as a time, in the server's display format.
     pub time: Option<String>,
 }
 

@@ -17,7 +17,7 @@ const STATUS_LINES_MAX: usize = 10_000;
 /// The format of a listing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Form {
-    /// As `ls -l` shows it.
+    /// The format of `ls -l`.
     Long,
     Names,
     /// Machine-readable (RFC 3659, 7).
@@ -79,7 +79,7 @@ impl Lines {
         while let Some(page) = self.next_page()? {
             let text: String = page.into_iter().map(|line| line + "\r\n").collect();
             data.write(text.as_bytes()).await.map_err(broken)?;
-            // A fast client would otherwise keep this thread for many pages.
+            // Otherwise a fast client would occupy this thread for many pages.
             tokio::task::yield_now().await;
         }
         data.finish().await.map_err(broken)?;

@@ -123,9 +123,9 @@ mod tests {
         assert!(Pattern::parse(&"*".repeat(256), false).is_err());
     }
 
-    /// A matcher that backtracks would not finish these.
+    /// A backtracking matcher would not finish on these patterns.
     #[test]
-    fn many_wildcards_take_little_time() {
+    fn patterns_with_many_wildcards_match_quickly() {
         let name = "a".repeat(255);
         for text in ["*a".repeat(127), "{a,aa,}".repeat(36), "*?".repeat(127)] {
             assert!(!pattern(&format!("{text}b"), false).matches(&name));

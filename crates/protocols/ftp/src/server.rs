@@ -92,7 +92,7 @@ impl Ftp {
         Ok(Self(shared))
     }
 
-    /// Stops as [`Port::stop`] does.
+    /// Stops the server; see [`Port::stop`].
     pub async fn stop(self, graceful: Duration) -> bool {
         let finished = self.0.port.stop(graceful, &self.0.partners).await;
         tracing::info!(finished, "the FTPS server has stopped");

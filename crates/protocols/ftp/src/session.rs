@@ -30,7 +30,7 @@ pub(crate) struct Session {
     pub(crate) shared: Arc<Shared>,
     control: Control,
     pub(crate) client: SocketAddr,
-    /// The local address at which the client reached this node.
+    /// The local address that the client connected to.
     pub(crate) local: SocketAddr,
     pub(crate) is_secure: bool,
     /// The connection's slot among the unauthenticated connections, held until login.
@@ -233,7 +233,7 @@ impl Session {
     fn take_name(&mut self, command: &Command) -> Reply {
         let name = command.text();
         if self.partner.is_some() {
-            return Reply::new(503, "you are logged in: connect again for another account");
+            return Reply::new(503, "you are already logged in: reconnect to use another account");
         }
         let partners = &self.shared.partners;
         if !self.is_secure

@@ -114,8 +114,8 @@ struct Source {
 }
 
 /// How long the control connection must outlive the data connection. A client that gives up shuts down TLS on the data connection cleanly,
-/// just as after a complete file, and then closes the control connection. Clients give up only after several seconds, so only long uploads
-/// pay for a safe margin.
+/// just as it does after a complete file, and then closes the control connection. Clients give up only after several seconds, so only long
+/// uploads need a large margin.
 fn leaving_time(upload_took: Duration) -> Duration {
     (upload_took / 5).clamp(LEAVING_MIN, LEAVING_MAX)
 }

@@ -22,7 +22,7 @@ use crate::{Dependencies, GatewayConfig};
 
 pub(crate) use flotilla_file_space::{new_id, now_ms};
 
-/// The parts that only HTTP needs. Dereferences to the parts that all protocols share.
+/// The HTTP-specific part of the context. Dereferences to the part that all protocols share.
 pub(crate) struct Context {
     pub(crate) partners: Arc<Partners>,
     pub(crate) config: GatewayConfig,

@@ -33,13 +33,13 @@ impl LargeRequests {
     pub(crate) async fn enter(&self, account: &AccountName) -> Result<Slot, Problem> {
         self.slots.enter_within(account, SLOTS_MAX, SLOT_PATIENCE).await.ok_or_else(|| {
             let detail = format!(
-                "a node handles {SLOTS_MAX} long listings and large forms at a time, half of them for one account"
+                "a node handles at most {SLOTS_MAX} long listings and large forms at a time, and half as many per account"
             );
             Problem::new(&codes::STREAMS_FULL, detail).retry_after_s(RETRY_AFTER_S)
         })
     }
 
-    /// Runs a bounded piece of work on another thread, when its turn has come.
+    /// Waits for a turn, then runs a bounded piece of work on another thread.
     pub(crate) async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, Problem> {
         // The semaphore is never closed.
         let turn = Arc::clone(&self.turns).acquire_owned().await;

@@ -11,7 +11,7 @@
 //! | accept, TLS, bounds and timeouts of the connection | `server/{listener,connections,connection}` |
 //! | `Expect: 100-continue`: a PUT is refused before its body | `server/service`, `files/upload` |
 //! | dispatch by path and method | `server/service` |
-//! | login: password or session, with a limit for wrong passwords | `access` |
+//! | login: password or session, with a limit on failed attempts | `access` |
 //! | parsing of path, headers and conditions | `request` |
 //! | a file: upload, download, listing, removal | `files` |
 //! | a resumable upload | `resumable` |

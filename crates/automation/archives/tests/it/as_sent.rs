@@ -9,7 +9,7 @@ fn made(script: &str) -> Vec<u8> {
     shell(&format!("{ZIPS}; {script}"), &shell("seq 2000", b""))
 }
 
-/// An archive with one file, whose name has these bytes and no flag for UTF-8.
+/// An archive with one file whose name consists of these bytes and lacks the UTF-8 flag.
 fn named(name: &[u8]) -> Vec<u8> {
     let placeholder = "#".repeat(name.len());
     let mut zip = packed(Format::Zip, &[&placeholder], b"x").unwrap();
@@ -55,7 +55,7 @@ fn contents_match_what_the_standard_tools_read() {
 }
 
 #[test]
-fn input_that_would_be_dropped_fails() {
+fn decompression_fails_if_input_would_be_lost() {
     let read = |script| unpacked(&made(script), LIMITS);
     for script in ["gzip <data; cat other", "gzip <data; printf '\\0\\0'; cat a.zip", "bzip2 <data; cat other"] {
         assert_error!(read(script), TrailingData);
@@ -98,7 +98,7 @@ fn macos_metadata_and_empty_folders_are_skipped_and_reported() {
 }
 
 #[test]
-fn names_are_read_in_the_code_page_of_the_sender() {
+fn names_are_read_in_the_senders_code_page() {
     for (bytes, code_page, name) in [
         (&b"M\x84rz\\a.csv"[..], 437, "März/a.csv"),
         ("Ma\u{308}rz.csv".as_bytes(), 866, "Ma\u{308}rz.csv"),

@@ -1,4 +1,4 @@
-//! Archives against the real zip, unzip, gzip and zstd, in both directions.
+//! Interoperability tests with the real zip, unzip, gzip and zstd, in both directions.
 #![cfg(test)]
 
 use std::{
@@ -91,7 +91,7 @@ fn archives_from_real_programs_are_read() {
 }
 
 #[test]
-fn wrong_inputs_are_refused() {
+fn invalid_inputs_are_refused() {
     assert_error!(packed(Format::Gzip, &["a", "b"], b""), NotOneInput);
     assert_error!(packed(Format::Zstd, &[], b""), NotOneInput);
     for (format, length) in FORMATS.into_iter().flat_map(|format| [(format, 1), (format, 3)]) {
@@ -119,7 +119,7 @@ fn damage_is_found_even_if_the_contents_are_not_read() {
 }
 
 #[test]
-fn bombs_are_stopped() {
+fn decompression_bombs_are_stopped() {
     for script in ["zip -q - data", "gzip <data", "zstd <data"] {
         let bomb = shell(script, &vec![0; 2 << 20]);
         unpacked(&bomb, Limits { bytes_max: 2 << 20, files_max: 1, ..LIMITS }).unwrap();
@@ -141,7 +141,7 @@ fn bombs_are_stopped() {
 }
 
 #[test]
-fn unsupported_features_are_named() {
+fn errors_name_the_unsupported_feature() {
     let made = |script| unpacked(&shell(script, &vec![0; 300_000]), LIMITS);
     assert_error!(made("cat data"), UnknownFormat);
     assert_error!(made("zip -q -P secret - data"), Encrypted);

@@ -1,4 +1,4 @@
-//! Mail to aiosmtpd.
+//! Tests that send mail to aiosmtpd.
 
 #![allow(clippy::unwrap_used)]
 
@@ -67,7 +67,7 @@ async fn failures_are_classified_and_deliver_nothing() {
 }
 
 #[tokio::test]
-async fn an_unacknowledged_mail_is_repeated_with_the_same_message_id() {
+async fn an_unacknowledged_mail_is_resent_with_the_same_message_id() {
     let server = SmtpServer::start().await.unwrap();
     let settings = MailSettings { user: None, without_tls: true, timeout: "3s".parse().ok(), ..settings() };
     let mailer =

@@ -38,7 +38,7 @@ async fn a_token_is_cached_until_it_expires_or_is_refused() {
 }
 
 #[tokio::test]
-async fn failed_logins_give_a_remedy_and_leak_no_secret() {
+async fn login_errors_suggest_a_remedy_and_leak_no_secret() {
     let server = SmtpServer::start().await.unwrap();
     let app = || oauth(&server.token_url, "app");
     let not_https = server.plain_url.replace("smtp:", "https:");

@@ -1,4 +1,4 @@
-//! Messages as mail programs, editors and scripts leave them. Each case also states whether GnuPG reads it.
+//! Messages that mail programs, editors or scripts have altered. Each case also states whether GnuPG can read it.
 
 use flotilla_openpgp::{PgpError::*, verify_detached};
 
@@ -132,7 +132,7 @@ fn cleartext_output_matches_gnupg_and_never_includes_unsigned_text() {
 }
 
 #[test]
-fn each_block_of_a_signature_file_counts() {
+fn every_block_of_a_signature_file_is_checked() {
     let ((gpg, key), other) = (with_generated_key(), PrivateKey::generate("other", NOW_MS).unwrap());
     let ours = each_line(&gpg.text("-ab", TEXT), "", " \r");
     let both = [signed(&other, true, true, NOW_MS).unwrap(), ours.into_bytes()].concat();
@@ -141,7 +141,7 @@ fn each_block_of_a_signature_file_counts() {
 }
 
 #[test]
-fn text_mode_and_missing_protection_need_their_options() {
+fn text_conversion_and_unprotected_messages_are_opt_in() {
     let (gpg, key) = with_generated_key();
     let (unix, contents) = (ReadOptions { unix_line_ends: true, ..OPTIONS }, "ab\n".repeat(20_000));
     for command in ["-te -r partner", "-ts"] {

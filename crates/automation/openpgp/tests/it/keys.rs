@@ -5,7 +5,7 @@ use flotilla_openpgp::{PgpError::*, is_private_key};
 use crate::{gnupg::Gnupg, *};
 
 #[test]
-fn key_files_are_read_as_people_send_them() {
+fn key_files_are_read_in_all_common_forms() {
     let mut gpg = Gnupg::new();
     gpg.passphrase = "secret";
     let key = gpg.generate("ed25519 sign never", &["cv25519 encr never"]);
@@ -82,7 +82,7 @@ fn revocation_voids_earlier_signatures_unless_the_key_was_only_superseded() {
 }
 
 #[test]
-fn elgamal_is_named_as_the_cause_and_dsa_still_verifies() {
+fn elgamal_keys_get_a_specific_error_but_dsa_signatures_verify() {
     let gpg = Gnupg::new();
     let key = gpg.generate("dsa1024 sign never", &["elg1024 encr never"]);
     assert_error!(encrypted(&key, NOW_MS), ElGamal(_));

@@ -1,4 +1,4 @@
-//! OpenPGP against the real GnuPG, in both directions.
+//! Interoperability tests with the real GnuPG, in both directions.
 #![cfg(test)]
 
 macro_rules! assert_error {

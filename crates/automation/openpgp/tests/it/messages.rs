@@ -10,7 +10,7 @@ use flotilla_openpgp::{PgpError::*, verify_detached};
 
 use crate::{gnupg::Gnupg, *};
 
-/// A GnuPG that has the generated key "partner".
+/// A GnuPG instance that has the generated key "partner".
 pub(crate) fn with_generated_key() -> (Gnupg, PrivateKey) {
     let (gpg, key) = (Gnupg::new(), PrivateKey::generate("partner", NOW_MS).unwrap());
     gpg.run("--import", key.armored().unwrap().as_bytes());
@@ -59,7 +59,7 @@ fn compressed_files_are_not_compressed_again() {
 }
 
 #[test]
-fn gnupg_rsa_curve25519_and_nist_keys_work_in_both_directions() {
+fn all_supported_gnupg_key_types_work_in_both_directions() {
     for (primary, subkeys) in [
         ("rsa2048 sign,encr never", &[][..]),
         ("ed25519 cert never", &["cv25519 encr never", "ed25519 sign never"]),
@@ -119,7 +119,7 @@ fn refusals_name_their_cause() {
 }
 
 #[test]
-fn truncated_altered_and_extended_messages_are_refused() {
+fn tampered_or_truncated_messages_are_refused() {
     let (gpg, key) = with_generated_key();
     // Lengths near 8 KiB put the integrity check just past the end of the library's buffer.
     for (options, length) in
@@ -138,7 +138,7 @@ fn truncated_altered_and_extended_messages_are_refused() {
 }
 
 #[test]
-fn content_packet_and_nesting_bombs_are_refused() {
+fn decompression_bombs_of_every_kind_are_refused() {
     let (gpg, key) = with_generated_key();
     assert_error!(decrypted(&gpg.run("-e -r partner", &vec![0; 2 << 20]), &key, &[]), TooLarge(_));
     let wrapped = |packets: &[u8]| decrypted(&gpg.run("--no-literal -e -r partner", packets), &key, &[]);
@@ -198,7 +198,7 @@ fn a_large_armored_message_for_a_gnupg_key_is_read() {
 
 /// A packet is written in parts of 64 KiB, which also hold its header and the integrity check.
 #[test]
-fn lengths_around_the_end_of_a_part_are_written_correctly() {
+fn messages_that_end_near_a_part_boundary_are_written_correctly() {
     let (gpg, key) = with_generated_key();
     for length in [65_476, 65_477, 65_524, 65_525, 65_526, 131_061] {
         let (contents, mut message) = ([b"PK\x03\x04", &vec![7; length - 4][..]].concat(), Vec::new());

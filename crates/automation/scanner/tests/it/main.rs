@@ -39,7 +39,7 @@ fn scan(
     scanner.scan("in/Größe \r\n.bin", (padding_bytes + end.len()) as u64, stream::iter(chunks).boxed())
 }
 
-/// Answers one connection after the bytes `after`, and keeps it open.
+/// Responds on one connection once it has received the bytes `after`, and keeps the connection open.
 async fn scripted(after: &'static str, answer: String) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("icap://{}/scan", listener.local_addr().unwrap());
@@ -80,7 +80,7 @@ async fn every_protocol_distinguishes_clean_from_infected() {
 }
 
 #[tokio::test]
-async fn the_test_refuses_scanners_that_skip_large_files() {
+async fn the_acceptance_test_rejects_scanners_that_skip_large_files() {
     let server = ClamAv::start("MaxFileSize 8M").await.unwrap();
     let cases = [
         (server.icap_url("virus_scan"), "4MB", "6MB"),
@@ -97,7 +97,7 @@ async fn the_test_refuses_scanners_that_skip_large_files() {
 }
 
 #[tokio::test]
-async fn clamav_limits_mean_not_scanned() {
+async fn a_file_over_a_clamav_limit_counts_as_not_scanned() {
     let server = ClamAv::start("MaxFileSize 1M\nStreamMaxLength 3M\nAlertExceedsMax yes").await.unwrap();
     for url in [server.clamd_url(), server.icap_url("avscan")] {
         for padding_bytes in [2_000_000, 30_000_000] {

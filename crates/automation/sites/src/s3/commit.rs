@@ -1,4 +1,4 @@
-//! The request that makes an object visible, and determining its outcome after a failure.
+//! Sends the request that makes an object visible, and determines its outcome after a failure.
 //!
 //! Each object carries its delivery's tag, so a retry recognises an object written by its own first attempt.
 
@@ -57,7 +57,7 @@ impl S3Client {
         })
     }
 
-    /// An upload yields one object at most, so its completion can always be repeated.
+    /// An upload creates at most one object, so completing it can always be retried.
     async fn complete(&self, delivery: &Delivery, upload: MultipartUpload) -> Result<()> {
         let (path, uploads) = (&delivery.path, &self.site.uploads);
         let body = upload.list_of_parts();
@@ -132,7 +132,7 @@ impl S3Client {
 
     /// Whether a commit with an unknown outcome can be repeated without creating a second object, because its upload is still open.
     pub(crate) async fn can_complete(&self, delivery: &Delivery) -> Result<bool> {
-        // Any other unknown outcome arose on another node, which had its own upload.
+        // Any other unknown outcome comes from another node, which had its own upload.
         let Some(upload) = self.site.uploads.get(delivery).filter(|upload| upload.is_in_doubt) else {
             return Ok(false);
         };

@@ -1,7 +1,8 @@
-//! S3.
+//! The S3 client.
 //!
-//! `object_store` signs the requests. Its client is not used: one key such as `a//b` fails a whole listing, a multipart upload
-//! cannot be completed on the condition that the key is free, and uploads show no progress for rate limit and timeout.
+//! `object_store` signs the requests, but its client is not used: a single key such as `a//b` fails a whole listing, a multipart upload
+//! cannot be completed conditionally on the key being free, and uploads do not report the progress that the rate limit and the timeout
+//! need.
 
 mod commit;
 mod requests;
@@ -83,7 +84,7 @@ impl S3Client {
         }
     }
 
-    /// Starts a download, of the file's specific version if it has one.
+    /// Starts a download. Requests the file's specific version, if it has one.
     async fn get(&self, request: RequestBuilder, file: &RemoteFile, offset: u64) -> Result<Incoming> {
         let response = self.send(request.header("x-amz-checksum-mode", "ENABLED"), &file.path).await?;
         if !file.version.is_empty() && version(header(&response, "etag")) != file.version {
@@ -133,7 +134,7 @@ fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<
         let key = text_of(node, if is_folder { "Prefix" } else { "Key" });
         let key: Vec<u8> = if is_encoded { percent_decode_str(&key.replace('+', " ")).collect() } else { key.into() };
         let Some(name) = key.strip_prefix(prefix.as_bytes()) else { continue };
-        // A name above the limit is still too long after this truncation.
+        // A name that exceeds the limit is still too long after this truncation.
         let shown: String = String::from_utf8_lossy(name).chars().take(PATH_BYTES_MAX + 1).collect();
         let shown = if is_folder { shown.trim_end_matches('/').to_owned() } else { shown };
         let length = text_of(node, "Size").parse().unwrap_or(0);
@@ -141,7 +142,7 @@ fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<
             entries.unusable.push((shown, is_folder, "the name is not UTF-8; ask the partner to rename it".into()));
         } else if matches!(shown.as_str(), "." | "..") || (shown.is_empty() && (is_folder || length > 0)) {
             let why = format!(
-                "no file path fits the key {:?}; ask the partner to rename it",
+                "the key {:?} is not a valid file path; ask the partner to rename it",
                 printable(&String::from_utf8_lossy(&key))
             );
             entries.unusable.push((if is_folder { shown + "/" } else { shown }, is_folder, why));
@@ -152,7 +153,7 @@ fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<
             entries.files.push(RemoteFile {
                 path: shown,
                 length,
-                // Whole seconds, as in the answer to HEAD.
+                // Whole seconds, as in a HEAD response.
                 modified_ms: modified.and_then(|time| u64::try_from(time.as_second() * 1000).ok()),
                 version: version(text_of(node, "ETag")),
             });
@@ -169,7 +170,7 @@ impl SiteProtocol for S3Client {
         let request = self.site.http.client.get(format!("{}?{query}", self.bucket_url));
         let listing = || async {
             match self.send_once(&request, None, &self.prefix).await {
-                // The store checks the signature before the rights.
+                // The store checks the signature before the permissions, so the login is valid.
                 Err(failure) if failure.code == ACCESS_DENIED => Ok(None),
                 answer => answer.map(Some),
             }

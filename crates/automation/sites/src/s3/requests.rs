@@ -16,13 +16,13 @@ use crate::xml::{self, text_of};
 pub(super) const ACCESS_DENIED: &str = "AccessDenied";
 pub(super) const CONFLICT: &str = "ConditionalRequestConflict";
 
-/// Amazon's advice on repeating a failed request.
+/// Amazon's advice on retrying a failed request.
 #[derive(Clone, Copy, PartialEq)]
 pub(super) enum Repetition {
     Useless,
     /// The request was not carried out.
     Safe,
-    /// The request may have been carried out, but should be repeated.
+    /// The request may have been carried out, but should be retried.
     Advised,
 }
 
@@ -53,7 +53,7 @@ impl StoreFailure {
         let repetition = match (code.as_str(), status.as_u16()) {
             ("SlowDown" | "RequestTimeout" | "OperationAborted" | CONFLICT, _) | (_, 429) => Repetition::Safe,
             ("KMS.ThrottlingException" | "ThrottlingException" | "Throttling", _) => Repetition::Safe,
-            // An answer to HEAD has no code.
+            // A HEAD response has no error code.
             ("InternalError" | "ServiceUnavailable", _) | (_, 500 | 503) => Repetition::Advised,
             _ => Repetition::Useless,
         };

@@ -74,7 +74,7 @@ impl UnfinishedUploads {
     }
 }
 
-/// The body of one request. It is held in memory, since its checksums precede it.
+/// The body of one request. It is held in memory, since its checksums must be sent first.
 pub(super) struct Payload {
     pieces: Vec<Bytes>,
     length: u64,
@@ -128,7 +128,7 @@ impl S3Client {
             return Ok(None);
         }
         let mut upload = match self.site.uploads.get(delivery) {
-            // Even if this upload has ended in the meantime, a new one could deliver a second copy.
+            // Even if this upload has finished in the meantime, a new one could deliver a second copy.
             Some(upload) if upload.is_in_doubt => return Ok(Some(upload)),
             earlier => self.resume_or_begin(delivery, earlier).await?,
         };

@@ -97,7 +97,7 @@ impl SftpClient {
                     | (Some(EntryType::File), Some(EntryType::Folder)) => None,
                     (of_attributes, of_line) => of_attributes.or(of_line),
                 };
-                // A name above the limit is still too long after this truncation.
+                // A name that exceeds the limit is still too long after this truncation.
                 let name = from_bytes(&name[..name.len().min(PATH_BYTES_MAX + 1)]);
                 all.push(Listed { name, entry_type, attributes });
             }
@@ -130,15 +130,15 @@ impl SftpClient {
             None if answered(self.open_folder(&path).await)?.is_some() => EntryType::Folder,
             found => found.unwrap_or(EntryType::File),
         };
-        // A link to its own folder would list each file many times, so a folder whose type was not listed must be checked for being a
-        // link.
+        // A link to its own folder would cause each file to be listed many times. So if the listing gave no type for a folder, check
+        // whether it is a link.
         let stays_link = match listed.entry_type {
             Some(EntryType::Link) => found != EntryType::File,
             _ => found == EntryType::Folder && self.is_link(&path).await?,
         };
         let attributes = match found {
             EntryType::Folder => SftpAttributes { mode: Some(0o040_000), ..attributes },
-            // The size and time of a link say nothing about its target.
+            // A link's size and time are unrelated to those of its target.
             EntryType::File if examined.is_none() && listed.entry_type == Some(EntryType::Link) => {
                 SftpAttributes::default()
             }

@@ -56,7 +56,7 @@ impl SftpHandle {
             .pieces()
     }
 
-    /// Reads until the server reports the end, then notes the file's version and closes it.
+    /// Reads until the server reports the end of the file, then records the file's version and closes it.
     pub(super) fn read_to_end(
         self,
         offset: u64,
@@ -68,7 +68,7 @@ impl SftpHandle {
         Reading { file: self, left, expected_end, is_ordered, open: VecDeque::new(), last_version }.pieces()
     }
 
-    /// Writes, syncs where the server can, and closes the file.
+    /// Writes the file, syncs it if the server supports that, and closes it.
     pub(super) async fn write(mut self, mut offset: u64, mut pieces: Pieces) -> Result<()> {
         let mut open = VecDeque::new();
         while let Some(piece) = pieces.try_next().await? {
@@ -141,7 +141,8 @@ impl Reading {
         let data = answer.require(kind::DATA, &self.file.path).and_then(|mut answer| answer.string());
         let is_at_expected_end = block.start == self.expected_end;
         let data = match data {
-            // Some servers answer a read past the last byte with a failure or with no data, and mailboxes have dropped the file by then.
+            // Some servers respond to a read past the last byte with an error or with no data. Mailbox servers have deleted the file by
+            // then.
             Err(SiteError::Missing(_)) if is_at_expected_end && block.start > 0 => {
                 return self.finish(block.start).await;
             }
@@ -152,7 +153,7 @@ impl Reading {
                 }
                 behind
             }
-            // No other read was under way, so the last one has reached the end and made the mailbox drop the file.
+            // No other read was in flight, so the previous one reached the end and caused the mailbox server to delete the file.
             Err(SiteError::Missing(_)) if self.is_ordered && block.start > self.expected_end => {
                 return self.finish(block.start).await;
             }
@@ -176,7 +177,7 @@ impl Reading {
         Ok(data.slice(data.len().min(1)..))
     }
 
-    /// Failures after the end are ignored, unless the end has come early: gateways report a broken back end at the close.
+    /// Errors after the end of the file are ignored unless the file ended early, because gateways report a back-end failure only on close.
     async fn finish(&mut self, end: u64) -> Result<Option<Bytes>> {
         let Some(last_version) = &self.last_version else { return Ok(None) };
         let (channel, file) = (Arc::clone(&self.file.channel), &mut self.file);

@@ -144,7 +144,7 @@ impl FileTree for SftpClient {
             return Ok(());
         }
         match self.change(SftpRequest::new(kind::MKDIR, self.full(path)).u32(NO_ATTRIBUTES), path).await {
-            // The folder may exist but be hidden, or another delivery may have just created it. The upload will show.
+            // The folder may exist but be hidden, or another delivery may have just created it. If it is missing, the upload will fail.
             Err(SiteError::Refused(_) | SiteError::Failed(_) | SiteError::Missing(_)) => Ok(()),
             made => made,
         }

@@ -85,7 +85,7 @@ impl SftpAnswer {
         self.kind == kind::STATUS && self.rest.clone().u32() == Ok(status::EOF)
     }
 
-    /// Requires the given response type, and turns a reported failure into an error about the path.
+    /// Checks the response type, and turns a failure status into an error that names the path.
     pub(super) fn require(mut self, wanted: u8, path: &str) -> Result<Self> {
         let code = if self.kind == kind::STATUS { self.u32()? } else { status::OK };
         if code == status::OK {

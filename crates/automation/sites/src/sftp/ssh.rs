@@ -127,7 +127,7 @@ impl SshConnection {
             }
         }
         Err(SiteError::Refused(format!(
-            "the host key of {host} is not trusted: the server shows {} (if the partner confirms it, add it to `host_keys`)",
+            "the host key of {host} is not trusted: the server presents {} (if the partner confirms it, add it to `host_keys`)",
             seen.join(" and ")
         )))
     }

@@ -1,4 +1,4 @@
-//! Checks that the answer to a GET request is the whole file, and not a part of it or a page in its place.
+//! Checks that a GET response is the whole file, rather than part of it or a web page.
 
 use futures::{StreamExt, TryStreamExt, stream};
 use reqwest::{Response, StatusCode};
@@ -20,7 +20,7 @@ pub(super) fn read_download(
         return Ok(Incoming::new(stream::empty().boxed(), None));
     }
     let suspicion = suspicion(&response, &file.path).filter(|_| !site.config.settings.skip_size);
-    // Such a body ends with its connection, so only the listed size can show that it is complete.
+    // Such a body ends when the connection closes, so only the listed size can show that it is complete.
     let is_open_ended =
         response.content_length().is_none() && !header(&response, "transfer-encoding").contains("chunked");
     let stated = complete_length(&response);
@@ -30,7 +30,7 @@ pub(super) fn read_download(
     }
     incoming.announced_end = stated.or(incoming.announced_end);
     if let Some(suspicion) = suspicion {
-        // A resumed download would join the beginning of the page with the rest of the file.
+        // Resuming would join the beginning of the wrong body to the rest of the file.
         let refusal = SiteError::Unexpected(format!(
             "the server sent {suspicion} instead of the {} bytes of {:?}; if it reports wrong sizes, set `skip_size`",
             file.length, file.path
@@ -40,7 +40,7 @@ pub(super) fn read_download(
     Ok(incoming)
 }
 
-/// Names what the body probably is unless it has the listed size. Some servers put these headers on real files too.
+/// Describes what the body probably is if it turns out not to have the listed size. Some servers send these headers with real files too.
 fn suspicion(response: &Response, path: &str) -> Option<String> {
     let encoding = header(response, "content-encoding");
     if !encoding.is_empty() && !encoding.eq_ignore_ascii_case("identity") {

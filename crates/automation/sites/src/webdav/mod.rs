@@ -75,7 +75,7 @@ impl WebDavClient {
             200..=206 => Ok(response),
             207 => {
                 let failed = self.multistatus(response).await?.failed;
-                // RFC 4918 lists only failures in such an answer to MOVE or DELETE.
+                // According to RFC 4918, such a response to MOVE or DELETE lists only failures.
                 Err(failed.first().map_or_else(|| SiteError::malformed("WebDAV"), |entry| entry.error(path)))
             }
             _ => Err(self.refusal(response, path).await),
@@ -87,7 +87,7 @@ impl WebDavClient {
         self.site.http.xml(response, "multistatus", move |root| read_multistatus(root, &asked)).await
     }
 
-    /// Servers that are built on sabre/dav, such as Nextcloud, explain an error in its body.
+    /// Servers built on sabre/dav, such as Nextcloud, explain an error in the response body.
     async fn refusal(&self, response: Response, path: &str) -> SiteError {
         let (status, mut detail) = (response.status(), String::new());
         if status != StatusCode::NOT_FOUND && header(&response, "content-type").contains("xml") {
@@ -106,7 +106,7 @@ impl WebDavClient {
         }
     }
 
-    /// Returns the entries with their paths on the server, or `None` if the server has no WebDAV.
+    /// Returns the entries with their paths on the server, or `None` if the server does not support WebDAV.
     async fn properties(&self, path: &str, depth: &str) -> Result<Option<Multistatus>> {
         let request = self.request("PROPFIND", path).header("depth", depth).header("content-type", "application/xml");
         let (request, mut repeats) = (request.body(PROPERTIES), Repeats::default());
@@ -149,12 +149,12 @@ impl SiteProtocol for WebDavClient {
         let path = if folder.is_empty() { String::new() } else { format!("{folder}/") };
         let unable = || SiteError::Refused("the server cannot list folders; ask the partner to enable WebDAV".into());
         let Multistatus { entries: mut all, failed } = self.properties(&path, "1").await?.ok_or_else(unable)?;
-        // A server behind a reverse proxy may know the folder by another path: the shortest one in its answer.
+        // A server behind a reverse proxy may use a different path for the folder: the shortest one in its response.
         let asked = path_on_server(&self.url(&path), "").unwrap_or_default();
         let shortest = all.folders.iter().min_by_key(|path| path.len());
         let own = shortest.filter(|path| split(path).0 != asked).unwrap_or(&asked);
         let name_of = |path: &str| (path != own && split(path).0 == own).then(|| split(path).1.to_owned());
-        // A member with 404 has disappeared meanwhile.
+        // An entry with status 404 has disappeared in the meantime.
         for entry in failed.iter().filter(|entry| entry.status != StatusCode::NOT_FOUND) {
             let Some(name) = name_of(&entry.path) else { return Err(entry.error(folder)) };
             all.unusable.push((name, entry.is_folder, format!("the server answered {} for it", entry.status)));
@@ -219,7 +219,7 @@ impl FileTree for WebDavClient {
     async fn make_folder(&self, path: &str) -> Result<()> {
         let response = self.exchange(&self.request("MKCOL", &format!("{path}/")), true).await?;
         match response.status().as_u16() {
-            // The folder exists or cannot be created; the upload shows which.
+            // The folder either exists or cannot be created; the upload will reveal which.
             403 | 405 | 501 => Ok(()),
             _ => self.accepted(response, path).await.map(drop),
         }
@@ -249,7 +249,7 @@ impl FileTree for WebDavClient {
         let request = self.request("MOVE", from).header("destination", self.url(to));
         let request = request.header("overwrite", if overwrites { "T" } else { "F" });
         if self.send(request, to).await?.status() == StatusCode::ACCEPTED {
-            return Err(SiteError::Interrupted(format!("the server has only queued the renaming to {to:?}")));
+            return Err(SiteError::Interrupted(format!("the server has only queued the rename to {to:?}")));
         }
         Ok(())
     }

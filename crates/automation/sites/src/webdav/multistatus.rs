@@ -35,13 +35,13 @@ impl FailedEntry {
 
 pub(super) fn describe(path: &str, length: &str, modified: &str, etag: &str) -> RemoteFile {
     let (length, modified_ms) = (length.trim().parse().unwrap_or(0), date_ms(modified).filter(|time_ms| *time_ms > 0));
-    // Apache marks the tag of a file as weak during its first second.
+    // Apache marks a file's ETag as weak during the first second after a change.
     let etag = printable(etag.trim_start_matches("W/").trim_matches('"'));
     let version = format!("{length}-{}-{etag}", modified_ms.unwrap_or_default());
     RemoteFile { path: path.into(), length, modified_ms, version }
 }
 
-/// Returns the decoded path of a reference, without outer slashes. A relative one starts at the path of the request.
+/// Returns the decoded path of an `href`, without leading or trailing slashes. A relative `href` is resolved against the request path.
 pub(super) fn path_on_server(href: &str, asked: &str) -> Option<String> {
     let (base, path) = match href.split_once("://") {
         _ if href.starts_with('/') => ("", href),
@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_form_of_reference_gives_the_same_path() {
+    fn every_form_of_href_resolves_to_the_same_path() {
         for href in ["/d/a%20b", "/d//a b", "https://host:8443/d/a%20b", "a%20b", "./a%20b", "../d/a%20b"] {
             assert_eq!(path_on_server(href, "/d/").as_deref(), Some("d/a b"), "{href}");
         }

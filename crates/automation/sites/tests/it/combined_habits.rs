@@ -36,7 +36,7 @@ async fn download_of(length: usize, kind: ServerKind, habits: &[Habit]) -> Resul
 }
 
 #[tokio::test]
-async fn a_failure_at_the_listed_size_is_not_the_end_of_a_longer_file() -> Result<()> {
+async fn a_read_error_at_the_listed_size_does_not_truncate_a_longer_file() -> Result<()> {
     let failure = fault(Operation::Read, 1, Error(0, ""));
     assert_eq!(download(ServerKind::Sftp, &[TOO_SMALL, failure]).await?, 1000);
     assert_eq!(download(ServerKind::Sftp, &[Habit::VanishesAtOpening, failure]).await?, 1000);
@@ -46,7 +46,7 @@ async fn a_failure_at_the_listed_size_is_not_the_end_of_a_longer_file() -> Resul
 }
 
 #[tokio::test]
-async fn a_link_to_its_own_folder_is_not_followed_without_types() -> Result<()> {
+async fn a_link_to_its_own_folder_is_not_followed_if_listings_lack_types() -> Result<()> {
     let server = HabitServer::start(ServerKind::Sftp, &[Habit::OmitsTypes]).await?;
     server.put("box/folder/file", "x");
     server.link("box/loop", "box");
@@ -82,7 +82,7 @@ async fn an_early_end_fails_the_download_but_a_wrong_size_does_not() -> Result<(
 }
 
 #[tokio::test]
-async fn a_page_or_a_part_is_not_taken_for_the_file() {
+async fn a_web_page_or_partial_body_is_not_mistaken_for_the_file() {
     for (status, name, value, expected) in [
         (202, "retry-after", "1", "202 Accepted instead of the file"),
         (200, "content-type", "text/html; charset=utf-8", "a web page instead of the 1000 bytes"),
@@ -94,7 +94,7 @@ async fn a_page_or_a_part_is_not_taken_for_the_file() {
 }
 
 #[tokio::test]
-async fn a_confirmed_renaming_without_effect_is_no_delivery() -> Result<()> {
+async fn a_confirmed_rename_that_had_no_effect_is_not_a_delivery() -> Result<()> {
     for kind in [ServerKind::Sftp, ServerKind::WebDav] {
         let server = HabitServer::start(kind, &[Habit::Pretends(Operation::Rename)]).await?;
         let (session, file) = (session(&server, false, false).await?, TestFile::new("file", 10));
@@ -105,7 +105,7 @@ async fn a_confirmed_renaming_without_effect_is_no_delivery() -> Result<()> {
 }
 
 #[tokio::test]
-async fn keys_that_fit_no_path_are_named() -> Result<()> {
+async fn keys_that_are_not_valid_paths_are_reported() -> Result<()> {
     let server = HabitServer::start(ServerKind::S3, &[]).await?;
     for key in ["box/x/./a", "box/x/../b", "box/x//c", "box/full/"] {
         server.put(key, "x");
@@ -119,18 +119,18 @@ async fn keys_that_fit_no_path_are_named() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_server_without_random_access_gives_the_whole_file_or_an_error() -> Result<()> {
+async fn a_download_without_random_access_returns_the_whole_file_or_an_error() -> Result<()> {
     let download = async |habits: &[Habit]| download_of(100_000, ServerKind::Sftp, habits).await;
     assert_eq!(download(&[Habit::IgnoresOffsets]).await?, 100_000);
     let failure = fault(Operation::Read, 2, Error(0, ""));
-    fails(download(&[Habit::IgnoresOffsets, failure]).await, "must start again");
+    fails(download(&[Habit::IgnoresOffsets, failure]).await, "must restart");
     fails(download(&[Habit::IgnoresOffsets, Habit::ShortReads]).await, "the site has more");
     Ok(())
 }
 
 #[tokio::test]
-async fn an_early_end_with_a_failed_close_is_a_failure_even_at_a_mailbox() {
-    // The first close is that of the listing.
+async fn an_early_end_with_a_failed_close_is_an_error_even_on_a_mailbox_server() {
+    // The first close belongs to the listing.
     let habits = [Habit::VanishesAtOpening, Habit::EndsEarly(0), fault(Operation::Close, 1, Error(0, ""))];
     fails(download(ServerKind::Sftp, &habits).await, "with an error");
 }
@@ -155,7 +155,7 @@ async fn ordered_reads_get_the_whole_file_where_reading_ahead_cannot() -> Result
 }
 
 #[tokio::test]
-async fn a_renaming_that_reports_a_general_failure_stays_in_doubt() -> Result<()> {
+async fn a_rename_that_returns_a_generic_failure_has_an_unknown_outcome() -> Result<()> {
     let server = HabitServer::start(ServerKind::Sftp, &[fault(Operation::Rename, 0, Error(0, ""))]).await?;
     let (session, file) = (session(&server, false, false).await?, TestFile::new("file", 10));
     let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;

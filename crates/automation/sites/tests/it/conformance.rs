@@ -8,7 +8,7 @@ use futures::TryStreamExt;
 
 use crate::support::{CuttingRelay, TestFile, fails, read};
 
-/// Checks an empty site; `when_staged` is the finding between stage and commit.
+/// Runs the checks against an empty site. `when_staged` is the expected finding between stage and commit.
 pub(crate) async fn check(session: &Session, when_staged: Finding) -> Result<()> {
     let mut sent = Vec::new();
     for (path, length) in [("a b/ü+&<x>/100%41 #?*'\".txt", 700_001), ("empty", 0), ("plain", 9)] {
@@ -80,7 +80,7 @@ pub(crate) async fn check_cuts(session: &Session, relay: &CuttingRelay, resumes:
     assert!(session.download(&remote, Some(remote.clone())).try_collect::<Vec<_>>().await?.concat() == file.bytes);
     assert!(relay.down.has_cut() && relay.down.bytes.load(SeqCst) < 15_000_000);
 
-    // The cut moves through a commit's responses until it hits the last one.
+    // Move the cut through a commit's responses until it hits the last one.
     for cut in (1..3000).step_by(40) {
         let file = TestFile::new(&format!("small-{cut}"), 100);
         let staged = session.stage(&file.delivery, &file).await?;

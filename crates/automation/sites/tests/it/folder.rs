@@ -64,7 +64,7 @@ async fn a_damaged_temporary_file_is_sent_again() -> Result<()> {
 }
 
 #[tokio::test]
-async fn rate_and_connections_are_limited() -> Result<()> {
+async fn transfer_rate_and_connection_count_are_limited() -> Result<()> {
     let root = tempfile::tempdir()?;
     let mut config = site(root.path(), "");
     config.settings.max_connections = Some(1);

@@ -29,7 +29,7 @@ async fn nginx_conforms_and_downloads_resume() -> Result<()> {
 }
 
 #[tokio::test]
-async fn nginx_conforms_behind_a_proxy_without_ranges_and_temporary_names() -> Result<()> {
+async fn nginx_conforms_behind_a_proxy_without_ranges_or_temporary_names() -> Result<()> {
     let server = Nginx::start("max_ranges 0;").await?;
     std::fs::create_dir(server.root.join("in box"))?;
     let proxy = Tinyproxy::start(server.port).await?;

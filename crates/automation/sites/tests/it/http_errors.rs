@@ -76,7 +76,7 @@ async fn a_persistent_s3_error_has_an_unknown_outcome_only_if_lookup_is_denied()
     assert!(matches!(deliver(&session, &file).await, Err(CommitError::NotDone(error)) if error.is_retryable()));
     assert_eq!(server.ledger().requests[&Write], 4);
 
-    // The retry finds the name taken, and cannot see whose object it is.
+    // The retry finds that the name is taken, but cannot tell who wrote the object.
     let (server, session) = start(S3, &[&WRITE_ONLY[..], &[fault(Write, INTERNAL, 1, true)]].concat()).await?;
     fails(deliver(&session, &file).await, "outcome is unknown");
     assert_eq!((session.find_out(&file.delivery).await?, copies(&server, &file)), (Finding::Unknown, 1));
@@ -84,7 +84,7 @@ async fn a_persistent_s3_error_has_an_unknown_outcome_only_if_lookup_is_denied()
 }
 
 #[tokio::test]
-async fn an_error_inside_a_200_does_not_complete_an_upload() -> Result<()> {
+async fn an_error_in_a_200_response_does_not_complete_an_upload() -> Result<()> {
     let file = TestFile::new("file", LARGE);
     for takes_effect in [false, true] {
         let (server, session) =
@@ -146,7 +146,7 @@ async fn a_write_only_bucket_receives_files_without_overwriting() -> Result<()> 
 }
 
 #[tokio::test]
-async fn object_lock_and_a_kms_policy_accept_objects_and_parts() -> Result<()> {
+async fn uploads_work_with_object_lock_and_a_kms_policy() -> Result<()> {
     for file in [0, 10, LARGE].map(|length| TestFile::new("file", length)) {
         let (server, session) = start(S3, &[Habit::ObjectLock, Habit::RequiresKms]).await?;
         let refusal = deliver(&session, &file).await.unwrap_err().to_string();
@@ -175,7 +175,7 @@ fn encryption_settings_are_checked() {
 }
 
 #[tokio::test]
-async fn an_archived_object_is_explained() -> Result<()> {
+async fn the_error_for_an_archived_object_explains_the_cause() -> Result<()> {
     let (server, session) = start(S3, &[Habit::Archived]).await?;
     server.put("box/file", "x");
     fails(read(&session, &session.stat("file").await?.unwrap(), 0..1).await, "archive class");
@@ -224,7 +224,7 @@ async fn webdav_retries_only_requests_that_cannot_take_effect_twice() -> Result<
 }
 
 #[tokio::test]
-async fn an_error_inside_a_207_is_an_error() -> Result<()> {
+async fn an_error_in_a_207_response_fails_the_request() -> Result<()> {
     let habits = [List, Rename, Delete].map(|operation| fault(operation, Embedded(403, ""), ALWAYS, false));
     let (server, session) = start(WebDav, &habits).await?;
     ["box/a", "box/b"].iter().for_each(|path| server.put(path, "x"));

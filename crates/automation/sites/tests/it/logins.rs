@@ -103,7 +103,7 @@ async fn ssh_sends_key_and_password_in_the_order_the_server_requires() -> Result
         test(site(&server, "client", Sshd::PASSWORD)).await?;
         let (first, second) = if order.starts_with("publickey") { ("key", "password") } else { ("password", "key") };
         let only = |proof| if proof == "key" { site(&server, "client", "") } else { site(&server, "", Sshd::PASSWORD) };
-        let wanted = format!("accepted the {first} of \"partner\" and wants a second proof: a {second};");
+        let wanted = format!("accepted the {first} of \"partner\" and requires a second credential: a {second};");
         is_rejected(test(only(first)).await, &wanted);
         is_rejected(test(only(second)).await, &format!("for a {first};"));
         is_rejected(test(site(&server, "ca", Sshd::PASSWORD)).await, "rejected the key");
@@ -115,7 +115,7 @@ async fn ssh_sends_key_and_password_in_the_order_the_server_requires() -> Result
 
 #[tokio::test]
 async fn ssh_sends_a_wrong_password_once() -> Result<()> {
-    // With `MaxAuthTries 1`, the server hangs up instead of answering.
+    // With `MaxAuthTries 1`, the server hangs up instead of responding.
     for options in ["KbdInteractiveAuthentication yes", "PasswordAuthentication no", "MaxAuthTries 1"] {
         let server = Sshd::start(&format!("LogLevel VERBOSE\n{options}")).await?;
         is_rejected(test(site(&server, "", "wrong")).await, "rejected the password");
@@ -144,7 +144,7 @@ async fn ssh_keeps_two_slashes_at_the_start_of_a_path() -> Result<()> {
 
 /// Sends over SFTP, WebDAV and S3. nginx stands in for a store that insists on a signed session token.
 #[tokio::test]
-async fn every_kind_of_site_logs_in_at_its_proxy() -> Result<()> {
+async fn every_kind_of_site_can_log_in_to_its_proxy() -> Result<()> {
     let store = "location /bucket { if ($http_x_amz_security_token != token) { return 400; }
         if ($http_authorization !~ x-amz-security-token) { return 400; } return 200 '<ListBucketResult/>'; }";
     let (sshd, nginx) = tokio::try_join!(Sshd::start(""), Nginx::start(store))?;

@@ -109,7 +109,7 @@ async fn a_server_without_posix_rename_conforms() -> Result<()> {
 }
 
 #[tokio::test]
-async fn errors_name_the_settings_for_a_restricted_server() -> Result<()> {
+async fn errors_from_a_restricted_server_suggest_the_settings_to_use() -> Result<()> {
     let server = Sshd::start("ForceCommand internal-sftp -P read,rename,posix-rename").await?;
     let file = TestFile::new("file", 1000);
     let send = async |skip_checksum, skip_temporary_name| {
@@ -126,7 +126,7 @@ async fn errors_name_the_settings_for_a_restricted_server() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_proxy_is_used_and_a_silent_address_is_skipped() -> Result<()> {
+async fn the_proxy_is_used_and_an_unresponsive_address_is_skipped() -> Result<()> {
     let server = Sshd::start("").await?;
     let proxy = Tinyproxy::start(server.port).await?;
     let silent = std::net::TcpListener::bind("127.0.0.1:0")?;

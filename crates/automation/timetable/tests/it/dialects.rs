@@ -4,7 +4,7 @@ use flotilla_timetable::CronAmbiguity;
 
 use crate::{assert_firings, cron, ms};
 
-/// Why a new schedule cannot have the line.
+/// The reason why the line is refused for a new schedule.
 fn refusal(expression: &str) -> Option<String> {
     let unreadable = cron(expression, "UTC").err().map(|error| error.to_string());
     unreadable.or_else(|| CronAmbiguity::of(expression).map(|ambiguity| ambiguity.advice))
@@ -42,7 +42,7 @@ fn unambiguous_lines_run_when_their_authors_expect() {
 }
 
 #[test]
-fn refusals_name_the_lines_to_write_instead() {
+fn refusals_suggest_replacement_lines() {
     for (expression, lines) in [
         ("0 15 10 ? * 6L", &["0 15 10 ? * friL", "0 15 10 ? * satL"][..]),
         ("0 0 9 ? * 2-6", &["0 0 9 ? * mon-fri", "0 0 9 ? * tue-sat"]),

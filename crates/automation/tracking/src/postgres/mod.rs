@@ -69,7 +69,7 @@ async fn has_schema(session: &DatabaseSession) -> Result<bool, Cause> {
         && session.query("select where has_schema_privilege(current_schema(), 'create')", &[]).await?.is_empty()
     {
         return Err(
-            "tables are missing and the role may not create them; run the SQL of `flotilla tracking schema`".into()
+            "tables are missing and the role may not create them; run the SQL that `flotilla tracking schema` prints".into()
         );
     }
     Ok(complete)
@@ -95,8 +95,8 @@ async fn read_position(session: &DatabaseSession, query: &str, cluster: &str) ->
     Ok((position.try_into()?, filled.map(u64::try_from).transpose()?))
 }
 
-/// A restored cluster starts at the former cluster's position, but not past the backup, since later positions refer to different entries in
-/// each.
+/// A restored cluster starts at the original cluster's position, but no later than the backup, since later positions refer to different
+/// entries in the two clusters.
 async fn add_position(session: &DatabaseSession, lineage: &Lineage<'_>) -> Result<(), Cause> {
     let inherit = "insert into flotilla_position (cluster, position, filled_position)
         select $1, least(position, $3::bigint), case when filled_position is not null then least(filled_position, $3::bigint) end
@@ -125,7 +125,7 @@ async fn export(session: &DatabaseSession, cluster: &str, feed: &dyn Feed) -> Re
     }
     let batch = FeedBatch::after(position, feed);
     let mut rows = ExportRows::new(session, &lineage);
-    // A full feed drops more entries during a back-fill. That back-fill covers them, so they do not trigger another.
+    // A full feed drops more entries during a back-fill. The back-fill covers those entries, so they do not trigger another one.
     let filled = match filled {
         Some(filled) if batch.lost.as_ref().is_none_or(|lost| *lost.end() <= filled) => filled,
         _ => back_fill(&mut rows, feed.state(), last).await.map(|()| last)?,
@@ -139,7 +139,7 @@ async fn export(session: &DatabaseSession, cluster: &str, feed: &dyn Feed) -> Re
     Ok(batch.end)
 }
 
-/// Transfers get the position of the state, so that older entries of the feed do not overwrite them.
+/// Transfers are written with the state's position, so that older feed entries do not overwrite them.
 async fn back_fill(rows: &mut ExportRows<'_>, state: &State, position: u64) -> Result<(), Cause> {
     for (_, transfer) in state.transfers.iter() {
         rows.fill_transfer(position, transfer);

@@ -15,7 +15,7 @@ const TRANSFERS: &str = "flotilla_transfers";
 /// The rule by which a transfer replaces its existing row.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Replacement {
-    /// The transfer has changed after a restore. The row may have a position of the former cluster, which cannot be compared.
+    /// The transfer has changed after a restore. The row may have a position from the original cluster, which is not comparable.
     AfterRestore,
     ByPosition,
 }
@@ -62,7 +62,7 @@ impl<'a> ExportRows<'a> {
         }
     }
 
-    /// Adds a transfer of the state, which is at `position`.
+    /// Adds a transfer from the state as of `position`.
     pub(super) fn fill_transfer(&mut self, position: u64, transfer: &Transfer) {
         let lineage = self.lineage;
         match lineage.former().find(|(point, _)| transfer.id <= point.last_transfer) {
@@ -158,7 +158,7 @@ fn insertion(table: &str, replacement: Replacement, row: &Value) -> String {
     let (columns, new) = (list(""), list("excluded."));
     let condition = match replacement {
         Replacement::ByPosition => format!("{table}.position < excluded.position"),
-        // The former cluster may have finished the transfer after the backup. Keep that result until this cluster finishes it too.
+        // The original cluster may have finished the transfer after the backup. Keep that result until this cluster finishes it too.
         Replacement::AfterRestore => format!("{table}.state <> 'Processed' or excluded.ended_at is not null"),
     };
     let conflict = match table {

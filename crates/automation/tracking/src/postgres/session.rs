@@ -52,7 +52,7 @@ impl DatabaseSession {
         let _ = tokio::time::timeout(self.timeout, self.connection.join_next()).await;
     }
 
-    /// The server gets deadlines too: a node that vanishes must not keep the position locked.
+    /// Also sets server-side timeouts, because a node that disappears must not keep the position locked.
     pub(super) async fn begin(&self) -> Result<(), Cause> {
         let timeout_ms = self.timeout.as_millis();
         self.run(&format!(

@@ -36,7 +36,7 @@ impl ScriptedReceiver {
         self.acceptor.accept(self.listener.accept().await.unwrap().0).await.unwrap()
     }
 
-    /// Answers one request, and returns the ids of its events.
+    /// Responds to one request, and returns the ids of its events.
     async fn answer(&self, status: u16) -> Value {
         let (mut stream, mut head) = (self.accept().await, String::new());
         while !head.ends_with("\r\n\r\n") {
@@ -53,7 +53,7 @@ impl ScriptedReceiver {
 }
 
 #[tokio::test]
-async fn batches_are_filtered_repeated_and_split() {
+async fn batches_are_filtered_retried_and_split() {
     let (receiver, mut feed) = (ScriptedReceiver::start().await, TestFeed::with_files(2));
     feed.dropped = 4;
     let urls = [format!("https://{}/events?key=hunter2", receiver.address)];

@@ -1,4 +1,4 @@
-//! Restrictions on where, until when and over which protocols an account may log in.
+//! Login restrictions of an account: source addresses, expiry and protocols.
 
 use std::net::IpAddr;
 

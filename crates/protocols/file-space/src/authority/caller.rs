@@ -64,9 +64,9 @@ pub struct Caller {
     /// Distinguishes the account from a later one with the same name.
     pub(crate) created_ms: u64,
     proof: Proof,
-    /// Whether the account's settings asked for a one-time code at the login.
+    /// Whether the account's settings required a one-time code at login.
     had_code: bool,
-    /// The WebDAV locks that the request names.
+    /// The WebDAV lock tokens that the request supplies.
     pub(super) locks: Vec<LockToken>,
 }
 

@@ -70,7 +70,7 @@ pub(super) fn check(
     if touched.is_empty() {
         return Ok(());
     }
-    // One of several shared locks is enough.
+    // Holding one of several shared locks is enough.
     let mut known: BTreeMap<String, bool> = BTreeMap::new();
     for (token, lock) in state.locks_of(account) {
         if touched.iter().any(|touched| touched.is_locked_by(&lock)) {

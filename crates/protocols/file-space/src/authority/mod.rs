@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `caller` | a logged-in partner, and authorisation |
 //! | `operation`, `permit` | the request and the proof that it was allowed |
-//! | `access` | from where and until when an account logs in |
+//! | `access` | login restrictions: addresses, expiry and protocols |
 //! | `rights`, `locks`, `contents` | the rules: rights on folders, WebDAV locks, holds for the scanner and quotas |
 
 mod access;

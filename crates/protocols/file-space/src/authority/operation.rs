@@ -76,7 +76,7 @@ impl Operation {
         }
     }
 
-    /// The paths that decide whose files the operation reaches.
+    /// The paths that determine which accounts' files the operation affects.
     pub(super) fn paths(&self) -> impl Iterator<Item = &str> {
         let (target, names) = match self {
             Self::Move { to, .. } | Self::Copy { to, .. } => (Some(to.as_str()), &[][..]),

@@ -59,7 +59,7 @@ impl Rights<'_> {
         }
     }
 
-    /// The most that a move or a copy may replace. The log enforces it, because the target can change after the decision.
+    /// Limits what a move or a copy may replace. The log enforces the limit, because the target can change after authorisation.
     pub(super) fn limit(self, to: &FilePath, replaces: Replaces) -> Replaces {
         match replaces {
             _ if self.within(Right::Write, to.as_str()).is_err() => Replaces::Nothing,
@@ -90,7 +90,7 @@ impl Rights<'_> {
         } else {
             self.take_away(Right::Rename, from)?;
         }
-        // The new place must not reveal what the old one hides.
+        // The destination must not expose anything that is hidden at the source.
         let revealed = if is_file { &[Right::Read][..] } else { &[Right::Read, Right::List] };
         let mut gained = revealed.iter().filter(|right| self.has_anywhere(**right, to.as_str()));
         gained.try_for_each(|right| self.within(*right, source))

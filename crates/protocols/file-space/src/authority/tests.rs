@@ -161,7 +161,7 @@ fn commands_replace_no_more_than_the_rights_allow() {
 }
 
 #[test]
-fn a_lock_stops_every_change_unless_it_is_named() {
+fn a_lock_blocks_every_change_unless_its_token_is_supplied() {
     let (mut state, token) = (state(""), LockToken(1));
     let lock =
         Lock { path: "in/a".to_owned(), is_deep: false, is_shared: false, owner: String::new(), expires_ms: 9000 };

@@ -1,6 +1,6 @@
 //! An upload that replaces a file or resumes an earlier upload, and its rows in the log.
 //!
-//! When it replaces a file, the first row is written before the client gets a response. A new name needs no row until the upload has run
+//! When an upload replaces a file, the first row is written before the client gets a response. A new name needs no row until the upload has run
 //! for a second or is interrupted. An attempt that was superseded by a newer attempt or file never gets another row.
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -50,7 +50,7 @@ impl Attempt {
         Self { began_ms: part.created_ms, rows: Mutex::new(rows.map(|(id, _)| id).collect()), ..Self::new(permit) }
     }
 
-    /// Whether no newer attempt and no newer file has taken the name.
+    /// Whether the name has not been claimed by a newer attempt or file.
     pub(super) fn is_current(&self, state: &State, account: &AccountName, path: &str) -> bool {
         self.is_current_by(&self.rows(), state, (account, path))
     }
@@ -107,7 +107,7 @@ pub(super) fn row_ids(state: &State, permit: &Permit) -> Vec<UploadId> {
     rows_of(state, permit).map(|(id, _)| id).collect()
 }
 
-/// Removes those of the rows that still exist.
+/// Removes any of these rows that still exist.
 pub(super) async fn drop_rows(permit: &Permit, rows: impl IntoIterator<Item = UploadId>) -> Result<(), Problem> {
     let (partners, account) = (&permit.caller().partners, permit.account());
     for id in rows {

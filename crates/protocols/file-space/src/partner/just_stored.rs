@@ -1,5 +1,5 @@
-//! Remembers recently stored files. After an upload, clients check the file and set its time, and resend it if it is gone. A route may
-//! already have moved it, so those requests are answered from this cache.
+//! Remembers recently stored files. After an upload, clients check the file, set its time, and resend it if it is gone. A route may already
+//! have moved the file, so those requests are served from this cache.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
@@ -31,7 +31,7 @@ struct File {
     at: Instant,
     transfer: TransferId,
     attributes: Attributes,
-    /// Clients such as rclone may use any connection in their pool. A connection opened later belongs to a different run.
+    /// Clients such as rclone may use any connection in their pool. A connection opened later belongs to a different run of the client.
     address: IpAddr,
     last_connection: u64,
 }

@@ -1,7 +1,7 @@
 //! A partner who is logged in over a session protocol (SFTP or FTPS): their view of their files, and the changes they can make.
 //!
 //! To the account that sent it, an interrupted upload looks like a file that can be resumed. HTTPS shows only complete files.
-//! `docs/design/appending-and-resuming.md` has the model.
+//! `docs/design/appending-and-resuming.md` describes the model.
 //!
 //! | file | subject |
 //! |---|---|
@@ -49,13 +49,13 @@ use crate::limits::Presence;
 use crate::problem::Problem;
 use start::{Told, Version};
 
-/// The number of reported sizes that a connection remembers. Clients ask for one, or for a few in advance.
+/// The number of reported sizes that a connection remembers. Clients query one size at a time, or a few in advance.
 const TOLD_MAX: usize = 64;
 
 pub struct Partner {
     caller: Caller,
     peer: SocketAddr,
-    /// The number of the connection on this node. Later connections have higher ones.
+    /// The connection's sequence number on this node. Later connections have higher numbers.
     connection: u64,
     memory: Mutex<Memory>,
     /// Counts towards the account's connection limit.
@@ -78,8 +78,8 @@ impl Memory {
         self.told.remove(at).map(|(_, told)| told)
     }
 
-    /// The reported size that an upload starts from. The size of a part is remembered until the name is stored or replaced, so that a
-    /// refused resumption cannot pass as an append when it is repeated.
+    /// The reported size from which an upload starts. A part's size is remembered until the file is stored or replaced, so that retrying a
+    /// refused resumption is not mistaken for an append.
     fn told_for_upload(&mut self, path: &str) -> Option<Told> {
         let told = self.take_told(path);
         self.tell(path, told.filter(|told| matches!(told.version, Version::Part(_))));

@@ -87,15 +87,15 @@ impl Partner {
                     format!("/{} is still open: close it first", permit.path()),
                 ));
             }
-            // Remove the file first. If its mark went first, a client could resume on top of the old file.
+            // Remove the file first. If the upload's row were removed first, a client could resume on top of the old file.
             _ if permit.exists() => permit.remove_file(None).await?,
             _ => permit.record(ActivityKind::Delete, None),
         }
         self.end_attempts(&permit).await
     }
 
-    /// Handles the two removals that need only `write`: removing an unfinished upload, and the removal by which WinSCP and others make way
-    /// for a file sent under a temporary name. In the second case the old file stays until the rename replaces it.
+    /// Handles the two removals that need only `write`: removing an unfinished upload, and the removal that WinSCP and other clients
+    /// perform before they rename a file sent under a temporary name. In the second case, the old file stays until the rename replaces it.
     async fn remove_by_writing(&self, path: FilePath, refusal: Problem) -> Result<(), Problem> {
         let Ok(permit) = self.authorise(self.partners.state(), Operation::Write { path, length: 0 }) else {
             return Err(refusal);
@@ -182,7 +182,7 @@ impl Partner {
         if length.is_some_and(|length| length != attributes.length) {
             return Err(Problem::new(
                 &codes::PARTIAL_PUT,
-                "files are not changed in place: open the file to truncate it",
+                "files cannot be changed in place: open the file to truncate it",
             ));
         }
         // The time of an upload in progress is set through its handle.

@@ -19,7 +19,7 @@ use crate::space::storage::record;
 /// How long clients are kept waiting for a rescue after the loss of a node. The least patient clients give up after 15 s.
 pub(super) const RESCUE_PATIENCE: Duration = Duration::from_secs(10);
 
-/// Whether another node may be storing the bytes of the attempt at this path now.
+/// Whether another node may currently be storing the bytes of the attempt at this path.
 pub(super) fn may_be_rescued(permit: &Permit) -> bool {
     let (state, files) = (permit.state(), &permit.caller().partners.files);
     let Some((_, newest)) = rows_of(state, permit).max_by_key(|(id, row)| (row.created_ms, *id)) else { return false };

@@ -75,8 +75,8 @@ impl Partner {
         Ok((permit, seen))
     }
 
-    /// Like `look_in_latest`, for a query about one entry. A node without a quorum still serves the files that it knows, but never reports
-    /// one as missing.
+    /// Like `look_in_latest`, for a query about one entry. A node without a quorum still serves the files in its state, but never reports a
+    /// file as missing.
     async fn look(&self, operation: Operation) -> Result<(Permit, Seen), Problem> {
         let latest = self.partners.latest().await;
         let is_latest = latest.is_some();

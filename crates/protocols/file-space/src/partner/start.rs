@@ -17,7 +17,7 @@ pub struct Mode {
     /// The name must be new.
     pub is_exclusive: bool,
     pub must_exist: bool,
-    /// Every write carries an offset, so a resuming client always gives one.
+    /// Every write carries an offset, so a resuming client always provides one.
     pub has_offsets: bool,
     /// The offset of the first byte, if the client announced it.
     pub offset: u64,
@@ -55,7 +55,7 @@ pub(super) enum Start {
 }
 
 impl Start {
-    /// `offset` is that of the first byte. FTP appends without one, and `curl -a` with offsets from 0.
+    /// `offset` is the offset of the first byte. FTP appends without an offset, and `curl -a` appends with offsets that start at 0.
     pub(super) fn decide(mode: Mode, told: Option<Told>, former: &Seen, offset: u64) -> Result<Self, Problem> {
         let was_empty = told.is_some_and(|told| matches!(told.version, Version::Part(_)) && told.length == 0);
         if mode.is_truncate || (offset == 0 && (was_empty || !mode.is_append)) {

@@ -90,7 +90,7 @@ impl UnderWay {
         Entry { under_way: self.clone(), key, receiving }
     }
 
-    /// The uploads to a name, each with its attempt if that is the current one.
+    /// The uploads to a name, each with its attempt if that attempt is current.
     fn at(&self, permit: &Permit) -> Vec<Receiving> {
         let mut uploads = self.0.lock().uploads.get(&key(permit)).cloned().unwrap_or_default();
         for upload in &mut uploads {
@@ -105,7 +105,8 @@ impl UnderWay {
         let own = uploads.iter().rfind(|upload| upload.connection == connection);
         let upload = own.or_else(|| uploads.iter().rfind(|upload| upload.attempt.is_some()))?;
         let mut attributes = upload.shown.attributes();
-        // The last byte of an interrupted upload is not kept, because OpenSSH resumes only files that are shorter than its own.
+        // The last byte of an interrupted upload is not kept, because OpenSSH resumes only if the remote file is shorter than the local
+        // one.
         attributes.length = attributes.length.saturating_sub(u64::from(own.is_none()));
         Some(Seen::Receiving { attributes, began_ms: upload.attempt.as_ref().map(|attempt| attempt.began_ms) })
     }

@@ -70,7 +70,7 @@ impl Permit {
         Ok(matches!(committed.outcome, Outcome::Placed { replaced: true } | Outcome::FileStored { replaced: true, .. }))
     }
 
-    /// Sets the client's time and properties. A property without a value is removed.
+    /// Sets the client-supplied modification time and properties. A property without a value is removed.
     pub async fn annotate(
         &self,
         client_modified_ms: Option<u64>,

@@ -20,8 +20,8 @@ use crate::problem::Problem;
 
 /// How many times extra copies are made because members joined or left during the upload.
 const MEMBER_CHANGES_MAX: usize = 3;
-/// Limit for the bytes that the state carries. Beyond it, for example while the disk of a holder is full, small files are streamed like large
-/// ones.
+/// The limit on the total file contents carried in the state. Beyond it, for example while a holder's disk is full, small files are
+/// streamed like large ones.
 const CARRIED_BYTES_MAX: u64 = 64 << 20;
 
 /// The client that sends a file. This is an owned copy, because an upload may outlive its request.
@@ -167,7 +167,7 @@ where
 /// The largest file that may currently be carried in the log.
 fn gathered_max(partners: &Partners) -> usize {
     let state = partners.state();
-    // A witness must store no files, but its log would contain these.
+    // A witness must not store files, but its log would contain the carried ones.
     let may_be_carried = state.formats().has(Feature::CarriedContents)
         && state.members.values().all(Member::is_full)
         && state.blobs.carried_bytes() < CARRIED_BYTES_MAX;

@@ -1,4 +1,4 @@
-//! Authentication by HTTP Basic or browser session against the accounts of the replicated state, with a limit on guesses.
+//! Authenticates requests by HTTP Basic or browser session against the accounts in the replicated state, and rate-limits password guesses.
 
 mod login;
 mod session;

@@ -1,4 +1,4 @@
-//! Writes the results of events: one line each on a stream, one array element each for a batch.
+//! Writes the result of each event: as a line on a stream, or as an array element for a batch.
 
 use crate::problem::write_short;
 use flotilla_model::EventId;

@@ -6,7 +6,7 @@ use flotilla_file_space::Problem;
 
 /// The size at which a command is full. The log accepts 512 KiB, and the last event may add up to 64 KiB.
 const BYTES_MAX: usize = 256 << 10;
-/// The maximum number of events per command, which takes each node a few milliseconds to apply.
+/// The maximum number of events per command. A node needs a few milliseconds to apply that many.
 const EVENTS_MAX: usize = 512;
 /// The overhead of an event, in addition to its data and its keys.
 const EVENT_BYTES: usize = 64;
@@ -25,7 +25,7 @@ pub(crate) struct Batch {
     keyed: usize,
 }
 
-/// The answer to one event.
+/// The result for one event.
 #[derive(Debug)]
 pub(crate) enum Answer<'a> {
     Published(EventId),
@@ -34,7 +34,7 @@ pub(crate) enum Answer<'a> {
     Refused(&'a Problem),
 }
 
-/// The answers to a batch.
+/// The results for a batch.
 pub(crate) struct Answers {
     publications: Result<Vec<Publication>, (usize, Problem)>,
     refused: Vec<(usize, Problem)>,
@@ -102,7 +102,7 @@ impl Batch {
     }
 }
 
-/// Events without an answer yet.
+/// Events that have no result yet.
 pub(crate) struct Unanswered {
     count: usize,
     refused: Vec<(usize, Problem)>,
@@ -139,7 +139,7 @@ impl Answers {
         tally
     }
 
-    /// Visits the answers in event order.
+    /// Visits the results in event order.
     pub(crate) fn each(&self, mut take: impl FnMut(Answer<'_>)) {
         let mut refused = self.refused.iter().peekable();
         let count = match &self.publications {
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_come_in_the_order_of_the_events() {
+    fn results_are_in_event_order() {
         let mut batch = Batch::default();
         for event in [bad("a"), Ok(event("b")), bad("c"), bad("d"), Ok(event("e")), Ok(event("f")), bad("g")] {
             batch.add(event);
@@ -211,7 +211,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_batch_answers_each_event() {
+    fn a_failed_batch_reports_an_error_for_each_event() {
         let mut batch = Batch::default();
         [Ok(event("a")), bad("b"), Ok(event("c"))].into_iter().for_each(|event| batch.add(event));
         let (_, unanswered) = batch.split();

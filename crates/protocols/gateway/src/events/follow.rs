@@ -28,7 +28,7 @@ pub(crate) struct Follower {
     standing: Standing,
     client_left: CancellationToken,
     journal: watch::Receiver<EventId>,
-    /// The last id that the client knows it has seen, which it will send as its next `Last-Event-ID`.
+    /// The last id sent to the client, which will be its next `Last-Event-ID`.
     told: EventId,
     heartbeat_at: Instant,
     stage: Stage,
@@ -96,7 +96,7 @@ impl Follower {
             if self.context.draining.is_cancelled() {
                 return None;
             }
-            // A follower that is behind always has something to read, and never reaches the wait below.
+            // Check here, because a follower that is behind always has something to read and never reaches the wait below.
             if let Some(problem) = self.standing.lost(&self.context).now_or_never() {
                 return self.end(&problem);
             }

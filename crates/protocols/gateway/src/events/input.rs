@@ -28,7 +28,7 @@ pub(crate) struct Input {
     lines: Lines,
     reader: EventReader,
     metrics: Arc<Metrics>,
-    /// The events that have been read but not yet taken.
+    /// The events that have been read but not yet proposed.
     pub(crate) batch: Batch,
 }
 
@@ -101,6 +101,6 @@ impl Input {
 }
 
 fn too_long() -> Problem {
-    let detail = format!("a line has more than {LINE_BYTES_MAX} bytes; it and all later lines were not published");
+    let detail = format!("a line is longer than {LINE_BYTES_MAX} bytes; it and all later lines were not published");
     Problem::new(&codes::LINE_TOO_LONG, detail)
 }

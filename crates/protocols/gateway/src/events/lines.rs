@@ -4,7 +4,7 @@ use bytes::Bytes;
 use flotilla_model::Payload;
 use memchr::memchr;
 
-/// The maximum line length: the largest data plus room for all other fields.
+/// The maximum line length: the largest allowed event data plus room for all other fields.
 pub(crate) const LINE_BYTES_MAX: usize = Payload::MAX_LENGTH + (4 << 10);
 
 /// A line does not end within [`LINE_BYTES_MAX`] bytes.
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_is_too_long_is_refused_before_its_end() {
+    fn an_overlong_line_is_refused_before_it_ends() {
         let longest = "x".repeat(LINE_BYTES_MAX);
         assert_eq!(cut([longest.clone(), "\n".to_owned()]).unwrap(), [&*longest]);
         assert_eq!(cut([longest.clone(), "y".to_owned()]), Err(TooLong));

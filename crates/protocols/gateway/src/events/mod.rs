@@ -43,7 +43,7 @@ pub(crate) use head::check_media_type;
 pub(crate) use post::BODIES_BYTES_MAX;
 pub(crate) use target::Target;
 
-/// Answers a request for a path below `/events`. `client_left` is cancelled when the client has closed its end.
+/// Handles a request for a path below `/events`. `client_left` is cancelled when the client has closed its end of the connection.
 pub(crate) async fn answer(
     context: &Arc<Context>,
     head: Head<'_>,

@@ -130,7 +130,7 @@ fn missing(id: EventId) -> Problem {
     Problem::new(&codes::NO_SUCH_EVENT, format!("the account has no event {id}, or it has left the journal"))
 }
 
-/// Cancels an event that has not ended.
+/// Cancels an event that has not finished.
 pub(crate) async fn cancel(context: &Context, head: Head<'_>, id: EventId) -> Result<HttpResponse, Problem> {
     let (account, mut state) = (authenticate(context, head).await?.account, context.state());
     if queued(&state, &account, id).is_none() {
@@ -144,7 +144,7 @@ pub(crate) async fn cancel(context: &Context, head: Head<'_>, id: EventId) -> Re
     match commit(context, command, Repeat::Harmless).await? {
         Outcome::EventsChanged { refused, .. } => match refused.into_iter().next() {
             None => Ok(HttpResponse::NoContent().finish()),
-            // The event ended in the meantime, perhaps through this same command if its response was lost.
+            // The event finished in the meantime, perhaps because of this same command, if its response was lost.
             Some((_, Rejection::NoSuchEvent { .. })) => has_ended(&context.state(), &account, id),
             Some((_, rejection)) => Err(Problem::new(&codes::EVENT_BUSY, rejection)),
         },

@@ -114,7 +114,7 @@ async fn position(context: &Context, head: Head<'_>, after: Option<u64>) -> Resu
         && let Some(latest) = context.latest().await
         && EventId(position) > newest(&latest)
     {
-        // The id is from another cluster, or from before this one was rolled back. Waiting for it would skip all earlier events.
+        // The id is from another cluster, or from before this cluster was rolled back. Waiting for it would skip all earlier events.
         let detail = format!("no event has the id {position} yet: begin with after=0, or without a position");
         let problem = Problem::new(&codes::BAD_QUERY, detail);
         return Err(if is_header { problem.field(LAST_EVENT_ID) } else { problem.field("after") });

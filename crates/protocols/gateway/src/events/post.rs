@@ -27,7 +27,7 @@ use flotilla_file_space::codes;
 use flotilla_file_space::pressure::Pressure;
 use flotilla_file_space::refusals::RETRY_AFTER_S;
 
-/// The maximum number of events in an array. Larger volumes belong on the stream, which answers each event immediately.
+/// The maximum number of events in an array. Larger volumes should use the stream, which responds to each event immediately.
 const EVENTS_MAX: usize = 1000;
 /// The size limit for a body, which is buffered whole.
 const BODY_BYTES_MAX: usize = 8 << 20;
@@ -76,7 +76,7 @@ async fn one(
     let mut batch = Batch::default();
     batch.add(Ok(event));
     let answers = send(context, account, batch).await;
-    let mut response = Err(Problem::new(&codes::INTERNAL, "the event has no answer"));
+    let mut response = Err(Problem::new(&codes::INTERNAL, "the event has no result"));
     answers.each(|answer| response = respond(&answer));
     response
 }
@@ -152,7 +152,7 @@ async fn read(context: &Context, payload: Payload, length_max: u64) -> Result<By
             BodyError::CutOff { .. } | BodyError::WrongSha1 => Problem::new(&codes::BODY_CUT_OFF, error),
         })?;
         if (bytes.len() + piece.len()) as u64 > length_max {
-            return Err(too_large(format!("the body has more than {length_max} bytes")));
+            return Err(too_large(format!("the body is larger than {length_max} bytes")));
         }
         bytes.extend_from_slice(&piece);
     }

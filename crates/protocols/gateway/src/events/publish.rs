@@ -30,8 +30,8 @@ pub(crate) async fn slow_down(context: &Context, delay: Duration) {
     sleep(delay).await;
 }
 
-/// Proposes the events of a batch until each has an answer. Events that the queue has no room for are refused here, to keep the load off
-/// the log.
+/// Proposes the events of a batch until each has a result. Events that do not fit in the queue are refused here, to keep the load off the
+/// log.
 pub(crate) async fn publish(context: &Context, account: AccountName, mut batch: Batch) -> Answers {
     let state = context.state();
     if Pressure::of(&state) == Pressure::Full {

@@ -1,4 +1,4 @@
-//! `POST /events/stream`: a full-duplex stream with one event per request line and one answer per response line, open for as long as the
+//! `POST /events/stream`: a full-duplex stream with one event per request line and one result per response line, open for as long as the
 //! client likes.
 //!
 //! The response body owns the request body. Buffered events are proposed together: immediately if few proposals are in flight, otherwise
@@ -43,7 +43,7 @@ pub(crate) struct EventStream {
     account: AccountName,
     standing: Standing,
     input: Input,
-    /// Proposals in flight. Their answers are returned in event order.
+    /// Proposals in flight. Their results are returned in event order.
     proposals: FuturesOrdered<LocalBoxFuture<'static, Proposed>>,
     /// The number of in-flight proposals whose order matters. Such proposals run one at a time.
     ordered: usize,
@@ -53,11 +53,11 @@ pub(crate) struct EventStream {
     _gauge: OwnedGauge<Metrics>,
 }
 
-/// How a stream ends once all proposals are answered.
+/// How a stream ends once all proposals have completed.
 #[derive(Default)]
 struct End {
     last_words: Option<Problem>,
-    /// When the stream ends even if proposals are still unanswered.
+    /// The time at which the stream ends even if proposals are still pending.
     deadline: Option<Instant>,
 }
 
@@ -102,7 +102,7 @@ impl EventStream {
         })
     }
 
-    /// The answers to one proposal; `None` at the end.
+    /// The results of one proposal; `None` at the end of the stream.
     async fn next(&mut self) -> Option<Bytes> {
         loop {
             self.propose();

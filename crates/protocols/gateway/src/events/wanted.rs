@@ -28,7 +28,7 @@ pub(super) struct Piece {
     pub(super) count: u64,
     /// The last event that was examined.
     pub(super) after: EventId,
-    /// Whether that event was the newest, or the error from reading the next event's data.
+    /// Whether the last examined event was the newest, or the error from reading the next event's data.
     pub(super) is_at_end: io::Result<bool>,
 }
 

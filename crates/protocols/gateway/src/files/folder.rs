@@ -139,7 +139,7 @@ impl Query {
     }
 }
 
-/// The object with `path`, `entries`, and `next`: the value of `after` for the next page.
+/// A JSON object with `path`, `entries` and `next`, where `next` is the value of `after` for the next page.
 struct Json {
     /// The text before the next entry.
     separator: &'static str,

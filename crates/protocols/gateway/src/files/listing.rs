@@ -75,7 +75,7 @@ impl<F: ListingFormat> Listing<F> {
         Ok(BoxBody::new(BodyStream::new(stream::iter([Ok(first)]).chain(pieces))))
     }
 
-    /// Adds entries to `text`, and returns the listing again unless it has ended.
+    /// Adds entries to `text`. Also returns the rest of the listing, if any.
     fn next_piece(mut self, text: String) -> (Bytes, Option<Self>) {
         let after = self.remaining.after.clone();
         let (mut text, has_more) = {

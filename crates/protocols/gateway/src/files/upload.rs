@@ -138,7 +138,8 @@ fn refuse_partial_and_encoded(head: Head<'_>) -> Result<(), Problem> {
 fn created(plan: &Plan, stored: &StoredBlob, committed: &Committed) -> HttpResponse {
     let replaces = replaced(&plan.permit).is_some();
     let (transfer, replaced) = match &committed.outcome {
-        // The outcome reports whether a file was replaced; this node's state may be stale. Only a repeated command cannot report it.
+        // Use the outcome to tell whether a file was replaced, since this node's state may be stale. Only the outcome of a retried command
+        // lacks that information.
         Outcome::FileStored { transfer, replaced, .. } => {
             (transfer.0, *replaced || (committed.after_unknown && replaces))
         }

@@ -27,12 +27,12 @@ use flotilla_file_space::{Operation, Permit, Problem};
 
 /// The maximum number of entries per page.
 const ENTRIES_MAX: usize = 500;
-/// The total length of the paths on one page. Each path appears several times, so a page with long paths has fewer entries.
+/// The limit on the total length of the paths on one page. Each path appears several times, so a page with long paths has fewer entries.
 const PATHS_BYTES_MAX: usize = 64 << 10;
 /// A folder with more entries or a longer path counts as a large request.
 const SMALL_ENTRIES_MAX: usize = 50;
 const SMALL_PATH_BYTES_MAX: usize = 256;
-/// Entries that a search reads in one turn.
+/// The number of entries that a search reads in one turn.
 const TURN_ENTRIES: usize = 2000;
 /// The number of nearest ancestor folders that get their own link.
 const ABOVE_MAX: usize = 32;
@@ -158,7 +158,7 @@ pub(super) async fn browse(context: &Context, head: Head<'_>, session: Session) 
     })
 }
 
-/// The subfolders that a partner may enter, for a partner who may not list this folder.
+/// The subfolders that the partner may enter. Used if the partner may not list this folder.
 fn folders_with_rights(entered: &Permit) -> Vec<Entry> {
     let (state, path) = (entered.state(), entered.path());
     let (options, depth) = (state.options_of(entered.account()), path.split_terminator('/').count());
@@ -200,7 +200,7 @@ async fn search(
     }
 }
 
-/// Keeps the slot until the client has read the page. The connection would copy a whole body immediately.
+/// Holds the slot until the client has read the page. If the body were passed in one piece, the connection would copy it immediately.
 fn in_pieces(body: BoxBody, slot: Slot) -> BoxBody {
     let mut rest = match body.try_into_bytes() {
         Ok(bytes) => bytes,
@@ -233,7 +233,7 @@ fn above(folder: &str) -> Vec<(String, String)> {
     let mut above = vec![("Files".to_owned(), folder_address(""))];
     let ends = folder.match_indices('/').map(|(at, _)| at).chain((!folder.is_empty()).then_some(folder.len()));
     let (mut begin, joined) = (0, ends.clone().count().saturating_sub(ABOVE_MAX));
-    // Higher folders share one link.
+    // More distant ancestors share one link.
     for end in ends.skip(joined) {
         above.push((folder[begin..end].to_owned(), folder_address(&folder[..end])));
         begin = end + 1;
@@ -259,7 +259,7 @@ impl Line {
     }
 }
 
-/// `512 B`, `4.2 kB`, `13 MB`
+/// Formats a size as `512 B`, `4.2 kB` or `13 MB`.
 fn size(bytes: u64) -> String {
     let units = ["B", "kB", "MB", "GB", "TB", "PB"];
     let mut value = bytes as f64;

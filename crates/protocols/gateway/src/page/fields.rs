@@ -31,7 +31,7 @@ enum FieldError {
 
 pub(super) struct Fields {
     form: Multipart<'static>,
-    /// How much may still be read.
+    /// The number of bytes that may still be read.
     left_bytes: Arc<AtomicU64>,
 }
 

@@ -18,7 +18,7 @@ use flotilla_file_space::codes;
 const BYTES_MAX: usize = 512 << 10;
 /// A longer form requires a session and counts as a large request.
 const SMALL_BYTES_MAX: usize = 32 << 10;
-/// Ten times the entries of a page.
+/// Ten times the number of entries on a page.
 const FIELDS_MAX: usize = 5000;
 
 /// The fields present in every form once the partner has logged in.
@@ -74,7 +74,7 @@ async fn text(
             BodyError::CutOff { .. } | BodyError::WrongSha1 => Problem::new(&codes::BODY_CUT_OFF, error),
         })?);
         if bytes.len() > bytes_max {
-            return Err(bad(format!("it has more than {bytes_max} bytes")));
+            return Err(bad(format!("it is larger than {bytes_max} bytes")));
         }
         if let Some(session) = session.filter(|_| bytes.len() > SMALL_BYTES_MAX && slot.is_none()) {
             slot = Some(context.large_requests.enter(&session.account).await?);

@@ -104,7 +104,7 @@ async fn carry_out(context: &Context, head: Head<'_>, session: &Session, fields:
     };
     let command = |change| Command::ChangeSshAccess { account: account.clone(), change, now_ms };
     let commands: Vec<Command> = changes.into_iter().map(command).collect();
-    // A refusal in the middle would leave some of the keys, so all are tried on a copy of the state.
+    // A refusal partway through would apply only some of the changes, so try them all on a copy of the state first.
     let mut trial = State::clone(&state);
     commands.iter().try_for_each(|command| trial.apply(command).map(drop)).map_err(refusal)?;
     let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();
@@ -139,7 +139,7 @@ fn without_repeated_lines(text: &str) -> Result<String, Problem> {
     Ok(kept)
 }
 
-/// A partner can change only the label of a key that an administrator or a directory has set.
+/// If an administrator or a directory has set a key, the partner can change only its label.
 fn within_limits_of(old: Option<&SshKey>, new: SshKey) -> Result<SshKey, Problem> {
     let Some(old) = old.filter(|old| old.added_by != new.added_by) else { return Ok(new) };
     let has_other_networks = !new.networks.is_empty() && new.networks != old.networks;

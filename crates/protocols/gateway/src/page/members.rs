@@ -1,4 +1,4 @@
-//! The files and folders that go into an archive, within limits for their number and their names.
+//! The files and folders that go into an archive, with limits on their number and on the length of their names.
 
 use std::collections::BTreeSet;
 

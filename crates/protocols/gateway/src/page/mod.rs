@@ -9,9 +9,9 @@
 //! | `target` | addresses of pages |
 //! | `sign_on` | login at an OpenID provider |
 //! | `second_factor` | the code after the password |
-//! | `login`, `password`, `keys` | login and logout, change of the password and of SSH keys |
+//! | `login`, `password`, `keys` | login and logout; changing the password and SSH keys |
 //! | `browse` | the listing of a folder |
-//! | `send`, `fields` | upload by a form |
+//! | `send`, `fields` | form uploads |
 //! | `change` | deleting, renaming and creating folders |
 //! | `archive`, `members` | several files as one download |
 //! | `form`, `frame`, `assets` | parts of all pages: form fields, layout, style sheet and script |

@@ -102,7 +102,7 @@ async fn short(mut field: Field<'_>) -> Result<String, Problem> {
     while let Some(piece) = field.chunk().await.map_err(unreadable)? {
         bytes.extend_from_slice(&piece);
         if bytes.len() > FIELD_BYTES_MAX {
-            return Err(bad(format!("a field has more than {FIELD_BYTES_MAX} bytes")));
+            return Err(bad(format!("a field is larger than {FIELD_BYTES_MAX} bytes")));
         }
     }
     String::from_utf8(bytes).map_err(bad)

@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn pages_have_one_address_each() {
+    fn each_page_has_exactly_one_url() {
         assert!(matches!(parse("/web/login", "*/*", false), Some(Target::Login)));
         assert!(matches!(parse("/web/files/a/b/", "*/*", false), Some(Target::Files)));
         assert!(matches!(parse(&ASSETS.style.path, "*/*", false), Some(Target::Asset(_))));

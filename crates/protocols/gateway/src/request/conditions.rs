@@ -18,12 +18,12 @@ pub(crate) struct Conditions {
     if_unmodified_since_s: Option<u64>,
 }
 
-/// The conditions do not hold.
+/// The result when the conditions are not met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Unmet {
-    /// The client has the file already: 304.
+    /// The client already has the file (304).
     NotModified,
-    /// 412
+    /// A precondition failed (412).
     Failed,
 }
 

@@ -35,7 +35,7 @@ fn of_header(headers: &HeaderMap, name: &'static str) -> Result<Option<Sha256>, 
     let Some(value) = text(headers, name)? else { return Ok(None) };
     let mut found = None;
     for member in value.split(',').map(str::trim).filter(|member| !member.is_empty()) {
-        let malformed = || Problem::header(name, format!("{member:.80} is not written as sha-256=:BASE64:"));
+        let malformed = || Problem::header(name, format!("{member:.80} is not in the form sha-256=:BASE64:"));
         let (algorithm, digest) = member.split_once('=').ok_or_else(malformed)?;
         if algorithm.trim() != "sha-256" {
             continue;

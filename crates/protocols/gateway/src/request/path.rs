@@ -179,7 +179,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_path_is_a_safe_target_or_refused(raw in "/files/([a-z./%\\\\\u{0}]|%2[eEfF]|%[0-9a-f]{2}|ä){0,40}") {
+        fn every_path_is_either_safe_or_refused(raw in "/files/([a-z./%\\\\\u{0}]|%2[eEfF]|%[0-9a-f]{2}|ä){0,40}") {
             if let Ok(target) = Target::parse(&raw) {
                 let text = match &target {
                     Target::File(path) => path.as_str(),

@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn any_stored_time_can_be_shown() {
+    fn any_stored_time_can_be_formatted() {
         assert_eq!(http_date(u64::MAX), "Thu, 30 Dec 9999 00:00:00 GMT");
         assert_eq!(rfc3339(u64::MAX), "9999-12-30T00:00:00Z");
     }

@@ -27,10 +27,10 @@ pub(super) enum Checksum {
 }
 
 impl Checksum {
-    /// An unknown algorithm is refused: if it were ignored, a damaged part would pass.
+    /// An unknown algorithm is refused, because ignoring it would let a damaged part through.
     pub(super) fn parse(headers: &HeaderMap) -> Result<Option<Self>, Problem> {
         let Some(value) = text(headers, HEADER)? else { return Ok(None) };
-        let malformed = || Problem::header(HEADER, format!("{value:.80?} is not written as sha256 BASE64"));
+        let malformed = || Problem::header(HEADER, format!("{value:.80?} is not in the form sha256 BASE64"));
         let (algorithm, encoded) = value.trim().split_once(' ').ok_or_else(malformed)?;
         let bytes = STANDARD.decode(encoded.trim()).map_err(|_| malformed());
         let checksum = match algorithm {

@@ -36,7 +36,7 @@ pub(super) async fn finish(context: &Context, sender: &Sender, caller: &Caller, 
         Ok(()) => add(&context.metrics.uploads_resumable, 1),
         Err(problem) => {
             if problem.is_of(&codes::DIGEST_MISMATCH) {
-                // Further bytes cannot correct the checksum.
+                // Sending more bytes cannot fix the checksum, so cancel the upload.
                 let cancel = Command::CancelUpload { account: caller.account.clone(), id };
                 let _ = commit(context, cancel, Repeat::Harmless).await;
             }

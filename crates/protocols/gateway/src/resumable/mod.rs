@@ -33,7 +33,7 @@ use flotilla_file_space::codes;
 pub(crate) use active_parts::PartsUnderWay;
 pub(crate) use protocol::Target;
 
-/// Answers a request for a path below `/uploads`.
+/// Handles a request for a path below `/uploads`.
 pub(crate) async fn answer(
     context: &Arc<Context>,
     head: Head<'_>,

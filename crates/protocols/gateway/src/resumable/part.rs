@@ -162,7 +162,7 @@ impl Part {
         }
     }
 
-    /// Waits until the part is obsolete because the upload continued through another node or has ended.
+    /// Waits until the part is obsolete because the upload has continued on another node or no longer exists.
     async fn overtaken(&self) -> Problem {
         let mut uploads = self.context.observed.uploads.clone();
         uploads.mark_changed();
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_stopped_body_keeps_its_bytes_or_reports_that_none_are_kept() {
+    async fn a_stopped_body_reports_whether_its_bytes_were_kept() {
         for (is_kept, count) in [(true, 1), (false, 2)] {
             let endless = cut(1).take(1).chain(stream::pending());
             let (stop, stopped) = tokio::sync::oneshot::channel::<()>();

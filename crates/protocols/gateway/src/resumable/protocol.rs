@@ -69,8 +69,8 @@ pub(super) fn bytes(head: Head<'_>, name: &'static str) -> Result<Option<u64>, P
     number.map(Some).ok_or_else(|| Problem::header(name, format!("{value:.40?} is not a number of bytes")))
 }
 
-/// The response to a refused request. A temporary problem gets a status after which clients resume the upload: no common client resumes
-/// after 408, and any error status from `HEAD` except 423 makes them start over.
+/// The response to a refused request. A temporary problem gets a status that lets clients resume the upload. No common client resumes after
+/// 408, and any error status from `HEAD` except 423 makes clients start over.
 pub(super) fn refusal(head: Head<'_>, problem: Problem) -> HttpResponse {
     let is_mismatch = problem.is_of(&codes::DIGEST_MISMATCH);
     let mut response = response(&problem);
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn pieces_are_named_by_their_addresses() {
+    fn pieces_are_identified_by_their_urls() {
         let read = |value: &str| Purpose::parse(head(&headers(UPLOAD_CONCAT, value)));
         let [first, second] = [UploadId(1), UploadId(2)].map(location);
         assert_eq!(Purpose::parse(head(&HeaderMap::new())).unwrap(), Purpose::File);

@@ -55,7 +55,7 @@ impl Connection {
         &self.activity
     }
 
-    /// Passes on the result of a write, and fails a write that has stalled for too long.
+    /// Forwards the result of a write, and fails a write that has stalled for too long.
     fn written<T>(&mut self, context: &mut Context<'_>, result: Poll<io::Result<T>>) -> Poll<io::Result<T>> {
         if result.is_ready() {
             self.write_waits_since = None;

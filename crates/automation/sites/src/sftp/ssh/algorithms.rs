@@ -76,7 +76,7 @@ pub(super) fn config(preferred: &Preferred) -> Result<Config, russh::Error> {
     Ok(config)
 }
 
-/// Shows the server's own list, and the value of `older_algorithms` that adds the best algorithm on it.
+/// Builds an error that lists the server's algorithms and the `older_algorithms` value that would enable the best of them.
 pub(super) fn refusal(kind: &AlgorithmKind, offered: &[String], allowed: &[String]) -> SiteError {
     let subject = match kind {
         AlgorithmKind::Kex => "key exchanges",

@@ -15,7 +15,7 @@ use crate::site::SiteContext;
 
 const PROMPT_ROUNDS_MAX: usize = 4;
 
-/// The server's answer to the key or to the password.
+/// The server's response to the key or the password.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 enum ProofVerdict {
     #[default]
@@ -69,7 +69,7 @@ fn is_busy(farewell: &RemoteDisconnectInfo) -> bool {
 }
 
 impl SshLogin<'_> {
-    /// Explains why the login ends while the server still asks for one of `methods`.
+    /// Explains why the login failed while the server still requires one of `methods`.
     fn failure(&self, methods: &[MethodKind]) -> String {
         use ProofVerdict::{Accepted, Rejected, Unsent};
         let user = self.user;
@@ -88,12 +88,12 @@ impl SshLogin<'_> {
             ),
             (Unsent, Unsent, _) => format!("the server asks {user:?} for {wanted}"),
             (Accepted, Unsent, _) => {
-                format!("the server accepted the key of {user:?} and wants a second proof: {wanted}")
+                format!("the server accepted the key of {user:?} and requires a second credential: {wanted}")
             }
             (Unsent, Accepted, _) => {
-                format!("the server accepted the password of {user:?} and wants a second proof: {wanted}")
+                format!("the server accepted the password of {user:?} and requires a second credential: {wanted}")
             }
-            (Accepted, Accepted, _) => format!("the server accepted key and password of {user:?} and wants {wanted}"),
+            (Accepted, Accepted, _) => format!("the server accepted the key and the password of {user:?} but also requires {wanted}"),
             (Accepted, Rejected, _) => format!("the server accepted the key of {user:?} but rejected the password"),
             (Rejected, Accepted, _) => {
                 format!("the server accepted the password of {user:?} but rejected the key{sha1}")
@@ -191,7 +191,7 @@ impl SshConnection {
         Ok(answer)
     }
 
-    /// Sends the password by one method. The password counts as rejected from then on, until the server answers otherwise.
+    /// Sends the password using one method. The password then counts as rejected until the server reports otherwise.
     async fn offer_password(
         &mut self,
         login: &mut SshLogin<'_>,

@@ -18,7 +18,7 @@ use crate::space::storage::{appear, discard, receive};
 impl Upload {
     /// Creates the file from the first `length` bytes received.
     pub async fn finish(&mut self, received: Received, length: u64, modified_ms: Option<u64>) -> Result<(), Problem> {
-        // A part lacks at least one byte of its file.
+        // A part is always at least one byte shorter than the complete file.
         if let Some(Start::Resume(part, _)) = &self.start
             && length <= part.parts_bytes()
         {
@@ -56,7 +56,7 @@ impl Upload {
     async fn tidy_after_file(&self) {
         self.entry.end();
         let state = self.partner.partners.state();
-        // Once the upgrade is finished, the log removes the attempts' rows itself, unless a copy has brought the old contents back.
+        // Once the upgrade is finished, the log removes the attempts' rows itself, unless a copy has restored the old contents.
         let mut rows = if state.has_attempts() { Vec::new() } else { row_ids(&state, &self.permit) };
         rows.extend(self.attempt.iter().flat_map(|attempt| attempt.rows()).chain(self.scratch_row()));
         tidy_rows(&self.permit, rows).await;
@@ -84,7 +84,7 @@ impl Upload {
         discard(&self.partner.partners, received.incoming.blob, &received.stored).await;
     }
 
-    /// Keeps the run as the beginning of the next one.
+    /// Keeps the bytes of this run as the start of the next run.
     pub async fn pause(&mut self, received: Received) -> Result<(), Problem> {
         self.keep(received, true).await.map(drop)
     }
@@ -165,7 +165,7 @@ impl Upload {
         self.paused.as_ref().filter(|(_, row)| row.is_piece()).map(|(id, _)| *id)
     }
 
-    /// Handles a refused upload. Its mark stays, since the client may try to resume.
+    /// Handles a refused upload. Its row stays, since the client may try to resume.
     pub async fn fail(&mut self, problem: &Problem) {
         tracing::info!(account = %self.partner.account, path = self.permit.path(), %problem, "an upload failed");
         let Partner { caller, .. } = &*self.partner;
@@ -178,7 +178,7 @@ impl Upload {
         self.tidy_after_failure(was_edit).await;
     }
 
-    /// Removes the rows that neither have bytes to resume nor hide an old file.
+    /// Removes the rows that neither hold resumable bytes nor hide an old file.
     async fn tidy_after_failure(&self, removes_all: bool) {
         self.entry.end();
         let (state, account) = (self.partner.partners.state(), self.permit.account());

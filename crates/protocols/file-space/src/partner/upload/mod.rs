@@ -1,4 +1,4 @@
-//! An upload over SFTP or FTPS, from the client's request to the file, the kept part, or the failure.
+//! An upload over SFTP or FTPS, from the client's request until it completes, is interrupted or fails.
 //!
 //! A protocol calls [`Partner::begin_upload`] and [`Upload::start_at`], then [`Upload::receive`] for each run of bytes. It ends a run with
 //! [`Upload::finish`], [`Upload::pause`] or [`Upload::break_off`], and reports any error to [`Upload::fail`].
@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `mod` | the start: authorisation, and deciding where the first byte goes |
 //! | `receiving` | storing a run of bytes |
-//! | `ending` | the file, the kept part, or the failure |
+//! | `ending` | completion, interruption and failure |
 
 mod ending;
 mod receiving;
@@ -46,7 +46,7 @@ pub struct Upload {
     attempt: Option<Arc<Attempt>>,
     /// The bytes up to the last pause.
     paused: Option<(UploadId, PartialUpload)>,
-    /// The id of the next run's blob, and of the row by which another node finds it.
+    /// The id of the next run's blob, and of the row that another node uses to find that blob.
     blob: BlobId,
     entry: Entry,
     started_ms: u64,
@@ -65,9 +65,9 @@ impl Received {
 }
 
 impl Partner {
-    /// When this returns for a truncating upload, no client can resume on the old file.
+    /// Once this returns for a truncating upload, no client can resume on top of the old file.
     pub async fn begin_upload(self: &Arc<Self>, path: &str, mode: Mode) -> Result<Upload, Problem> {
-        // Clients use these two refusals to ask whether a file exists.
+        // These two refusals are not failures: clients use them to test whether a file exists.
         let is_failure =
             |problem: &&Problem| !problem.is_of(&codes::NOT_FOUND) && !problem.is_of(&codes::FOLDER_EXISTS);
         let opened = self.open_upload(path, mode).await;
@@ -137,8 +137,8 @@ impl Upload {
         self.entry.stop()
     }
 
-    /// Decides how the upload starts from the offset of its first byte, before that write is acknowledged. Returns the number of bytes that
-    /// precede it.
+    /// Uses the offset of the first byte to decide how the upload starts, before that write is acknowledged. Returns the number of bytes
+    /// that precede the offset.
     pub async fn start_at(&mut self, offset: u64) -> Result<u64, Problem> {
         if let Some(start) = &self.start {
             return Ok(start.length());
@@ -157,7 +157,7 @@ impl Upload {
         if let Some(attempt) = &self.attempt {
             if start == Start::Replace {
                 self.partner.memory.lock().take_told(permit.path());
-                // If a newer attempt or file has appeared in the meantime, the old file is unreachable even without a mark.
+                // If a newer attempt or file has appeared in the meantime, the old file is unreachable even without a row that hides it.
                 if self.old_file().is_some_and(|file| file.length > 0) {
                     attempt.note(permit, UploadId(self.blob.0)).await?;
                 }

@@ -1,4 +1,4 @@
-//! Stores one run of an upload's bytes. Every run is stored as the whole file so far.
+//! Stores one run (an uninterrupted stretch) of an upload's bytes. Each run is stored together with all earlier bytes of the file.
 
 use std::time::Duration;
 
@@ -110,7 +110,7 @@ impl Upload {
         }
     }
 
-    /// Gives a long run its row, and renews that row until the run has `ended`.
+    /// Writes a row for a long run, and renews the row until the run has `ended`.
     async fn keep_noted(&self, ended: &CancellationToken) {
         let Some(attempt) = &self.attempt else { return };
         let (partners, own, mut wait) = (&self.partner.partners, UploadId(self.blob.0), NOTED_AFTER);
