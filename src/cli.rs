@@ -106,7 +106,7 @@ pub(crate) enum Command {
     /// Run a node until it is stopped.
     #[command(after_help = exit_codes::RUN)]
     Run(RunArguments),
-    /// Show nodes, roles, log, event queue, workers.
+    /// Show the nodes, their roles, the log, the event queue and the workers.
     #[command(after_help = exit_codes::STATUS)]
     Status(StatusArguments),
     /// Watch the cluster in the terminal: nodes, queue, lanes, alerts. Press h for help, q to quit.
@@ -141,7 +141,7 @@ pub(crate) enum Command {
     /// Administrators of the cluster.
     #[command(subcommand, alias = "administrator")]
     Admin(AdministratorCommand),
-    /// API tokens, with which programs authenticate.
+    /// API tokens, which programs use to authenticate.
     #[command(subcommand)]
     ApiToken(ApiTokenCommand),
     /// Administrators' browser sessions.
@@ -162,7 +162,7 @@ pub(crate) enum Command {
     History(HistoryArguments),
     /// Show the merged server log of all nodes.
     Log(LogArguments),
-    /// The event queue: its events, its dead letters, its lanes.
+    /// The event queue: events, dead letters and lanes.
     #[command(subcommand, alias = "events")]
     Queue(QueueCommand),
     /// The members, in order of promotion.
@@ -198,7 +198,7 @@ pub(crate) enum Command {
     /// Relays in the DMZ, through which partners reach the nodes.
     #[command(subcommand)]
     Edge(EdgeCommand),
-    /// The keys by which SFTP clients recognise the cluster.
+    /// The keys that SFTP clients use to recognise the cluster.
     #[command(subcommand)]
     HostKey(HostKeyCommand),
     /// The partner activity log: logins, downloads, and changes to files and folders.
@@ -210,7 +210,7 @@ pub(crate) enum Command {
     /// Named connection profiles for clusters.
     #[command(subcommand)]
     Profile(ProfileCommand),
-    /// Print the metrics of the node for Prometheus.
+    /// Print the node's metrics for Prometheus.
     Metrics(MetricsArguments),
     /// Print a shell completion script.
     Completions(CompletionsArguments),
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn names_of_commands_and_arguments_are_consistent() {
+    fn command_and_argument_names_are_consistent() {
         Cli::command().debug_assert();
     }
 }

@@ -1,6 +1,6 @@
 //! Connects to a cluster, through a member's own folder or over the network, as given by the command line or a profile.
 //!
-//! If the folder's node is down, the command falls back to the other members that the node knew, and reports which one responded.
+//! If the folder's node is down, the command falls back to the other members in the node's last known list, and reports which one responded.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -35,7 +35,7 @@ pub(crate) enum Way {
     },
 }
 
-/// The connection settings available where the command runs: the profile variable and the node files.
+/// The connection settings found in the command's environment: the profile variable and the node files.
 struct Surroundings {
     variable: Option<String>,
     near: Search,
@@ -135,7 +135,7 @@ pub(crate) fn way(arguments: &ConnectionArguments) -> Result<Way> {
     choose(arguments, surroundings, default_profile)?.ok_or_else(|| match closed {
         Some(file) => node_files::closed(&file),
         None => {
-            let text = "no node file here, in /etc/flotilla or in /var/lib/flotilla: give a node file with --config, a node with --url, --ca and --user, --token-file or --client-cert, or a profile with --profile";
+            let text = "no node file here, in /etc/flotilla or in /var/lib/flotilla: specify a node file with --config, a node with --url, --ca and --user, --token-file or --client-cert, or a profile with --profile";
             coded(USAGE, text)
         }
     })
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn the_command_line_overrides_the_environment_and_local_overrides_system() {
+    fn connection_sources_are_chosen_in_order_of_precedence() {
         type Change = fn(&mut ConnectionArguments, &mut Surroundings);
         type Default = fn() -> Result<Option<String>>;
         let profile = |name: &str, by| Some(Way::Profile { name: name.to_owned(), by });

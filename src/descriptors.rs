@@ -6,7 +6,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 /// descriptor.
 const WANTED: u64 = 65_536;
 
-/// Raises the limit as far as wanted and allowed. A shell starts with 1024, which many connections and a long log exhaust.
+/// Raises the limit to [`WANTED`], or as far as allowed. A shell's default is 1024, which many connections and a long log can exhaust.
 pub(crate) fn raise_limit() {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     let wanted = maximum.map_or(WANTED, |maximum| maximum.min(WANTED));

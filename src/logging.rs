@@ -15,7 +15,7 @@ use crate::journal::{self, Prioritised};
 /// error. A user's filter that names these libraries takes precedence.
 const QUIET: &str = "openraft=error,openraft::raft::raft_inner=off,actix_server=warn,russh=error";
 
-/// Crates that had another name up to release 0.9. Operators' filters may still use the first name.
+/// Crates that had a different name up to release 0.9. Operators' filters may still use the old name.
 const RENAMED: [(&str, &str); 10] = [
     ("flotilla_adapters", "flotilla_actor_ports"),
     ("flotilla_admin", "flotilla_rest"),
@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_filter_may_use_the_former_name_of_a_crate() {
+    fn a_filter_may_use_a_crates_old_name() {
         assert_eq!(
             with_current_names("info, flotilla_remote::sftp=debug,flotilla_admin=off,flotilla_loadtest=warn"),
             "info,flotilla_sites::sftp=debug,flotilla_rest=off,flotilla_loadtest=warn"

@@ -20,7 +20,7 @@ const NEVER_BYTES: u64 = 1 << 30;
 
 const PAGE_BYTES: usize = 4096;
 const COPIED_BYTES: usize = 4 * PAGE_BYTES;
-/// The fastest try counts, since the others may have been interrupted.
+/// Only the fastest attempt counts, since the others may have been interrupted.
 const TRIES: usize = 8;
 const TIMES_SLOWER: u32 = 4;
 

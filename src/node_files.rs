@@ -54,7 +54,7 @@ pub(crate) fn node_file() -> anyhow::Result<PathBuf> {
 }
 
 fn missing() -> anyhow::Error {
-    let text = "no node file here, in /etc/flotilla or in /var/lib/flotilla: give one with --config, or create one with 'flotilla init' or 'flotilla join'";
+    let text = "no node file here, in /etc/flotilla or in /var/lib/flotilla: specify one with --config, or create one with 'flotilla init' or 'flotilla join'";
     coded(USAGE, text)
 }
 
@@ -82,7 +82,7 @@ pub(crate) fn closed(file: &Path) -> anyhow::Error {
     )
 }
 
-/// The command as it was typed, if a shell would read it back the same.
+/// The command as it was typed, provided that a shell would parse it the same way.
 fn command_line(arguments: impl Iterator<Item = String>) -> String {
     const LENGTH_MAX: usize = 200;
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "-_./:=,@%+".contains(character);

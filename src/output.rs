@@ -25,7 +25,7 @@ pub(crate) fn print(text: &str) -> Result<()> {
     print_while_read(text).map(drop)
 }
 
-/// Like [`print()`], for callers that keep printing. Returns whether the reader is still there.
+/// Like [`print()`], for callers that keep printing. Returns whether the pipe is still open.
 pub(crate) fn print_while_read(text: &str) -> Result<bool> {
     let mut out = io::stdout().lock();
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
@@ -68,12 +68,12 @@ pub(crate) fn or_dash(value: Option<impl ToString>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| value.to_string())
 }
 
-/// `1, 3`
+/// Formats a list as `1, 3`.
 pub(crate) fn list(values: &[impl ToString]) -> String {
     values.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")
 }
 
-/// `12.3 MB`, in powers of 1000 as is usual for transfer rates.
+/// Formats a size as `12.3 MB`, in powers of 1000, as is usual for transfer rates.
 pub(crate) fn bytes(count: u64) -> String {
     const UNITS: [&str; 5] = ["kB", "MB", "GB", "TB", "PB"];
     if count < 1000 {

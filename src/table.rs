@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_are_shortened_to_the_width_and_short_cells_stay() {
+    fn rows_are_shortened_to_fit_and_short_cells_are_unchanged() {
         let row =
             ["1", "ft1.example.org", "https://ft1.example.org:8444", "the disk of the receiver is full since noon"];
         let header = ["node", "name", "admin URL", "reason"];

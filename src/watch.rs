@@ -63,7 +63,7 @@ struct Picture {
     format: Format,
     seconds: u64,
     is_drawn: bool,
-    /// The text of the last answer; `answered_by` is the URL of the node that sent it.
+    /// The text of the last response; `answered_by` is the URL of the node that sent it.
     text: String,
     answered_by: Option<String>,
 }
@@ -74,7 +74,7 @@ impl Picture {
         Self { format, seconds, is_drawn, text: String::new(), answered_by: None }
     }
 
-    /// Returns whether the reader is still there.
+    /// Returns whether the output pipe is still open.
     fn show<T: Serialize>(&mut self, value: &T, text: impl Fn(&T) -> String, url: &str) -> Result<bool> {
         let before = self.answered_by.replace(url.to_owned());
         if let Some(before) = before.filter(|before| before != url && !self.is_drawn) {

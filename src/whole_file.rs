@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_is_named_only_when_complete_and_never_replaces_another() {
+    fn a_file_appears_only_when_complete_and_never_replaces_another() {
         let dir = tempfile::tempdir().unwrap();
         let name = dir.path().join("audit.jsonl");
         let count = || std::fs::read_dir(dir.path()).unwrap().count();

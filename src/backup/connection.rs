@@ -44,7 +44,7 @@ impl Wanted {
     }
 }
 
-/// Used on a thread that may block.
+/// A connection for use on a thread that may block.
 pub(crate) struct Connection {
     pub(crate) client: Client,
     pub(crate) runtime: Handle,
@@ -97,7 +97,7 @@ impl Connection {
         Ok(absent)
     }
 
-    /// Errors are connection errors unless they are stored in `failure`.
+    /// Any error is a connection error unless it is stored in `failure`.
     fn take(
         &self,
         content: &Wanted,

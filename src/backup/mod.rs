@@ -1,9 +1,9 @@
 //! Backs up a running cluster.
 //!
-//! Files come and go during a backup, which takes hours on a large cluster, so it runs in rounds. Each round fetches the state, then the
-//! blobs that this state references and earlier ones did not. A blob that was deleted and is gone is also absent from the next state. The
-//! last round is short, and blobs deleted during it are still on disk, because nodes keep new blobs for ten minutes. The backup is the last
-//! round's state plus every blob it references.
+//! Files are added and deleted during a backup, which takes hours on a large cluster, so the backup runs in rounds. Each round fetches the
+//! state, then the blobs that this state references and earlier states did not. A blob that was deleted in the meantime is also absent from
+//! the next state. The last round is short, and blobs deleted during it are still on disk, because nodes keep new blobs for ten minutes.
+//! The backup is the last round's state plus every blob it references.
 
 mod connection;
 mod resuming;
@@ -44,7 +44,8 @@ pub(crate) struct Rounds {
 }
 
 impl Rounds {
-    /// Writes all blobs. Returns a state that references no others, and the files whose contents were left out. Blocks.
+    /// Writes all blobs. Returns a state that references only those blobs, and the files whose contents were left out. This function
+    /// blocks.
     pub(crate) fn run<W: Write>(&self, archive: &mut ArchiveWriter<W>) -> Result<(StateFile, End, MissingFiles)> {
         let (mut former, mut missing) = (Vec::<State>::new(), BTreeSet::<BlobId>::new());
         let mut stuck_since: Option<Instant> = None;

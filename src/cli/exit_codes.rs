@@ -6,15 +6,15 @@ pub(crate) const SYNC_VERIFY: &str =
     "Exit codes: 0 if the states of all nodes are equal, 1 if a node's state differs or a node returned no digest.";
 pub(crate) const AUDIT_VERIFY: &str =
     "Exit codes: 0 if all rows are intact, 1 if one was changed, inserted or removed.";
-pub(crate) const STATUS: &str = "Exit codes: with --wait 3 if the node is not ready in time.";
+pub(crate) const STATUS: &str = "Exit codes: with --wait, 3 if the node is not ready in time.";
 pub(crate) const CHANGES: &str = "Exit codes: 1 if an event was refused; the others are still changed.";
-pub(crate) const SERVERS_REMOVE: &str = "Exit codes: with --wait 3 on timeout; the removal continues.";
+pub(crate) const SERVERS_REMOVE: &str = "Exit codes: with --wait, 3 on timeout; the removal continues.";
 pub(crate) const TAEH_CHANGE: &str =
     "Exit codes: 1 if nodes do not have the new secret after a minute; the change continues.";
 pub(crate) const RUN: &str = "Exit codes: 0 after a clean shutdown, 2 if the node file is invalid, 70 if an essential component failed, 71 if the node was removed from its cluster.";
-pub(crate) const BACKUP: &str = "Exit codes: with --verify 0 if the archive can be restored, otherwise 1.";
-pub(crate) const RECOVER: &str = "Exit codes: with --dry-run 0 if recovery is possible, even if files are missing, otherwise 1; 2 without a terminal and without --yes.";
+pub(crate) const BACKUP: &str = "Exit codes: with --verify, 0 if the archive can be restored, otherwise 1.";
+pub(crate) const RECOVER: &str = "Exit codes: with --dry-run, 0 if recovery is possible, even if files are missing, otherwise 1; 2 without a terminal and without --yes.";
 pub(crate) const DEMO: &str =
     "Exit codes: 0 if the file went through the cluster and the nodes shut down cleanly, otherwise 1.";
-pub(crate) const IMPORT: &str = "Exit codes: with --dry-run 0 if the import would succeed, 1 if it would be refused.";
+pub(crate) const IMPORT: &str = "Exit codes: with --dry-run, 0 if the import would succeed, 1 if it would be refused.";
 pub(crate) const PROFILE_SHOW: &str = "Exit codes: 1 if no profile is in use or one of its files is missing, 2 if a file with a secret is readable by other users.";

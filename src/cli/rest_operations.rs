@@ -223,7 +223,7 @@ fn the_listed_commands_exist_and_support_json() {
         for word in words.split(' ') {
             command = command.find_subcommand(word).unwrap_or_else(|| panic!("{operation}: no {word} of {words}"));
         }
-        assert!(!command.has_subcommands(), "{operation}: {words} does nothing itself");
+        assert!(!command.has_subcommands(), "{operation}: {words} requires a subcommand");
         assert!(command.get_arguments().any(|argument| argument.get_id() == "json"), "{words} has no --json");
     }
 }

@@ -1,4 +1,4 @@
-//! Sizes, durations and lifetimes on the command line. A bare number has the unit that the option names.
+//! Sizes, durations and lifetimes on the command line. A bare number is in the unit that the option specifies.
 
 use std::str::FromStr;
 
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bare_number_has_the_unit_of_its_option() {
+    fn a_bare_number_uses_the_options_default_unit() {
         for given in ["3600", "3600 s", "60m", "1h"] {
             assert_eq!(seconds::<60, 604_800>(given), Ok(3600), "{given}");
         }

@@ -57,8 +57,7 @@ pub(crate) enum AccountCommand {
         #[arg(long, conflicts_with_all = ["password_stdin", "password_hash_stdin"])]
         new_password: bool,
     },
-    /// Create accounts from a CSV file or from the backup of an `SFTPGo` server. Either all are created or none; existing accounts are not
-    /// changed.
+    /// Create accounts from a CSV file or an `SFTPGo` backup. Either all are created or none; existing accounts are not changed.
     Import(AccountImportArguments),
     /// Remove an account that has no files.
     Remove {
@@ -178,7 +177,7 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
             change.is_enabled = if enable || disable { Some(enable) } else { None };
             ensure!(
                 change != AccountChange::default(),
-                "nothing to change: give an option such as --new-password; see 'flotilla account set --help'"
+                "nothing to change: specify an option such as --new-password; see 'flotilla account set --help'"
             );
             let exists = call(client.accounts().await)?.iter().any(|row| row.name == name);
             ensure!(exists, "there is no account {name:?}: create it with 'flotilla account add'");

@@ -59,27 +59,27 @@ pub(crate) struct AcmeOrderArguments {
     /// E-mail address for the CA; may be repeated.
     #[arg(long = "contact", value_name = "ADDRESS")]
     pub(crate) contacts: Vec<String>,
-    /// How the CA checks the names.
+    /// How the CA validates the names.
     #[arg(long, value_enum, default_value_t)]
     pub(crate) challenge: AcmeChallengeArgument,
-    /// A profile of the CA, such as shortlived. [default: the CA's own; with an IP address, shortlived if the CA has it]
+    /// Certificate profile of the CA, such as shortlived. [default: the CA's default; for an IP address, shortlived if the CA offers it]
     #[arg(long, value_name = "NAME")]
     pub(crate) certificate_profile: Option<String>,
     /// Key ID of an external account, for CAs that require one.
     #[arg(long, value_name = "ID", requires = "external_account_key")]
     pub(crate) external_account: Option<String>,
-    /// File with the key of the external account, as the CA shows it.
+    /// File with the external account's key, as provided by the CA.
     #[arg(long, value_name = "FILE", requires = "external_account")]
     pub(crate) external_account_key: Option<PathBuf>,
 }
 
 #[derive(Clone, Copy, Debug, Default, ValueEnum)]
 pub(crate) enum AcmeChallengeArgument {
-    /// By a TLS handshake on the partners' port, which the CA reaches as port 443.
+    /// By a TLS handshake on the partners' port, which the CA must reach on port 443.
     #[default]
     #[value(name = "tls-alpn-01")]
     TlsAlpn01,
-    /// Over plain HTTP with `gateway.acme_listen` of the nodes, which the CA reaches as port 80.
+    /// Over plain HTTP on the nodes' `gateway.acme_listen`, which the CA must reach on port 80.
     #[value(name = "http-01")]
     Http01,
 }

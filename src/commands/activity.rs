@@ -33,7 +33,7 @@ pub(crate) enum ActivityCommand {
         #[arg(long)]
         cursor: Option<u64>,
     },
-    /// Write the activity of partners as CSV, oldest first.
+    /// Write partner activity as CSV, oldest first.
     Export {
         #[command(flatten)]
         connection: ConnectionArguments,

@@ -1,4 +1,4 @@
-//! The result of setting a user's password, which was either supplied, or generated and shown once.
+//! The result of setting a user's password. The password was either supplied or generated; a generated one is shown once.
 
 use anyhow::{Result, bail};
 use flotilla_client::ClientError;

@@ -97,7 +97,7 @@ pub(crate) enum AdministratorCommand {
     /// One-time codes in addition to the password.
     #[command(subcommand)]
     SecondFactor(SecondFactorCommand),
-    /// Remove an administrator, but not the last one.
+    /// Remove an administrator. The last one cannot be removed.
     Remove {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -111,7 +111,7 @@ pub(super) fn named_role(name: &str) -> Result<AdministratorRole> {
     Ok(role?)
 }
 
-/// Validates the accounts that a delegate manages; no other role may name accounts.
+/// Validates the accounts that a delegate manages. Other roles do not accept accounts.
 fn of_delegate(role: &str, accounts: Vec<String>) -> Result<Option<Vec<String>>> {
     match (role, accounts.is_empty()) {
         ("delegate", true) => Err(coded(USAGE, "name the accounts that the delegate manages: --account NAME")),

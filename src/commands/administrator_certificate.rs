@@ -14,7 +14,7 @@ use crate::output::{Format, answer, table};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AdministratorCertificateCommand {
-    /// Show the client certificates of an administrator.
+    /// Show an administrator's client certificates.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,

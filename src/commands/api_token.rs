@@ -12,7 +12,7 @@ use crate::output::{Format, answer, or_dash, table};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ApiTokenCommand {
-    /// Create a token with which a program acts for an administrator. It is shown only once.
+    /// Create a token that lets a program act for an administrator. It is shown only once.
     Create {
         #[command(flatten)]
         connection: ConnectionArguments,

@@ -60,7 +60,7 @@ pub(crate) enum AuditCommand {
     Verify {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// File that `export` wrote; `-` reads standard input. [default: the log of the cluster]
+        /// File written by `export`; `-` reads standard input. [default: the cluster's log]
         file: Option<PathBuf>,
         /// The expected hash of the newest row, from an earlier check or export. This also detects rows removed from the end.
         #[arg(long)]
@@ -116,7 +116,7 @@ fn rows(page: &Page<AuditView>) -> String {
     text
 }
 
-/// Adds the operating-system user if the row only says "local".
+/// Adds the operating-system user if the row records only "local".
 fn who(row: &AuditView) -> String {
     let user =
         row.credential.as_deref().and_then(|credential| credential.strip_prefix("local token")?.split_once(", user "));

@@ -23,7 +23,7 @@ const LINE_BYTES_MAX: u64 = 1 << 20;
 #[derive(Serialize)]
 pub(super) struct Verified {
     rows: u64,
-    /// Always 0, for programs that read it: a row that does not name its predecessor fails the check.
+    /// Always 0, and kept for programs that read it. A row that does not reference its predecessor fails the check.
     unlinked: u64,
     /// Partner rows that `Audit.maxRecords` removed from between the checked rows.
     removed_partner_rows: u64,
@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn an_export_is_verified_and_the_newest_row_named() {
+    fn verifying_an_export_reports_the_newest_row() {
         let verified = verify(EXPORT.as_bytes()).unwrap();
         assert_eq!((verified.rows, verified.unlinked), (3, 0));
         let hash = verified.newest_hash.clone().unwrap();

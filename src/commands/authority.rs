@@ -25,7 +25,7 @@ pub(crate) enum AuthorityCommand {
         /// Key type: ecdsa-p256, ecdsa-p384, ed25519, rsa-2048, rsa-3072, rsa-4096.
         #[arg(long, default_value = "ecdsa-p256")]
         key: KeyAlgorithm,
-        /// How long it is valid: 3650d, 12h, 30m, 90s.
+        /// Validity period, such as 3650d, 12h, 30m or 90s.
         #[arg(long)]
         lifetime: Option<Lifetime>,
     },
@@ -38,14 +38,14 @@ pub(crate) enum AuthorityCommand {
     Show {
         #[command(flatten)]
         place: StorePlace,
-        /// Fingerprint, or `ca-old-…`. [default: the internal CA of the node]
+        /// Fingerprint, or `ca-old-…`. [default: the node's internal CA]
         name: Option<String>,
     },
     /// Write the certificate of a CA, in PEM.
     Export {
         #[command(flatten)]
         place: StorePlace,
-        /// Fingerprint, or `ca-old-…`. [default: the internal CA of the node]
+        /// Fingerprint, or `ca-old-…`. [default: the node's internal CA]
         name: Option<String>,
         /// File to write instead of standard output.
         #[arg(long)]

@@ -32,8 +32,8 @@ use crate::whole_file::WholeFile;
 pub(crate) struct BackupArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
-    /// File to create, folder, or `-` for standard output. A path is a folder if it ends with / or exists as one; later backups into it
-    /// write only new files.
+    /// Where to write the backup: a new file, a folder, or `-` for standard output. A path is a folder if it ends with / or is an existing
+    /// folder; later backups to that folder write only new files.
     #[arg(long, short, value_name = "PLACE", required_unless_present = "verify")]
     pub(crate) out: Option<PathBuf>,
     /// Verify that this archive can be restored, instead of making a backup. `-` reads standard input.
@@ -59,14 +59,14 @@ pub(crate) struct RestoreArguments {
     /// File with the archive's password, readable only by its owner (mode 0600).
     #[arg(long, value_name = "FILE")]
     pub(crate) archive_password_file: Option<PathBuf>,
-    /// Run pending steps that must not be repeated, without asking. Use only if the former cluster has done nothing since the backup.
+    /// Run pending steps that are unsafe to repeat, without asking. Use only if the original cluster has done nothing since the backup.
     #[arg(long)]
     pub(crate) run_pending_steps: bool,
-    /// Process no events and contact no other system until `flotilla tm start`. Use this to inspect a backup while the former cluster is
+    /// Process no events and contact no other system until `flotilla tm start`. Use this to inspect a backup while the original cluster is
     /// running.
     #[arg(long)]
     pub(crate) stopped: bool,
-    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the former cluster has used.
+    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the original cluster has used.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
     pub(crate) counter_gap: Option<u64>,
 }
@@ -135,7 +135,7 @@ pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<(
     })
 }
 
-/// Begins a backup. A cluster without a primary refuses, but its data can still be saved.
+/// Begins a backup. A cluster without a primary refuses the request, but its data can still be recovered.
 async fn begin(client: &Client) -> Result<BackupPermission> {
     let begun = client.begin_backup().await;
     let problem = begun.as_ref().err().and_then(ClientError::problem);

@@ -34,7 +34,7 @@ pub(crate) enum EdgeCommand {
         /// Address on which the Edge listens for the nodes.
         #[arg(long, default_value = "0.0.0.0:44432")]
         listen: SocketAddr,
-        /// Host name or address by which the nodes reach this host.
+        /// Host name or address that the nodes use to reach this host.
         #[arg(long)]
         name: String,
     },
@@ -47,7 +47,7 @@ pub(crate) enum EdgeCommand {
     Add(Box<AddArguments>),
     /// Show the Edges, and whether they serve this cluster.
     List(Box<ConnectionArguments>),
-    /// After a restore: make an Edge serve this cluster instead of the former one, whose nodes must be stopped.
+    /// After a restore, make an Edge serve this cluster instead of the original one, whose nodes must be stopped.
     TakeOver(Box<TakeOverArguments>),
     /// Change the ports, allowed networks or limits of an Edge. Other settings stay as they are.
     Set(Box<EdgeSetArguments>),
@@ -104,7 +104,7 @@ pub(crate) struct AddArguments {
 
 #[derive(Debug, Args)]
 struct EdgeOptions {
-    /// Port for partners, such as 443=https; may be repeated. A new Edge has 8443=https and 8022=sftp.
+    /// Port for partners, such as 443=https; may be repeated. Default for a new Edge: 8443=https and 8022=sftp.
     #[arg(long = "port", value_name = "PORT=SERVICE", value_parser = parsed::<EdgePort>)]
     ports: Vec<EdgePort>,
     /// Accept partners only from this address or network; may be repeated.
@@ -113,13 +113,13 @@ struct EdgeOptions {
     /// Accept partners from every address that is not banned, as a new Edge does.
     #[arg(long, conflicts_with = "allow")]
     allow_all: bool,
-    /// Limit on the open connections of all partners. A new Edge has 20000.
+    /// Maximum number of open connections from all partners. Default for a new Edge: 20000.
     #[arg(long, value_name = "NUMBER")]
     connections: Option<u32>,
-    /// Limit on the open connections of one address. A new Edge has 256.
+    /// Maximum number of open connections from one address. Default for a new Edge: 256.
     #[arg(long, value_name = "NUMBER")]
     connections_per_address: Option<u32>,
-    /// Age at which the keys between the nodes and the Edge are replaced. A new Edge has 90d.
+    /// Age at which the keys between the nodes and the Edge are replaced. Default for a new Edge: 90d.
     #[arg(long, value_name = "DURATION", value_parser = seconds)]
     renew_every: Option<u32>,
 }
@@ -236,7 +236,7 @@ async fn change(
     answer(format, &done, |_| format!("{name} changed"))
 }
 
-/// Lines of `flotilla integration show`.
+/// The lines that `flotilla integration show` prints for an Edge.
 pub(super) fn describe(edge: &EdgeSettings) -> Vec<(&'static str, String)> {
     let mut lines: Vec<_> = edge.ports.iter().map(|port| ("port", port.to_string())).collect();
     lines.extend(edge.allowed.iter().map(|network| ("allowed", network.to_string())));

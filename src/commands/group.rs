@@ -47,8 +47,8 @@ pub(crate) struct GroupArguments {
     /// Maximum number of files per account; with 0, Files.maxPerAccount applies.
     #[arg(long)]
     quota_files: Option<u64>,
-    /// Share another account's folder with the group's accounts; may be repeated. Give the name that they see, the account and folder, and
-    /// their rights, such as prices=bank/out/prices=download-only. `none` removes all shares.
+    /// Share another account's folder with the group's accounts; may be repeated. Specify the name that they see, the account and folder,
+    /// and their rights, such as prices=bank/out/prices=download-only. `none` removes all shares.
     #[arg(long = "share", value_name = "NAME=ACCOUNT/FOLDER=RIGHTS")]
     shares: Vec<String>,
     #[command(flatten)]

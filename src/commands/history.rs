@@ -100,7 +100,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn samples_become_rows_and_an_unresponsive_node_is_reported() {
+    fn the_table_shows_samples_and_reports_unresponsive_nodes() {
         let sample = Sample {
             at: from_ms(1_795_824_010_000),
             queue: QueueStatus { ready: 12, dead: 3, oldest_ready_age_ms: 2_500, ..QueueStatus::default() },

@@ -30,7 +30,7 @@ pub(crate) enum IntegrationCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Set a site, a virus scanner, a mail server, a reader of the tracking feed, an object store or a calendar. Replaces all its settings.
+    /// Configure a site, virus scanner, mail server, tracking feed reader, object store or calendar. Replaces all its settings.
     Set(Box<service::ServiceArguments>),
     /// Change individual settings, addresses or secrets of an integration, and keep the rest.
     Change(Box<service::ChangeArguments>),
@@ -51,7 +51,7 @@ pub(crate) enum IntegrationCommand {
         /// the file.
         #[arg(long)]
         probe: bool,
-        /// The folder at the site for that file. Default: the site's own folder.
+        /// Folder at the site for the probe file. Default: the site's base folder.
         #[arg(long, requires = "probe")]
         folder: Option<String>,
     },
@@ -85,7 +85,7 @@ pub(crate) struct DirectoryArguments {
     /// DN of the account used to search for users.
     #[arg(long)]
     bind_dn: String,
-    /// Read the password of that account from the first line of standard input. Without it, the former password is kept.
+    /// Read that account's password from the first line of standard input. Without this option, the current password is kept.
     #[arg(long)]
     password_stdin: bool,
     /// DN under which to search for users.
@@ -119,7 +119,7 @@ pub(crate) struct SignOnArguments {
     issuer: String,
     #[arg(long)]
     client_id: String,
-    /// Read the client secret from the first line of standard input. Without it, the former one is kept.
+    /// Read the client secret from the first line of standard input. Without this option, the current secret is kept.
     #[arg(long)]
     client_secret_stdin: bool,
     /// Provider group whose members are partners; may be repeated. `NAME => GROUP` also puts them into a partner group in Flotilla.

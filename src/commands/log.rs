@@ -20,10 +20,10 @@ use crate::signals::Signals;
 pub(crate) struct LogArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
-    /// Only the log of one node, named by its id.
+    /// Only the log of the node with this id.
     #[arg(long)]
     pub(crate) node: Option<u64>,
-    /// Only lines of this level or a more severe one.
+    /// Only lines of this level or higher.
     #[arg(long, value_parser = ["error", "warn", "info", "debug", "trace"])]
     pub(crate) level: Option<String>,
     /// Only from this time on, such as 2026-11-27T08:00:00Z.

@@ -1,4 +1,4 @@
-//! The member that a command names.
+//! Resolves the member that a command refers to.
 
 use anyhow::Result;
 use flotilla_api::{NodeId, ServerView};
@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_host_identifies_its_node_only_if_it_has_exactly_one() {
+    fn a_host_name_identifies_a_node_only_if_it_is_unambiguous() {
         let row = |node, host: &str| ServerView {
             position: 0,
             node: NodeId(node),

@@ -101,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn samples_are_read() {
+    fn samples_are_parsed() {
         let read = |line: &str| sample(line).map(|sample| (sample.name, sample.labels, sample.value));
         let labels = |pairs: &[(&str, &str)]| -> BTreeMap<String, String> {
             pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()

@@ -25,7 +25,7 @@ pub(crate) struct PlaceArguments {
     /// Folder of the node; created if it is missing.
     #[arg(long, default_value = "flotilla")]
     pub(crate) dir: PathBuf,
-    /// Host name or address by which partners and the other nodes reach this host.
+    /// Host name or address that partners and the other nodes use to reach this host.
     #[arg(long)]
     pub(crate) name: String,
     /// Address to listen on. [default: all addresses; IPv4 only if the name has no IPv6 address]

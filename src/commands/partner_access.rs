@@ -15,10 +15,10 @@ use crate::output::bytes;
 
 #[derive(Debug, Args)]
 pub(crate) struct AccessArguments {
-    /// The last day on which they may log in, such as 2027-12-31, or a time such as 2027-12-31T18:00:00Z; `never` lifts the limit.
+    /// Last day on which logins are allowed, such as 2027-12-31, or a time such as 2027-12-31T18:00:00Z; `never` lifts the limit.
     #[arg(long, value_name = "DAY")]
     expires: Option<Expiry>,
-    /// Address or network from which they may log in; may be repeated. `anywhere` lifts the limit.
+    /// Address or network from which logins are allowed; may be repeated. `anywhere` lifts the limit.
     #[arg(long = "from", value_name = "NETWORK")]
     networks: Vec<String>,
     /// `https`, `sftp`, `ftps`, or `ftp` without TLS; may be repeated. `all` lifts the limit, but does not allow `ftp`.
@@ -34,7 +34,7 @@ pub(crate) struct AccessArguments {
     /// Maximum bytes per second in each direction, per node, such as 5MB; 0 lifts the limit.
     #[arg(long, value_name = "SIZE", value_parser = units::bytes)]
     bandwidth: Option<u64>,
-    /// Protocol that asks for a one-time code: `https` or `sftp`; may be repeated. `default`: SFTP, if the account has a second factor.
+    /// Protocol that requires a one-time code: `https` or `sftp`; may be repeated. `default`: SFTP, if the account has a second factor.
     #[arg(long = "code-for", value_name = "PROTOCOL")]
     code_protocols: Vec<String>,
     /// Hide each upload until this scanner has released it; `none` turns this off.
@@ -125,7 +125,7 @@ impl FromStr for Expiry {
         };
         let end = text.parse::<DateTime>().and_then(end);
         end.map(|end| Self(Some(end)))
-            .map_err(|_| format!("\"{text}\" is not a date: write something like 2027-12-31, or never"))
+            .map_err(|_| format!("\"{text}\" is not a date: use a date such as 2027-12-31, or never"))
     }
 }
 
@@ -135,7 +135,7 @@ pub(super) fn protocols(text: &str) -> Result<Vec<Protocol>, String> {
         "sftp" | "scp" => Ok(Protocol::Sftp),
         "ftps" => Ok(Protocol::Ftps),
         "ftp" => Ok(Protocol::Ftp),
-        _ => Err(format!("{word:?} is not a protocol: write https, sftp, ftps or ftp")),
+        _ => Err(format!("{word:?} is not a protocol: use https, sftp, ftps or ftp")),
     };
     words(text)?.iter().map(protocol).collect()
 }

@@ -33,7 +33,7 @@ pub(crate) enum PgpCommand {
         #[arg(long)]
         user_id: String,
     },
-    /// Add a partner's public key, or a private key of yours.
+    /// Add a partner's public key, or one of your private keys.
     Import {
         #[command(flatten)]
         connection: ConnectionArguments,

@@ -78,7 +78,7 @@ pub(crate) struct LoginArguments {
     /// Read an API token from the first line of standard input, and store it in a file next to the profiles.
     #[arg(long, conflicts_with = "user")]
     pub(crate) token_stdin: bool,
-    /// PEM file with the certificate of an administrator: see `flotilla admin certificate`.
+    /// PEM file with an administrator's certificate: see `flotilla admin certificate`.
     #[arg(long, requires = "client_key", conflicts_with_all = ["token_file", "token_stdin", "user"])]
     pub(crate) client_cert: Option<PathBuf>,
     /// PEM file with the certificate's unencrypted private key, readable only by its owner (mode 0600).

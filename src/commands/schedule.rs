@@ -59,7 +59,7 @@ pub(crate) struct ScheduleArguments {
     /// Minute, hour, day, month and weekday, such as '30 6 * * mon-fri'.
     #[arg(long)]
     cron: Option<String>,
-    /// An interval instead, such as 5m.
+    /// An interval instead of a cron line, such as 5m.
     #[arg(long)]
     every: Option<String>,
     /// Time zone, such as Europe/Berlin. [default: UTC]
@@ -68,7 +68,7 @@ pub(crate) struct ScheduleArguments {
     /// A calendar of holidays on which the schedule does not run.
     #[arg(long)]
     calendar: Option<String>,
-    /// For runs that could not start in time: catch up once, run them all, or skip them. [default: once]
+    /// How to handle runs that could not start in time: catch up once, run them all, or skip them. [default: once]
     #[arg(long, value_parser = ["once", "all", "skip"])]
     missed: Option<String>,
     /// Start paused: run only on `schedule run`, until `schedule resume`.

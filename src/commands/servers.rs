@@ -34,7 +34,7 @@ pub(crate) enum ServersCommand {
         connection: ConnectionArguments,
         /// The host's name, as it will be given to `join --name`.
         host: String,
-        /// How long the host has to join, in seconds or with a unit: 12h.
+        /// How long the host has to join, in seconds or with a unit, such as 12h.
         #[arg(long, default_value_t = 86_400, value_parser = units::seconds::<60, 604_800>)]
         lifetime: u64,
     },

@@ -87,7 +87,7 @@ pub(crate) struct ServiceSecretArguments {
 }
 
 fn part_and_file(text: &str) -> Result<(SecretPart, PathBuf), String> {
-    let (part, file) = text.split_once('=').ok_or("write PART=FILE, or PART=- for standard input")?;
+    let (part, file) = text.split_once('=').ok_or("expected PART=FILE, or PART=- for standard input")?;
     Ok((part.parse()?, file.into()))
 }
 
@@ -172,7 +172,7 @@ pub(super) async fn set(arguments: ServiceArguments, format: Format) -> Result<(
 }
 
 pub(super) async fn set_secret(target: &ServiceSecretArguments, format: Format) -> Result<()> {
-    ensure!(target.has_secrets(), "give --secret-stdin, --secret-file, --secret-part or --remove-secret-part");
+    ensure!(target.has_secrets(), "specify --secret-stdin, --secret-file, --secret-part or --remove-secret-part");
     // Typing a secret takes time, so the settings are read afterwards.
     let IntegrationRequest { password, secrets, passphrase, .. } = target.with_secrets(IntegrationRequest::default())?;
     let client = connect(&target.connection)?;
@@ -209,7 +209,7 @@ pub(super) async fn change(arguments: ChangeArguments, format: Format) -> Result
     let before = call(client.integration(name).await)?;
     let patch = arguments.patch(&before)?;
     if patch == IntegrationPatch::default() && !arguments.target.has_secrets() {
-        return Err(coded(USAGE, "give the settings to change, such as skip_checksum=true"));
+        return Err(coded(USAGE, "specify the settings to change, such as skip_checksum=true"));
     }
     let IntegrationRequest { password, secrets, passphrase, .. } =
         arguments.target.with_secrets(IntegrationRequest::default())?;

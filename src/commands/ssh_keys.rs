@@ -19,7 +19,7 @@ const TEXT_MAX_BYTES: u64 = 256 * 1024;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum AccountKeyCommand {
-    /// Show the SSH keys with which a partner logs in over SFTP.
+    /// Show the SSH keys that a partner uses to log in over SFTP.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -81,7 +81,7 @@ pub(crate) enum AccountFactorCommand {
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum HostKeyCommand {
-    /// Show the keys by which SFTP clients recognise the cluster.
+    /// Show the keys that SFTP clients use to recognise the cluster.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -134,7 +134,7 @@ async fn id_of(client: &Client, name: &str, key: &str) -> Result<String> {
     let is_meant = |row: &&SshKeyView| [&row.fingerprint, &row.id, &row.label].into_iter().any(|text| text == key);
     let found: Vec<_> = rows.iter().filter(is_meant).collect();
     ensure!(!found.is_empty(), "{name} has no key {key:?}: see 'flotilla account key list {name}'");
-    ensure!(found.len() == 1, "{name} has several keys {key:?}: give the fingerprint");
+    ensure!(found.len() == 1, "{name} has several keys that match {key:?}: specify the fingerprint");
     Ok(found[0].id.clone())
 }
 

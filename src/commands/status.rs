@@ -40,7 +40,7 @@ struct Status {
 }
 
 pub(super) async fn run(arguments: &StatusArguments, format: Format) -> Result<()> {
-    // `--wait` waits for this node, so no other node may answer in its place.
+    // `--wait` waits for this node, so no other node may respond in its place.
     let connect = if arguments.wait.is_some() { connect_to_this_node } else { connect };
     let client = connect(&arguments.connection)?;
     if let Some(seconds) = arguments.wait {
@@ -180,7 +180,7 @@ fn storage_warnings(node: &NodeStatus) -> String {
     let mut text = String::new();
     if let Some(reason) = &node.consensus.snapshot_failure {
         text.push_str(&format!(
-            "SNAPSHOT FAILED: node {} keeps its former snapshot and its log: {reason}\n",
+            "SNAPSHOT FAILED: node {} keeps its previous snapshot and its log: {reason}\n",
             node.node
         ));
     }

@@ -20,7 +20,7 @@ pub(crate) enum SyncCommand {
         #[command(flatten)]
         watch: WatchArguments,
     },
-    /// Compare the digests of all nodes at one index of the log now.
+    /// Compare the state digests of all nodes now, at the same log index.
     #[command(after_help = exit_codes::SYNC_VERIFY)]
     Verify {
         #[command(flatten)]
@@ -58,7 +58,7 @@ pub(super) async fn run(command: SyncCommand, format: Format) -> Result<()> {
     }
 }
 
-/// Succeeds only if all nodes are known to be equal, not just those that responded.
+/// Succeeds only if the states of all nodes are known to be equal, including nodes that did not respond.
 fn verdict(found: &Verification) -> Result<()> {
     let which = |meant: &dyn Fn(&DigestView) -> bool| {
         list(&found.nodes.iter().filter(|node| meant(node)).map(|node| node.node).collect::<Vec<_>>())

@@ -40,7 +40,7 @@ pub(crate) enum TaehCommand {
     Import {
         #[command(flatten)]
         place: SecretPlace,
-        /// File that `export` wrote; `-` reads standard input.
+        /// File written by `export`; `-` reads standard input.
         file: PathBuf,
         /// Replace the secret if the folder already has a different one.
         #[arg(long, requires = "dir")]
@@ -176,7 +176,7 @@ async fn wait_finished(client: &Client, progress: &Progress) -> Result<SecretVie
     loop {
         let view = call(client.secret().await)?;
         let Some(row) = &view.rotation else { return Ok(view) };
-        // This node takes its own last step shortly after the rotation ends.
+        // This node completes its own last step shortly after the rotation finishes.
         if row.finished_at.is_some() && view.previous.is_none() {
             return Ok(view);
         }

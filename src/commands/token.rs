@@ -11,11 +11,11 @@ use crate::output::{Format, answer};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum TokenCommand {
-    /// Print a token with which one node can join the cluster.
+    /// Print a token that lets one node join the cluster.
     Create {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// How long the token is valid, in seconds or with a unit: 2h.
+        /// How long the token is valid, in seconds or with a unit, such as 2h.
         #[arg(long, default_value_t = 3600, value_parser = units::seconds::<60, 604_800>)]
         lifetime: u64,
     },

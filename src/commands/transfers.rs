@@ -30,13 +30,13 @@ pub(crate) struct PageArguments {
 
 #[derive(Debug, Args)]
 pub(crate) struct SearchArguments {
-    /// Only files whose path, former name or delivered name contains this text.
+    /// Only files whose path, previous name or delivered name contains this text.
     #[arg(long)]
     contains: Option<String>,
     /// Only from addresses that contain this text.
     #[arg(long)]
     remote: Option<String>,
-    /// Only files with this SHA-256; its first digits are enough.
+    /// Only files with this SHA-256; a prefix is enough.
     #[arg(long)]
     sha256: Option<String>,
     /// Only files stored from this time on, such as 2026-11-27T08:00:00Z.
@@ -60,7 +60,7 @@ pub(crate) enum TransfersCommand {
         #[command(flatten)]
         search: SearchArguments,
     },
-    /// Show one transfer with each step.
+    /// Show one transfer with all its steps.
     Show {
         #[command(flatten)]
         connection: ConnectionArguments,

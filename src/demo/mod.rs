@@ -86,7 +86,7 @@ async fn build(
         Err(error) => error,
     };
     let logs: Vec<_> = cluster.nodes.iter().map(|node| node.log_file().display().to_string()).collect();
-    // The file did not go through; stop what was started and say where to look.
+    // The transfer failed, so stop the nodes and point the user to their logs.
     let stopped = cluster.stop().await;
     let error = error.context(format!("the check failed; the nodes' logs are {}", logs.join(", ")));
     Err(match stopped {

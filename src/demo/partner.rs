@@ -1,4 +1,4 @@
-//! A partner for the demo: an account with a route, a file sent through a secondary and fetched from another node.
+//! The demo's partner: creates an account with a route, sends a file through a secondary, and fetches it from another node.
 
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -79,7 +79,7 @@ pub(super) async fn send_a_file(cluster: &LocalCluster, progress: &Progress) -> 
     })
 }
 
-/// The status once every node is up and has a role. A larger cluster gets there shortly after its last node is ready.
+/// Returns the status once every node is up and has a role. A larger cluster reaches that state shortly after its last node is ready.
 async fn settled_status(cluster: &LocalCluster) -> Result<ClusterStatus> {
     wait_until("all nodes are full members", DEADLINE, async || {
         let status: ClusterStatus = serde_json::from_value(cluster.command(0, &["status"]).await?)?;

@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn all_mistakes_are_reported_together() {
+    fn all_errors_are_reported_together() {
         let text = "default = 'x'\n[profiles.a]\nurls = []\nca_file = 'ca.pem'\n[profiles.-b]\nurls = ['https://b']\nca_file = 'c'\n\
                     token_file = 't'\nuser = 'u'\n";
         let wrong = Profiles::read(text, Path::new("/d")).unwrap_err();

@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_move_sort_pause_and_quit() {
+    fn each_key_triggers_its_action() {
         let mut app = app();
         for _ in 0..9 {
             app.press(Key::Down);

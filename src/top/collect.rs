@@ -125,7 +125,7 @@ impl Collector {
         }
     }
 
-    /// Fetches each node's own status; nodes that do not answer are left out.
+    /// Fetches each node's own status; nodes that do not respond are left out.
     async fn ask_each(&self, client: &Client, answered_by: NodeId) -> BTreeMap<NodeId, NodeStatus> {
         let mut asked = JoinSet::new();
         if self.members.is_empty() {

@@ -58,7 +58,7 @@ pub(super) struct Picture {
     pub(super) lanes: Vec<LaneView>,
     /// Empty if this round returned no data about them.
     pub(super) managers: Vec<ManagerView>,
-    /// The status of each node that answered for itself.
+    /// Each node's own status, for the nodes that responded.
     pub(super) nodes: BTreeMap<NodeId, NodeStatus>,
 }
 

@@ -32,7 +32,7 @@ pub(super) struct Rates {
 }
 
 impl Rates {
-    /// The total traffic of all nodes that answered; `None` if no node did.
+    /// The total traffic of all nodes that responded; `None` if no node did.
     pub(super) fn traffic(&self) -> Option<Traffic> {
         let sum = |sum: Traffic, one: &Traffic| Traffic {
             uploads: sum.uploads + one.uploads,

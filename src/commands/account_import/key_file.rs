@@ -23,7 +23,7 @@ pub(super) fn partners(text: &str) -> (Vec<Record>, Vec<String>) {
             }
         };
         let (place, line) = (format!("line {}", key.line), lines[key.line - 1].to_owned());
-        // Clients write `ann@desk`.
+        // SSH clients generate comments such as `ann@desk`.
         let name = key.key.comment.split('@').next().unwrap_or_default().trim();
         if name.is_empty() {
             problems.push(format!("{place}: no name follows the key"));

@@ -81,7 +81,7 @@ pub(super) async fn run(arguments: AccountImportArguments, format: Format) -> Re
     bail!("{error}\n  either all accounts were created, with the passwords above, or none: --dry-run shows which")
 }
 
-/// The account with a new password if the file has none. Only the server knows whether a group limits the account to keys.
+/// Returns the account, with a generated password if the file has none. Only the server knows whether a group limits the account to keys.
 fn with_password(record: &Record) -> Result<AccountToImport> {
     let mut settings = record.change.clone();
     if !record.has_password() {
@@ -107,7 +107,7 @@ async fn check(client: &Client, plan: &AccountImport) -> Result<Vec<ImportedAcco
     Ok(planned)
 }
 
-/// After the inner error it is unknown whether the accounts exist, so their passwords must still be shown.
+/// If the inner result is an error, the accounts may or may not exist, so their passwords must still be shown.
 async fn create(
     client: &Client,
     mut accounts: Vec<AccountToImport>,
@@ -136,7 +136,8 @@ async fn create(
     }
 }
 
-/// Thousands of hashes take minutes. Computed here, they neither delay the node's logins nor outlast a load balancer's timeout.
+/// Computing thousands of hashes takes minutes. Doing it on the client neither delays the node's logins nor exceeds a load balancer's
+/// timeout.
 async fn hash_passwords(accounts: &mut [AccountToImport]) -> Result<()> {
     let (limits, progress) = (Limits::default(), Progress::on_terminal());
     let (passwords, mut running) = (Passwords::new(limits)?, JoinSet::new());

@@ -17,7 +17,7 @@ pub(super) struct Record {
     pub(super) change: AccountChange,
     /// Lines in `authorized_keys` format.
     pub(super) public_keys: Vec<String>,
-    /// Properties that have no counterpart.
+    /// Properties that have no equivalent in Flotilla.
     pub(super) remarks: Vec<String>,
 }
 

@@ -17,7 +17,7 @@ pub(super) struct Imported {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) password: Option<String>,
     ssh_keys: u64,
-    /// Unexpected results, and properties that have no counterpart.
+    /// Unexpected results, and properties that have no equivalent in Flotilla.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     remarks: Vec<String>,
     state: LoginState,

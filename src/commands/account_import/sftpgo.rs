@@ -160,7 +160,7 @@ fn record(user: User) -> Record {
     }
 }
 
-/// The encrypted protocols, out of the three, that are not denied.
+/// Which of the three encrypted protocols are not denied.
 fn protocols(denied: &[String]) -> Vec<Protocol> {
     let is_denied = |name: &str| denied.iter().any(|other| other == name);
     let ours = [

@@ -89,7 +89,7 @@ fn check_shape(header: &[String], row: &Row<'_>) -> Result<(), String> {
     }
     let is_of = |index: usize, kinds: [&str; 4]| kinds.contains(&header[index].as_str()) && is_filled(&index);
     let is_short = header.iter().skip(cells.len()).any(|name| !name.is_empty());
-    // The second half of an unquoted list would be read as the text column, and push an empty cell off the end.
+    // The second half of an unquoted list would be read as the following text column, and would push an empty cell past the last column.
     let may_be_shifted =
         cells.len() > columns && (1..columns).any(|index| is_of(index - 1, LISTS) && is_of(index, TEXTS));
     if is_short || may_be_shifted {
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_that_could_lose_a_limit_is_refused() {
+    fn a_table_is_refused_if_a_limit_could_be_lost() {
         for (text, named) in [
             ("name,networks,Networks\nann,,192.0.2.0/24\n", "\"networks\" appears twice"),
             ("name,,notes\n\n\nann,192.0.2.7,\n", "line 4: column 2 has a value but no name"),

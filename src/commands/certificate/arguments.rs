@@ -19,7 +19,7 @@ pub(crate) enum CertificateCommand {
         shared: bool,
         #[command(flatten)]
         subject: SubjectArguments,
-        /// How long it is valid: 397d, 12h, 30m, 90s.
+        /// Validity period, such as 397d, 12h, 30m or 90s.
         #[arg(long)]
         lifetime: Option<Lifetime>,
         /// Replace an existing certificate with this alias.
@@ -150,11 +150,11 @@ pub(crate) struct AliasArgument {
 /// The subject of the new certificate.
 #[derive(Debug, Args)]
 pub(crate) struct SubjectArguments {
-    /// Common name. [default: the name of the node, or of the cluster for a shared one]
+    /// Common name. [default: the node's name, or the cluster's name for a shared certificate]
     #[arg(long)]
     pub(crate) common_name: Option<String>,
-    /// DNS name or address for the certificate, replacing the default; may be repeated. [default: those of the node, or of all nodes for a
-    /// shared one]
+    /// DNS name or address for the certificate, replacing the default; may be repeated. [default: the node's names, or all nodes' names for
+    /// a shared certificate]
     #[arg(long)]
     pub(crate) san: Vec<String>,
     /// Key type: ecdsa-p256, ecdsa-p384, ed25519, rsa-2048, rsa-3072, rsa-4096.

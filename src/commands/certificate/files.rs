@@ -39,7 +39,7 @@ pub(super) fn write_new(file: &Path, bytes: &[u8]) -> Result<()> {
         .with_context(|| format!("cannot write {}", file.display()))
 }
 
-/// Reads the password of a certificate file. It is never an argument, since other users of the host could see that.
+/// Reads the password of a certificate file. It is never passed as an argument, since other users of the host could see it.
 pub(super) fn password(arguments: &PasswordArguments) -> Result<Password> {
     let Some(file) = &arguments.file_password else {
         return Ok(Password::new(read_line("the password of the certificate's file")?));

@@ -92,7 +92,7 @@ fn show(what: &str, view: &CertificateView, format: Format) -> Result<()> {
 async fn export_to(target: &Target, alias: &str, export: ExportCertificate, out: &Path, format: Format) -> Result<()> {
     let exported = target.export(alias, export).await?;
     files::write_new(out, exported.file.bytes())?;
-    // Only the file gets the key, because printed output ends up in logs.
+    // Write the key only to the file, because printed output ends up in logs.
     let told = ExportedCertificate { file: Default::default(), ..exported };
     answer(format, &told, |told| format!("{} (SHA-256 {}) written to {}", told.alias, told.fingerprint, out.display()))
 }
@@ -124,7 +124,7 @@ fn import_password(
         return files::password_in(file).map(Some);
     }
     if file == Path::new("-") {
-        let both = "the file is read from standard input, so give its password with --file-password";
+        let both = "the file is read from standard input, so provide its password with --file-password";
         return Err(coded(USAGE, both));
     }
     files::password(password).map(Some)

@@ -42,7 +42,7 @@ struct WayBack {
     expected_version: u64,
 }
 
-/// `rows` are the history, newest first.
+/// `rows` is the history, newest first.
 fn way_back(rows: &[ParameterVersionView], to: Option<u64>) -> Result<WayBack, String> {
     let newest = rows.first().ok_or("has no history to revert to")?;
     let value = match to {

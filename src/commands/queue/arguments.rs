@@ -31,7 +31,7 @@ pub(crate) enum QueueCommand {
         #[arg(long)]
         cursor: Option<u64>,
     },
-    /// Show failed events and those with an unknown outcome by account and cause, the most frequent cause first.
+    /// Show events that failed or have an unknown outcome, grouped by account and cause, most frequent first.
     Causes {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -93,7 +93,7 @@ pub(crate) enum QueueCommand {
         #[command(flatten)]
         answer: AnswerArguments,
     },
-    /// Show the lanes that have events or are paused, the deepest first.
+    /// Show the lanes that have events or are paused, longest first.
     Lanes {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -102,7 +102,7 @@ pub(crate) enum QueueCommand {
         /// Include empty lanes.
         #[arg(long)]
         all: bool,
-        /// Number of rows. [default: 50; with --json all]
+        /// Number of rows. [default: 50; all with --json]
         #[arg(long)]
         limit: Option<usize>,
     },
@@ -131,7 +131,7 @@ pub(crate) enum QueueCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         lane: String,
-        /// 1 to 1000; a new lane has 1.
+        /// 1 to 1000; the default for a new lane is 1.
         #[arg(value_parser = clap::value_parser!(u32).range(1..=1000))]
         weight: u32,
     },
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn the_old_name_still_works() {
+    fn events_is_still_accepted_as_an_alias_for_queue() {
         let cli = Cli::try_parse_from(["flotilla", "events", "stats"]).unwrap();
         assert!(matches!(cli.command, Command::Queue(QueueCommand::Stats { .. })));
     }

@@ -18,7 +18,7 @@ use crate::standard_input::confirm;
 
 /// The number of refusals shown as text; `--json` prints all of them.
 const REFUSED_SHOWN: usize = 20;
-/// Up to this number, events are read one by one for a warning.
+/// Up to this many events are read individually to check whether a warning is needed.
 const EXAMINED_MAX: usize = 100;
 
 pub(super) enum Operation {
@@ -112,7 +112,7 @@ async fn warn_of_sent_files(client: &Client, operation: &Operation, ids: &[u64])
         return remark(&format!("warning: if any of these events is a run of a schedule that sends files, {ADVICE}"));
     }
     for id in ids {
-        // The change itself reports an event that cannot be read.
+        // If an event cannot be read, the change request reports that.
         if client.event(*id).await.is_ok_and(|event| may_have_sent(&event)) {
             remark(&format!("warning: event {id} may have sent files: {ADVICE}"));
         }

@@ -22,7 +22,7 @@ pub(super) struct Shown {
     all: usize,
 }
 
-/// Collects the lanes that have events or are paused, or all lanes. The deepest come first.
+/// Collects the lanes that have events or are paused, or all lanes, longest first.
 pub(super) async fn collect(client: &Client, all: bool, limit: Option<usize>, format: Format) -> Result<Shown> {
     let mut lanes = if all {
         pages(client, LaneQuery::default()).await?

@@ -39,7 +39,7 @@ pub(super) fn text(statistics: &EventStatistics) -> String {
     )
 }
 
-/// `tight: 950000 of 1000000 events, 1.2 kB of 536.9 MB of data`
+/// Formats the queue's usage, such as `tight: 950000 of 1000000 events, 1.2 kB of 536.9 MB of data`.
 pub(in crate::commands) fn room_text(room: &RoomStatus) -> String {
     format!(
         "{}: {} of {} events, {} of {} of data",

@@ -34,17 +34,17 @@ pub(crate) struct RecoverArguments {
     /// Leave out this log entry and all later ones.
     #[arg(long, value_name = "INDEX")]
     pub(crate) stop_before: Option<u64>,
-    /// Do not download contents that only an object store has; their files are listed as missing.
+    /// Do not download contents that exist only in an object store; their files are listed as missing.
     #[arg(long)]
     pub(crate) without_object_store: bool,
-    /// Run pending steps that are not safe to repeat, without asking. Use only if the former cluster did nothing after the last recovered
+    /// Run pending steps that are unsafe to repeat, without asking. Use only if the original cluster did nothing after the last recovered
     /// entry.
     #[arg(long)]
     pub(crate) run_pending_steps: bool,
     /// Process no events and contact no other system until `flotilla tm start`.
     #[arg(long)]
     pub(crate) stopped: bool,
-    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the former cluster has used.
+    /// Advance each counter used in file names by this amount, instead of by an estimate of how many numbers the original cluster has used.
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
     pub(crate) counter_gap: Option<u64>,
     /// Only report what would be missing. With --json the lists are complete.

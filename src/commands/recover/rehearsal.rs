@@ -1,7 +1,7 @@
-//! Applies the survivor's log in a second process first.
+//! Replays the survivor's log in a child process first.
 //!
-//! An entry that overflows the stack or exhausts the memory kills its process without an error. The second process prints the index of each
-//! entry before it applies it, so the parent can name the entry.
+//! An entry that overflows the stack or exhausts memory kills its process without an error message. The child prints the index of each
+//! entry before applying it, so the parent can report which entry crashed.
 
 use std::io::{self, Write};
 use std::process::Stdio;
@@ -19,9 +19,9 @@ use crate::progress::Progress;
 /// An entry that hangs shows up as an index that does not change.
 const REPORT_EVERY: Duration = Duration::from_secs(10);
 
-/// The work of the second process.
+/// Runs in the child process.
 pub(super) async fn perform(arguments: &RecoverArguments) -> Result<()> {
-    // The first process reports a panic when it applies the same entry.
+    // The parent reports the panic when it applies the same entry.
     std::panic::set_hook(Box::new(|_| {}));
     let (survivor, stop_before) = (arguments.survivor.clone(), arguments.stop_before);
     // A runtime thread has the same stack size as the thread on which a node applies entries.
@@ -29,7 +29,7 @@ pub(super) async fn perform(arguments: &RecoverArguments) -> Result<()> {
     Ok(tokio::task::spawn_blocking(work).await?)
 }
 
-/// Starts the second process and waits for it to exit.
+/// Starts the child process and waits for it to exit.
 pub(super) async fn watch(arguments: &RecoverArguments) -> Result<()> {
     let mut command = Command::new(std::env::current_exe().context("cannot find this program")?);
     command.args(["recover", "--rehearse", "--name", &arguments.place.name]);
@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn the_entry_at_which_the_process_dies_is_named() {
+    async fn the_error_names_the_entry_that_crashed_the_process() {
         ending("echo 6; echo 7").await.unwrap();
         let killed = ending("echo 6; echo 7; kill -KILL $$").await.unwrap_err().to_string();
         assert!(killed.contains("SIGKILL") && killed.ends_with("--stop-before 7"), "{killed}");

@@ -22,7 +22,7 @@ pub(crate) enum RouteCommand {
         #[arg(long)]
         kind: Option<String>,
     },
-    /// Set a route of an account: its steps, in order.
+    /// Set the steps of an account's route, in order.
     #[command(mut_arg("steps", |steps| steps.required(true)))]
     Set {
         #[command(flatten)]
@@ -34,7 +34,7 @@ pub(crate) enum RouteCommand {
         /// Name of an additional route for files. Named routes are tried in name order, before the unnamed route.
         #[arg(long, conflicts_with = "kind")]
         name: Option<String>,
-        /// Lane in which its events queue. [default: the account's]
+        /// Lane in which the route's events are queued. [default: the account's lane]
         #[arg(long)]
         lane: Option<String>,
         /// Priority of events that have none of their own: 0 to 9, where 9 is highest. [default: 4]
@@ -77,7 +77,7 @@ pub(crate) enum RouteCommand {
         #[arg(long, conflicts_with = "kind")]
         name: Option<String>,
     },
-    /// Show the kinds of steps with settings, or the settings of one kind.
+    /// Show the step kinds that have settings, or the settings of one kind.
     Steps { kind: Option<String> },
     /// Print routes, schedules, sites, calendars and public keys as TOML, or with --json as JSON. Secrets are left out.
     Export {
@@ -107,7 +107,7 @@ pub(crate) struct StepArguments {
     /// Keep the current signing key of each webhook URL.
     #[arg(long, requires = "steps", conflicts_with = "webhook_key_stdin")]
     pub(crate) webhook_keep_key: bool,
-    /// Timeout of the webhooks, in milliseconds or with a unit: 10s.
+    /// Webhook timeout, in milliseconds or with a unit, such as 10s.
     #[arg(long, default_value_t = 10_000, value_parser = units::milliseconds::<1, 300_000>)]
     pub(crate) webhook_timeout: u64,
     /// The receiver ignores duplicates by their idempotency key, so deliveries with an unknown outcome are repeated.

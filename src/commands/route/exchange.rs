@@ -49,7 +49,7 @@ struct RoutesFile {
     version: u32,
     #[serde(default)]
     integrations: BTreeMap<String, IntegrationRequest>,
-    /// By account and kind.
+    /// Keyed by account and kind.
     #[serde(default)]
     routes: BTreeMap<String, BTreeMap<String, RouteChange>>,
     /// The versions of a cluster's integrations when they were read.
@@ -57,7 +57,7 @@ struct RoutesFile {
     versions: BTreeMap<String, u64>,
 }
 
-/// Check up front, because the cluster would only refuse a new ambiguous line midway through the import.
+/// Checks up front, because the cluster would not refuse a new ambiguous line until midway through the import.
 fn check_cron_line(route: &RouteChange, former: Option<&RouteChange>) -> Result<()> {
     let first_step = |route: &RouteChange| match route.steps.first() {
         Some(StepChange::Action(action)) => flotilla_routes::step_of(action).ok(),
@@ -290,7 +290,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn version_1_is_read_and_round_trips_in_both_formats() {
+    fn a_version_1_file_round_trips_in_both_formats() {
         let file = RoutesFile::parse(include_str!("../../../docs/examples/routes.toml")).unwrap();
         assert_eq!((file.integrations.len(), file.all_routes().count()), (2, 2));
         let value = without_defaults(&file);

@@ -107,7 +107,7 @@ pub(super) async fn set(
         ));
     }
     for url in distrusted {
-        remark(&format!("the CA for {url} was removed from the route: give it again with --webhook-ca"));
+        remark(&format!("the CA for {url} was removed from the route: provide it again with --webhook-ca"));
     }
     Ok((done, deletes))
 }
@@ -124,7 +124,8 @@ async fn former_steps(client: &Client, account: &str, kind: &str, steps: &[StepC
     }
 }
 
-/// A new webhook next to signed ones has no key to keep. If a key would be lost, the steps are left unchanged and the server refuses them.
+/// A webhook that is added next to signed ones has no key to keep. If a key would be lost, the steps are left unchanged and the server
+/// refuses them.
 fn keep_known_keys(former: &[StepView], steps: &mut [StepChange]) {
     let had_key = |wanted: &str| {
         former.iter().any(|step| matches!(step, StepView::Webhook { url, has_key: true, .. } if url == wanted))
@@ -317,7 +318,7 @@ mod tests {
     }
 
     #[test]
-    fn steps_are_read() {
+    fn steps_are_parsed() {
         let line = ["route", "--step=command=scan.sh", "--command-argument=--deep", "--command-timeout=2"];
         let Line { steps } = Line::parse_from(line.into_iter().chain(["--command-idempotent"]));
         let options = Options { webhook_key: None, webhook_ca: None, arguments: &steps };
@@ -352,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_is_neither_given_nor_kept_is_reported() {
+    fn a_dropped_signing_key_is_reported() {
         let former = |url: &str, has_key| StepView::Webhook {
             url: url.to_owned(),
             has_key,

@@ -1,6 +1,6 @@
 //! The settings of an existing integration that an import changes only on request.
 //!
-//! They decide who receives the files, and they differ between a test cluster and production.
+//! They determine who receives the files, and they differ between a test cluster and production.
 
 use anyhow::Result;
 use flotilla_api::{IntegrationRequest, Service};
@@ -50,7 +50,7 @@ pub(super) fn keep(present: &IntegrationRequest, wanted: &mut IntegrationRequest
     wanted.urls.clone_from(&present.urls);
     wanted.authorities_pem.clone_from(&present.authorities_pem);
     let kept = changed_values(&settings_of(wanted), &asked);
-    // A secret in the file belongs to the server or the key in the file.
+    // A secret in the file belongs to the file's server or key, so it is not imported either.
     if !kept.is_empty() {
         (wanted.password, wanted.passphrase) = (None, None);
         wanted.secrets.clear();
@@ -70,7 +70,7 @@ mod tests {
     }
 
     #[test]
-    fn a_site_keeps_its_server_and_takes_the_other_settings() {
+    fn an_import_keeps_a_sites_server_but_updates_its_other_settings() {
         let present = json!({"user": "live", "host_keys": ["SHA256:a"], "proxy": "http://live", "timeout": "5s"});
         let present = request(json!({"urls": ["sftp://live"], "service": {"site": present}}));
         let site = json!({
@@ -86,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn another_key_does_not_replace_a_key_but_the_same_one_does() {
+    fn a_key_is_replaced_only_by_a_new_version_of_itself() {
         let key = || PrivateKey::generate("bank", 1_700_000_000_000).unwrap().public().armored().unwrap();
         let of = |armored: &str| request(json!({"service": {"pgp-key": {"public_key": armored}}}));
         let live = key();

@@ -1,9 +1,9 @@
-//! The screen: a heading, nodes, the queue, lanes beside alerts, the keys.
+//! Draws the screen: the heading, the nodes, the queue, the lanes and alerts side by side, and the key hints.
 //!
 //! | file | subject |
 //! |---|---|
-//! | `nodes`, `queue`, `lanes`, `alerts`, `help` | the part of the screen of that name |
-//! | `columns` | columns that fit |
+//! | `nodes`, `queue`, `lanes`, `alerts`, `help` | the part of the screen with that name |
+//! | `columns` | fitting columns to the terminal |
 
 mod alerts;
 mod columns;
@@ -122,12 +122,12 @@ fn column_names() -> Style {
     Style::new().add_modifier(Modifier::DIM)
 }
 
-/// `12.3`, or a dash.
+/// Formats a rate as `12.3`, or as a dash if it is unknown.
 fn rate(value: Option<f64>) -> String {
     value.map_or_else(|| "-".to_owned(), |value| format!("{value:.1}"))
 }
 
-/// `950 ms`, `12.3 s`, `5.0 min`, `2.1 h`
+/// Formats an age as `950 ms`, `12.3 s`, `5.0 min` or `2.1 h`.
 fn age(ms: u64) -> String {
     let s = ms as f64 / 1000.0;
     match ms {

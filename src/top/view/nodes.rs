@@ -1,4 +1,4 @@
-//! The nodes.
+//! The nodes pane.
 
 use flotilla_api::{ClusterNode, NodeRole};
 use ratatui::Frame;

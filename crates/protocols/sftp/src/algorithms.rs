@@ -1,4 +1,4 @@
-//! The algorithms that the server offers, in order of preference. The client's order decides.
+//! The algorithms that the server offers, in order of preference. The client's order takes precedence.
 //!
 //! No modular Diffie-Hellman: its large groups cost seconds of CPU time before login. No ChaCha20: clients that prefer it would use it, at
 //! two to three times the cost of AES-GCM. No SHA-1, CBC or compression. ECDSA is kept because clients from 2016 support no newer host key
@@ -16,10 +16,11 @@ use russh::{MethodKind, MethodSet, Preferred, SshId, cipher, compression, kex, m
 /// The maximum packet size. Clients split their writes by it and some exceed it by a few bytes, so it stays below the 256 KiB at which the
 /// library ends the session.
 pub(crate) const PACKET_BYTES_MAX: u32 = 255 << 10;
-/// Bytes that a client may send ahead, which allows 160 MB/s at 100 ms latency. They are buffered in memory while the disk is behind.
+/// The number of bytes that a client may send ahead, which allows 160 MB/s at 100 ms latency. They are buffered in memory while the disk is
+/// behind.
 const WINDOW_BYTES: u32 = 16 << 20;
-/// The number of messages queued for a channel before the connection is no longer read. Consecutive data counts once, since the window
-/// bounds it.
+/// The number of messages queued for a channel before the server stops reading the connection. Consecutive data messages count as one,
+/// since the window bounds them.
 const WAITING_MESSAGES_MAX: usize = 64;
 /// A client with a full key ring tries one key after the other.
 const ATTEMPTS_MAX: usize = 20;
@@ -65,7 +66,7 @@ pub(crate) fn config(mut keys: Vec<PrivateKey>, with_nist_curves: bool, idle_tim
     if !with_nist_curves {
         let nist = [kex::ECDH_SHA2_NISTP256, kex::ECDH_SHA2_NISTP384, kex::ECDH_SHA2_NISTP521];
         exchanges.retain(|exchange| !nist.contains(exchange));
-        // A server without a host key would let nobody in.
+        // Nobody could log in to a server that has no host key.
         keys.retain(|key| is_only_nist || !is_on_nist_curve(&key.algorithm()));
     }
     let mut config = Config::default();

@@ -20,7 +20,7 @@ use crate::attributes::write;
 
 /// The limit on buffered file data per channel.
 const DATA_BYTES_MAX: usize = 4 << 20;
-/// The limit on other queued responses per channel. A client that does not read them is served no further.
+/// The limit on other queued responses per channel. The server stops serving a client that does not read them.
 const WAITING_MAX: usize = 100_000;
 /// Small responses are batched up to this size.
 const TOGETHER_BYTES: usize = 32 << 10;

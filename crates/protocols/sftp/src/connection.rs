@@ -79,7 +79,7 @@ impl Connection {
         Auth::Reject { proceed_with_methods: Some(methods()), partial_success: false }
     }
 
-    /// Logs in, unless a one-time code is missing.
+    /// Logs the client in, unless a one-time code is still required.
     fn accept(&mut self, shown: Shown) -> Auth {
         if shown.state.asks_for_code(&shown.account, Protocol::Sftp) {
             self.offers.code_expected(&shown.account, shown.credential.fingerprint());
@@ -287,7 +287,7 @@ impl Handler for Connection {
         match (name, &self.partner, self.channels.remove(&id)) {
             ("sftp", Some(partner), Some(channel)) => {
                 session.channel_success(id)?;
-                // Ends with the channel.
+                // The task ends with the channel.
                 self.sessions.spawn_on(serve(Arc::clone(partner), channel), &self.shared.runtime);
                 Ok(())
             }
@@ -339,7 +339,7 @@ impl Handler for Connection {
 }
 
 impl Connection {
-    /// A certificate is offered by its key alone, so its validity is known only once it is presented.
+    /// A client first offers only a certificate's key, so the certificate's validity is unknown until it is presented.
     fn has_authorities(&self) -> bool {
         let partners = &self.shared.partners;
         !partners.parameters(&partners.state()).sftp_certificate_authorities().is_empty()

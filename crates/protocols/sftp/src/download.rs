@@ -125,7 +125,7 @@ impl Download {
             seen_to: 0,
             delivery: None,
         };
-        // Ends with the file's CLOSE or with the session.
+        // The task ends with the file's CLOSE or with the session.
         partner.shared.port.tasks.spawn(reading.run(Arc::clone(&queue)));
         Self { record, path, queue }
     }

@@ -6,7 +6,7 @@ use flotilla_sftp_codec::{Fields, Malformed, kind};
 use crate::attributes::Wanted;
 use crate::wire::{Packet, Packets};
 
-/// The fields of one request. A field is `None` if the request does not have it, or is malformed before its end.
+/// The fields of one request. A field is `None` if the request lacks it, or is malformed at or before that field.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct FuzzedRequest {
     pub kind: u8,

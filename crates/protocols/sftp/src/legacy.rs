@@ -1,4 +1,4 @@
-//! The legacy port: a second listener for clients that need weak algorithms, open until a fixed day.
+//! The legacy port: a second listener for clients that need weak algorithms, open until a configured date.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `server` | listening, host keys and the connection lifecycle |
-//! | `algorithms`, `legacy` | what the server offers for keys, ciphers and checksums, and the port for weak ones |
+//! | `algorithms`, `legacy` | the algorithms that the server offers, and the port for weak ones |
 //! | `connection` | one SSH connection: login and channels |
 //! | `login` | keys, certificates and one-time codes |
 //! | `offers` | refused keys, until it is known whether the login failed |
@@ -14,7 +14,7 @@
 //! | `wire`, `attributes`, `answers` | incoming and outgoing SFTP packets |
 //! | `download` | reading files |
 //! | `upload` | writing files |
-//! | `extensions` | what OpenSSH has added to the protocol |
+//! | `extensions` | OpenSSH's protocol extensions |
 //! | `fuzzing` | entry points for the fuzz targets |
 
 mod algorithms;

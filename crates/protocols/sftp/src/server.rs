@@ -44,7 +44,7 @@ pub struct Metrics {
     /// Files that were opened.
     pub uploads: AtomicU64,
     pub downloads: AtomicU64,
-    /// Requests by [`Metrics::OPERATIONS`].
+    /// Request counts, indexed like [`Metrics::OPERATIONS`].
     pub requests: [AtomicU64; Self::OPERATIONS.len()],
 }
 
@@ -100,7 +100,7 @@ impl Sftp {
         legacy::open(&self.0, address, last_day)
     }
 
-    /// Stops as [`Port::stop`] does.
+    /// Stops the server; see [`Port::stop`].
     pub async fn stop(self, graceful: Duration) -> bool {
         let finished = self.0.port.stop(graceful, &self.0.partners).await;
         tracing::info!(finished, "the SFTP server has stopped");
@@ -207,7 +207,7 @@ pub(crate) async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAd
             if logged_in.is_cancelled() {
                 std::future::pending::<()>().await;
             }
-        } => tracing::debug!(%client, "a client did not log in in time"),
+        } => tracing::debug!(%client, "a client's login timed out"),
         () = drained => {
             let farewell = async {
                 let _ = handle.disconnect(Disconnect::ByApplication, "the server is stopping".to_owned(), String::new()).await;

@@ -6,7 +6,7 @@ use bytes::{Bytes, BytesMut};
 use flotilla_sftp_codec::kind::WRITE;
 use flotilla_sftp_codec::{Fields, Malformed};
 
-/// The largest accepted packet. Clients are told 256 KiB, and some go slightly beyond.
+/// The largest accepted packet. The server advertises 256 KiB, but some clients exceed that slightly.
 const PACKET_BYTES_MAX: usize = 512 << 10;
 /// The length of the handles that this server issues.
 const HANDLE_BYTES: usize = 4;

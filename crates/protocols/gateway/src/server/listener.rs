@@ -45,9 +45,9 @@ pub(crate) fn server(
     Ok(Server::build()
         .workers(workers)
         .disable_signals()
-        // The grace period is given to `stop` instead.
+        // The grace period is passed to `stop` instead.
         .shutdown_timeout(u64::MAX)
-        // Our own limit sheds excess connections. This one would only leave them in the kernel's queue.
+        // Our own limit sheds excess connections. actix's limit would only leave them in the kernel's queue.
         .max_concurrent_connections(usize::MAX >> 1)
         .listen("https", listener, move || {
             let (accepting, config) = (Accepting::new(tls.clone(), &context, connections.clone()), config.clone());
@@ -63,7 +63,8 @@ pub(crate) fn server(
                 // `Connection` closes idle connections, because actix's timeout cannot be changed at run time.
                 .keep_alive(KeepAlive::Os)
                 .client_request_timeout(config.header_timeout)
-                // How long the connection lingers after a response to an unread body, so that the client can read the response.
+                // How long the connection lingers after responding to a request whose body was not read, so that the client can read the
+                // response.
                 .client_disconnect_timeout(config.header_timeout)
                 .graceful_shutdown_signal(move || draining.clone().cancelled_owned())
                 .on_connect_ext(|connection: &Connection, data| {

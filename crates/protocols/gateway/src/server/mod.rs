@@ -9,7 +9,7 @@
 //! | `gateway` | start and stop |
 //! | `listener` | worker threads; accept, TLS and HTTP of a connection |
 //! | `connections` | connection limits, including those before login |
-//! | `connection`, `activity` | timeouts of a connection, and whether it has a request |
+//! | `connection`, `activity` | connection timeouts, and whether a request is in progress |
 //! | `service` | dispatch of requests to handlers |
 //! | `cross_origin` | CORS |
 //! | `answer_body` | response bodies and their metrics |

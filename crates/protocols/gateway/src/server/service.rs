@@ -24,7 +24,7 @@ use crate::webdav;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
 
-/// Answers any request.
+/// Handles any request.
 pub(crate) async fn serve(
     context: web::Data<Context>,
     request: HttpRequest,

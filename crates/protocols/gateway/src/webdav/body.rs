@@ -14,7 +14,7 @@ use flotilla_file_space::BodyError;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
 
-/// A body that names properties is small.
+/// Request bodies that list properties are small.
 const BYTES_MAX: usize = 64 << 10;
 const NODES_MAX: u32 = 10_000;
 /// The maximum number of properties in a request. The response repeats their names and namespaces for each entry of a folder.
@@ -42,7 +42,7 @@ where
         if bytes.len() > BYTES_MAX {
             return Err(Problem::new(
                 &codes::TOO_LARGE,
-                format!("the XML of a request may have at most {BYTES_MAX} bytes"),
+                format!("a request's XML must not exceed {BYTES_MAX} bytes"),
             ));
         }
     }
@@ -95,7 +95,7 @@ pub(super) fn contents(node: Node<'_, '_>, bytes_max: usize) -> Option<String> {
     write_contents(node, &mut text, bytes_max).map(|()| text)
 }
 
-/// The recursion is as deep as the document, which [`parse`] limits.
+/// The recursion depth equals the document's depth, which [`parse`] limits.
 fn write_contents(node: Node<'_, '_>, text: &mut String, bytes_max: usize) -> Option<()> {
     for child in node.children() {
         if let Some(own) = child.text().filter(|_| child.is_text()) {

@@ -9,11 +9,12 @@ use crate::request::head::{Head, text};
 use crate::request::path::Target;
 use flotilla_file_space::{Caller, Operation, Permit, Problem, codes, may_see_digest, spelled};
 
-/// Room for the tokens and addresses of a folder with many locked files. Each list has a copy of its path, and is compared with each lock.
+/// Enough for the tokens and URLs of a folder with many locked files. The size is limited because each list has a copy of its path, and is
+/// compared with each lock.
 const BYTES_MAX: usize = 32 << 10;
 const CONDITIONS_MAX: usize = 256;
 
-/// The locks that the request names. [`permit_change`] refuses an unparsable header.
+/// The lock tokens that the request supplies. [`permit_change`] refuses an unparsable header.
 pub(crate) fn named_locks(head: Head<'_>) -> Vec<LockToken> {
     IfHeader::parse(head).map(|header| header.tokens().collect()).unwrap_or_default()
 }
@@ -75,7 +76,7 @@ impl IfHeader {
         read_lists(value.trim()).map(|lists| Self { lists }).ok_or_else(refused)
     }
 
-    /// Whether the client has named a lock.
+    /// Whether the client has supplied this lock token.
     pub(super) fn names(&self, token: LockToken) -> bool {
         self.tokens().any(|named| named == token)
     }
@@ -169,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_are_read() {
+    fn condition_lists_are_parsed() {
         let read = |text: &str| {
             read_lists(text).map(|lists| {
                 let each = lists.iter().map(|list| (list.path.clone(), list.conditions.len()));
@@ -186,7 +187,7 @@ mod tests {
     }
 
     #[test]
-    fn the_header_is_limited() {
+    fn oversized_headers_are_refused() {
         assert!(read_lists(&"(<a>)".repeat(CONDITIONS_MAX)).is_some());
         assert!(read_lists(&"(<a>)".repeat(CONDITIONS_MAX + 1)).is_none());
         assert!(read_lists(&format!("({})", "<a>".repeat(CONDITIONS_MAX + 1))).is_none());

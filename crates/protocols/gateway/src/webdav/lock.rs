@@ -95,7 +95,7 @@ pub(crate) async fn unlock(context: &Context, head: Head<'_>) -> Result<HttpResp
 fn owner_too_long() -> Problem {
     Problem::new(
         &codes::BAD_XML,
-        format!("the owner of a lock may have at most {OWNER_BYTES_MAX} bytes, including namespaces"),
+        format!("a lock's owner must not exceed {OWNER_BYTES_MAX} bytes, including namespaces"),
     )
 }
 

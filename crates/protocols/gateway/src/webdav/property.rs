@@ -31,7 +31,7 @@ const ASKED_FOR: [&str; 2] = ["quota-used-bytes", "quota-available-bytes"];
 
 /// The size limit for a lock's owner in its stored form. Earlier releases stored longer owners, which are not shown.
 pub(super) const OWNER_BYTES_MAX: usize = 4 << 10;
-/// The locks of one entry are shown until they exceed this size: a thousand shared locks can cover each entry of a folder.
+/// The size limit for the locks shown per entry, since a thousand shared locks can cover each entry of a folder.
 const LOCKS_BYTES_MAX: usize = 16 << 10;
 
 /// Which properties a client wants.

@@ -23,7 +23,7 @@ use flotilla_file_space::{Operation, Permit, Problem, codes, may_see_digest};
 pub(super) const FIRST: &str = "<?xml version=\"1.0\" encoding=\"utf-8\"?>\n<D:multistatus xmlns:D=\"DAV:\">\n";
 pub(super) const LAST: &str = "</D:multistatus>\n";
 
-/// Free space of an account without a quota, for clients that show it.
+/// The free space reported for an account without a quota, for clients that display it.
 const NO_QUOTA_BYTES: u64 = 1 << 50;
 
 /// Lists the allowed methods. Requires no password, because browsers and some clients ask before they log in.
@@ -98,7 +98,7 @@ impl ListingFormat for Shown {
 }
 
 impl Shown {
-    /// Locks of shared folders are copied, so this is called once for many entries.
+    /// The locks of shared folders have to be copied, so call this once for many entries.
     fn locks(&self) -> Vec<(LockToken, Cow<'_, Lock>)> {
         self.permit.state().locks_of(self.permit.account()).collect()
     }

@@ -52,7 +52,7 @@ where
         permit.annotate(client_modified_ms, properties.collect()).await?;
         status(&mut text, &names(&taken), "200 OK");
     } else {
-        // The changes are applied either all together or not at all.
+        // Either all changes are applied or none.
         status(&mut text, &names(&refused), "403 Forbidden");
         if !taken.is_empty() {
             status(&mut text, &names(&taken), "424 Failed Dependency");
@@ -87,7 +87,7 @@ fn changes(body: &str) -> Result<Vec<Change>, Problem> {
 }
 
 fn values_too_long() -> Problem {
-    Problem::new(&codes::BAD_XML, format!("the values have more than {VALUES_BYTES_MAX} bytes, including namespaces"))
+    Problem::new(&codes::BAD_XML, format!("the values exceed {VALUES_BYTES_MAX} bytes, including namespaces"))
 }
 
 /// Whether only the server may set the property. Clients may set the modification time.

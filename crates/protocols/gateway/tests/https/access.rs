@@ -54,7 +54,7 @@ async fn login_works_for_an_account_that_this_node_has_not_applied_yet() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn guesses_are_limited() {
+async fn password_guesses_are_rate_limited() {
     let rig = rig_with(1, |config| config.partners.attempts_max = 3).await;
     let get = |name: &str, password: &str| rig.client.get(rig.url("/files/")).basic_auth(name, Some(password)).send();
     for _ in 0..3 {
@@ -68,7 +68,7 @@ async fn guesses_are_limited() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn guesses_with_expect_are_limited_too() {
+async fn password_guesses_with_an_expect_header_are_rate_limited_too() {
     let rig = rig_with(1, |config| config.partners.attempts_max = 1).await;
     let put = || {
         let request = rig.client.put(rig.url("/files/a")).basic_auth("ann", Some("wrong"));

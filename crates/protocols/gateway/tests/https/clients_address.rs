@@ -1,4 +1,4 @@
-//! The client address that is used behind a load balancer, and the web sites that may use the gateway from a browser.
+//! Client addresses behind a load balancer, and cross-origin requests from browsers.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

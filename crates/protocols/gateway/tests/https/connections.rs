@@ -53,12 +53,12 @@ async fn slow_headers_time_out() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_idle_timeout_starts_when_a_long_request_has_ended() {
+async fn the_idle_timeout_starts_after_a_long_request_finishes() {
     let rig = rig().await;
     rig.log.set("Gateway.idleTimeout", "1");
     let mut long = connect(&rig).await.unwrap();
     long.head("PUT /files/a", "Content-Length: 5\r\n").await;
-    // The later connection ends first, so the request has outlasted the timeout.
+    // A connection opened later times out first, which shows that the request has outlasted the timeout.
     connect(&rig).await.unwrap().until_closed().await;
     let ended = Instant::now();
     long.write("hello").await;

@@ -7,7 +7,7 @@ use tokio::process::Command;
 
 use crate::rig::{PASSWORD, Rig, bytes_of, etag, rig};
 
-/// curl, as `ann`.
+/// Builds a curl command that logs in as `ann`.
 fn command(rig: &Rig, folder: &std::path::Path, arguments: &[&str]) -> Command {
     let port = rig.gateway.local_addr().port();
     let mut command = Command::new("curl");
@@ -73,7 +73,7 @@ async fn curl_uploads_and_downloads_with_ranges_and_expect() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn curl_publishes_and_follows_on_streams() {
+async fn curl_publishes_and_follows_event_streams() {
     let rig = rig().await;
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("ca.pem"), &rig.certificate_pem).unwrap();
@@ -87,7 +87,7 @@ async fn curl_publishes_and_follows_on_streams() {
     let mut frames = BufReader::new(following.stdout.take().unwrap()).lines();
     assert_eq!(frames.next_line().await.unwrap().unwrap(), "retry: 1000");
 
-    // A dot for standard input lets curl read answers while it waits for input. (With --max-time it would not.)
+    // With `-T .`, curl reads responses while it waits for input. (With --max-time it would not.)
     let arguments = ["-N", "-T", ".", "-X", "POST", "-H", "Content-Type: application/x-ndjson", &url];
     let mut publishing =
         command(&rig, folder.path(), &arguments).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();

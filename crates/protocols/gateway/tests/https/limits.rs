@@ -1,4 +1,4 @@
-//! XML, times and responses at and past their limits.
+//! XML, times and responses at and beyond their limits.
 
 use flotilla_model::{ChangeProperties, Command, Lock, LockToken};
 use reqwest::Response;
@@ -24,7 +24,7 @@ fn body(method: &str, namespace: &str, inner: &str) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn xml_past_a_limit_is_refused_and_changes_nothing() {
+async fn xml_over_a_limit_is_refused_and_changes_nothing() {
     let rig = rig().await;
     rig.put("/files/a", "hello").await;
     let (all, naming) = (["PROPFIND", "PROPPATCH", "LOCK"], ["PROPFIND", "PROPPATCH"]);
@@ -34,9 +34,9 @@ async fn xml_past_a_limit_is_refused_and_changes_nothing() {
         (&all, 20_000, many(4000), "a namespace has more"),
         (&naming, 1, many(257), "256 properties"),
         (&naming, 1000, many(17), "16384 bytes of names"),
-        (&["PROPPATCH"], 1000, format!("<n:a>{}</n:a>", many(4000)), "the values have more"),
-        (&["LOCK"], 1000, many(5), "the owner of a lock"),
-        (&["LOCK"], 1, "o".repeat(4097), "the owner of a lock"),
+        (&["PROPPATCH"], 1000, format!("<n:a>{}</n:a>", many(4000)), "the values exceed"),
+        (&["LOCK"], 1000, many(5), "a lock's owner"),
+        (&["LOCK"], 1, "o".repeat(4097), "a lock's owner"),
     ] {
         for method in methods {
             let answer = send(&rig, method, "/files/a", body(method, &"u".repeat(namespace_bytes), &inner)).await;
@@ -70,7 +70,7 @@ async fn repeated_names_and_many_locks_do_not_inflate_a_response() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn times_past_the_limit_are_refused_and_stored_ones_are_clamped() {
+async fn out_of_range_times_are_refused_and_stored_ones_are_clamped() {
     let rig = rig().await;
     let put = |seconds: &str| rig.ask("PUT", "/files/in/a").header("x-oc-mtime", seconds).body("x").send();
     assert_eq!(problem(put("1798283489000").await.unwrap(), 400, "bad-header").await["field"], "x-oc-mtime");
@@ -110,7 +110,7 @@ async fn json_pages_that_span_several_pieces_are_complete() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn unread_listings_are_limited_and_short_ones_are_still_served() {
+async fn short_listings_are_served_when_unread_long_ones_reach_their_limit() {
     let rig = rig().await;
     rig.log.put_files((0..1000).map(|number| format!("many/{number:04}")));
     // The response is 16 MB, more than a connection's buffers hold.

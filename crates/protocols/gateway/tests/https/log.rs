@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 #[derive(Default)]
 pub(crate) struct TestLog {
     pub(crate) log: Arc<MemoryLog>,
-    /// Where partners are served instead.
+    /// The address that serves partners while this node is on standby.
     pub(crate) standby: Arc<Mutex<Option<String>>>,
 }
 
@@ -36,7 +36,7 @@ impl TestLog {
         self.state().file(&name("ann"), &FilePath::parse(path).unwrap()).cloned()
     }
 
-    /// Gives `ann` empty files without contents on a disk.
+    /// Creates empty files for `ann` that have no blob on disk.
     pub(crate) fn put_files(&self, paths: impl Iterator<Item = String>) {
         for path in paths {
             self.apply(Command::FileStored(FileStored {

@@ -1,4 +1,4 @@
-//! The gateway over real HTTPS on loopback, with real blob stores in temporary folders and a real state behind a log in
+//! The gateway over real HTTPS on loopback, with real blob stores in temporary folders and a real state behind a log held in
 //! memory.
 //!
 //! | file | subject |
@@ -8,7 +8,7 @@
 //! | `events` | application events |
 //! | `page` | the page for browsers |
 //! | `access`, `refused_logins`, `connections` | logins and their records, connection limits, graceful shutdown |
-//! | `limits` | XML, times and answers at and past their limits |
+//! | `limits` | XML, times and responses at and beyond their limits |
 //! | `clients_address` | load balancers, and pages of other web sites |
 //! | `outcome` | changes while the log fails |
 //! | `curl`, `rclone` | the real clients |

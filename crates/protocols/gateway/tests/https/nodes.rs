@@ -1,4 +1,4 @@
-//! Blob stores of three nodes, joined by a replicator in memory.
+//! The blob stores of three nodes, connected by an in-memory replicator.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -41,7 +41,7 @@ impl Nodes {
         &self.0[&NodeId(number)]
     }
 
-    /// Blobs by node.
+    /// The number of blobs on each node.
     pub(crate) fn counts(&self) -> [usize; 3] {
         [1, 2, 3].map(|number| self.node(number).store.list(None, 1000).len())
     }

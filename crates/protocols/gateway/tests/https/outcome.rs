@@ -9,7 +9,7 @@ use crate::log::name;
 use crate::rig::{PASSWORD, header, problem, rig};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lost_response_is_retried_and_the_upload_recorded_once() {
+async fn an_upload_retried_after_a_lost_response_is_recorded_once() {
     let rig = rig().await;
     rig.log.trouble_next(&[Trouble::Refused, Trouble::Lost, Trouble::AnswerLost, Trouble::Refused]);
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
@@ -69,7 +69,7 @@ async fn bytes_are_kept_when_the_outcome_is_unknown() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_removal_is_not_repeated_blindly() {
+async fn a_removal_is_not_retried_blindly() {
     let rig = rig().await;
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
     rig.log.trouble_next(&[Trouble::Refused]);

@@ -138,7 +138,7 @@ async fn other_sites_can_neither_log_in_nor_make_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn files_can_be_uploaded_by_form_downloaded_renamed_and_deleted() {
+async fn files_can_be_managed_through_forms() {
     let rig = rig().await;
     let visit = visit(&rig).await;
     let body = format!(
@@ -367,10 +367,10 @@ async fn long_paths_do_not_produce_huge_pages_or_archives() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn forms_are_limited() {
+async fn oversized_forms_are_refused() {
     let rig = rig().await;
     let answer = log_in(&rig, "ann", &"p".repeat(33_000)).await;
-    assert!(answer.text().await.unwrap().contains("more than 32768 bytes"));
+    assert!(answer.text().await.unwrap().contains("larger than 32768 bytes"));
     let answer = visit(&rig).await.form(&rig, "/web/delete", &[("name", "a"); 5000]).await;
     assert_eq!(answer.status(), StatusCode::BAD_REQUEST);
     assert!(answer.text().await.unwrap().contains("more than 5000 fields"));
@@ -385,7 +385,7 @@ fn public_keys(count: usize) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_key_form_changes_each_key_once_or_changes_nothing() {
+async fn a_key_form_is_applied_once_and_atomically() {
     let rig = rig().await;
     let visit = visit(&rig).await;
     let comments: String = (0..501).map(|number| format!("# {number}\n")).collect();

@@ -1,4 +1,4 @@
-//! A TLS connection on which a test writes what no HTTP client would.
+//! A raw TLS connection, on which tests can send bytes that no HTTP client would.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -310,7 +310,7 @@ async fn a_standby_node_tells_the_client_to_retry() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_lost_response_does_no_harm() {
+async fn an_upload_survives_a_lost_response() {
     let rig = rig().await;
     let bytes = bytes_of(1000, 9);
     rig.log.trouble_next(&[Trouble::AnswerLost, Trouble::AnswerLost, Trouble::Refused]);
@@ -323,7 +323,7 @@ async fn a_lost_response_does_no_harm() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_late_response_to_a_part_keeps_the_file_that_another_node_made_from_it() {
+async fn a_late_response_does_not_remove_a_file_that_another_node_assembled() {
     let rig = rig_with(1, |config| config.partners.commit_timeout = Duration::from_secs(20)).await;
     let bytes = bytes_of(1000, 10);
     let at = create(&rig, "x", bytes.len()).await;
@@ -334,7 +334,7 @@ async fn a_late_response_to_a_part_keeps_the_file_that_another_node_made_from_it
     let appended = tokio::spawn(part(&rig, &at, 0).body(bytes.clone()).send());
     let upload = || rig.log.state().upload(&name("ann"), id).cloned().unwrap();
     wait_until("the part is in the log", || upload().offset() == 1000).await;
-    // The client has asked another node meanwhile.
+    // In the meantime, the client has contacted another node.
     let blob = upload().parts[0].blob;
     let row = rig.log.state().blobs.get(&blob).cloned().unwrap();
     let file = Command::FileStored(FileStored {

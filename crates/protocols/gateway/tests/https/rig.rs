@@ -1,4 +1,4 @@
-//! A gateway with all that it needs, and a client that trusts it.
+//! A gateway with all its dependencies, and a client that trusts it.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, LazyLock};
@@ -85,7 +85,7 @@ pub(crate) async fn second(
     // An earlier rig in this process may already have installed it.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let gateway = GatewayConfig::new("127.0.0.1:0".parse().unwrap());
-    // These tests look at what is on the nodes' disks.
+    // These tests inspect the nodes' disks, so no file is carried in the log.
     let commit_timeout = Duration::from_millis(500);
     let partners = PartnersConfig { commit_timeout, carried_max_bytes: 0, ..PartnersConfig::default() };
     let mut settings = Settings { gateway, partners };
@@ -175,7 +175,7 @@ pub(crate) fn etag(bytes: &[u8]) -> String {
     format!("\"{}\"", flotilla_model::Sha256(sha256(bytes)))
 }
 
-/// Bytes that do not compress and differ by seed.
+/// Incompressible bytes that depend on the seed.
 pub(crate) fn bytes_of(length: usize, seed: u64) -> Bytes {
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) | 1;
     let mut bytes = Vec::with_capacity(length + 8);

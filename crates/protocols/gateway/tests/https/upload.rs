@@ -1,4 +1,4 @@
-//! PUT: what is stored, and what is refused with nothing left behind.
+//! PUT: successful uploads, and refusals that leave nothing behind.
 
 use std::sync::atomic::Ordering;
 
@@ -85,7 +85,7 @@ async fn preconditions_protect_existing_files() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn the_log_decides_when_this_node_lags() {
+async fn the_log_enforces_preconditions_when_this_node_lags() {
     let rig = rig().await;
     rig.log.lag();
     assert_eq!(rig.put("/files/a", "one").await.status(), 201);
@@ -254,7 +254,7 @@ async fn an_upload_fails_if_its_account_is_disabled_midway() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_upload_of_a_removed_account_does_not_reach_a_recreated_account() {
+async fn an_upload_to_a_removed_account_does_not_reach_a_recreated_account() {
     let rig = rig().await;
     let mut raw = connect(&rig).await.unwrap();
     raw.head("PUT /files/a", "Content-Length: 5\r\n").await;

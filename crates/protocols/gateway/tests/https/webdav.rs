@@ -18,7 +18,7 @@ async fn find(rig: &Rig, path: &str, depth: &str) -> Response {
         .unwrap()
 }
 
-/// (href, is folder, length) of each entry.
+/// The href, folder flag and length of each entry.
 async fn entries(response: Response) -> Vec<(String, bool, Option<u64>)> {
     assert_eq!(
         (response.status().as_u16(), header(&response, "content-type")),

@@ -27,7 +27,7 @@ pub(super) enum Message {
     Close(u32),
 }
 
-/// Why the byte stream has ended for now.
+/// Why the byte stream has ended or paused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
     /// Holds the request id of the CLOSE.
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn after_a_pause_the_rest_begins_with_the_byte_that_was_held_back() {
+    async fn an_upload_continues_with_the_held_back_byte_after_a_pause() {
         let (mut inbox, client) = inbox(false);
         assert!(client.send(write(0, b"abc")).is_ok());
         assert_eq!(all(&mut inbox).await.0, b"ab");
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn gaps_and_changes_in_place_are_refused() {
+    async fn gaps_and_in_place_changes_are_refused() {
         for messages in [
             vec![write(1, b"b"), Message::Close(9)],
             vec![write(0, b"ab"), write(1, b"x")],

@@ -2,7 +2,7 @@
 //!
 //! Each open file has a task. It handles the client's messages in order and feeds the bytes to the upload pipeline as one stream. For a
 //! resuming client, the stream starts with the bytes that the cluster already has. A broken connection or a long pause leaves
-//! an unfinished upload with all bytes but the last, because OpenSSH resumes only files that are shorter than its own.
+//! an unfinished upload with all bytes but the last, because OpenSSH resumes only if the remote file is shorter than the local one.
 //!
 //! | file | subject |
 //! |---|---|
@@ -28,8 +28,8 @@ use crate::wire::Write;
 use inbox::{Inbox, Message};
 use receiving::Receiving;
 
-/// The limit on bytes per file that are waiting for disks and other nodes. OpenSSH sends 16 MiB without a response. Beyond this limit the
-/// connection is not read.
+/// The limit on the bytes per file that are waiting for disks and other nodes. OpenSSH sends 16 MiB without waiting for a response. Beyond
+/// this limit, the server stops reading the connection.
 const WAITING_BYTES_MAX: usize = 32 << 20;
 
 /// The session's handle to a file that is open for writing.
@@ -88,7 +88,7 @@ impl Upload {
         self.send(Message::CopyFrom(original));
     }
 
-    /// The task answers the request. The returned handle completes once it has.
+    /// The upload's task responds to the request. The returned handle completes once it has done so.
     pub(crate) fn close(self, id: u32) -> JoinHandle<()> {
         self.send(Message::Close(id));
         self.task

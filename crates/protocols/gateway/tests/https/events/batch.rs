@@ -12,7 +12,7 @@ async fn post(rig: &Rig, events: &Value) -> Vec<Value> {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn each_event_has_its_own_answer() {
+async fn each_event_has_its_own_result() {
     let rig = rig().await;
     let results = post(
         &rig,

@@ -29,7 +29,7 @@ impl Publisher {
         self.raw.write(chunk).await;
     }
 
-    /// Sends bytes that need not be HTTP.
+    /// Sends raw bytes, which need not be valid HTTP.
     pub(crate) async fn send_raw(&mut self, bytes: impl AsRef<[u8]>) {
         self.raw.write(bytes).await;
     }
@@ -39,7 +39,7 @@ impl Publisher {
         self.raw.write("0\r\n\r\n").await;
     }
 
-    /// The next answer; `None` at the end of the stream.
+    /// The next result; `None` at the end of the stream.
     pub(crate) async fn answer(&mut self) -> Option<Value> {
         loop {
             if let Some(end) = self.received.iter().position(|byte| *byte == b'\n') {

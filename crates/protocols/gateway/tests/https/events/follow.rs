@@ -119,7 +119,7 @@ async fn events_dropped_from_the_journal_are_reported() {
     // A follower that has seen all removed entries gets no notice.
     let mut follower = Follower::open(&rig, "", Some(7)).await;
     assert_eq!(follower.id().await, 8);
-    // Nor does a connected follower miss anything: it receives the events before they are dropped.
+    // A connected follower misses nothing either: it receives the events before they are dropped.
     rig.log.publish("ann", "a", 1);
     assert_eq!([follower.id().await, follower.id().await, follower.id().await], [9, 10, 11]);
 }
@@ -153,7 +153,7 @@ async fn a_follower_that_falls_behind_is_told_what_it_missed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn heartbeats_advance_a_follower_without_matching_events() {
+async fn heartbeats_advance_a_follower_that_has_no_matching_events() {
     let rig = rig_with(1, |config| config.heartbeat = Duration::from_millis(20)).await;
     rig.log.put_account("bob", Some("x"), true, (None, None));
     let mut follower = Follower::open(&rig, "?after=0", None).await;
@@ -209,7 +209,7 @@ impl PayloadFile for Shelf {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn data_is_read_from_files_and_a_lost_file_ends_the_stream() {
+async fn a_stream_reads_event_data_from_files_and_ends_if_one_is_lost() {
     let rig = rig().await;
     // The clones share one location, so they arrive one at a time.
     for _ in 0..3 {

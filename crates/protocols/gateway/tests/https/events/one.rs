@@ -19,7 +19,7 @@ async fn delete(rig: &Rig, id: u64) -> Response {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_event_stays_visible_after_it_ends() {
+async fn an_event_stays_visible_after_it_finishes() {
     let rig = rig().await;
     rig.log.route("ann", "a");
     let event =
@@ -50,7 +50,7 @@ async fn an_event_stays_visible_after_it_ends() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_event_without_a_route_ends_immediately() {
+async fn an_event_without_a_route_finishes_immediately() {
     let rig = rig().await;
     let id = rig.log.publish("ann", "a", 1);
     assert_eq!(get(&rig, id).await["state"], "completed");
@@ -58,7 +58,7 @@ async fn an_event_without_a_route_ends_immediately() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_event_is_cancelled_once() {
+async fn an_event_can_be_cancelled_only_once() {
     let rig = rig().await;
     rig.log.route("ann", "a");
     let id = rig.log.publish("ann", "a", 2);

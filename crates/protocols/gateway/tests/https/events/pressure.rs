@@ -1,4 +1,4 @@
-//! A queue that fills up.
+//! Backpressure when the event queue fills up.
 
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
@@ -11,7 +11,7 @@ use crate::log::name;
 use crate::raw::connect;
 use crate::rig::{Rig, problem, rig};
 
-/// A queue with room for 100 events that holds `count`. `ann`'s files and events of kind `a` have a route.
+/// A queue that has room for 100 events and holds `count` of them. `ann`'s files and her events of kind `a` have a route.
 async fn filled(count: usize) -> Rig {
     let rig = rig().await;
     rig.log.set("EventQueue.maxEvents", "100");

@@ -125,7 +125,7 @@ async fn ordered_events_have_one_proposal_in_flight_at_a_time() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn bad_lines_are_answered_and_the_stream_continues() {
+async fn bad_lines_get_an_error_and_the_stream_continues() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     let large = line(&json!({"kind": "a", "data": "x".repeat(64 << 10)}));
@@ -145,7 +145,7 @@ async fn bad_lines_are_answered_and_the_stream_continues() {
     }
     publisher.send(b"\xff\xfe\n").await;
     assert_eq!(publisher.answer().await.unwrap()["error"]["code"], "bad-event");
-    // Blank lines get no answer, and a carriage return counts as whitespace.
+    // Blank lines get no response, and a carriage return counts as whitespace.
     publisher.send("\n  \r\n\t\n{\"kind\":\"a\",\"data\":1}\r\n").await;
     assert_eq!(publisher.answer().await, Some(json!({"id": 1})));
     // The last line needs no terminator.
@@ -201,7 +201,7 @@ async fn a_client_that_does_not_read_is_throttled_and_then_disconnected() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn streams_are_bounded_by_node_and_account() {
+async fn streams_are_limited_per_node_and_per_account() {
     let rig = rig().await;
     rig.log.set("Gateway.maxEventStreams", "3");
     let first = Publisher::open(&rig).await;
@@ -216,7 +216,7 @@ async fn streams_are_bounded_by_node_and_account() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stream_is_refused_before_its_body() {
+async fn a_stream_is_refused_before_its_body_is_read() {
     let rig = rig().await;
     let open =
         |kind: &'static str| rig.ask("POST", "/events/stream").header("content-type", kind).body(event(1)).send();

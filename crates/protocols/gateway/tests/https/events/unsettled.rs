@@ -39,7 +39,7 @@ async fn an_unapplied_proposal_is_retried() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_unknown_outcome_is_retried_if_every_event_has_a_key() {
+async fn a_proposal_with_an_unknown_outcome_is_retried_if_every_event_has_a_key() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     rig.log.trouble_next(&[Trouble::AnswerLost]);
@@ -105,7 +105,7 @@ async fn disabling_an_account_ends_its_streams() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn changing_an_account_ends_its_streams_after_their_acknowledgements() {
+async fn changing_an_account_ends_its_streams_after_pending_acknowledgements() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     let mut other = Publisher::open(&rig).await;
@@ -129,7 +129,7 @@ async fn a_follower_that_is_behind_is_cut_off_too() {
     for _ in 0..EVENTS {
         publisher.answer().await.unwrap();
     }
-    // More than the connection buffers, so the follower always has something to send.
+    // This is more data than the connection buffers, so there is always something to send to the follower.
     let mut follower = Follower::open(&rig, "?after=0", None).await;
     rig.log.put_account("ann", Some("another password"), true, (None, None));
     let mut told = 0;
