@@ -1,6 +1,7 @@
 //! Connects to a cluster, through a member's own folder or over the network, as given by the command line or a profile.
 //!
-//! If the folder's node is down, the command falls back to the other members in the node's last known list, and reports which one responded.
+//! If the folder's node is down, the command falls back to the other members in the node's last known list, and reports which one
+//! responded.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};

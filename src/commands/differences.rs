@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_are_shown_and_secrets_are_not() {
+    fn differences_show_values_but_not_secrets() {
         let old = from_value(json!({"urls": ["sftp://a"], "service": {"site": {"user": "u", "timeout": "5s"}}}));
         let site = json!({"site": {"user": "u", "skip_checksum": true}});
         let new = json!({"urls": ["sftp://b"], "service": site, "password": "hush", "secrets": {"private_key": null}});

@@ -172,7 +172,7 @@ fn in_force() -> Result<(String, Option<&'static str>)> {
         Way::NodeFile(file) => {
             Err(coded(CHECK_FAILED, format!("commands use the node file {} here, not a profile", file.display())))
         }
-        Way::Urls => Err(coded(USAGE, "no profile is named")),
+        Way::Urls => Err(coded(USAGE, "no profile was specified")),
     }
 }
 

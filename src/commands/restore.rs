@@ -46,7 +46,7 @@ pub(super) fn next_steps(made: &FirstNode) -> String {
     }
     if let Some(prefix) = &follow_up.former_object_prefix {
         lines.push(format!(
-            "The objects below {prefix} in the bucket belong to the former cluster. The new cluster neither reads nor deletes them.\n"
+            "The objects below {prefix} in the bucket belong to the original cluster. The new cluster neither reads nor deletes them.\n"
         ));
     }
     if follow_up.is_isolated {
@@ -56,7 +56,7 @@ pub(super) fn next_steps(made: &FirstNode) -> String {
     lines.push(format!("Next:\n  flotilla run --config {config}"));
     lines.push(step("queue list --state outcome-unknown", "steps that may have been carried out since"));
     lines.push(step("token create", "for each additional node"));
-    let condition = "only if the former cluster is gone";
+    let condition = "only if the original cluster is gone";
     if follow_up.is_isolated {
         lines.push(step("tm start --all", &format!("ends the isolation; {condition}")));
     }
@@ -70,7 +70,7 @@ fn counters(counters: &[ContinuedCounter]) -> String {
         [row.account.clone(), row.pattern.clone(), row.last_known.to_string(), row.next.to_string(), note.to_owned()]
     };
     format!(
-        "Counters skip the numbers that the former cluster may have used. If it used more, repeat this with --counter-gap.\n{}\n",
+        "Counters skip the numbers that the original cluster may have used. If it used more, repeat this with --counter-gap.\n{}\n",
         table(["account", "pattern", "last known", "next", "note"], counters.iter().map(line))
     )
 }

@@ -22,7 +22,7 @@ pub(crate) enum ScheduleCommand {
     },
     /// Show the steps of a schedule, and the results of its last run.
     Show(ScheduleName),
-    /// Set a schedule: its times and its steps. It can send, fetch, archive or delete files.
+    /// Set a schedule's times and steps. A schedule can send, fetch, archive or delete files.
     #[command(mut_arg("steps", |steps| steps.required(true)))]
     Set(Box<ScheduleArguments>),
     /// Show the files that a run would select now, and what it would do with them.

@@ -182,7 +182,7 @@ mod tests {
     const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
 
     #[test]
-    fn tables_are_read_as_spreadsheets_save_them() {
+    fn csv_files_saved_by_spreadsheets_are_parsed() {
         let comma = format!("name,quota_bytes,Enabled,SSH keys\nann,10 GB,yes,\"{KEY} a\n{KEY} b\"\nbob,,no,\n");
         let semicolon =
             format!("sep=;\nName;Quota bytes;enabled;ssh-keys\nann;10GB;1;\"{KEY} a\n{KEY} b\"\nbob;0;0;\n");

@@ -92,7 +92,7 @@ pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<
     }
     plan.check_room().map_err(refused)?;
     if !arguments.yes {
-        confirm("The nodes of the former cluster must never run again. Create a new cluster from this state?")?;
+        confirm("The nodes of the original cluster must never run again. Create a new cluster from this state?")?;
     }
     let (meter, total_bytes) = (Arc::new(Meter::default()), AtomicU64::new(plan.findings.contents.bytes));
     let announced = plan.findings.missing.len();

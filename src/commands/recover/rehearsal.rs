@@ -31,7 +31,7 @@ pub(super) async fn perform(arguments: &RecoverArguments) -> Result<()> {
 
 /// Starts the child process and waits for it to exit.
 pub(super) async fn watch(arguments: &RecoverArguments) -> Result<()> {
-    let mut command = Command::new(std::env::current_exe().context("cannot find this program")?);
+    let mut command = Command::new(std::env::current_exe().context("cannot find this program's executable")?);
     command.args(["recover", "--rehearse", "--name", &arguments.place.name]);
     command.args(arguments.stop_before.map(|index| format!("--stop-before={index}")));
     command.arg("--").arg(&arguments.survivor);

@@ -214,9 +214,11 @@ impl Mailer {
         let (stage, refused, fix) = match stage {
             SmtpStage::Connection => ("the connection", false, "; check the address and the CA"),
             SmtpStage::StartTls => ("the start of TLS", false, "; check the port and the CA"),
-            SmtpStage::Login if refuses_passwords(&reason) => {
-                ("the login", permanent, "; the server does not accept passwords: set oauth_token_url and oauth_client_id")
-            }
+            SmtpStage::Login if refuses_passwords(&reason) => (
+                "the login",
+                permanent,
+                "; the server does not accept passwords: set oauth_token_url and oauth_client_id",
+            ),
             SmtpStage::Login => ("the login", permanent, "; check user and the secret"),
             SmtpStage::TokenLogin => ("the login", permanent, TOKEN_REMEDY),
             SmtpStage::Sender => ("the sender", permanent, "; check from and user"),

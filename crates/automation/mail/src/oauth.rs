@@ -162,9 +162,7 @@ impl TokenSource {
     fn refusal(&self, status: StatusCode, answer: &Value) -> String {
         let code = answer["error"].as_str().unwrap_or("no token");
         let remedy = match code {
-            "invalid_client" => {
-                "check oauth_client_id, and use the value of an unexpired client secret, not its id"
-            }
+            "invalid_client" => "check oauth_client_id, and use the value of an unexpired client secret, not its id",
             "unauthorized_client" => "check oauth_client_id, and the tenant in oauth_token_url",
             "invalid_scope" | "invalid_resource" => "check oauth_scope",
             "invalid_grant" if self.secret.refresh_token.is_some() => {
@@ -179,7 +177,7 @@ impl TokenSource {
         for secret in self.secret.refresh_token.iter().chain([&self.secret.client_secret]) {
             words = words.replace(secret.as_str(), "…");
         }
-        format!("{} answered {status}: {}; {remedy}", self.url, crate::printable(words.trim_end()))
+        format!("{} returned {status}: {}; {remedy}", self.url, crate::printable(words.trim_end()))
     }
 }
 

@@ -35,10 +35,7 @@ pub fn action_of(step: &Step) -> Option<Action> {
 pub fn step_of(action: &Action) -> Result<Step, SettingError> {
     let settings = without_defaults(action).to_string();
     if settings.len() > SETTINGS_BYTES_MAX {
-        return Err(SettingError::new(
-            "type",
-            format!("a step's settings must not exceed {SETTINGS_BYTES_MAX} bytes"),
-        ));
+        return Err(SettingError::new("type", format!("a step's settings must not exceed {SETTINGS_BYTES_MAX} bytes")));
     }
     check_values(action)?;
     check_patterns(action)?;

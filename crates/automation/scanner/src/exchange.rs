@@ -98,7 +98,7 @@ fn judge(server: &Server, length: u64, reply: ScanReply, sent: Option<Digest>) -
     match (reply, sent) {
         (ScanReply::Stopped(verdict), _) => verdict,
         (ScanReply::Passed { .. }, None) => {
-            Verdict::NotScanned { reason: format!("{} answered before it had read the whole file", server.name()) }
+            Verdict::NotScanned { reason: format!("{} responded before it had read the whole file", server.name()) }
         }
         (ScanReply::Passed { returned: Some(returned), .. }, Some(sent)) if returned.as_ref() != sent.as_ref() => {
             icap::changed()

@@ -127,5 +127,9 @@ pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'sta
     }
     require(settings.max_connections != Some(0), "max_connections", "at least one connection must be allowed")?;
     require(settings.max_rate.iter().all(|rate| rate.bytes() > 0), "max_rate", "the rate must be greater than zero")?;
-    require(settings.timeout.iter().all(|span| span.milliseconds() > 0), "timeout", "the timeout must be greater than zero")
+    require(
+        settings.timeout.iter().all(|span| span.milliseconds() > 0),
+        "timeout",
+        "the timeout must be greater than zero",
+    )
 }

@@ -82,7 +82,7 @@ impl Http {
         }
         // Some proxies return "202 Accepted" with a notice while they prepare the file.
         if !is_partial && response.status() != StatusCode::OK {
-            return Err(SiteError::Failed(format!("the server answered {} instead of the file", response.status())));
+            return Err(SiteError::Failed(format!("the server returned {} instead of the file", response.status())));
         }
         let (limit, sha256) = (self.timeout, offered_sha256(&response));
         let announced_end =
@@ -146,7 +146,7 @@ pub(crate) fn explain(error: reqwest::Error) -> SiteError {
 
 /// `detail` is either empty, or printable text from the server preceded by a space.
 pub(crate) fn status_error(status: StatusCode, path: &str, detail: &str) -> SiteError {
-    let text = format!("the server answered {status}{detail} for {path:?}");
+    let text = format!("the server returned {status}{detail} for {path:?}");
     match status.as_u16() {
         404 | 410 => SiteError::Missing(path.into()),
         412 => SiteError::Exists(path.into()),

@@ -61,7 +61,7 @@ pub(crate) async fn dial(site: &SiteContext, host: &str, port: u16) -> Result<Tc
         Some("200") => Ok(stream),
         // tinyproxy returns 401 for a wrong password.
         Some("401" | "407") => Err(rejection()),
-        _ => Err(unreachable(io::Error::other(format!("the proxy answered {status:?} to CONNECT {target}")))),
+        _ => Err(unreachable(io::Error::other(format!("the proxy returned {status:?} for CONNECT {target}")))),
     }
 }
 

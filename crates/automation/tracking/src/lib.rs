@@ -47,5 +47,8 @@ pub enum TrackingError {
 type Cause = Box<dyn Error + Send + Sync>;
 
 async fn within<T, E: Into<Cause>>(timeout: Duration, work: impl Future<Output = Result<T, E>>) -> Result<T, Cause> {
-    tokio::time::timeout(timeout, work).await.map_err(|_| format!("no response within {timeout:?}"))?.map_err(Into::into)
+    tokio::time::timeout(timeout, work)
+        .await
+        .map_err(|_| format!("no response within {timeout:?}"))?
+        .map_err(Into::into)
 }

@@ -188,7 +188,8 @@ impl Edges {
             let welcome: Welcome = receive(&mut stream).await?;
             Ok::<_, io::Error>((stream, welcome))
         };
-        let connected = timeout(CONNECT_TIMEOUT, connecting).await.map_err(|_| to.unreachable("no response in time"))?;
+        let connected =
+            timeout(CONNECT_TIMEOUT, connecting).await.map_err(|_| to.unreachable("no response in time"))?;
         let (stream, welcome) = connected.map_err(|error| to.unreachable(error))?;
         match welcome.refusal {
             Some(refusal) => Err(EdgeError::Refused(refusal)),

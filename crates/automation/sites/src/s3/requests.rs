@@ -49,7 +49,7 @@ impl StoreFailure {
             (code, "") => format!(" ({code})"),
             (code, message) => format!(" ({code}: {message})"),
         };
-        let text = |advice: &str| format!("the store answered {status}{detail} for {path:?}; {advice}");
+        let text = |advice: &str| format!("the store returned {status}{detail} for {path:?}; {advice}");
         let repetition = match (code.as_str(), status.as_u16()) {
             ("SlowDown" | "RequestTimeout" | "OperationAborted" | CONFLICT, _) | (_, 429) => Repetition::Safe,
             ("KMS.ThrottlingException" | "ThrottlingException" | "Throttling", _) => Repetition::Safe,

@@ -92,7 +92,7 @@ impl SftpAnswer {
             return if self.kind == wanted { Ok(self) } else { Err(malformed(())) };
         }
         let message = printable(&String::from_utf8_lossy(&self.string().unwrap_or_default()));
-        let text = format!("the server answered {message:?} (SFTP status {code}) for {path:?}");
+        let text = format!("the server returned {message:?} (SFTP status {code}) for {path:?}");
         Err(match code {
             status::NO_SUCH_FILE | status::NO_SUCH_PATH => SiteError::Missing(path.into()),
             status::PERMISSION_DENIED | status::UNSUPPORTED => SiteError::Refused(text),

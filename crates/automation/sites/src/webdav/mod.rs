@@ -157,7 +157,7 @@ impl SiteProtocol for WebDavClient {
         // An entry with status 404 has disappeared in the meantime.
         for entry in failed.iter().filter(|entry| entry.status != StatusCode::NOT_FOUND) {
             let Some(name) = name_of(&entry.path) else { return Err(entry.error(folder)) };
-            all.unusable.push((name, entry.is_folder, format!("the server answered {} for it", entry.status)));
+            all.unusable.push((name, entry.is_folder, format!("the server returned {} for it", entry.status)));
         }
         // Some servers ignore the depth and list the contents of subfolders too.
         let folders: BTreeSet<_> = all.folders.iter().map(String::as_str).collect();

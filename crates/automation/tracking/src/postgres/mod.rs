@@ -69,7 +69,8 @@ async fn has_schema(session: &DatabaseSession) -> Result<bool, Cause> {
         && session.query("select where has_schema_privilege(current_schema(), 'create')", &[]).await?.is_empty()
     {
         return Err(
-            "tables are missing and the role may not create them; run the SQL that `flotilla tracking schema` prints".into()
+            "tables are missing and the role may not create them; run the SQL that `flotilla tracking schema` prints"
+                .into(),
         );
     }
     Ok(complete)

@@ -21,7 +21,7 @@ async fn expect(server: &Postgres, query: &str, rows: &str) {
 }
 
 #[tokio::test]
-async fn a_new_database_and_gaps_are_filled_from_the_state() {
+async fn the_state_is_used_to_back_fill_new_databases_and_gaps() {
     let server = Postgres::start().await.unwrap();
     let (exporter, mut feed) = (exporter(&server), TestFeed::with_files(600));
     exporter.test(&server.url).await.unwrap();

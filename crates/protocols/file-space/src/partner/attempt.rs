@@ -1,7 +1,7 @@
 //! An upload that replaces a file or resumes an earlier upload, and its rows in the log.
 //!
-//! When an upload replaces a file, the first row is written before the client gets a response. A new name needs no row until the upload has run
-//! for a second or is interrupted. An attempt that was superseded by a newer attempt or file never gets another row.
+//! When an upload replaces a file, the first row is written before the client gets a response. A new name needs no row until the upload has
+//! run for a second or is interrupted. An attempt that was superseded by a newer attempt or file never gets another row.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -57,7 +57,8 @@ async fn file(context: &Context, head: Head<'_>, caller: &Caller, path: &FilePat
         Wanted::Whole => None,
         Wanted::Part(range) => Some(range),
         Wanted::Nothing => {
-            let problem = Problem::new(&codes::RANGE_NOT_SATISFIABLE, format!("the file is {} bytes long", record.length));
+            let problem =
+                Problem::new(&codes::RANGE_NOT_SATISFIABLE, format!("the file is {} bytes long", record.length));
             return Err(problem.with(header::CONTENT_RANGE, format!("bytes */{}", record.length)));
         }
     };

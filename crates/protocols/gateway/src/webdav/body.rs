@@ -40,10 +40,7 @@ where
         })?;
         bytes.extend_from_slice(&piece);
         if bytes.len() > BYTES_MAX {
-            return Err(Problem::new(
-                &codes::TOO_LARGE,
-                format!("a request's XML must not exceed {BYTES_MAX} bytes"),
-            ));
+            return Err(Problem::new(&codes::TOO_LARGE, format!("a request's XML must not exceed {BYTES_MAX} bytes")));
         }
     }
     String::from_utf8(bytes).map_err(|_| Problem::new(&codes::BAD_XML, "it is not UTF-8"))

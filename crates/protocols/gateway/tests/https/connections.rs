@@ -166,7 +166,7 @@ async fn clients_of_load_balancers_and_proxies_do_not_share_a_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn shutdown_lets_bodies_in_progress_finish() {
+async fn shutdown_lets_transfers_in_progress_finish() {
     let rig = rig().await;
     let bytes = bytes_of(30_000_000, 1);
     rig.put("/files/down", bytes.clone()).await;

@@ -93,7 +93,9 @@ impl SshLogin<'_> {
             (Unsent, Accepted, _) => {
                 format!("the server accepted the password of {user:?} and requires a second credential: {wanted}")
             }
-            (Accepted, Accepted, _) => format!("the server accepted the key and the password of {user:?} but also requires {wanted}"),
+            (Accepted, Accepted, _) => {
+                format!("the server accepted the key and the password of {user:?} but also requires {wanted}")
+            }
             (Accepted, Rejected, _) => format!("the server accepted the key of {user:?} but rejected the password"),
             (Rejected, Accepted, _) => {
                 format!("the server accepted the password of {user:?} but rejected the key{sha1}")
