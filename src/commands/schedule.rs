@@ -22,7 +22,7 @@ pub(crate) enum ScheduleCommand {
     },
     /// Show the steps of a schedule, and the results of its last run.
     Show(ScheduleName),
-    /// Set a schedule: its times and its steps. It can send, fetch, archive or delete files.
+    /// Set a schedule's times and steps. A schedule can send, fetch, archive or delete files.
     #[command(mut_arg("steps", |steps| steps.required(true)))]
     Set(Box<ScheduleArguments>),
     /// Show the files that a run would select now, and what it would do with them.
@@ -59,7 +59,7 @@ pub(crate) struct ScheduleArguments {
     /// Minute, hour, day, month and weekday, such as '30 6 * * mon-fri'.
     #[arg(long)]
     cron: Option<String>,
-    /// An interval instead, such as 5m.
+    /// An interval instead of a cron line, such as 5m.
     #[arg(long)]
     every: Option<String>,
     /// Time zone, such as Europe/Berlin. [default: UTC]
@@ -68,7 +68,7 @@ pub(crate) struct ScheduleArguments {
     /// A calendar of holidays on which the schedule does not run.
     #[arg(long)]
     calendar: Option<String>,
-    /// For runs that could not start in time: catch up once, run them all, or skip them. [default: once]
+    /// How to handle runs that could not start in time: catch up once, run them all, or skip them. [default: once]
     #[arg(long, value_parser = ["once", "all", "skip"])]
     missed: Option<String>,
     /// Start paused: run only on `schedule run`, until `schedule resume`.

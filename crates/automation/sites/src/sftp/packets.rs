@@ -85,14 +85,14 @@ impl SftpAnswer {
         self.kind == kind::STATUS && self.rest.clone().u32() == Ok(status::EOF)
     }
 
-    /// Requires the given response type, and turns a reported failure into an error about the path.
+    /// Checks the response type, and turns a failure status into an error that names the path.
     pub(super) fn require(mut self, wanted: u8, path: &str) -> Result<Self> {
         let code = if self.kind == kind::STATUS { self.u32()? } else { status::OK };
         if code == status::OK {
             return if self.kind == wanted { Ok(self) } else { Err(malformed(())) };
         }
         let message = printable(&String::from_utf8_lossy(&self.string().unwrap_or_default()));
-        let text = format!("the server answered {message:?} (SFTP status {code}) for {path:?}");
+        let text = format!("the server returned {message:?} (SFTP status {code}) for {path:?}");
         Err(match code {
             status::NO_SUCH_FILE | status::NO_SUCH_PATH => SiteError::Missing(path.into()),
             status::PERMISSION_DENIED | status::UNSUPPORTED => SiteError::Refused(text),
