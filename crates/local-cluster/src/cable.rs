@@ -10,7 +10,7 @@ use std::process::{Command, Stdio};
 use anyhow::{Context, Result, bail};
 use serde::Deserialize;
 
-/// A direction, as the node sees it.
+/// The direction of traffic, relative to the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Packets {
@@ -19,7 +19,7 @@ pub enum Packets {
     Both,
 }
 
-/// One kind of rules on one cable. Rules of different kinds are independent.
+/// A rule set for one cable. Rule sets of different kinds are independent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rules {
     /// Drops all traffic between this node and the other nodes. `except` is the host's address, so its programs still reach the node.

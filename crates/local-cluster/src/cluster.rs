@@ -212,7 +212,7 @@ impl LocalCluster {
     pub async fn stop(&mut self) -> Result<()> {
         let mut problems = Vec::new();
         for node in self.nodes.iter_mut().rev() {
-            // A node that a test or a person has killed does not need to be stopped.
+            // A node that was killed by a test or by hand does not need to be stopped.
             if node.process_id().is_none() || node.has_ended()?.is_some() {
                 continue;
             }

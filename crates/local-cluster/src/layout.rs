@@ -72,7 +72,7 @@ pub struct NodePorts {
 }
 
 impl NodePorts {
-    /// Leaves room for the blocks of all nodes.
+    /// Leaves room for the port blocks of all nodes.
     pub const BASE_PORT_MAX: u16 = 65_000;
 
     /// The ports of node `number` (1-based). Each node has a block of ten, with the same last digits as the default ports (8443, 8444).

@@ -17,7 +17,7 @@ const HEADER_BYTES: usize = 12;
 /// Type A, class IN.
 const ADDRESS: [u8; 4] = [0, 1, 0, 1];
 
-/// Answers until it is dropped.
+/// A name server that runs until it is dropped.
 #[derive(Debug)]
 pub(crate) struct NameServer {
     stop: Arc<AtomicBool>,
@@ -89,7 +89,7 @@ fn reply(message: &[u8], address_of: &impl Fn(&str) -> Option<Ipv4Addr>) -> Opti
     // An existing name is not an error, even if it has no record of the requested type.
     let code = if address.is_some() { 0 } else { 3 };
     let mut reply = id.to_vec();
-    // A response with recursion; one question, no authority, nothing additional.
+    // The header of a response with recursion: one question, and no authority or additional records.
     reply.extend([0x85, 0x80 | code, 0, 1, 0, u8::from(answers.is_some()), 0, 0, 0, 0]);
     reply.extend(question);
     if let Some(address) = answers {

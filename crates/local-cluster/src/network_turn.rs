@@ -5,7 +5,7 @@ use std::fs::File;
 
 use anyhow::{Context, Result};
 
-/// A machine-wide lock. Many processes can hold one kind of turn, as long as none holds the other kind.
+/// A machine-wide lock with two modes, for browsers and for namespaces. Any number of processes can hold it in the same mode.
 #[derive(Debug)]
 pub struct NetworkTurn {
     _lock: File,

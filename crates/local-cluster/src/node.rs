@@ -115,7 +115,7 @@ impl LocalNode {
 
     fn signal(&self, signal: Signal) -> Result<()> {
         let id = self.process_id().with_context(|| format!("node {} is not running", self.number))?;
-        let pid = Pid::from_raw(i32::try_from(id)?).context("no process id")?;
+        let pid = Pid::from_raw(i32::try_from(id)?).context("the process id is invalid")?;
         kill_process(pid, signal).with_context(|| format!("cannot signal node {}", self.number))
     }
 
@@ -186,7 +186,7 @@ impl LocalNode {
         Ok(status)
     }
 
-    /// The last lines of its log, for error messages.
+    /// The last lines of the node's log, for error messages.
     pub fn log_tail(&self, lines: usize) -> String {
         let text = std::fs::read(self.log_file()).unwrap_or_default();
         let text = String::from_utf8_lossy(&text);

@@ -33,8 +33,8 @@ async fn poll<T>(
         };
         if start.elapsed() >= deadline {
             match problem {
-                Some(error) => bail!("{what}: not within {deadline:?}: {error:#}"),
-                None => bail!("{what}: not within {deadline:?}"),
+                Some(error) => bail!("timed out after {deadline:?} waiting until {what}: {error:#}"),
+                None => bail!("timed out after {deadline:?} waiting until {what}"),
             }
         }
         tokio::time::sleep(pause(start.elapsed(), asked.elapsed())).await;
