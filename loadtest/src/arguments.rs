@@ -52,7 +52,7 @@ pub(crate) struct StreamArguments {
     /// The nodes to publish through.
     #[arg(long, value_enum, default_value_t = Through::Primary)]
     pub(crate) through: Through,
-    /// The method that keeps published events in the queue while the publishing rate is measured.
+    /// How published events are held in the queue while the publishing rate is measured.
     #[arg(long, value_enum, default_value_t = Hold::Lane)]
     pub(crate) hold: Hold,
     /// GMP workers per node while events are being processed.

@@ -1,4 +1,4 @@
-//! The cluster under test, with what every measurement needs: its nodes' roles, accounts, clients.
+//! The cluster under test, and the helpers that every measurement needs: node roles, accounts and clients.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -13,7 +13,7 @@ use flotilla_local_cluster::{
 use crate::meter::process_cpu_s;
 
 pub(crate) const ACCOUNT: &str = "load";
-/// An account whose files start no event.
+/// An account whose uploads trigger no events.
 pub(crate) const PLAIN_ACCOUNT: &str = "plain";
 pub(crate) const PASSWORD: &str = "load-test-password";
 const DEADLINE: Duration = Duration::from_secs(60);

@@ -62,7 +62,7 @@ enum Command {
     Figures(figures::FiguresArguments),
     /// Measure the event queue of a fresh cluster of three local nodes, through the stream that applications publish to.
     Events(events::EventsArguments),
-    /// Measure a cluster of three local nodes with many files and accounts, alternating with a cluster that has few.
+    /// Compare two local three-node clusters, one with many files and accounts and one with few, by measuring them alternately.
     Growth(growth::GrowthArguments),
     /// Draw flame graphs of the CPU time of three local nodes under load. Needs `perf`.
     Flames(flames::FlamesArguments),
@@ -98,7 +98,8 @@ async fn unless_ended(work: impl Future<Output = Result<()>>) -> Result<()> {
 fn carry_out(cli: Cli) -> Result<()> {
     // This fails only if a provider is already installed, which is fine.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().context("no runtime")?;
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().enable_all().build().context("cannot start the runtime")?;
     match cli.command {
         Command::Run(arguments) => runtime.block_on(unless_ended(run::run(&arguments))),
         Command::Chaos(arguments) => runtime.block_on(unless_ended(chaos::run(&arguments))),

@@ -71,7 +71,8 @@ impl Sink {
             .spawn(move || answer_when_due(&receiver, delay, &shared))?;
         let (stop, stopped) = oneshot::channel::<()>();
         let shared = Arc::clone(&counters);
-        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().context("no runtime")?;
+        let runtime =
+            tokio::runtime::Builder::new_current_thread().enable_all().build().context("cannot start the runtime")?;
         std::thread::Builder::new().name("sink-requests".to_owned()).spawn(move || {
             runtime.block_on(async {
                 tokio::select! {

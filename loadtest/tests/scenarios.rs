@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 
 use serde_json::Value;
 
-/// The program under test, built by the same build as this test.
+/// The program under test, from the same build as this test.
 fn flotilla() -> PathBuf {
     let beside = Path::new(env!("CARGO_BIN_EXE_flotilla-loadtest")).with_file_name("flotilla");
     assert!(beside.exists(), "{} is missing: build the workspace's programs first", beside.display());
@@ -102,7 +102,7 @@ fn nothing_is_lost_when_the_primary_is_killed_and_frozen() {
 }
 
 #[test]
-fn an_exceeded_limit_fails_the_run_and_a_bad_scenario_is_reported() {
+fn exceeded_limits_and_invalid_scenarios_fail_the_run() {
     let folder = tempfile::tempdir().unwrap();
     let report = folder.path().join("report");
     let scenario = folder.path().join("strict.toml");

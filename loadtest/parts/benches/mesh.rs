@@ -1,4 +1,4 @@
-//! Two nodes over TCP on loopback: a request and its answer, and a stream of bytes.
+//! Benchmarks two nodes over loopback TCP: a request with its response, and a byte stream.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -46,7 +46,7 @@ pub(crate) fn measure(criterion: &mut Criterion) {
     runtime.block_on(first.shutdown());
 }
 
-/// Node 1, which dials node 2.
+/// Creates two connected nodes; node 1 dials node 2.
 async fn pair() -> (Mesh, Mesh) {
     let (authority, secret) = (tls::authority(), ClusterSecret::generate().unwrap());
     let (first, second) = (node(1, &authority, &secret).await, node(2, &authority, &secret).await);

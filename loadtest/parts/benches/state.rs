@@ -1,4 +1,4 @@
-//! The pure core: commands applied to the state, and its digest.
+//! Benchmarks the pure core: applying commands to the state, and computing its digest.
 
 use criterion::{BatchSize, Criterion, Throughput};
 use flotilla_model::{

@@ -94,7 +94,7 @@ impl Server {
         lines.into_iter().rev().collect::<Vec<_>>().join("; ")
     }
 
-    /// User and system time of its processes.
+    /// User and system time of the server's processes.
     pub(crate) fn cpu_s(&self) -> Result<f64> {
         let Some(group) = self.group() else { return Ok(0.0) };
         let mut sum = 0.0;

@@ -55,15 +55,15 @@ const ORDERS: &str = "ordering_keys = 10\n\
     work = { webhooks = { steps = 2, idempotent = true, ms = 10, slow_every = 41, slow_ms = 3500, unanswered_every = 83 } }";
 /// Histories per second. Each lasts several seconds, so every fault overlaps several of them.
 const HISTORY_RATE: f64 = 1.0;
-/// Each load must have an operation in the shortest round.
+/// The minimum rate, so that each load performs at least one operation even in the shortest round.
 const RATE_MIN: f64 = 0.5;
 /// Up to this rate, operations are evenly spaced, because random arrivals could leave a round without any.
 const EVEN_UP_TO: f64 = 2.0;
 
-/// How much load the rounds have.
+/// The amount of load in each round.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Workload {
-    /// Factor for the rates of all loads.
+    /// Multiplier for the rates of all loads.
     pub(super) rate: f64,
     pub(super) has_histories: bool,
 }

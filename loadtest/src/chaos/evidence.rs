@@ -49,7 +49,7 @@ pub(super) fn keep(
 
 fn story(repeat: &str, plan: &Plan, rounds: u32, round: &Round, breaches: &[Check]) -> String {
     let mut text = format!(
-        "{}: round {rounds} of its cluster\n\nRepeat it:\n  {repeat}\n  flotilla-loadtest run scenario.toml\n\nBreaches:\n",
+        "{}: round {rounds} on this cluster\n\nTo reproduce:\n  {repeat}\n  flotilla-loadtest run scenario.toml\n\nBreaches:\n",
         plan.names()
     );
     // Writing to a string does not fail.
@@ -57,7 +57,7 @@ fn story(repeat: &str, plan: &Plan, rounds: u32, round: &Round, breaches: &[Chec
         let _ = writeln!(text, "- {}: {}", breach.name, breach.detail);
     }
     if let Ok(run) = &round.run {
-        text.push_str("\nWhat was done:\n");
+        text.push_str("\nActions performed:\n");
         for mark in &run.marks {
             let until = mark.until_s.map_or_else(String::new, |until| format!(" to {until:.1}"));
             let _ = writeln!(text, "- {:.1}{until} s: {}", mark.at_s, mark.text);

@@ -23,9 +23,9 @@ pub(crate) enum Fault {
     Isolated,
     /// 5 to 30 % of a node's packets are lost
     PacketLoss,
-    /// A node runs with a clock that is behind
+    /// A node's clock runs behind
     LateClock,
-    /// A node runs with a clock that is ahead
+    /// A node's clock runs ahead
     FastClock,
     /// The first name server accepts queries but does not answer
     FirstDnsSilent,
@@ -97,7 +97,7 @@ impl Fault {
             Self::Cut => lasting("do = 'cut'"),
             Self::Deaf => lasting("do = 'block'\npackets = 'incoming'"),
             Self::Mute => lasting("do = 'block'\npackets = 'outgoing'"),
-            // Long enough for the other nodes to take over its work in progress.
+            // Long enough for the other nodes to take over the isolated node's work in progress.
             Self::Isolated => {
                 moment(s, &format!("do = 'block'\npackets = 'both'\nnode = {node}\nfor_s = {}", for_s + 3.0))
             }

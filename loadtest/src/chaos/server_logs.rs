@@ -1,4 +1,4 @@
-//! Finds errors in the nodes' logs. An administrator has to investigate each one, so logging an error without need is a bug too.
+//! Finds errors in the nodes' logs. An administrator has to investigate each one, so logging an error unnecessarily is also a bug.
 
 use std::collections::BTreeMap;
 use std::io::{Read, Seek, SeekFrom};
@@ -20,7 +20,7 @@ const EXPLAINED: &[(&str, &str)] = &[
         "openraft lost leadership between the two steps of a change of voters; the next primary completes it",
     ),
     ("this node's clock is wrong", "a fault shifted the clock"),
-    ("failed actor=\"gmp-pool\"", "a node that was removed has no more work to ask for"),
+    ("failed actor=\"gmp-pool\"", "a removed node can no longer claim work"),
 ];
 
 /// Additional expected errors after a node's log was damaged or restored from a copy.

@@ -55,7 +55,7 @@ pub(crate) struct CompareArguments {
     stream: StreamArguments,
 }
 
-/// A rival's cluster may fail, for example during an election. Its round is then repeated instead of aborting the comparison.
+/// A rival's cluster may fail, for example during an election. The round is then repeated, so that the comparison is not aborted.
 const RIVAL_TRIES: u32 = 3;
 
 /// The figures of one round, by name.

@@ -16,7 +16,7 @@ use crate::statistics::percentile_ms;
 pub(super) async fn about(binary: &Path) -> Result<String> {
     let output = tokio::process::Command::new(binary).arg("--version").output().await?;
     let version = String::from_utf8_lossy(&output.stdout).trim().to_owned();
-    Ok(format!("{version}: three nodes, mutual TLS, synced on a majority before an acknowledgement"))
+    Ok(format!("{version}: three nodes, mutual TLS, synced on a majority before acknowledging"))
 }
 
 /// Stops the cluster afterwards, so that the rival has the machine to itself.

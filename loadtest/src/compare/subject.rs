@@ -50,13 +50,8 @@ fn events(windows: &[u64]) -> Vec<Subject> {
             rate(format!("publish, window {window}"), key("per_s"), "/s", rates),
             cost("… p50", key("p50_ms"), "ms", medians),
             cost("… p99", key("p99_ms"), "ms", &[]),
-            cost(
-                "… processor time of the servers",
-                key("servers_us"),
-                "µs",
-                &[(Nats, 1.0), (NatsSyncAlways, 1.0), (Rabbitmq, 1.0)],
-            ),
-            cost("… of the client", key("client_us"), "µs", &[]),
+            cost("… server CPU time", key("servers_us"), "µs", &[(Nats, 1.0), (NatsSyncAlways, 1.0), (Rabbitmq, 1.0)]),
+            cost("… client CPU time", key("client_us"), "µs", &[]),
         ]);
     }
     all.extend([
@@ -86,8 +81,8 @@ fn parameters(windows: &[u64]) -> Vec<Subject> {
             rate(format!("values written, {window} writers"), key("per_s"), "/s", rates),
             cost("… p50", key("p50_ms"), "ms", &[]),
             cost("… p99", key("p99_ms"), "ms", &[(Etcd, 1.0)]),
-            cost("… processor time of the servers", key("servers_us"), "µs", &[]),
-            cost("… of the client", key("client_us"), "µs", &[]),
+            cost("… server CPU time", key("servers_us"), "µs", &[]),
+            cost("… client CPU time", key("client_us"), "µs", &[]),
         ]);
     }
     all
@@ -96,38 +91,38 @@ fn parameters(windows: &[u64]) -> Vec<Subject> {
 fn failover() -> Vec<Subject> {
     const AHEAD: Goals = &[(Nats, 1.0), (Rabbitmq, 1.0), (Etcd, 1.0), (EtcdTuned, 1.0)];
     vec![
-        cost("kill -9 of the leader to the next write", "failover_ms", "ms", AHEAD),
-        cost("… the worst", "failover_worst_ms", "ms", AHEAD),
+        cost("time from kill -9 of the leader to the next write", "failover_ms", "ms", AHEAD),
+        cost("… worst case", "failover_worst_ms", "ms", AHEAD),
     ]
 }
 
 fn sftp() -> Vec<Subject> {
     vec![
-        rate("upload of 1 GiB over SFTP", "upload_mb_per_s", "MB/s", &[(Openssh, 0.8)]),
-        cost("… processor time of the servers", "upload_servers_us_per_mb", "µs/MB", &[(Openssh, 1.0)]),
-        rate("download of 1 GiB", "download_mb_per_s", "MB/s", &[(Openssh, 1.2)]),
-        cost("… processor time of the servers", "download_servers_us_per_mb", "µs/MB", &[(Openssh, 1.0)]),
-        rate("files of 4 KiB by 1 client", "document_1_per_s", "/s", &[]),
-        cost("… processor time of the servers", "document_1_servers_us", "µs", &[]),
-        rate("… by 8 clients", "document_8_per_s", "/s", &[(Openssh, 3.0)]),
-        rate("files of 64 KiB by 1 client", "small_1_per_s", "/s", &[(Openssh, 0.7)]),
-        rate("… by 8 clients", "small_8_per_s", "/s", &[(Openssh, 1.5)]),
-        cost("… processor time of the servers", "small_8_servers_us", "µs", &[]),
+        rate("1 GiB upload over SFTP", "upload_mb_per_s", "MB/s", &[(Openssh, 0.8)]),
+        cost("… server CPU time", "upload_servers_us_per_mb", "µs/MB", &[(Openssh, 1.0)]),
+        rate("1 GiB download", "download_mb_per_s", "MB/s", &[(Openssh, 1.2)]),
+        cost("… server CPU time", "download_servers_us_per_mb", "µs/MB", &[(Openssh, 1.0)]),
+        rate("4 KiB files, 1 client", "document_1_per_s", "/s", &[]),
+        cost("… server CPU time", "document_1_servers_us", "µs", &[]),
+        rate("… 8 clients", "document_8_per_s", "/s", &[(Openssh, 3.0)]),
+        rate("64 KiB files, 1 client", "small_1_per_s", "/s", &[(Openssh, 0.7)]),
+        rate("… 8 clients", "small_8_per_s", "/s", &[(Openssh, 1.5)]),
+        cost("… server CPU time", "small_8_servers_us", "µs", &[]),
     ]
 }
 
 fn files() -> Vec<Subject> {
     vec![
-        rate("upload of 1 GiB, rivals unsynced", "upload_mb_per_s", "MB/s", &[]),
-        rate("… rivals with a sync after it", "upload_synced_mb_per_s", "MB/s", &[(Nginx, 0.5)]),
-        cost("… processor time of the servers", "upload_servers_us_per_mb", "µs/MB", &[(Nginx, 1.0), (Openssh, 1.0)]),
-        rate("download of 1 GiB", "download_mb_per_s", "MB/s", &[(Nginx, 1.0)]),
-        rate("files of 4 KiB by 1 client, rivals unsynced", "document_1_per_s", "/s", &[]),
-        cost("… processor time of the servers", "document_1_servers_us", "µs", &[]),
-        rate("… by 8 clients", "document_8_per_s", "/s", &[(Nginx, 1.0), (Openssh, 3.0)]),
-        cost("… processor time of the servers", "document_8_servers_us", "µs", &[]),
-        rate("files of 64 KiB by 1 client, rivals unsynced", "small_1_per_s", "/s", &[]),
-        rate("… by 8 clients", "small_8_per_s", "/s", &[(Nginx, 0.5), (Openssh, 1.5)]),
-        cost("… processor time of the servers", "small_8_servers_us", "µs", &[]),
+        rate("1 GiB upload, rivals unsynced", "upload_mb_per_s", "MB/s", &[]),
+        rate("… rivals synced afterwards", "upload_synced_mb_per_s", "MB/s", &[(Nginx, 0.5)]),
+        cost("… server CPU time", "upload_servers_us_per_mb", "µs/MB", &[(Nginx, 1.0), (Openssh, 1.0)]),
+        rate("1 GiB download", "download_mb_per_s", "MB/s", &[(Nginx, 1.0)]),
+        rate("4 KiB files, 1 client, rivals unsynced", "document_1_per_s", "/s", &[]),
+        cost("… server CPU time", "document_1_servers_us", "µs", &[]),
+        rate("… 8 clients", "document_8_per_s", "/s", &[(Nginx, 1.0), (Openssh, 3.0)]),
+        cost("… server CPU time", "document_8_servers_us", "µs", &[]),
+        rate("64 KiB files, 1 client, rivals unsynced", "small_1_per_s", "/s", &[]),
+        rate("… 8 clients", "small_8_per_s", "/s", &[(Nginx, 0.5), (Openssh, 1.5)]),
+        cost("… server CPU time", "small_8_servers_us", "µs", &[]),
     ]
 }

@@ -29,7 +29,7 @@ pub(crate) struct Driven {
     pub(crate) begun: Instant,
     pub(crate) published: Published,
     pub(crate) usage: Usage,
-    /// Includes the uncounted events.
+    /// The number of acknowledged events, including the warm-up events.
     pub(crate) acknowledged: u64,
 }
 

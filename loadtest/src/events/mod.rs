@@ -1,4 +1,4 @@
-//! The event queue: publishing through the stream, claiming, completing.
+//! Measures the event queue: publishing through the stream, claiming and completing.
 //!
 //! | file | subject |
 //! |---|---|
@@ -25,7 +25,7 @@ use crate::arguments::{ClusterArguments, RunArguments, StreamArguments};
 use crate::bed::Bed;
 use crate::collector::Collector;
 
-/// The kind of the events that are processed by the cheapest available step.
+/// An event kind whose route is the cheapest available step.
 const KIND: &str = "load.test";
 const CHEAPEST_STEP: &str = "log=load";
 const WEBHOOK_KIND: &str = "load.webhook";
@@ -46,7 +46,7 @@ pub(crate) struct EventsArguments {
     run: RunArguments,
     #[command(flatten)]
     stream: StreamArguments,
-    /// Workers in the whole cluster, shared evenly by its three nodes.
+    /// Total number of workers, divided evenly among the three nodes.
     #[arg(long, value_delimiter = ',', default_values_t = [12, 96, 384], value_parser = clap::value_parser!(u64).range(12..=3000))]
     workers: Vec<u64>,
     /// Number of events in the backlog.
@@ -59,15 +59,15 @@ pub(crate) struct EventsArguments {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Measurement {
-    /// Events published per second with each window, latencies, CPU time
+    /// Publish rate, latencies and CPU time for each window size
     Publish,
     /// Events published, claimed and completed per second
     EndToEnd,
     /// Publish latency at 200 events per second
     Paced,
-    /// Steps with 50 ms of I/O that the workers complete per second
+    /// Rate at which workers complete steps with 50 ms of I/O
     Workers,
-    /// Memory, rates and restarts with very many queued events
+    /// Memory, rates and restart time with a large backlog
     Backlog,
 }
 
@@ -80,7 +80,7 @@ impl EventsArguments {
 /// Runs the selected measurements on a fresh cluster.
 pub(crate) async fn run(arguments: &EventsArguments) -> Result<()> {
     for workers in &arguments.workers {
-        ensure!(workers % 3 == 0, "{workers} workers cannot be shared evenly by three nodes");
+        ensure!(workers % 3 == 0, "{workers} workers cannot be divided evenly among three nodes");
     }
     let (dir, _temporary) = arguments.cluster.folder()?;
     let mut bed = Bed::start(&arguments.cluster.binary()?, &dir).await?;
@@ -110,7 +110,7 @@ pub(crate) async fn run(arguments: &EventsArguments) -> Result<()> {
     Ok(())
 }
 
-/// The figures of a release: publishing, end to end, paced.
+/// Measures the event figures for a release: the publish rate, the end-to-end rate and the paced latency.
 pub(crate) async fn stream_figures(
     bed: &Bed,
     run: &RunArguments,

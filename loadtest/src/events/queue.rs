@@ -54,7 +54,7 @@ impl<'a> Queue<'a> {
     /// Sets the size of each node's worker pool, and waits until the pools have been resized.
     pub(crate) async fn set_workers(&self, of_each_node: u64) -> Result<()> {
         self.clients[0].set_parameter(WORKERS, Some(&of_each_node.to_string()), None).await?;
-        wait_until("the pools have their size", SETTLE_DEADLINE, async || {
+        wait_until("the pools are resized", SETTLE_DEADLINE, async || {
             for client in &self.clients {
                 if client.status().await?.gmp.workers != of_each_node {
                     return Ok(None);

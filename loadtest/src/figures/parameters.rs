@@ -37,7 +37,7 @@ pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: 
     Ok(())
 }
 
-/// Each writer writes again when its last write is acknowledged.
+/// Each writer sends its next write as soon as the previous one is acknowledged.
 pub(crate) async fn write_parameters(bed: &Bed, writers: usize, duration: Duration) -> Result<Written> {
     // Use as many connections as the etcd client does (1, 4 or 8), and share them among the writers in the same way.
     let connections = match writers {

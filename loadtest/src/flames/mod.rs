@@ -26,7 +26,7 @@ const WRITERS: usize = 64;
 /// Options for drawing flame graphs.
 #[derive(Debug, clap::Args)]
 pub(crate) struct FlamesArguments {
-    /// The loads to draw. [default: all]
+    /// The loads to profile. [default: all]
     #[arg(value_enum)]
     loads: Vec<Load>,
     #[command(flatten)]
@@ -43,9 +43,9 @@ pub(crate) struct FlamesArguments {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Load {
-    /// Events published through the stream, with the last of the windows
+    /// Events published through the stream, using the last window size
     Publish,
-    /// Files of 64 KiB uploaded by 32 clients
+    /// 64 KiB files uploaded by 32 clients
     SmallFiles,
     /// Parameters written by 64 writers
     Parameters,
@@ -64,9 +64,9 @@ impl Load {
         match self {
             Self::Publish => {
                 let (bytes, window) = (stream.data_bytes, window(stream));
-                format!("Three nodes, events of {bytes} bytes published with a window of {window}")
+                format!("Three nodes, {bytes}-byte events published with a window of {window}")
             }
-            Self::SmallFiles => format!("Three nodes, files of 64 KiB uploaded by {UPLOADERS} clients"),
+            Self::SmallFiles => format!("Three nodes, 64 KiB files uploaded by {UPLOADERS} clients"),
             Self::Parameters => format!("Three nodes, parameters written by {WRITERS} writers"),
         }
     }

@@ -34,7 +34,7 @@ pub(super) async fn record(processes: &[u32], time: Duration, file: &Path) -> Re
 /// The stacks of all samples, as `perf script` writes them.
 pub(super) async fn stacks(file: &Path) -> Result<Vec<u8>> {
     let mut command = Command::new("perf");
-    // Inlined functions would be looked up one by one, which takes minutes.
+    // Skip inlined functions: `perf` would look them up one by one, which takes minutes.
     command
         .args(["script", "--no-inline", "-F", "comm,pid,tid,time,event,ip,sym,dso", "-i"])
         .arg(file)

@@ -10,13 +10,13 @@ use inferno::flamegraph::{self, Options, TextTruncateDirection};
 
 use super::symbol::short;
 
-/// Narrower frames cannot be seen, and make the file large.
+/// Narrower frames would be invisible and would only make the file larger.
 const WIDTH_PERCENT_MIN: f64 = 0.5;
 
 /// Writes the flame graph and returns its number of samples. `script` is the output of `perf script`.
 pub(super) fn draw(title: &str, script: &[u8], file: &Path) -> Result<u64> {
     let mut folded = Vec::new();
-    Folder::default().collapse(Cursor::new(script), &mut folded).context("the stacks cannot be read")?;
+    Folder::default().collapse(Cursor::new(script), &mut folded).context("cannot read the stacks")?;
     let folded = String::from_utf8_lossy(&folded);
     let mut lines: Vec<String> = folded.lines().map(shortened).collect();
     lines.sort_unstable();

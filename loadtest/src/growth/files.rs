@@ -13,7 +13,7 @@ use crate::partner::Partner;
 const FILE_BYTES: usize = 1024;
 const CLIENTS: usize = 32;
 const CLIENTS_WHILE_IT_GROWS: usize = 128;
-/// Visits the files in an order that defeats caching.
+/// The stride for visiting the files in an order that defeats caching.
 const STRIDE: u64 = 7_919;
 
 /// Counter for the files uploaded during measurements, so that no name is used twice.

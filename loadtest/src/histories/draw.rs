@@ -13,7 +13,7 @@ const DRAWS: usize = 8;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Put,
-    /// A put that SFTP opens without truncating.
+    /// An SFTP put that opens the file without truncating it.
     PutInPlace,
     /// A put that repeats the bytes of the latest put to this name.
     Repeat,
@@ -21,7 +21,7 @@ pub(super) enum Action {
     Append,
     /// An append after a size query.
     AppendAtSize,
-    /// Asks for the size and sends the rest of the name's latest put.
+    /// Queries the size, then sends the rest of the latest put to this name.
     Resume,
 }
 
@@ -45,7 +45,7 @@ pub(super) struct UploadPlan {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Logs in, and asks for the size if the action needs it.
+    /// Logs in, and queries the size if the action needs it.
     Prepare(TransferId, UploadPlan),
     Open(TransferId),
     Send {
@@ -66,7 +66,7 @@ pub(super) enum Step {
 struct Drawing {
     random: ChaCha8Rng,
     steps: Vec<Step>,
-    /// The remaining steps of held transfers, each with the number of draws that it still waits for.
+    /// The remaining steps of each held transfer, and the number of draws left before it continues.
     held: Vec<(usize, Vec<Step>)>,
     uploads: u8,
 }
@@ -75,7 +75,7 @@ pub(super) fn steps(seed: u64, number: u64, has_quota: bool) -> Vec<Step> {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     random.set_stream(number);
     let mut drawing = Drawing { random, steps: Vec::new(), held: Vec::new(), uploads: 0 };
-    // The remaining histories start without a file.
+    // Most histories start with an existing file.
     if drawing.random.random_bool(0.7) {
         drawing.complete(Action::Put, 0);
     }
@@ -170,7 +170,7 @@ impl Drawing {
         self.react(action, name);
     }
 
-    /// The transfer stays open and idle during the next operations. It is finished or interrupted afterwards.
+    /// Keeps a transfer open and idle during the next operations, then finishes or interrupts it.
     fn hold(&mut self, action: Action, name: Name) {
         let id = self.prepare(action, name);
         let mut later = self.beginning(id);

@@ -19,7 +19,7 @@ const RECOVERY_DEADLINE: Duration = Duration::from_secs(120);
 fn draw(seed: u64, number: u64) -> Vec<Deed> {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     let mut kinds = [0, 1, 2, 3, 4];
-    // A kill and a freeze come first, since a short run has time for little more.
+    // A kill and a freeze come first, because a short run may not have time for more.
     kinds[..2].shuffle(&mut random);
     kinds[2..].shuffle(&mut random);
     random.set_stream(number);
@@ -31,7 +31,7 @@ fn draw(seed: u64, number: u64) -> Vec<Deed> {
         1 => vec![pause(secondary)],
         2 => vec![Deed::Kill { node: secondary, for_s }],
         3 => vec![pause(primary)],
-        // The third node loses the majority, and must not report existing files as missing.
+        // With two nodes frozen, the third has no majority. It must not report existing files as missing.
         _ => vec![pause(Which::Number(first)), pause(Which::Number(first % 3 + 1))],
     }
 }

@@ -10,7 +10,7 @@
 //! | `reference` | the states that the names may be in |
 //! | `clients`, `partner` | the protocols; an account and its connections |
 //! | `faults` | node failures |
-//! | `tally` | counts of operations, and their minima |
+//! | `tally` | operation counts and their required minimums |
 
 mod clients;
 mod draw;
@@ -84,7 +84,7 @@ impl HistoriesArguments {
 struct Campaign<'a> {
     arguments: &'a HistoriesArguments,
     faults: Arc<Period>,
-    /// Histories that have been started.
+    /// The number of histories started so far.
     started: watch::Sender<u64>,
     failures: Cell<u64>,
     tally: RefCell<Tally>,
@@ -111,7 +111,7 @@ pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
     terminal::print(&format!("{tally}, {node_failures} node failures in {:.0?}\n", begun.elapsed()))?;
     if failures > 0 {
         print_logs(&site)?;
-        bail!("{failures} histories have broken a promise");
+        bail!("{failures} histories violated a guarantee");
     }
     tally.check_minima()?;
     terminal::print("every answer agrees with the reference\n")
@@ -121,7 +121,7 @@ fn print_logs(site: &Site) -> Result<()> {
     let Some(own) = &site.cluster else { return Ok(()) };
     for number in 1..=NODES {
         let tail = own.node(number, |node| Ok(node.log_tail(LOG_LINES)))?;
-        terminal::print(&format!("\nLast lines of the log of node {number}:\n{tail}\n"))?;
+        terminal::print(&format!("\nLast lines of node {number}'s log:\n{tail}\n"))?;
     }
     Ok(())
 }
@@ -167,7 +167,7 @@ impl Campaign<'_> {
             }
             tokio::time::sleep(RETRY_PAUSE).await;
         }
-        Err(anyhow!("the files cannot be read within {VERIFY_DEADLINE:?}"))
+        Err(anyhow!("the files could not be read within {VERIFY_DEADLINE:?}"))
     }
 
     fn conclude(&self, number: u64, history: &History, result: Result<()>) -> Result<()> {

@@ -12,7 +12,7 @@ use super::clients::{Answer, Client, Failure, Way};
 use super::draw::Choice;
 use crate::run::Target;
 
-/// A healthy cluster answers within this time, even on a busy machine.
+/// A healthy cluster responds within this time, even on a busy machine.
 const HEALTHY_PATIENCE: Duration = Duration::from_secs(60);
 /// How long to avoid a node that did not respond.
 const AVOIDED_FOR: Duration = Duration::from_secs(1);
@@ -58,7 +58,7 @@ pub(crate) struct FilePartner {
     account: String,
     pub(super) faults: Arc<Period>,
     pub(super) tight_quota: Period,
-    /// For each protocol and node, holds no more connections than were in use at the same time.
+    /// For each protocol and node, the pool holds at most as many connections as were ever in use at the same time.
     idle: Mutex<Vec<Connection>>,
     silent_nodes: Mutex<BTreeMap<u16, Instant>>,
 }
@@ -81,7 +81,7 @@ impl FilePartner {
         Way { protocol: choice.protocol, node: in_turn().find(answers).or(in_turn().next()).unwrap_or(1) }
     }
 
-    /// Waits for an answer. During a fault the client gives up after `patience`.
+    /// Waits for a response. During a fault, the client gives up after `patience`.
     pub(super) async fn ask<T>(
         &self,
         way: Way,
@@ -137,7 +137,7 @@ impl FilePartner {
         self.change(AccountChange { password: Some(self.target.password.clone()), ..AccountChange::default() }).await
     }
 
-    /// Leaves room for `spare_bytes` more, and returns the quota.
+    /// Sets the quota to the current usage plus `spare_bytes`, and returns it.
     pub(super) async fn limit_quota(&self, spare_bytes: u64) -> Result<u64> {
         self.tight_quota.begin();
         let quota = self.target.ask(|client| client.account(&self.account)).await?.used_bytes + spare_bytes;

@@ -139,7 +139,7 @@ impl Connection {
         let wrote_all = written?;
         if answered > 0 {
             self.heard_at = Instant::now();
-            self.unanswered = self.unanswered.checked_sub(answered).context("more answers than events")?;
+            self.unanswered = self.unanswered.checked_sub(answered).context("received more responses than events")?;
             return Poll::Ready(Ok(answered));
         }
         if wrote_all {

@@ -36,9 +36,9 @@ impl Flight {
 
     /// Records that the oldest `count` events were acknowledged.
     pub(crate) fn landed(&mut self, now: Instant, mut count: u64) -> Result<()> {
-        self.size = self.size.checked_sub(count).context("more answers than events")?;
+        self.size = self.size.checked_sub(count).context("received more responses than events")?;
         while count > 0 {
-            let (issued, left) = self.groups.front_mut().context("more answers than events")?;
+            let (issued, left) = self.groups.front_mut().context("received more responses than events")?;
             let landed = count.min(*left);
             let micros = u64::try_from((now - *issued).as_micros()).unwrap_or(u64::MAX);
             let skipped = landed.min(self.lead_in);

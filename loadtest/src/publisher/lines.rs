@@ -18,7 +18,7 @@ pub(crate) struct EventLines {
 }
 
 impl EventLines {
-    /// Events of a kind with a JSON string of `data_bytes` characters each; `not_before` is RFC 3339.
+    /// Generates events of the given kind, each with a JSON string of `data_bytes` characters. `not_before` is an RFC 3339 timestamp.
     pub(crate) fn new(kind: &str, data_bytes: usize, not_before: Option<&str>) -> Self {
         let mut bytes = Vec::new();
         // An xorshift generator: the text only has to look random.

@@ -15,7 +15,7 @@ use super::connection::Connection;
 use super::flight::Flight;
 use super::lines::EventLines;
 
-/// Uncounted events sent first at a fixed rate, while earlier activity settles. Otherwise they would dominate the 99th percentile.
+/// The number of uncounted events sent at the start, while earlier activity settles. If counted, they would dominate the 99th percentile.
 const PACED_LEAD_IN: u64 = 40;
 
 /// When to stop issuing events. Events in flight are always awaited.
@@ -80,7 +80,7 @@ pub(crate) async fn paced(
         tokio::select! {
             answered = connection.exchange() => flight.landed(Instant::now(), answered?)?,
             _ = clock.tick(), if issued < total => {
-                anyhow::ensure!(connection.push(lines, 1) == 1, "the server accepts no more bytes");
+                anyhow::ensure!(connection.push(lines, 1) == 1, "the server has stopped reading");
                 flight.launched(Instant::now(), 1);
                 issued += 1;
             }
@@ -111,7 +111,7 @@ pub(crate) async fn on_own_thread<T: Send + 'static>(
     let (sender, receiver) = oneshot::channel();
     // The thread ends when `work` completes.
     std::thread::Builder::new().name(name.to_owned()).spawn(move || {
-        let result = Builder::new_current_thread().enable_all().build().context("no runtime");
+        let result = Builder::new_current_thread().enable_all().build().context("cannot start the runtime");
         // The receiver is gone if the measurement was cancelled.
         let _ = sender.send(result.and_then(|runtime| runtime.block_on(work)));
     })?;

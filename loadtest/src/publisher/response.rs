@@ -53,7 +53,7 @@ impl Response {
                 }
                 Ok(0)
             }
-            State::Ended => bail!("bytes after the end of the response"),
+            State::Ended => bail!("unexpected bytes after the end of the response"),
         }
     }
 
@@ -62,7 +62,7 @@ impl Response {
         match &self.state {
             State::Ended => Ok(()),
             State::Refusal { status, body, .. } => Err(refused(*status, body)),
-            State::Head(_) => bail!("the server closed the connection before it answered"),
+            State::Head(_) => bail!("the server closed the connection before responding"),
             State::Answers(_) => bail!("the server closed the connection in the middle of the stream"),
         }
     }
@@ -74,7 +74,7 @@ impl Response {
     fn read_head(&mut self) -> Result<u64> {
         let State::Head(bytes) = &mut self.state else { return Ok(0) };
         let Some(end) = bytes.windows(4).position(|window| window == b"\r\n\r\n") else {
-            ensure!(bytes.len() <= HEAD_BYTES_MAX, "the head of the response is too long");
+            ensure!(bytes.len() <= HEAD_BYTES_MAX, "the response headers are too long");
             return Ok(0);
         };
         let rest = bytes.split_off(end + 4);
@@ -83,7 +83,7 @@ impl Response {
             // An interim response: the real one follows.
             100..200 => State::Head(Vec::new()),
             200 => {
-                ensure!(head.chunked, "the answers of a stream must be chunked");
+                ensure!(head.chunked, "the stream's response must be chunked");
                 State::Answers(ChunkedDecoder::default())
             }
             status => State::Refusal { status, length: head.length, body: Vec::new() },
@@ -98,8 +98,8 @@ impl Response {
             count += self.answers.feed(piece)?;
         }
         if chunks.has_ended() {
-            ensure!(self.answers.is_whole(), "the response ended in the middle of an answer");
-            ensure!(bytes.is_empty(), "bytes after the end of the response");
+            ensure!(self.answers.is_whole(), "the response ended in the middle of a line");
+            ensure!(bytes.is_empty(), "unexpected bytes after the end of the response");
             self.state = State::Ended;
         }
         Ok(count)
@@ -172,7 +172,7 @@ impl Answers {
             count += 1;
         }
         self.partial.extend_from_slice(bytes);
-        ensure!(self.partial.len() <= LINE_BYTES_MAX, "an answer of more than {LINE_BYTES_MAX} bytes");
+        ensure!(self.partial.len() <= LINE_BYTES_MAX, "a response line exceeds {LINE_BYTES_MAX} bytes");
         Ok(count)
     }
 
@@ -193,9 +193,11 @@ fn check(line: &[u8]) -> Result<()> {
     let text = String::from_utf8_lossy(line);
     match serde_json::from_slice(line) {
         Ok(Answer { error: Some(Refusal { code, detail }), .. }) => bail!("an event was refused: {code}: {detail}"),
-        Ok(Answer { id: Some(id), duplicate: true, .. }) => bail!("a new event counts as a duplicate of event {id}"),
+        Ok(Answer { id: Some(id), duplicate: true, .. }) => {
+            bail!("a new event was treated as a duplicate of event {id}")
+        }
         Ok(Answer { id: Some(_), .. }) => Ok(()),
-        Ok(Answer { id: None, .. }) | Err(_) => bail!("an answer without an id: {}", text.trim_end()),
+        Ok(Answer { id: None, .. }) | Err(_) => bail!("received a response without an id: {}", text.trim_end()),
     }
 }
 
@@ -213,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_are_counted_wherever_the_response_is_split() {
+    fn acknowledgements_are_counted_wherever_the_response_is_split() {
         let text = "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n\
                     b\r\n{\"id\":1}\n{\"\r\n7\r\nid\":2}\n\r\n0\r\n\r\n";
         for cut in 0..text.len() {

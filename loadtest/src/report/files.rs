@@ -49,7 +49,7 @@ pub(crate) fn read(path: &Path) -> Result<Run> {
         Err(error) if error.kind() == io::ErrorKind::NotFound => bail!("there is no run at {shown}"),
         other => other.with_context(|| format!("cannot read {shown}"))?,
     };
-    let damaged = || format!("{shown} is damaged, or not the record of a run");
+    let damaged = || format!("{shown} is damaged or is not a run record");
     // Check the version first, because another version may use a different format for the rest.
     let Versioned { version } = serde_json::from_str(&json).with_context(damaged)?;
     ensure!(
@@ -129,7 +129,7 @@ mod tests {
         assert!(error(dir.path()).starts_with("there is no run at "), "{}", error(dir.path()));
         let file = dir.path().join(RUN);
         fs::write(&file, "{\"version\": 1, \"scenario\":").unwrap();
-        assert!(error(&file).contains("is damaged, or not the record of a run: EOF"), "{}", error(&file));
+        assert!(error(&file).contains("is damaged or is not a run record: EOF"), "{}", error(&file));
         fs::write(&file, "{\"version\": 1}").unwrap();
         assert!(error(&file).contains("missing field `scenario`"), "{}", error(&file));
         fs::write(&file, "{\"version\": 2, \"other\": true}").unwrap();

@@ -9,7 +9,7 @@ impl Run {
         if measured.is_finite() { measured.max(0.0) } else { 0.0 }
     }
 
-    /// The time until the last thing recorded, including the drain. Never negative or infinite.
+    /// The time until the last recorded data, including the drain. Never negative or infinite.
     pub(super) fn span_s(&self) -> f64 {
         let intervals = self.loads.iter().filter_map(|load| load.intervals.last()).map(|last| last.at_s + 1.0);
         let samples = self.nodes.iter().filter_map(|node| node.samples.last()).map(|last| last.at_s);

@@ -21,7 +21,7 @@ pub(crate) struct Run {
     pub(crate) warm_up_s: f64,
     /// The time until the last operation was issued.
     pub(crate) duration_s: f64,
-    /// The further time until the cluster had processed all events. `None` if the harness did not wait, or the wait timed out.
+    /// The additional time until the cluster had processed all events. `None` if the harness did not wait, or the wait timed out.
     pub(crate) drain_s: Option<f64>,
     pub(crate) loads: Vec<LoadRecord>,
     /// Empty for a cluster that the harness did not start.
@@ -164,7 +164,7 @@ pub(crate) struct Check {
     /// Such as `every acknowledged file is there`.
     pub(crate) name: String,
     pub(crate) passed: bool,
-    /// The numbers found, and the fault if there is one.
+    /// The measured values, and the problem if there is one.
     pub(crate) detail: String,
 }
 

@@ -44,7 +44,7 @@ fn verdict(run: &Run) -> String {
 fn circumstances(run: &Run) -> String {
     let drain = run.drain_s.map_or(String::new(), |drain| format!(", drained {} later", duration(drain)));
     format!(
-        "{} with seed {}, program {}: {}, the first {} not counted{drain}",
+        "{} with seed {}, program {}: {}, excluding the first {}{drain}",
         run.started_at,
         run.seed,
         run.program,

@@ -25,8 +25,8 @@ pub(crate) struct RunScenarioArguments {
     /// Number of nodes to start. Overrides the scenario.
     #[arg(long, conflicts_with = "admin_url", value_parser = clap::value_parser!(u16).range(1..=9))]
     nodes: Option<u16>,
-    /// Admin URL of a node of an existing cluster, to load instead of starting one. Nothing else should use that cluster during the run, or
-    /// the event counts cannot be verified.
+    /// Admin URL of a node in an existing cluster. The load runs against that cluster instead of a new one. Nothing else should use the
+    /// cluster during the run, or the event counts cannot be verified.
     #[arg(long, requires_all = ["user", "password_file", "ca_file"])]
     pub(crate) admin_url: Option<String>,
     /// Administrator of that cluster.
@@ -44,7 +44,7 @@ pub(crate) struct RunScenarioArguments {
     /// Seed for all random choices. Overrides the scenario.
     #[arg(long)]
     seed: Option<u64>,
-    /// Factor for all rates.
+    /// Multiplier for all rates.
     #[arg(long, default_value_t = 1.0)]
     rate: f64,
     /// Folder for run.json, report.html and the CSV files. [default: loadtest-SCENARIO-TIME]
@@ -73,13 +73,13 @@ impl RunScenarioArguments {
             let is_ours = scenario.timeline.iter().all(|moment| !moment.deed.needs_own_cluster());
             ensure!(is_ours, "{} stops nodes, which only works on a cluster that the harness starts", scenario.name);
             let has_histories = scenario.loads.iter().any(|load| load.kind == Kind::History);
-            ensure!(!has_histories, "loads of the kind history only work on a cluster that the harness starts");
+            ensure!(!has_histories, "history loads only work on a cluster that the harness starts");
         }
         scenario.check()?;
         Ok(scenario)
     }
 
-    /// Called up front, so that the error does not come after an hour of load.
+    /// Called up front, so that the run does not fail after an hour of load.
     pub(crate) fn check_report_folder(&self) -> Result<()> {
         let Some(dir) = &self.report else { return Ok(()) };
         let is_free = self.overwrite || !dir.join("run.json").exists();

@@ -13,7 +13,7 @@ use crate::scenario::{Arrivals, Due};
 
 /// The limit on operations that are due and waiting for a slot. Further operations are not started.
 const WAITING_MAX: usize = 100_000;
-/// How often the clock thread checks for a stop while it waits for a distant operation.
+/// How often the clock thread checks for a stop request while the next operation is still far off.
 const LOOK_EACH: Duration = Duration::from_millis(50);
 
 /// Issues all operations and waits for them to finish. `stop` ends the issuing early.
@@ -69,7 +69,7 @@ fn start_clock(
             }
         }
     };
-    std::thread::Builder::new().name("clock".to_owned()).spawn(tick).context("cannot start a clock")?;
+    std::thread::Builder::new().name("clock".to_owned()).spawn(tick).context("cannot start the clock thread")?;
     Ok(receiver)
 }
 

@@ -53,7 +53,7 @@ use crate::terminal;
 /// How often the harness looks up the primary, for loads that are sent to it.
 const LOOK_FOR_PRIMARY_EACH: Duration = Duration::from_secs(1);
 
-/// Load balancers check this often by default, or less often.
+/// The health check interval. Load balancers default to this interval or a longer one.
 const CHECK_HEALTH_EACH: Duration = Duration::from_secs(1);
 
 /// A running load.
@@ -145,7 +145,7 @@ async fn measure(site: &Site, scenario: &Scenario, loads: &[Running], started_at
     let target = Arc::clone(&site.target);
     let mut sinks = Vec::new();
     for load in loads {
-        // The sinks answer webhooks until they are dropped.
+        // The sinks respond to webhooks until they are dropped.
         sinks.extend(prepare::prepare(&load.client).await?);
     }
     target.find_primary().await?;
@@ -263,7 +263,7 @@ async fn look_for_primary(target: Arc<Target>, mut stop: watch::Receiver<bool>) 
             _ = stop.wait_for(|stop| *stop) => return,
             () = tokio::time::sleep(LOOK_FOR_PRIMARY_EACH) => {}
         }
-        // There may be no primary right now. The previous one is then as good as any node.
+        // There may be no primary right now. In that case the previous primary is as good a target as any other node.
         let _ = target.find_primary().await;
     }
 }
@@ -305,7 +305,7 @@ async fn verify_all(
     }
     let drain_s = drained.as_ref().ok().map(Duration::as_secs_f64);
     let detail = match &drained {
-        Ok(after) => format!("within {:.1} s after the load", after.as_secs_f64()),
+        Ok(after) => format!("within {:.1} s of the end of the load", after.as_secs_f64()),
         Err(left) => left.clone(),
     };
     checks.push(Check { name: "all events are processed".to_owned(), passed: drained.is_ok(), detail });

@@ -129,7 +129,7 @@ impl OwnCluster {
     }
 }
 
-/// Whether the service leaves a node stopped after this exit status.
+/// Whether systemd would leave a node stopped after this exit status.
 pub(crate) fn stays_ended(status: ExitStatus) -> bool {
     let codes = UNIT.lines().find_map(|line| line.strip_prefix("RestartPreventExitStatus="));
     let mut codes = codes.unwrap_or_default().split(' ').filter_map(|code| code.parse::<i32>().ok());

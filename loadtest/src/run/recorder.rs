@@ -161,7 +161,7 @@ fn distribution(histogram: &Histogram<u64>) -> Vec<Quantile> {
         return Vec::new();
     }
     let quantiles = (0..=DISTRIBUTION_STEPS).map(|step| 1.0 - 0.5_f64.powi(step));
-    // Skip quantiles that there are too few samples for.
+    // Skip quantiles that have too few samples.
     let known = quantiles.filter(|quantile| (1.0 - quantile) * histogram.len() as f64 >= 1.0);
     let quantile = |quantile| Quantile { quantile, latency_ms: percentile_ms(histogram, quantile) };
     known.chain([1.0]).map(quantile).collect()

@@ -38,7 +38,7 @@ pub(crate) struct Entrance {
     /// Known only for nodes that the harness has started.
     pub(crate) file_ports: Option<FilePorts>,
     pub(crate) administrator: Client,
-    /// True until the node leaves or a newer entrance replaces this one.
+    /// True until the node leaves or a newer `Entrance` replaces this one.
     is_open: AtomicBool,
     /// The result of the load balancer's health check.
     is_ready: AtomicBool,
@@ -154,7 +154,7 @@ impl Target {
             }
         }
         match last {
-            Some(error) => Err(error.context("no node responds")),
+            Some(error) => Err(error.context("no node is responding")),
             None => bail!("there is no node to ask"),
         }
     }

@@ -49,10 +49,10 @@ pub(crate) async fn drained(target: &Target, patience: Duration) -> Result<Resul
 fn promise_of(kind: Kind) -> Option<&'static str> {
     match kind {
         Kind::Upload => Some("every acknowledged file is there"),
-        Kind::Rename => Some("every renamed file is there, under its new name only"),
+        Kind::Rename => Some("every renamed file exists only under its new name"),
         Kind::Delete => Some("no deleted file has reappeared"),
         Kind::Refusal => Some("no refused file was stored"),
-        Kind::Resumable => Some("every acknowledged part of an upload is there"),
+        Kind::Resumable => Some("every acknowledged part of an upload is kept"),
         Kind::History => Some("no file is lost, mixed or hidden on any node or protocol"),
         Kind::Download | Kind::Event | Kind::Parameter => None,
     }
@@ -99,7 +99,7 @@ async fn read_back(load: &LoadClient, number: u64, until: Instant) -> Result<(),
 pub(crate) fn contradictions(load: &LoadClient) -> Option<Check> {
     let promise = match load.load.kind {
         Kind::Download => "every download matches what was stored",
-        Kind::Rename | Kind::Delete | Kind::Refusal | Kind::History => "no answer contradicts an earlier one",
+        Kind::Rename | Kind::Delete | Kind::Refusal | Kind::History => "no response contradicts an earlier one",
         _ => return None,
     };
     let wrong = &load.ledger.lock().contradictions;
@@ -150,7 +150,7 @@ pub(crate) fn completed(loads: &[Arc<LoadClient>], before: &EventStatistics, aft
         + after.queue.outcome_unknown.saturating_sub(before.queue.outcome_unknown);
     let passed = (least..=least + doubtful).contains(&completed) && other == 0;
     let detail = format!(
-        "{least} acknowledged and {doubtful} with an unknown outcome; {completed} completed, {other} ended otherwise"
+        "{least} acknowledged and {doubtful} with an unknown outcome; {completed} completed, {other} ended in another way"
     );
     Check { name: "every event has ended exactly once".to_owned(), passed, detail }
 }
@@ -163,7 +163,7 @@ pub(crate) async fn digests(target: &Target) -> Check {
             // A node that returns no digest fails the check: its state is unknown, and it may be dead or stuck far behind.
             Ok(verification) if verification.nodes.iter().all(|node| node.is_equal) => {
                 let (nodes, index) = (verification.nodes.len(), verification.index);
-                detail = format!("{nodes} nodes agree at index {index} of the log");
+                detail = format!("{nodes} nodes agree at log index {index}");
                 return Check { name: "all nodes have the same state".to_owned(), passed: true, detail };
             }
             Ok(verification) => {
@@ -185,7 +185,7 @@ pub(crate) fn expectations(load: &LoadClient, recorder: &Recorder) -> Vec<Check>
     let (expect, record) = (load.load.expect, recorder.finish("", ""));
     let acknowledged = record.totals.acknowledged;
     let mut checks = vec![Check {
-        name: format!("{}: it was carried out", load.load.name),
+        name: format!("{}: at least one operation succeeded", load.load.name),
         passed: acknowledged > 0,
         detail: format!("{acknowledged} operations acknowledged"),
     }];

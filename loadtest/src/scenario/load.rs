@@ -78,7 +78,7 @@ pub(crate) enum ArrivalKind {
     Even,
 }
 
-/// Every `every_s` the rate is `rate` for `for_s`.
+/// Every `every_s` seconds, the rate changes to `rate` for `for_s` seconds.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Burst {
@@ -99,7 +99,7 @@ pub(crate) enum Through {
     Balanced,
 }
 
-/// Limits that fail the run.
+/// Limits that fail the run if they are exceeded.
 #[derive(Clone, Copy, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Expectation {
@@ -142,7 +142,7 @@ impl Load {
         if let Some(burst) = self.burst {
             ensure!(
                 burst.every_s > 0.0 && (0.0..=burst.every_s).contains(&burst.for_s),
-                "burst.for_s must be within every_s"
+                "burst.for_s must not exceed every_s"
             );
         }
         let until_s = self.until_s.unwrap_or(duration_s);

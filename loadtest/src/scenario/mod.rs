@@ -166,14 +166,14 @@ impl Scenario {
         ensure!((0.0..self.duration_s).contains(&self.warm_up_s), "warm_up_s must be less than duration_s");
         ensure!((0.0..=86_400.0).contains(&self.drain_s), "drain_s must be in the range 0 to 86400");
         ensure!((1..=NODES_MAX).contains(&self.cluster.nodes), "cluster.nodes must be in the range 1 to {NODES_MAX}");
-        ensure!((1..=LOADS_MAX).contains(&self.loads.len()), "there must be in the range 1 to {LOADS_MAX} loads");
+        ensure!((1..=LOADS_MAX).contains(&self.loads.len()), "a scenario must have 1 to {LOADS_MAX} loads");
         for (index, load) in self.loads.iter().enumerate() {
             load.check(self.duration_s).with_context(|| format!("load {}", load.name))?;
             let is_new = self.loads[..index].iter().all(|other| other.name != load.name);
-            ensure!(is_new, "two loads are called {}", load.name);
+            ensure!(is_new, "two loads have the name {}", load.name);
         }
         for moment in &self.timeline {
-            ensure!((0.0..=self.duration_s).contains(&moment.s), "at {} s: beyond the duration", moment.s);
+            ensure!((0.0..=self.duration_s).contains(&moment.s), "the action at {} s is beyond the duration", moment.s);
             moment.deed.check(self.cluster.nodes).with_context(|| format!("at {} s", moment.s))?;
         }
         Ok(())

@@ -7,7 +7,7 @@ use rand::Rng;
 use serde::Deserialize;
 use serde::de::{self, Deserializer, Visitor};
 
-/// The largest file of a scenario.
+/// The maximum file size in a scenario.
 const LARGEST: u64 = 1 << 40;
 
 /// A number of bytes. As a string it has a unit, such as `64 KiB`.

@@ -35,13 +35,13 @@ pub(crate) fn program(programs: &Path) -> Result<PathBuf> {
     found.with_context(|| format!("etcd not found under {}: run install first", lib.display()))
 }
 
-/// Starts a cluster, measures it, stops it.
+/// Starts a cluster, measures it and stops it.
 pub(crate) async fn run(programs: &Path, timers: Timers, plan: &Plan) -> Result<Measured> {
     let (program, dir) = (program(programs)?, tempfile::tempdir()?);
     let Timers { heartbeat_ms, election_ms } = timers;
     let version = version(&program, "--version")?;
     let about =
-        format!("{version}; mutual TLS, heartbeat {heartbeat_ms} ms, election {election_ms} ms, one put in a request");
+        format!("{version}; mutual TLS, heartbeat {heartbeat_ms} ms, election {election_ms} ms, one put per request");
     let mut etcd = Etcd::start(&program, dir.path(), timers).await?;
     Ok(Measured { about, figures: measure::writes(&mut etcd, plan).await? })
 }

@@ -51,7 +51,7 @@ async fn first_write(survivors: &[impl Writer], begun: Instant) -> Result<Durati
     let mut tick = tokio::time::interval(PERIOD);
     loop {
         tokio::select! {
-            gap = receiver.recv() => return gap.context("no writer is left"),
+            gap = receiver.recv() => return gap.context("all writers have stopped"),
             _ = tick.tick() => {
                 if begun.elapsed() > DEADLINE {
                     bail!("no write was acknowledged within {DEADLINE:?}");

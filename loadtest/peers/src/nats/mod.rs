@@ -30,10 +30,10 @@ pub(crate) fn program(programs: &Path) -> PathBuf {
     programs.join("bin/nats-server")
 }
 
-/// Starts a cluster, measures it, stops it.
+/// Starts a cluster, measures it and stops it.
 pub(crate) async fn run(programs: &Path, sync_always: bool, plan: &Plan) -> Result<Measured> {
     let (program, dir) = (program(programs), tempfile::tempdir()?);
-    let sync = if sync_always { "always" } else { "its default, two minutes" };
+    let sync = if sync_always { "always" } else { "default (two minutes)" };
     let about =
         format!("{}; R3, file storage, work queue, mutual TLS, sync_interval {sync}", version(&program, "--version")?);
     let mut nats = Nats::start(&program, dir.path(), sync_always).await?;
@@ -110,7 +110,7 @@ impl Peer for Nats {
     }
 
     async fn leader(&self) -> Result<usize> {
-        let mut last = anyhow!("no server responds");
+        let mut last = anyhow!("no server is responding");
         for server in 0..self.servers.len() {
             match tokio::time::timeout(Duration::from_secs(2), self.leader_by(server)).await {
                 Ok(Ok(leader)) => return Ok(leader),

@@ -27,7 +27,7 @@ const QUEUE: &str = "records";
 const PERSISTENT: u8 = 2;
 const PREFETCH: u16 = 2000;
 
-/// Starts a cluster, measures it, stops it.
+/// Starts a cluster, measures it and stops it.
 pub(crate) async fn run(plan: &Plan) -> Result<Measured> {
     let dir = tempfile::tempdir()?;
     let version = settings::version()?;
@@ -82,7 +82,7 @@ impl Peer for RabbitMq {
     }
 
     async fn leader(&self) -> Result<usize> {
-        let mut last = anyhow!("no server responds");
+        let mut last = anyhow!("no server is responding");
         for server in 0..self.servers.len() {
             match self.settings.queue_members(server, QUEUE).await {
                 Ok(members) => {

@@ -12,7 +12,7 @@ use tokio::process::Command;
 use super::{FileServer, Processes, Upload};
 use crate::bed::{Bed, PLAIN_ACCOUNT};
 
-/// Settings of the client.
+/// The client's settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Manner {
     /// The client's default cipher, and no sync on the server.

@@ -21,7 +21,7 @@ pub(in crate::histories) struct FtpsClient {
 
 enum DataConnection {
     Closed,
-    /// The TLS handshake starts with the first bytes, so an upload can be interrupted before it.
+    /// The TLS handshake is deferred until the first bytes are sent, so an upload can be interrupted before the handshake.
     Connected(TcpStream),
     Secured(Box<TlsStream<TcpStream>>),
 }
@@ -137,7 +137,7 @@ impl FtpsClient {
         };
         match sent.await {
             Ok(data) => self.data = DataConnection::Secured(data),
-            // The reason arrives on the control connection.
+            // The server reports the reason on the control connection.
             Err(error) => return reply(&mut self.control).await.and(Err(no_answer(error))),
         }
         Ok(())

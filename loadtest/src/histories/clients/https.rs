@@ -1,4 +1,4 @@
-//! The gateway's `/files`, with a `PUT` whose body is sent step by step.
+//! A client for the gateway's `/files` endpoint. The body of a `PUT` is sent step by step.
 
 use bytes::Bytes;
 use futures::channel::mpsc::{UnboundedSender, unbounded};

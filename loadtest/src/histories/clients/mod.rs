@@ -26,7 +26,7 @@ impl Protocol {
     pub(super) const ALL: [Self; 3] = [Self::Sftp, Self::Ftps, Self::Https];
 }
 
-/// A protocol and the number of a node.
+/// A protocol and a node number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Way {
     pub(super) protocol: Protocol,
@@ -56,7 +56,7 @@ impl fmt::Display for Failure {
         match self {
             Self::Missing(text) => write!(formatter, "no such file ({text})"),
             Self::Quota(text) | Self::Refused(text) | Self::TryAgain(text) => write!(formatter, "refused ({text})"),
-            Self::NoAnswer(text) => write!(formatter, "no answer ({text})"),
+            Self::NoAnswer(text) => write!(formatter, "no response ({text})"),
         }
     }
 }
@@ -98,7 +98,7 @@ macro_rules! forward {
 impl Client {
     pub(super) async fn log_in(target: &Target, way: Way, account: &str) -> Answer<Self> {
         let entrance = target.entrance(way.node).map_err(no_answer)?;
-        let ports = entrance.file_ports.ok_or_else(|| no_answer("the ports of SFTP and FTPS are not known"))?;
+        let ports = entrance.file_ports.ok_or_else(|| no_answer("the SFTP and FTPS ports are unknown"))?;
         let login = (account, target.password.as_str());
         Ok(match way.protocol {
             Protocol::Sftp => Self::Sftp(Box::new(SftpClient::log_in(ports.sftp, login).await?)),
@@ -115,7 +115,7 @@ impl Client {
         forward!(self.download(name))
     }
 
-    /// Begins an upload of `length` bytes. Only HTTPS announces the length, and it only overwrites.
+    /// Begins an upload of `length` bytes. Only HTTPS announces the length, and HTTPS can only overwrite.
     pub(super) async fn open(&mut self, name: &str, opening: Opening, length: usize) -> Answer<()> {
         match self {
             Self::Sftp(client) => client.open(name, opening).await,
@@ -128,7 +128,7 @@ impl Client {
         }
     }
 
-    /// After a failure the upload is over, and must not become a file.
+    /// A failure ends the upload, which must then not become a file.
     pub(super) async fn send(&mut self, bytes: Bytes) -> Answer<()> {
         forward!(self.send(bytes))
     }

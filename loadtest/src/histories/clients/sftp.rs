@@ -31,7 +31,7 @@ const FLAG_CREATE: u32 = 0x08;
 const FLAG_TRUNCATE: u32 = 0x10;
 const NO_ATTRIBUTES: [u8; 4] = [0; 4];
 
-/// The size of OpenSSH's requests.
+/// The request size that OpenSSH uses.
 const REQUEST_BYTES: usize = 32 << 10;
 const PACKET_BYTES_MAX: u32 = 256 << 10;
 
@@ -51,7 +51,7 @@ struct Breaker(std::net::TcpStream);
 
 impl Drop for Breaker {
     fn drop(&mut self) {
-        // The node may have closed it already.
+        // The node may already have closed the socket.
         let _ = self.0.shutdown(Shutdown::Both);
     }
 }
@@ -103,7 +103,7 @@ impl SftpClient {
         Ok(answer.into())
     }
 
-    /// Returns the fields of the answer. The statuses "OK" and "end of file" have none.
+    /// Returns the fields of the response. The statuses "OK" and "end of file" have no fields.
     async fn call(&mut self, kind: u8, fields: &[&[u8]]) -> Answer<Bytes> {
         self.request_id += 1;
         let packet = [&[kind][..], &self.request_id.to_be_bytes(), &fields.concat()].concat();

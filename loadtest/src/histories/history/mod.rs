@@ -19,14 +19,14 @@ use uploads::Upload;
 
 /// The file names shown in reports. The real names have a prefix.
 const NAMES: [&str; 2] = ["x", "y"];
-/// A server treats an upload differently after its first second.
+/// Long enough for the server to treat an open upload differently, which it does after the first second.
 const PAUSE: Duration = Duration::from_millis(1200);
 /// Client timeouts during a fault. The short one leaves requests behind in frozen nodes; the long one receives the late responses.
 const PATIENCES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(6)];
 /// An account change reaches all nodes within this time.
 const ACCOUNT_DELAY: Duration = Duration::from_secs(2);
 const QUOTA_SPARE_BYTES: u64 = 2000;
-/// Each unknown outcome multiplies the states of the reference, so a history ends after this many.
+/// Each unknown outcome multiplies the number of states in the reference, so a history ends after this many.
 const UNKNOWN_OUTCOMES_MAX: u64 = 4;
 
 pub(crate) struct History {
@@ -110,7 +110,7 @@ impl History {
         Ok(())
     }
 
-    /// Removes a file from its name, either by renaming it to the other name or by deleting it.
+    /// Removes a file, either by renaming it to the other name or by deleting it.
     async fn remove(&mut self, name: Name, choice: Choice, is_rename: bool) -> Result<()> {
         let way = self.partner.way(choice);
         let Some(mut connection) = self.connect(way, None).await? else { return Ok(()) };
@@ -128,7 +128,7 @@ impl History {
         self.note_answer(way, &text, &answer);
         match answer {
             Ok(()) => {
-                ensure!(self.reference.acknowledged(change), "an operation succeeded that should have been refused");
+                ensure!(self.reference.acknowledged(change), "an operation should have been refused, but succeeded");
                 self.tally.count(counted);
             }
             Err(Failure::Missing(_)) => {
@@ -167,7 +167,7 @@ impl History {
         self.partner.tight_quota.touches(since.checked_sub(ACCOUNT_DELAY).unwrap_or(since))
     }
 
-    /// A failure needs a reason: the quota, a conflict with another writer, or a fault.
+    /// Checks that a failure has a valid cause: the quota, a conflict with another writer, or a fault.
     fn justify(&mut self, failure: &Failure, since: Instant, has_conflict: bool) -> Result<()> {
         match failure {
             Failure::Quota(_) if self.is_quota_tight(since) => self.tally.count(Counted::QuotaRefusals),

@@ -1,4 +1,4 @@
-//! Sizes and downloads, compared with the reference.
+//! Checks sizes and downloads against the reference.
 
 use std::time::{Duration, Instant};
 
@@ -120,7 +120,7 @@ impl History {
         answer
     }
 
-    /// During a fault, a response about a complete file may be stale, and then rules out no state of the reference.
+    /// During a fault, a response about a complete file may be stale, so it does not rule out any state in the reference.
     async fn read_file_or_part(&mut self, mut connection: Connection, name: Name) -> Result<Verdict> {
         let begun = Instant::now();
         let Some(size) = self.size(&mut connection, name, "").await? else { return Ok(Verdict::Open) };
@@ -130,7 +130,7 @@ impl History {
             return Ok(Verdict::Confirmed);
         };
         if !self.partner.faults.touches(begun) || !self.reference.has_version_of_size(name, length) {
-            ensure!(self.reference.saw_size(name, size), "a wrong size is reported");
+            ensure!(self.reference.saw_size(name, size), "the reported size is wrong");
         } else if !self.reference.may_show_size(name, size) {
             self.partner.release(connection, &Ok(()));
             return Ok(Verdict::Stale);
@@ -155,7 +155,7 @@ impl History {
         Ok(Verdict::Confirmed)
     }
 
-    /// A version served over HTTPS may be stale, so it rules out no state of the reference.
+    /// A version served over HTTPS may be stale, so it does not rule out any state in the reference.
     async fn read_file(&mut self, mut connection: Connection, name: Name) -> Result<Verdict> {
         let begun = Instant::now();
         loop {

@@ -1,4 +1,4 @@
-//! The steps of puts, appends and resumes. A step of an upload that has already failed does nothing.
+//! The steps of puts, appends and resumes. Once an upload has failed, its remaining steps do nothing.
 
 use std::time::{Duration, Instant};
 
@@ -65,7 +65,7 @@ impl History {
         let (name, source, is_resume) = (upload.name, upload.piece.source, plan.action == Action::Resume);
         let Some(size) = self.size(&mut upload.connection, name, &format!("#{id} ")).await? else { return Ok(()) };
         let may_be_stale = self.partner.faults.touches(upload.prepared);
-        ensure!(self.reference.begin_at_size(id, name, size, may_be_stale), "a wrong size is reported");
+        ensure!(self.reference.begin_at_size(id, name, size, may_be_stale), "the reported size is wrong");
         let offset = size.unwrap_or(0);
         if self.reference.would_mix(id, source) || is_resume && offset >= source.length {
             self.reference.abandon(id);
@@ -90,7 +90,7 @@ impl History {
         let Upload { name, purpose, opening, piece, .. } = upload;
         let (way, path, client) = (upload.connection.way, self.path(name), &mut upload.connection.client);
         let overwrites = matches!(purpose, Purpose::Overwrite | Purpose::Restart);
-        // Without truncation, only the first write shows that the client overwrites.
+        // Without truncation, the server cannot tell that this is an overwrite until the first write.
         let first = Piece { to: piece.from + usize::from(overwrites && opening != Opening::Truncate), ..piece };
         let request = async {
             client.open(&path, opening, piece.to - piece.from).await?;
@@ -100,7 +100,7 @@ impl History {
         upload.sent_to = first.to;
         self.reference.sent(first);
         self.note_answer(way, &format!("#{id} open {} as {opening:?} for {piece}", NAMES[name]), &answer);
-        // Check the resume's conflicts first, because its own mark would create one.
+        // Check for conflicts first, because recording this upload's own `Mark` would create one.
         if let (Purpose::Restart, Err(failure)) = (purpose, &answer) {
             let has_conflict = self.reference.may_refuse(Change::Commit(id, piece));
             self.justify(failure, upload.connection.since, has_conflict)?;
@@ -109,7 +109,7 @@ impl History {
             let mark = Change::Mark(name, piece.source);
             match &answer {
                 Ok(()) => {
-                    ensure!(self.reference.acknowledged(mark), "an overwrite started that should have been refused")
+                    ensure!(self.reference.acknowledged(mark), "an overwrite should have been refused, but started")
                 }
                 Err(failure) if self.is_unknown(failure, upload.connection.since) => self.unknown(mark),
                 Err(_) => self.reference.possible(mark),
@@ -137,7 +137,7 @@ impl History {
     pub(super) async fn send(&mut self, id: TransferId, percent: usize) -> Result<()> {
         let Some(upload) = self.uploads.get(&id) else { return Ok(()) };
         let Piece { from, to, .. } = upload.piece;
-        // The last byte of a PUT would complete it.
+        // Hold back the last byte of a PUT, which would complete the upload.
         let last = to - usize::from(upload.connection.way.protocol == Protocol::Https);
         self.send_to(id, (from + (to - from) * percent / 100).min(last)).await
     }
@@ -205,7 +205,7 @@ impl History {
         self.check(name).await
     }
 
-    /// Returns the name, if the upload was still open.
+    /// Interrupts an upload. Returns its file name if it was still open.
     pub(super) fn break_off(&mut self, id: TransferId) -> Option<Name> {
         let upload = self.uploads.remove(&id)?;
         self.reference.abandon(id);

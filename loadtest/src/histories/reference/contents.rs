@@ -78,7 +78,7 @@ impl fmt::Display for Contents {
     }
 }
 
-/// Names the pieces that downloaded bytes consist of. A piece begins at 0, as in an append, or at its offset, as in a resume.
+/// Describes the pieces that make up the downloaded bytes. A piece starts either at 0, as in an append, or at its offset, as in a resume.
 pub(in crate::histories) fn describe(bytes: &[u8], sources: &[Source]) -> String {
     let (mut pieces, mut offset) = (Contents::default(), 0);
     while offset < bytes.len() {

@@ -74,7 +74,7 @@ impl Reference {
         self.advance(|world| world.after(change))
     }
 
-    /// The change may have happened, or may happen later.
+    /// Records a change that may have happened, or may still happen later.
     pub(super) fn unknown(&mut self, change: Change) {
         self.update(|world| world.pending.push(change));
         // An interrupted deletion may remove the file and leave its part.
@@ -89,7 +89,7 @@ impl Reference {
         }
     }
 
-    /// The change has happened by now, or never will.
+    /// Records a change that either has already happened or never will.
     pub(super) fn possible(&mut self, change: Change) {
         self.advance(|world| [world.after(change), vec![world.clone()]].concat());
     }
@@ -104,7 +104,7 @@ impl Reference {
         });
     }
 
-    /// An append without a size query extends the current file.
+    /// Begins an append without a size query, which extends the current file.
     pub(super) fn begin_append(&mut self, id: TransferId, name: Name) {
         self.update(|world| {
             let entry = &world.entries[name];
@@ -141,7 +141,7 @@ impl Reference {
         })
     }
 
-    /// A resume ends the other connections that still write to the name.
+    /// Records that a resume was opened, which ends the other connections that are still writing to the name.
     pub(super) fn resume_opened(&mut self, id: TransferId) {
         self.update(|world| {
             let Some(resume) = world.transfers.remove(&id) else { return };
@@ -171,7 +171,7 @@ impl Reference {
         *sent = piece.to.max(*sent);
     }
 
-    /// The transfer is over, and cannot become a file.
+    /// Records that the transfer has ended and can no longer become a file.
     pub(super) fn abandon(&mut self, id: TransferId) {
         self.update(|world| {
             world.transfers.remove(&id);
@@ -190,18 +190,18 @@ impl Reference {
         });
     }
 
-    /// SFTP or FTPS has reported a size, or "no such file".
+    /// Records that SFTP or FTPS reported a size, or "no such file".
     pub(super) fn saw_size(&mut self, name: Name, size: Option<usize>) -> bool {
         let sent = self.sent.clone();
         self.observe(name, |entry| !shown_with_size(entry, size, &sent).is_empty())
     }
 
-    /// SFTP or FTPS has delivered the file.
+    /// Records that SFTP or FTPS delivered the file.
     pub(super) fn saw_file(&mut self, name: Name, bytes: &[u8]) -> bool {
         self.observe(name, |entry| entry.shows(bytes))
     }
 
-    /// A download, rename or deletion has found no file.
+    /// Records that a download, rename or deletion found no file.
     pub(super) fn saw_no_file(&mut self, name: Name) -> bool {
         self.observe(name, |entry| entry.file.is_none())
     }
@@ -238,7 +238,7 @@ impl Reference {
         self.entries(name).filter_map(|entry| entry.file.as_ref()).map(Contents::length).max().unwrap_or(0)
     }
 
-    /// Parts may have reached the end of their lifetime.
+    /// Records that parts may have expired.
     pub(super) fn let_parts_expire(&mut self) {
         for name in 0..2 {
             self.advance(|world| {
@@ -255,7 +255,7 @@ impl Reference {
             let file = entry.file.as_ref().map_or_else(|| "no file".to_owned(), Contents::to_string);
             match entry.part {
                 None => file,
-                Some(source) if entry.hides_file() => format!("{file} behind a part of {source}"),
+                Some(source) if entry.hides_file() => format!("{file}, hidden by a part of {source}"),
                 Some(source) => format!("{file}, perhaps with a part of {source}"),
             }
         };

@@ -19,7 +19,7 @@ fn with_old_file() -> Reference {
     reference
 }
 
-/// An overwrite of the old file has sent 150 bytes.
+/// A reference in which an overwrite of the old file has sent 150 bytes.
 fn with_part() -> Reference {
     let mut reference = with_old_file();
     assert!(reference.acknowledged(Change::Mark(0, NEW)));

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 
 use super::contents::{Contents, Piece, Source};
 
-/// One of the two names of a history: 0 or 1.
+/// One of a history's two file names: 0 or 1.
 pub(in crate::histories) type Name = usize;
 pub(in crate::histories) type TransferId = usize;
 
-/// The file and the part of one name.
+/// The file and the partial upload (the part) stored under one name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Entry {
     pub(super) file: Option<Contents>,
@@ -28,7 +28,7 @@ impl Entry {
     }
 }
 
-/// The bytes that come before those of a transfer.
+/// The existing bytes that a transfer extends.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Base {
     /// A complete put, which replaces any existing contents.
@@ -45,7 +45,7 @@ pub(super) enum Base {
 pub(super) struct Transfer {
     pub(super) name: Name,
     pub(super) base: Base,
-    /// Another writer has used the name, which is a reason for a refusal.
+    /// Whether another writer has used the name, which allows the server to refuse the transfer.
     pub(super) is_contested: bool,
 }
 
@@ -131,7 +131,7 @@ impl World {
         self.contest(name);
     }
 
-    /// Gives the open transfers of a name a reason to be refused.
+    /// Marks the open transfers of a name as contested, so that the server may refuse them.
     pub(super) fn contest(&mut self, name: Name) {
         for transfer in self.transfers.values_mut().filter(|transfer| transfer.name == name) {
             transfer.is_contested = true;

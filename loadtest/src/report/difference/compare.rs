@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn loads_and_nodes_of_only_one_run_are_listed() {
+    fn loads_and_nodes_missing_from_the_other_run_are_listed() {
         let (mut before, mut after) = (sample::run(), sample::run());
         before.loads[0].name = "downloads".to_owned();
         after.nodes.truncate(2);

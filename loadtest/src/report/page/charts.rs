@@ -173,7 +173,7 @@ pub(super) fn distribution(run: &Run) -> Option<Section> {
     let chart = Chart {
         id: "distribution".to_owned(),
         title: "Percentiles".to_owned(),
-        note: "latency that a share of the operations did not exceed, logarithmic",
+        note: "latency by percentile, logarithmic",
         across: Across::Nines { to },
         up: Up { unit: Unit::Milliseconds, is_logarithmic: true },
         lines,
@@ -200,11 +200,11 @@ fn distribution_line(index: usize, load: &LoadRecord, to: f64) -> Line {
 
 /// Converts a quantile to nines: 0 for 0, 1 for 0.9, 2 for 0.99, and `None` for 1.
 fn nines(quantile: f64) -> Option<f64> {
-    // `max` makes a negative zero positive.
+    // `max` turns -0.0 into 0.0.
     (quantile < 1.0).then(|| (-(1.0 - quantile.max(0.0)).log10()).max(0.0))
 }
 
-/// A chart about the nodes: which value of a sample it shows.
+/// Selects the sample value that a node chart shows.
 struct Subject {
     id: &'static str,
     title: &'static str,
@@ -218,7 +218,7 @@ const SUBJECTS: [Subject; 4] = [
     Subject {
         id: "cpu",
         title: "Processor",
-        note: "100 % keeps one processor busy",
+        note: "100 % is one fully used processor",
         unit: Unit::Percent,
         reduction: Reduction::Mean,
         of: |sample| sample.cpu_percent,

@@ -14,7 +14,7 @@ pub(super) fn checks(run: &Run) -> Section {
     let content = if rows.is_empty() {
         "<p class=\"nothing\">Nothing was checked.</p>\n".to_owned()
     } else {
-        table("What was verified after the run", &["Result", "Check", "Found"], "checks", &rows)
+        table("Checks performed after the run", &["Result", "Check", "Found"], "checks", &rows)
     };
     Section { id: "checks", title: "Checks", content }
 }
@@ -50,7 +50,7 @@ pub(super) fn totals(run: &Run) -> Section {
     let content = if rows.is_empty() {
         "<p class=\"nothing\">There was no load.</p>\n".to_owned()
     } else {
-        table("Each load after the warm-up", &columns, "totals", &rows)
+        table("Totals per load, excluding the warm-up", &columns, "totals", &rows)
     };
     Section { id: "totals", title: "Totals", content }
 }
@@ -95,7 +95,7 @@ pub(super) fn marks(run: &Run, backdrop: &Backdrop) -> Option<Section> {
     (!rows.is_empty()).then(|| Section {
         id: "marks",
         title: "Faults and changes",
-        content: table("What was done to the cluster, numbered as in the charts", &columns, "marks", &rows),
+        content: table("Actions performed on the cluster, numbered as in the charts", &columns, "marks", &rows),
     })
 }
 

@@ -115,7 +115,7 @@ fn an_empty_run_still_has_a_page() {
 }
 
 #[test]
-fn the_page_of_a_day_is_no_larger_than_that_of_a_quarter_hour() {
+fn the_page_is_no_larger_for_a_day_long_run_than_for_15_minutes() {
     let stretched = |seconds: u32| {
         let mut run = sample::run();
         let interval = run.loads[0].intervals[0];

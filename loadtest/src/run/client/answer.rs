@@ -41,7 +41,8 @@ pub(super) async fn judge(answer: Response, bytes: u64, receipt: Receipt) -> Try
     if is_for_now(status) { Try::Again(text) } else { Try::Refused(text) }
 }
 
-/// A node that was frozen returns 408 for requests that waited for it. That reveals nothing about earlier attempts at other nodes.
+/// A node that was frozen returns 408 for requests that were queued during the freeze. That says nothing about earlier attempts on other
+/// nodes.
 fn is_for_now(status: StatusCode) -> bool {
     status.is_server_error() || matches!(status.as_u16(), 408 | 409 | 423 | 429)
 }
@@ -56,7 +57,7 @@ pub(super) fn cause(error: &reqwest::Error) -> String {
     while let Some(below) = source.source() {
         source = below;
     }
-    if error.is_timeout() { "no answer in time".to_owned() } else { source.to_string() }
+    if error.is_timeout() { "the request timed out".to_owned() } else { source.to_string() }
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Events and parameters.
+//! Operations that publish events and set parameters.
 
 use flotilla_client::ClientError;
 use serde::Deserialize;
@@ -56,7 +56,7 @@ impl LoadClient {
             Ok(Ok(_)) => Try::Done { bytes: value.len() as u64, receipt: Receipt::None },
             Ok(Err(error @ ClientError::Refused { .. })) if !error.is_retryable() => Try::Refused(error.to_string()),
             Ok(Err(error)) => Try::Again(error.to_string()),
-            Err(_) => Try::Again(format!("{} does not answer", client.url())),
+            Err(_) => Try::Again(format!("{} is not responding", client.url())),
         }
     }
 }

@@ -17,7 +17,7 @@ fn body(contents: Contents) -> reqwest::Body {
 }
 
 impl LoadClient {
-    /// Puts a thousand files in each folder, because partners' folders are of limited size too.
+    /// Puts a thousand files in each folder, because real partners' folders are limited in size too.
     pub(crate) fn file_url(&self, gateway: &str, number: u64) -> String {
         format!("{gateway}/files/{}/{number}.bin", number / 1000)
     }
@@ -113,8 +113,8 @@ impl LoadClient {
         }
     }
 
-    /// Checks through a node that a file is as its operation left it. The inner error describes a mismatch; the outer error means that the
-    /// node gave no usable response.
+    /// Checks through a node that a file is in the state that its operation produced. The inner error describes a mismatch; the outer error
+    /// means that the node returned no usable response.
     pub(crate) async fn read_back(&self, number: u64, attempt: u64) -> Result<Result<(), String>, String> {
         // Use a different node from the one that accepted the file.
         let gateway = self.target.gateway(self.load.through, number, attempt + 1);

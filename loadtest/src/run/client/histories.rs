@@ -1,4 +1,4 @@
-//! The `history` load: each operation is a random history of SFTP, FTPS and HTTPS clients, checked against its own reference.
+//! The `history` load. Each operation is a random history of SFTP, FTPS and HTTPS requests, checked against its own reference.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -48,17 +48,17 @@ impl LoadClient {
         }
     }
 
-    /// A restore of all nodes undoes steps of a running history. The ledger records it before the nodes answer again.
+    /// Restoring all nodes undoes the steps of a running history. The ledger records the restore before the nodes respond again.
     async fn restored_since(&self, begun: Instant) {
         while self.ledger.lock().restored.is_none_or(|restored| restored < begun) {
             tokio::time::sleep(LOOK_EVERY).await;
         }
     }
 
-    /// Reads the names of a history through every protocol and node. The outer error means that a node gave no usable answer.
+    /// Reads a history's files through every protocol and node. The outer error means that a node returned no usable response.
     pub(super) async fn verify_history(&self, number: u64) -> Result<Result<(), String>, String> {
         let history = self.histories.lock().played.remove(&number);
-        let mut history = history.ok_or_else(|| format!("history {number} was not played"))?;
+        let mut history = history.ok_or_else(|| format!("history {number} was not run"))?;
         history.let_parts_expire();
         let verified = match history.verify().await {
             Ok(Verdict::Confirmed) => Ok(Ok(())),
@@ -69,13 +69,13 @@ impl LoadClient {
         verified
     }
 
-    /// Returns the breach in one line.
+    /// Stores the history's full report, and returns a one-line summary of the breach.
     fn keep_report(&self, history: &History, breach: &anyhow::Error) -> String {
         self.histories.lock().reports.push(history.report(breach));
         format!("{breach:#}")
     }
 
-    /// Closes the idle connections of SFTP and FTPS.
+    /// Closes the idle SFTP and FTPS connections.
     pub(crate) fn hang_up(&self) {
         self.histories.lock().partners.values().for_each(|partner| partner.hang_up());
     }

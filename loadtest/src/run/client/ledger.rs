@@ -13,15 +13,15 @@ pub(crate) struct Ledger {
     pub(crate) uploads: BTreeMap<u64, String>,
     /// Responses that contradict an earlier acknowledgement.
     pub(crate) contradictions: Vec<String>,
-    /// Operations with an unknown outcome, and since when it has been unknown. They may have taken effect.
+    /// Operations with an unknown outcome, each with the time since which it has been unknown. They may have taken effect.
     pub(crate) doubtful: Vec<(u64, Instant)>,
-    /// Operations acknowledged after the copies were taken from which the cluster was later restored. They may have survived.
+    /// Operations that were acknowledged after the backup from which the cluster was later restored. They may or may not have survived.
     pub(crate) undone: u64,
     /// When the cluster was restored from copies.
     pub(crate) restored: Option<Instant>,
 }
 
-/// The ledger's number of files and events at one point in time.
+/// The number of files and events in the ledger at one point in time.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct LedgerMark {
     files: usize,

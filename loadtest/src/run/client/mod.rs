@@ -60,7 +60,7 @@ pub(crate) struct LoadClient {
     pub(crate) target: Arc<Target>,
     /// Acknowledged operations, kept for verification.
     pub(crate) ledger: Mutex<Ledger>,
-    /// Empty unless the load is of the kind `history`.
+    /// Empty unless this is a `history` load.
     pub(crate) histories: Mutex<Histories>,
     /// The webhook receiver, if the load records its webhooks for verification.
     pub(crate) receiver: OnceLock<WebhookReceiver>,

@@ -60,7 +60,7 @@ impl Doer {
         let returned = self.back(held.number).await;
         if let Err(error) = returned {
             let ended = self.own()?.node(held.number, LocalNode::has_ended)?;
-            // The node refuses to start for good, so replace it as if its disk were lost.
+            // The node permanently refuses to start, so replace it as if its disk were lost.
             ensure!(ended.is_some_and(stays_ended), "{} did not recover from an old copy: {error:#}", held.name);
             self.replace_dead(held.number).await?;
         }
@@ -69,7 +69,7 @@ impl Doer {
     }
 
     async fn restore_all(&self) -> Result<()> {
-        let copies = self.copies.lock().take().context("there are no copies: 'back-up' comes first")?;
+        let copies = self.copies.lock().take().context("there are no copies: run 'back-up' first")?;
         let mut held = Vec::new();
         for number in &copies.nodes {
             held.push(Held { number: *number, name: String::new(), _turn: self.turn(*number).await });
@@ -106,7 +106,7 @@ impl Doer {
         let own = self.own()?;
         let (dir, copies) = (own.node(number, |node| Ok(node.dir.clone()))?, own.dir().join("copies"));
         let copy_of = copies.join(number.to_string());
-        ensure!(copy_of.is_dir(), "there is no copy of node {number}: 'back-up' comes first");
+        ensure!(copy_of.is_dir(), "there is no copy of node {number}: run 'back-up' first");
         // Keep the harness's log of the process.
         std::fs::rename(dir.join(LOG), copies.join(LOG))?;
         std::fs::remove_dir_all(&dir)?;

@@ -39,7 +39,7 @@ impl Doer {
 
     pub(super) async fn lose_packets(&self, which: Which, percent: u8, for_s: f64) -> Result<()> {
         let held = self.hold(which).await?;
-        let text = format!("{percent} % of the packets of {} are lost", held.name);
+        let text = format!("{percent} % packet loss on {}", held.name);
         let begin = move |node: &mut LocalNode| node.lose_packets(percent);
         self.interrupt(&held, text, for_s, begin, |node| node.lose_packets(0)).await
     }
@@ -70,7 +70,7 @@ impl Doer {
         let held = self.hold(which).await?;
         let what = match packets {
             Packets::Incoming => "receives nothing from other nodes",
-            Packets::Outgoing => "reaches no other node",
+            Packets::Outgoing => "cannot reach other nodes",
             Packets::Both => "is cut off from the other nodes only",
         };
         let mark = self.marks.note(format!("{} {what}", held.name));

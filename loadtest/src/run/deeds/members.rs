@@ -93,7 +93,7 @@ impl Doer {
         .await?;
         self.target.close(number);
         let dir = self.own()?.node(number, |node| Ok(node.dir.clone()))?;
-        // Only the node's log file is still needed, and a long test replaces many nodes.
+        // Free the disk space: only the node's log file is still needed, and a long test replaces many nodes.
         for part in ["raft", "blobs"] {
             std::fs::remove_dir_all(dir.join(part)).with_context(|| format!("cannot empty {}", dir.display()))?;
         }
@@ -116,6 +116,6 @@ impl Doer {
             let node = status.nodes.iter().find(|node| node.admin_url == url);
             node.map(|node| Some(node.node)).with_context(|| format!("node {number} is not a member"))
         };
-        wait_until("the cluster knows the node", ORDER_DEADLINE, ask).await
+        wait_until("the node appears in the cluster's status", ORDER_DEADLINE, ask).await
     }
 }

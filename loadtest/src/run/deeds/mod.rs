@@ -90,7 +90,7 @@ impl Doer {
         }
     }
 
-    /// Runs the timeline and returns what was done when. No further action starts after one has failed.
+    /// Runs the timeline and returns the actions with their times. No further action starts after one has failed.
     pub(crate) async fn run(
         &self,
         timeline: &[Moment],
@@ -184,14 +184,14 @@ impl Doer {
     async fn find(&self, which: Which) -> Result<(u16, String)> {
         let primary = async || {
             let ask = async || self.target.find_primary().await.map(Some);
-            wait_until("some node leads", ORDER_DEADLINE, ask).await
+            wait_until("there is a primary", ORDER_DEADLINE, ask).await
         };
         let numbers: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
         let (number, primary) = match which {
             Which::Number(place) => {
                 // There are fewer nodes while another action is replacing one.
                 let number = numbers.get(usize::from(place) - 1).or(numbers.last()).context("no node is left")?;
-                // The primary is only needed for the name.
+                // The primary is looked up only to describe the node.
                 (*number, self.target.find_primary().await.ok())
             }
             Which::Role(role) => {

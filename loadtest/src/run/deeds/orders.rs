@@ -44,9 +44,10 @@ impl Doer {
     }
 
     pub(super) async fn rotate_secret(&self) -> Result<()> {
-        let before =
-            wait_until("the secret is known", ORDER_DEADLINE, async || self.target.ask(Client::secret).await.map(Some))
-                .await?;
+        let before = wait_until("the secret's status is available", ORDER_DEADLINE, async || {
+            self.target.ask(Client::secret).await.map(Some)
+        })
+        .await?;
         let mark = self.marks.note("the cluster gets a new secret".to_owned());
         wait_until("all nodes have only the new secret", ORDER_DEADLINE, async || {
             let now = self.target.ask(Client::secret).await?;
@@ -57,7 +58,7 @@ impl Doer {
                 return Ok(None);
             }
             let missing = now.rotation.iter().flat_map(|rotation| &rotation.missing).count();
-            ensure!(!is_under_way, "{missing} nodes do not have it yet");
+            ensure!(!is_under_way, "{missing} nodes do not have the new secret yet");
             Ok(now.previous.is_none().then_some(()))
         })
         .await?;

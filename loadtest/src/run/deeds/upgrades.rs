@@ -59,7 +59,7 @@ impl Doer {
         administrator.put_account(UNUSED_ACCOUNT, &account, None).await?;
         let keys =
             SshKeysRequest { public_keys: PUBLIC_KEY.to_owned(), label: None, expires_at: None, networks: vec![] };
-        let tried = wait_until("a new feature is refused or works", ORDER_DEADLINE, async || {
+        let tried = wait_until("a new feature is either refused or accepted", ORDER_DEADLINE, async || {
             let view = administrator.upgrade().await?;
             let must_wait = view.waiting_features.iter().any(|feature| feature.contains(FEATURE_OF_KEYS));
             match administrator.add_ssh_keys(UNUSED_ACCOUNT, &keys).await {

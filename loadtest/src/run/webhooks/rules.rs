@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn events_of_a_key_run_one_after_the_other() {
+    fn events_with_the_same_key_run_one_after_another() {
         let start = Instant::now();
         let wrong = |rows: &[_], interruptions: &[_]| out_of_order(&deliveries(start, rows), 2, interruptions);
         let good = [(1, 1, 0, 1, NODE), (1, 2, 1, 2, NODE), (2, 1, 2, 3, OTHER), (2, 2, 3, 4, OTHER)];

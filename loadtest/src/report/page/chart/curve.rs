@@ -80,7 +80,7 @@ fn rates(points: &[Point], until_s: f64, width_s: f64, span_s: f64) -> Vec<Point
 
 /// Rounds a coordinate to one decimal. Finer differences are invisible.
 pub(super) fn pixel(value: f64) -> f64 {
-    // Adding zero makes a negative zero positive.
+    // Adding zero turns -0.0 into 0.0.
     (value * 10.0).round() / 10.0 + 0.0
 }
 

@@ -1,4 +1,4 @@
-//! Line charts as SVG: [`super::charts`] decides what they show, this folder how they look.
+//! Line charts as SVG: [`super::charts`] decides what they show, and this module draws them.
 //!
 //! | file | subject |
 //! |---|---|
@@ -188,7 +188,7 @@ struct Frame {
     has_mark_texts: bool,
     /// The number of rows for mark labels.
     lanes: usize,
-    /// Room for this many labels on the axes.
+    /// The number of labels that fit on each axis.
     ticks_across: usize,
     ticks_up: usize,
 }

@@ -104,7 +104,7 @@ pub(super) fn logarithmic(from: f64, to: f64, wanted: usize) -> Vec<f64> {
     let all: Vec<i32> = (round_below(from)..=round_below(to)).collect();
     let is_power = |index: &&i32| index.rem_euclid(3) == 0;
     let powers = all.iter().filter(is_power).count();
-    // A range with few powers of ten needs ticks between them too.
+    // A range that spans only a few powers of ten also needs ticks between them.
     if all.len() <= wanted + 3 || powers < 2 {
         return all.into_iter().map(round_value).collect();
     }
