@@ -64,7 +64,7 @@ async fn code_of(response: Response) -> Result<String> {
 
 /// Waits until the end of the session has reached a node, so that it rejects the cookie.
 async fn refused(scene: &Scene, index: usize, browser: &Browser) -> Result<()> {
-    wait_until("the session is over here too", DEADLINE, async || {
+    wait_until("the session has ended here too", DEADLINE, async || {
         Ok((browser.status(scene, index).await? == StatusCode::UNAUTHORIZED).then_some(()))
     })
     .await
@@ -81,7 +81,7 @@ async fn a_session_is_valid_on_every_node_and_survives_a_failover() -> Result<()
     scene.cluster.nodes[primary].kill()?;
     let (left, other) = ((primary + 1) % 3, (primary + 2) % 3);
     assert_eq!(browser.status(&scene, left).await?, StatusCode::OK);
-    wait_until("changes are taken again", DEADLINE, async || {
+    wait_until("changes are accepted again", DEADLINE, async || {
         let body = json!({"value": "7"});
         let path = "configurations/options/EventQueue.maxRetryCount";
         let response = browser.send(&scene, left, Method::PUT, path, &body).await?;
@@ -125,7 +125,7 @@ async fn a_session_survives_a_secret_rotation_and_can_be_ended_by_command() -> R
     let renewed = Browser { cookie: renewed, csrf: browser.csrf.clone() };
     scene.cluster.start_node(2)?;
     for index in 0..3 {
-        wait_until("the change is over here", DEADLINE, async || {
+        wait_until("the rotation has finished on this node", DEADLINE, async || {
             let view = secret_of(&scene, index).await?;
             let is_over = view.rotation.as_ref().is_some_and(|row| row.finished_at.is_some());
             Ok((is_over && view.previous.is_none()).then_some(()))
@@ -178,7 +178,7 @@ async fn a_token_works_on_every_node_until_it_is_revoked_on_one() -> Result<()> 
 }
 
 #[tokio::test]
-async fn failures_on_one_node_lock_a_name_on_all() -> Result<()> {
+async fn failed_logins_on_one_node_lock_the_name_on_all_nodes() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     scene.cluster.command(0, &["param", "set", "Access.maxLoginFailures", "3"]).await?;
     for index in [0, 1, 1] {
@@ -306,7 +306,7 @@ async fn a_terminal_prompts_for_the_password_without_echoing_it() -> Result<()> 
     let scene = Scene::with_administrator(1, "auditor").await?;
     let (url, ca) = (scene.cluster.nodes[0].admin_url(), scene.cluster.nodes[0].authority_file().display().to_string());
     let status = ["status", "--url", &url, "--ca", &ca, "--user", ADA];
-    // Ctrl-C ends the command with the signal, as it does any program.
+    // Ctrl-C terminates the command by signal, like any other program.
     for (typed, last_key, exit_code) in [(ADAS_PASSWORD, "\r", Some(0)), ("half a pass", "\u{3}", None)] {
         let mut terminal = Terminal::start(&status, &[], 120, 40)?;
         terminal.shows("the question", |text| text.contains("the administrator's password:")).await?;

@@ -70,7 +70,7 @@ impl Stage {
 }
 
 #[tokio::test]
-async fn the_primary_orders_another_node_validates_and_all_present_the_certificate() -> Result<()> {
+async fn all_nodes_present_an_ordered_certificate_after_another_node_validates_it() -> Result<()> {
     let stage = Stage::start(3).await?;
     let scene = &stage.scene;
     let secondary = (scene.primary_as_seen_by(0).await? + 1) % 3;
@@ -79,12 +79,12 @@ async fn the_primary_orders_another_node_validates_and_all_present_the_certifica
     let order = ["acme", "order", "--alias", "public", "--name", NAME, "--directory", &pebble.directory_url];
     let bound = [&order[..], &["--external-account", EXTERNAL_KEY_ID, "--external-account-key", &key]].concat();
 
-    // Order without the account that the CA requires. The CA's reason is visible everywhere.
+    // Order without the account that the CA requires. The CA's reason for refusing is visible everywhere.
     run(scene, 0, &order).await?;
     let failure = wait_until("the CA refuses", DEADLINE, async || Ok(stage.view("public").await?.failure)).await?;
     assert!(failure.reason.contains("externalAccountBinding"), "{failure:?}");
     assert!(failure.next_try_at > failure.failed_at);
-    wait_until("another node tells of it, too", DEADLINE, async || {
+    wait_until("another node also reports the failure", DEADLINE, async || {
         let refused = scene.status_of(secondary).await?.refused_certificates;
         Ok(refused.iter().filter_map(|view| view.failure.as_ref()).eq([&failure]).then_some(()))
     })
@@ -95,8 +95,10 @@ async fn the_primary_orders_another_node_validates_and_all_present_the_certifica
     let first = stage.issued("public", None).await?;
     run(scene, 0, &["param", "set", "Gateway.Crypto.Alias", "public"]).await?;
     for index in 0..3 {
-        wait_until("partners see it", DEADLINE, async || Ok((stage.shown(index).await? == first).then_some(())))
-            .await?;
+        wait_until("partners see the certificate", DEADLINE, async || {
+            Ok((stage.shown(index).await? == first).then_some(()))
+        })
+        .await?;
     }
 
     // The CA has lost its database, so the cluster creates a new account. By then the keys are sealed under a new cluster secret.
@@ -105,8 +107,10 @@ async fn the_primary_orders_another_node_validates_and_all_present_the_certifica
     run(scene, 2, &["acme", "renew", "public"]).await?;
     let second = stage.issued("public", Some(&first)).await?;
     for index in 0..3 {
-        wait_until("partners see it", DEADLINE, async || Ok((stage.shown(index).await? == second).then_some(())))
-            .await?;
+        wait_until("partners see the certificate", DEADLINE, async || {
+            Ok((stage.shown(index).await? == second).then_some(()))
+        })
+        .await?;
     }
     run(scene, 0, &["acme", "forget", "public"]).await?;
     ensure!(stage.view("public").await.is_err(), "it is forgotten");

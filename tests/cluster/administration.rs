@@ -60,7 +60,7 @@ async fn the_admin_port_requires_a_login_and_reports_its_health() -> Result<()> 
 }
 
 #[tokio::test]
-async fn adding_something_that_exists_changes_nothing() -> Result<()> {
+async fn adding_an_existing_item_changes_nothing() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let administrator = scene.cluster.layout.administrator.clone();

@@ -24,7 +24,7 @@ fn write_secret(path: &Path, secret: &str) -> Result<()> {
     Ok(file.write_all(secret.as_bytes())?)
 }
 
-/// Runs `flotilla restore` into a node's folder, under a name that no former node had.
+/// Runs `flotilla restore` into a node's folder, under a name that no previous node had.
 fn restore(archive: &Path, password: &Path, dir: &Path, ports: NodePorts) -> Result<Value> {
     let ports = [ports.cluster, ports.admin, ports.transfer].map(|port| port.to_string());
     let made = flotilla(&[
@@ -126,7 +126,7 @@ async fn a_backup_taken_under_load_restores_to_a_new_cluster() -> Result<()> {
 
 /// A file may have arrived before the backup while its webhook was called after it.
 async fn asks_before_it_repeats(scene: &Scene, receiver: &Receiver, order: u64) -> Result<()> {
-    let event = wait_until("a person is asked", DEADLINE, async || {
+    let event = wait_until("the transfer waits for an operator", DEADLINE, async || {
         let row = scene.transfer(0, order).await?;
         Ok((row.state == "Paused").then_some(row.event).flatten())
     })
@@ -149,7 +149,7 @@ async fn administrators_are_there(scene: &Scene) -> Result<()> {
 }
 
 #[tokio::test]
-async fn repeated_backups_share_a_folder_and_problems_are_reported() -> Result<()> {
+async fn repeated_backups_share_a_folder_and_report_problems() -> Result<()> {
     let scene = Scene::with_administrator(1, "operator").await?;
     scene.partner("alice", &[]).await?;
     scene.upload(0, "alice", "first", b"first".to_vec()).await?;

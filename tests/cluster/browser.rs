@@ -83,7 +83,7 @@ impl Browser {
         let driver = Driver(command.spawn().context("cannot start chromedriver (Debian: chromium-driver)")?);
         let Value::Object(wishes) = wishes(&headless_shell()?) else { unreachable!("an object was written") };
         let address = format!("http://{host}:{port}");
-        let client = wait_until("chromedriver takes a session", DEADLINE, async || {
+        let client = wait_until("chromedriver accepts a session", DEADLINE, async || {
             let mut builder = ClientBuilder::new(HttpConnector::new());
             builder.capabilities(wishes.clone());
             Ok(builder.connect(&address).await.ok())
@@ -148,7 +148,7 @@ impl Browser {
 
     /// Accepts a form's confirmation prompt and returns its text.
     pub(crate) async fn confirm(&self) -> Result<String> {
-        wait_until("a question is asked", DEADLINE, async || {
+        wait_until("a confirmation prompt appears", DEADLINE, async || {
             // The partner page uses the browser's native prompt. The console uses its own dialog.
             if let Ok(question) = self.client.get_alert_text().await {
                 self.client.accept_alert().await?;

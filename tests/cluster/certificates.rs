@@ -247,7 +247,7 @@ async fn switch_to_company(scene: &Scene, desk: &Desk) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_revoked_node_is_cut_off_within_a_second_and_repaired_from_its_folder() -> Result<()> {
+async fn a_revoked_node_is_cut_off_within_a_second_and_can_be_repaired_locally() -> Result<()> {
     let (mut scene, desk) = (Scene::start(3).await?, Desk::new()?);
     switch_to_company(&scene, &desk).await?;
     let victim = certificate(&scene, 3, "company").await?;
@@ -378,7 +378,7 @@ async fn short_lived_certificates_are_renewed_before_they_expire() -> Result<()>
     // A node that was down for longer than its certificate's lifetime also recovers.
     scene.cluster.nodes[2].kill()?;
     let ends = certificate(&scene, 3, "short").await?.not_after.as_second();
-    wait_until("its certificate has ended", DEADLINE, async || {
+    wait_until("the node's certificate has expired", DEADLINE, async || {
         let now = flotilla_clock::machine_ms() / 1000;
         Ok((now > u64::try_from(ends)?).then_some(()))
     })
@@ -421,7 +421,8 @@ async fn after_a_ca_renewal_the_old_ca_stays_trusted_until_it_is_removed() -> Re
     load.finish().await?;
     assert_eq!(authorities(&scene, 2).await?.len(), 1);
     let kept = scene.cluster.nodes[1].dir.join("pki/trust").join(format!("{former}.pem"));
-    wait_until("the node's folder forgets it", DEADLINE, async || Ok((!kept.exists()).then_some(()))).await?;
+    wait_until("the file is removed from the node's folder", DEADLINE, async || Ok((!kept.exists()).then_some(())))
+        .await?;
     Ok(())
 }
 
@@ -437,7 +438,7 @@ async fn a_short_lived_ca_is_renewed_automatically() -> Result<()> {
         Ok((authorities(&scene, 3).await?[0].fingerprint != short).then_some(()))
     })
     .await?;
-    let newer = wait_until("and its certificate after it", DEADLINE, async || {
+    let newer = wait_until("the node's certificate is renewed too", DEADLINE, async || {
         let shown = certificate(&scene, 3, "flotilla-cluster").await?;
         Ok((shown.fingerprint != issued.fingerprint).then_some(shown))
     })

@@ -18,7 +18,7 @@ use crate::common::{ADA, DEADLINE, Scene, flotilla};
 
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// The files of a certificate that is unknown to the cluster, and of its key.
+/// The certificate and key files of a certificate that is unknown to the cluster.
 pub(crate) struct Pair {
     pub(crate) certificate: PathBuf,
     key: PathBuf,

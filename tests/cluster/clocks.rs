@@ -11,7 +11,7 @@ use crate::common::{DEADLINE, Scene};
 use crate::uploads::{ask, begin, part};
 
 const LIFETIME_MS: u64 = 600_000;
-/// More than the difference between nodes that agree on the time, even with slow responses on a busy machine.
+/// Exceeds the clock difference between nodes that agree on the time, even with slow responses on a busy machine.
 const NEAR_MS: u64 = 60_000;
 
 /// Environment variables that shift a process's clock by `offset`.
@@ -36,7 +36,7 @@ async fn a_part_through_node_3(scene: &Scene) -> Result<()> {
     assert!(expires_ms.abs_diff(machine_ms() + LIFETIME_MS) < NEAR_MS, "it is kept until {expires}");
     let index = scene.node_status(0).await?.consensus.applied_index;
     // With no other activity, the next log entry is the one that triggers expiry.
-    wait_until("the log's time goes on", DEADLINE, async || {
+    wait_until("the log's time advances", DEADLINE, async || {
         Ok((scene.node_status(0).await?.consensus.applied_index > index).then_some(()))
     })
     .await?;

@@ -132,12 +132,12 @@ async fn resources_in_the_rest_reference_can_be_queried_by_command() -> Result<(
 }
 
 #[tokio::test]
-async fn other_nodes_answer_cluster_queries_for_a_down_node_but_not_local_ones() -> Result<()> {
+async fn only_cluster_wide_queries_fall_back_to_other_nodes_when_a_node_is_down() -> Result<()> {
     let mut scene = Scene::start(2).await?;
     let file = scene.cluster.nodes[1].config_file().display().to_string();
     let known = scene.cluster.nodes[1].dir.join("addresses.json");
     let url = scene.cluster.nodes[0].admin_url();
-    wait_until("the node has noted the other", DEADLINE, async || {
+    wait_until("the node has saved the other's address", DEADLINE, async || {
         Ok(std::fs::read_to_string(&known)?.contains(&url).then_some(()))
     })
     .await?;

@@ -20,7 +20,7 @@ struct Stage {
 impl Stage {
     async fn start() -> Result<Self> {
         let (commands, seen) = (tempfile::tempdir()?, tempfile::tempdir()?);
-        // A link, since a program that was just written may still be open for writing in a child of another test.
+        // Use a link, because a newly written program may still be open for writing in another test's child process.
         std::os::unix::fs::symlink("/bin/sh", commands.path().join("sh"))?;
         let variable = ("FLOTILLA_NODE__COMMANDS_DIR".to_owned(), commands.path().display().to_string());
         let scene = Scene::start_with(1, &[variable]).await?;
@@ -46,7 +46,7 @@ impl Stage {
 }
 
 #[tokio::test]
-async fn a_command_receives_the_file_and_its_metadata_and_a_line_is_logged() -> Result<()> {
+async fn command_and_log_steps_receive_the_files_details() -> Result<()> {
     let stage = Stage::start().await?;
     stage
         .route("cat > contents; env > facts; echo all good", &["--step", "log=a file of alice has been handed over"])
@@ -99,7 +99,7 @@ async fn a_command_that_times_out_is_killed_and_waits_for_an_operator() -> Resul
     let stage = Stage::start().await?;
     stage.route("echo $$ > leader; sleep 600 & sleep 600", &["--command-timeout", "500"]).await?;
     let id = stage.scene.upload(0, "alice", "long", b"x".to_vec()).await?;
-    let row = wait_until("a person is asked", DEADLINE, async || {
+    let row = wait_until("the transfer waits for an operator", DEADLINE, async || {
         let row = stage.scene.transfer(0, id).await?;
         Ok((row.state == "Paused").then_some(row))
     })
@@ -120,7 +120,7 @@ async fn processes_left_by_a_command_are_killed_and_its_worker_is_replaced() -> 
         let id = stage.scene.upload(0, "alice", name, b"x".to_vec()).await?;
         assert_eq!(stage.scene.ended(0, id).await?.state, "Processed", "the step has done what it was to do");
         let child = stage.saw("child")?;
-        wait_until("the child is ended", DEADLINE, async || {
+        wait_until("the child process is killed", DEADLINE, async || {
             let stat = std::fs::read_to_string(Path::new("/proc").join(child.trim()).join("stat"));
             Ok(stat.map_or(true, |stat| stat.contains(") Z ")).then_some(()))
         })

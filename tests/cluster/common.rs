@@ -18,7 +18,7 @@ pub(crate) const ADA: &str = "ada";
 pub(crate) const ADAS_PASSWORD: &str = "a long password";
 pub(crate) const DEADLINE: Duration = Duration::from_secs(60);
 
-/// A cluster in a temporary folder that is removed with it.
+/// A cluster in a temporary folder, which is removed on drop.
 pub(crate) struct Scene {
     pub(crate) cluster: LocalCluster,
     /// Whether the nodes have a private network, so that they can be disconnected.
@@ -82,7 +82,7 @@ impl Scene {
         Ok(scene)
     }
 
-    /// Creates an account with a route of these steps.
+    /// Creates an account whose route has these steps.
     pub(crate) async fn partner(&self, name: &str, steps: &[&str]) -> Result<()> {
         self.partner_through(0, name, steps).await
     }

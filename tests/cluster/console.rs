@@ -97,7 +97,7 @@ async fn failed_logins_lock_a_name_until_an_administrator_unlocks_it() -> Result
     browser.reads("[role=alert]", "locked for some minutes").await?;
     browser.picture("login-locked").await?;
     scene.cluster.command(2, &["admin", "unlock", ADA]).await?;
-    wait_until("the name is let in", DEADLINE, async || Ok((!is_locked().await?).then_some(()))).await?;
+    wait_until("the name is unlocked", DEADLINE, async || Ok((!is_locked().await?).then_some(()))).await?;
     browser.open(&console(&scene, 0, "cluster")).await?;
     log_in(&browser, ADAS_PASSWORD).await?;
     browser.arrives_at("/console/cluster").await?;

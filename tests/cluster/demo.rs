@@ -33,7 +33,7 @@ fn interrupt(child: &Child) -> Result<()> {
 }
 
 async fn wait_for(mut child: Child) -> Result<Output> {
-    wait_until("the demo ends", DEADLINE, async || Ok(child.try_wait()?)).await?;
+    wait_until("the demo exits", DEADLINE, async || Ok(child.try_wait()?)).await?;
     Ok(child.wait_with_output()?)
 }
 
@@ -78,7 +78,7 @@ async fn a_closed_terminal_leaves_no_process() -> Result<()> {
     std::thread::spawn(move || sender.send(read_up_to(pty, "press Ctrl-C")));
     let pty = tokio::time::timeout(DEADLINE, receiver).await.context("the demo does not run")???;
     drop(pty);
-    let status = wait_until("the demo ends", DEADLINE, async || Ok(child.try_wait()?)).await?;
+    let status = wait_until("the demo exits", DEADLINE, async || Ok(child.try_wait()?)).await?;
     assert_eq!(status.code(), Some(0), "{status}");
     assert!(NodePorts::of(base_port, 1).first_busy().is_none(), "the node still runs");
     Ok(())

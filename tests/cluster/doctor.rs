@@ -96,7 +96,7 @@ async fn a_join_runs_its_checks_before_it_creates_anything() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_certificate_that_would_be_refused_is_found_and_the_suggested_fix_works() -> Result<()> {
+async fn the_doctor_finds_an_unacceptable_certificate_and_suggests_a_working_fix() -> Result<()> {
     let scene = Scene::start(1).await?;
     let alias = scene.node_status(0).await?.certificate.alias;
     let reason = ["--node", "1", "--force", "--reason", "lost"];
@@ -111,5 +111,6 @@ async fn a_certificate_that_would_be_refused_is_found_and_the_suggested_fix_work
     let mend = item.mend.context("no mend is told")?;
     let words: Vec<_> = mend.split(' ').skip(1).collect();
     scene.cluster.command(0, &words).await?;
-    wait_until("all is well again", DEADLINE, async || Ok((doctor(&scene, 0, &[])?.1 == Some(0)).then_some(()))).await
+    wait_until("the doctor passes again", DEADLINE, async || Ok((doctor(&scene, 0, &[])?.1 == Some(0)).then_some(())))
+        .await
 }

@@ -46,7 +46,7 @@ async fn a_removed_node_exits_without_flooding_the_logs() -> Result<()> {
     load.more(3).await?;
     let mut removed = scene.cluster.nodes.pop().context("no node is left")?;
     scene.cluster.command(0, &["servers", "remove", &removed.number.to_string()]).await?;
-    wait_until("the removed node ends", DEADLINE, async || removed.has_ended()).await?;
+    wait_until("the removed node exits", DEADLINE, async || removed.has_ended()).await?;
     load.finish().await?;
     check_errors(&removed)?;
     for node in &scene.cluster.nodes {

@@ -17,7 +17,7 @@ fn header<'a>(request: &'a str, name: &str) -> Option<&'a str> {
 }
 
 #[tokio::test]
-async fn a_route_verifies_publishes_and_calls_a_webhook() -> Result<()> {
+async fn a_route_with_several_steps_runs_each_of_them() -> Result<()> {
     let scene = Scene::start(3).await?;
     let receiver = Receiver::start(0, Behaviour::Answer("200 OK"))?;
     scene.partner("bob", &[]).await?;
@@ -53,7 +53,7 @@ async fn a_route_verifies_publishes_and_calls_a_webhook() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_failing_step_is_retried_then_dead_lettered_then_retried_manually() -> Result<()> {
+async fn a_step_that_keeps_failing_is_dead_lettered_and_can_be_retried_manually() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.cluster.command(0, &["param", "set", "EventQueue.maxRetryCount", "2"]).await?;
     scene.cluster.command(0, &["param", "set", "EventQueue.retryDelayInterval", "0"]).await?;
@@ -131,8 +131,11 @@ async fn the_pool_is_resized_at_runtime_on_all_nodes() -> Result<()> {
         }
         anyhow::Ok(sizes)
     };
-    wait_until("one node has a size of its own", DEADLINE, async || Ok((sizes().await? == [7, 3, 7]).then_some(())))
+    wait_until("one node has its own pool size", DEADLINE, async || Ok((sizes().await? == [7, 3, 7]).then_some(())))
         .await?;
     scene.cluster.command(2, &["param", "reset", POOL, "--node", &own]).await?;
-    wait_until("it has the cluster's again", DEADLINE, async || Ok((sizes().await? == [7, 7, 7]).then_some(()))).await
+    wait_until("the node uses the cluster's pool size again", DEADLINE, async || {
+        Ok((sizes().await? == [7, 7, 7]).then_some(()))
+    })
+    .await
 }

@@ -64,7 +64,7 @@ impl Load {
     /// Waits until this many more files have been acknowledged.
     async fn more(&self, files: usize) -> Result<()> {
         let goal = self.count() + files;
-        wait_until("uploads go on", DEADLINE, async || Ok((self.count() >= goal).then_some(()))).await
+        wait_until("uploads continue", DEADLINE, async || Ok((self.count() >= goal).then_some(()))).await
     }
 
     async fn finish(self) -> Result<Told> {
@@ -86,7 +86,7 @@ async fn send(client: &reqwest::Client, base: &str, path: &str, body: &[u8]) -> 
 async fn check(scene: &Scene, told: &Told) -> Result<()> {
     for (index, (path, body)) in told.acknowledged.iter().enumerate() {
         let node = index % scene.cluster.nodes.len();
-        // A node that has just restarted asks for a retry until it can reach the other nodes.
+        // A node that has just restarted tells clients to retry until it can reach the other nodes.
         let (status, bytes) = wait_until(&format!("node {node} answers for {path}"), DEADLINE, async || {
             let answer = scene.get(node, "alice", path).await?;
             Ok((answer.0 != StatusCode::SERVICE_UNAVAILABLE).then_some(answer))
@@ -136,7 +136,7 @@ async fn a_frozen_primary_does_no_harm_when_it_wakes_up() -> Result<()> {
     let frozen = scene.primary_as_seen_by(0).await?;
     let other = (frozen + 1) % 3;
     scene.cluster.nodes[frozen].pause()?;
-    wait_until("another node leads", DEADLINE, async || {
+    wait_until("another node is the primary", DEADLINE, async || {
         Ok((scene.primary_as_seen_by(other).await? != frozen).then_some(()))
     })
     .await?;
@@ -150,7 +150,7 @@ async fn a_frozen_primary_does_no_harm_when_it_wakes_up() -> Result<()> {
 
 /// No connection is reset when the cable is pulled, and the other nodes continue without the primary.
 #[tokio::test]
-async fn a_primary_whose_cable_is_pulled_does_no_harm_when_it_is_back() -> Result<()> {
+async fn a_primary_whose_cable_is_pulled_does_no_harm_after_reconnecting() -> Result<()> {
     let scene = Scene::start_apart(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let load = Load::start(&scene, 4);
@@ -158,7 +158,7 @@ async fn a_primary_whose_cable_is_pulled_does_no_harm_when_it_is_back() -> Resul
     let alone = scene.primary_as_seen_by(0).await?;
     let other = (alone + 1) % 3;
     scene.cluster.nodes[alone].cut()?;
-    wait_until("another node leads", DEADLINE, async || {
+    wait_until("another node is the primary", DEADLINE, async || {
         Ok((scene.primary_as_seen_by(other).await? != alone).then_some(()))
     })
     .await?;

@@ -13,7 +13,7 @@ use tokio::process::Command;
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
 const ACCOUNT: &str = "bank";
-/// No client may hang.
+/// Time limit that keeps a hung client from blocking the test.
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(120);
 /// Packages that `cargo xtask test` installs.
 const TOOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/sftp-clients");
@@ -93,7 +93,7 @@ impl Desk {
 }
 
 #[tokio::test]
-async fn curl_sends_fetches_lists_and_resumes() -> Result<()> {
+async fn curl_can_list_files_and_resume_transfers_in_both_directions() -> Result<()> {
     let desk = Desk::start(3).await?;
     let sent = desk.file("report", 3_000_000)?;
     for arguments in [&["-T", "report", "--ftp-create-dirs"][..], &["-T", "report", "--tls-max", "1.2"]] {
@@ -119,7 +119,7 @@ async fn curl_sends_fetches_lists_and_resumes() -> Result<()> {
     let gives_up = ["-T", "large", "--limit-rate", "1M", "--speed-limit", "100000000", "--speed-time", "3"];
     let ended = desk.curl(0, "large", &gives_up).await?;
     assert!(!ended.is_success && ended.text.contains("too slow"), "{}", ended.text);
-    wait_until("the beginning is kept", DEADLINE, async || {
+    wait_until("the partial upload is kept", DEADLINE, async || {
         Ok(desk.size_of(1, "large").await?.filter(|size| (1..19_999_999).contains(size)))
     })
     .await?;

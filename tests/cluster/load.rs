@@ -73,7 +73,7 @@ impl SteadyLoad {
     /// Waits until this many more requests have completed.
     pub(crate) async fn more(&self, requests: u64) -> Result<()> {
         let goal = self.done.load(Ordering::Relaxed) + requests;
-        wait_until("requests go on", DEADLINE, async || {
+        wait_until("requests continue", DEADLINE, async || {
             // Panic, because the wait would keep retrying on an error.
             if let Some(failure) = self.failure.lock().as_ref() {
                 panic!("the load has ended: {failure}");

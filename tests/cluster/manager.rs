@@ -12,7 +12,7 @@ async fn managers(scene: &Scene, index: usize) -> Result<Vec<ManagerView>> {
 }
 
 #[tokio::test]
-async fn a_stopped_transaction_manager_leaves_the_work_to_others() -> Result<()> {
+async fn a_stopped_transaction_manager_leaves_the_work_to_other_nodes() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     scene.cluster.command(0, &["tm", "stop", "2"]).await?;

@@ -21,7 +21,7 @@ struct Stage {
 }
 
 impl Stage {
-    /// Node 3 runs the first of three events; it does not end before [`Stage::release`].
+    /// Node 3 runs the first of three events. That event does not finish until [`Stage::release`] is called.
     async fn start(is_apart: bool) -> Result<Self> {
         let (commands, seen) = (tempfile::tempdir()?, tempfile::tempdir()?);
         std::os::unix::fs::symlink("/bin/sh", commands.path().join("sh"))?;
@@ -96,7 +96,7 @@ async fn a_node_whose_cable_is_pulled_stops_before_other_nodes_take_over() -> Re
 }
 
 #[tokio::test]
-async fn the_programs_of_a_frozen_node_end_before_other_nodes_take_over() -> Result<()> {
+async fn a_frozen_nodes_programs_exit_before_other_nodes_take_over() -> Result<()> {
     let stage = Stage::start(false).await?;
     stage.scene.cluster.nodes[2].pause()?;
     stage.others_go_on().await?;
@@ -105,7 +105,7 @@ async fn the_programs_of_a_frozen_node_end_before_other_nodes_take_over() -> Res
 }
 
 #[tokio::test]
-async fn the_programs_of_a_killed_node_end_before_other_nodes_take_over() -> Result<()> {
+async fn a_killed_nodes_programs_exit_before_other_nodes_take_over() -> Result<()> {
     let mut stage = Stage::start(false).await?;
     stage.scene.cluster.nodes[2].kill()?;
     stage.others_go_on().await?;

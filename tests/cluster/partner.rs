@@ -40,7 +40,7 @@ fn file(folder: &Path, name: &str, length: usize) -> Result<(std::path::PathBuf,
 }
 
 #[tokio::test]
-async fn files_are_uploaded_listed_downloaded_renamed_and_deleted() -> Result<()> {
+async fn a_partner_manages_files_in_the_browser() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let folder = tempfile::tempdir()?;
@@ -161,7 +161,7 @@ async fn an_interrupted_upload_resumes_after_leaving_the_page() -> Result<()> {
     let browser = at(&scene, 0).await?;
     browser.sends(Some(400 << 10)).await?;
     browser.choose_file("[name=file]", &path).await?;
-    wait_until("a third is sent", DEADLINE, async || {
+    wait_until("a third of the file is sent", DEADLINE, async || {
         let shown = browser.run("return document.querySelector('.uploads progress').value").await?;
         Ok((shown.as_f64().unwrap_or(0.0) > INTERRUPTED_BYTES as f64 / 3.0).then_some(()))
     })
@@ -169,7 +169,7 @@ async fn an_interrupted_upload_resumes_after_leaving_the_page() -> Result<()> {
     browser.picture("partner-sending").await?;
     browser.click(".uploads button").await?;
     browser.reads(".uploads .state", "Paused").await?;
-    wait_until("what came is kept", DEADLINE, async || {
+    wait_until("the received bytes are kept", DEADLINE, async || {
         let kept = "flotilla_gateway_upload_parts_interrupted_total 1";
         Ok(scene.metrics(0).await?.contains(kept).then_some(()))
     })
@@ -246,7 +246,7 @@ async fn a_partner_adds_an_ssh_key_and_removes_it() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_page_is_accessible() -> Result<()> {
+async fn the_partner_page_is_accessible() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     scene

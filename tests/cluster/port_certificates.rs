@@ -180,7 +180,7 @@ async fn an_expired_certificate_is_replaced_on_running_nodes() -> Result<()> {
     run(&scene, 0, &["param", "set", "Cluster.Crypto.Alias", "company"]).await?;
     for (alias, is_current) in [("company", true), ("flotilla-cluster", false)] {
         for index in 0..2 {
-            wait_until("the node shows the certificate that is good", LIFETIME + DEADLINE, async || {
+            wait_until("the node presents the valid certificate", LIFETIME + DEADLINE, async || {
                 let shown = shown_to_nodes(&scene, index).await?;
                 Ok((shown.alias == alias && shown.is_current == is_current).then_some(()))
             })
@@ -191,7 +191,7 @@ async fn an_expired_certificate_is_replaced_on_running_nodes() -> Result<()> {
     let long = issue_for_nodes(&desk, &company, "long.pem", 30 * LIFETIME)?;
     for node in ["1", "2"] {
         let import = ["cert", "import", "--node", node, "--alias", "company", "--replace", "--no-password", &long];
-        wait_until("the new certificate is taken in", DEADLINE, async || Ok(run(&scene, 0, &import).await.ok()))
+        wait_until("the new certificate is imported", DEADLINE, async || Ok(run(&scene, 0, &import).await.ok()))
             .await?;
     }
     for index in 0..2 {
@@ -213,7 +213,7 @@ async fn share(scene: &Scene, desk: &Desk, alias: &str, lifetime: &str) -> Resul
     made["fingerprint"].as_str().map(str::to_owned).context("no fingerprint")
 }
 
-/// Waits until both nodes have the same successor of a certificate.
+/// Waits until both nodes have the same renewed certificate.
 async fn succeeded(scene: &Scene, alias: &str, former: &str) -> Result<()> {
     wait_until("both nodes have the same new certificate", 2 * DEADLINE, async || {
         let rows: Vec<CertificateView> = serde_json::from_value(run(scene, 0, &["cert", "list"]).await?)?;

@@ -62,7 +62,7 @@ async fn an_impossible_hand_over_is_refused_with_the_reason() -> Result<()> {
     let asked = leader;
     let dead = (leader + 1) % 3;
     scene.cluster.nodes[dead].kill()?;
-    wait_until("its death is known", DEADLINE, async || {
+    wait_until("the node's death is detected", DEADLINE, async || {
         let view = primary(&scene, asked).await?;
         let row = view.order.iter().find(|row| row.node.0 == dead as u64 + 1).context("no such row")?;
         Ok((row.reason.as_deref() == Some("is down")).then_some(()))
@@ -83,12 +83,12 @@ async fn the_first_listed_node_takes_the_primary_role_back_only_with_failback() 
     if primary(&scene, 0).await?.node.context("there is no primary")?.0 != 3 {
         scene.cluster.command(0, &["primary", "handover", "3"]).await?;
     }
-    wait_until("the first of the list leads", DEADLINE, async || {
+    wait_until("the first listed node is the primary", DEADLINE, async || {
         Ok((primary(&scene, 0).await?.node.map(|node| node.0) == Some(3)).then_some(()))
     })
     .await?;
     scene.cluster.nodes[2].kill()?;
-    wait_until("the second of the list leads", DEADLINE, async || {
+    wait_until("the second listed node is the primary", DEADLINE, async || {
         let node = primary(&scene, 0).await?.node.context("there is no primary")?;
         assert_ne!(node.0, 1, "the last of the list");
         Ok((node.0 == 2).then_some(()))
@@ -110,7 +110,7 @@ async fn the_first_listed_node_takes_the_primary_role_back_only_with_failback() 
     // The earlier spelling is still accepted.
     scene.cluster.command(0, &["param", "set", "Cluster.failback", "automatic"]).await?;
     assert_eq!(primary(&scene, 1).await?.failback, "auto");
-    wait_until("the first of the list leads again", DEADLINE, async || {
+    wait_until("the first listed node is the primary again", DEADLINE, async || {
         Ok((primary(&scene, 0).await?.node.map(|node| node.0) == Some(3)).then_some(()))
     })
     .await

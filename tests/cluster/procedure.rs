@@ -13,7 +13,7 @@ use crate::common::binary;
 
 /// The procedure sets up two clusters, one after the other.
 const DEADLINE: Duration = Duration::from_secs(180);
-/// The port prefix used in the page. The test replaces it with its own block.
+/// The port prefix used in `docs/set-up.md`. The test replaces it with its own block.
 const PAGE_PORTS: &str = "210";
 
 fn commands(page: &str) -> Vec<&str> {
@@ -43,7 +43,7 @@ async fn every_line_of_the_procedure_works_as_documented() -> Result<()> {
     shell.arg("page.sh").current_dir(dir.path()).env("PATH", path).stdin(Stdio::null());
     shell.stdout(log.try_clone()?).stderr(log);
     let mut running = shell.spawn()?;
-    let ended = wait_until("the page is run", DEADLINE, async || Ok(running.try_wait()?)).await;
+    let ended = wait_until("the procedure has finished", DEADLINE, async || Ok(running.try_wait()?)).await;
     if ended.is_err() {
         running.kill()?;
     }

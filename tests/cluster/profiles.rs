@@ -113,7 +113,7 @@ async fn changes_through_a_profile_are_limited_by_its_role() -> Result<()> {
     desk.json(&["profile", "use", "prod"])?;
     scene.cluster.nodes[0].kill()?;
     // A node without a primary refuses the change. A retry or another node accepts it once there is a primary again.
-    wait_until("a change is taken", DEADLINE, async || {
+    wait_until("a change is accepted", DEADLINE, async || {
         Ok(desk.run(&["queue", "pause", "alice"])?.status.success().then_some(()))
     })
     .await?;
@@ -160,7 +160,7 @@ fn a_working_token_is_replaced_only_if_the_command_succeeds() -> Result<()> {
     ensure!(desk.run_with_input(&add, "flt_first\n")?.status.success());
     let token = || std::fs::read_to_string(desk.dir.path().join("config/prod.token"));
     assert_eq!(token()?, "flt_first\n");
-    // No node is reachable that could list the other nodes.
+    // The command cannot list the nodes, because none is reachable.
     let failed = desk.run_with_input(&[&add[..], &["--replace", "--all-nodes"]].concat(), "flt_second\n")?;
     assert!(said(&failed).contains("cannot be reached"), "{}", said(&failed));
     assert_eq!(token()?, "flt_first\n");

@@ -50,7 +50,7 @@ impl Scene {
 }
 
 #[tokio::test]
-async fn dead_letters_are_found_retried_in_bulk_and_discarded() -> Result<()> {
+async fn dead_letters_can_be_retried_in_bulk_or_discarded() -> Result<()> {
     let scene = Scene::start(3).await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("alice", &[&format!("webhook={}", receiver.url)]).await?;
@@ -251,7 +251,7 @@ async fn work_on_another_node_runs_once_when_only_the_primary_dies() -> Result<(
         let primary = scene.primary_as_seen_by(worker).await?;
         ensure!(primary != worker, "the lead has moved to the worker's node meanwhile");
         scene.cluster.nodes[primary].kill()?;
-        wait_until("another node leads", DEADLINE, async || {
+        wait_until("another node is the primary", DEADLINE, async || {
             Ok((scene.primary_as_seen_by(worker).await? != primary).then_some(()))
         })
         .await?;

@@ -78,7 +78,7 @@ pub(crate) fn missing(findings: &Value) -> Value {
     rows.map(|row| json!([row["path"], row["kind"], row["reason"]])).collect()
 }
 
-/// A checksum of the bytes of every file and folder, and the times of their last changes.
+/// The checksum, modification time and change time of every file and folder.
 fn everything(path: &Path) -> Result<BTreeMap<PathBuf, (u32, [i64; 4])>> {
     let metadata = path.metadata()?;
     let times = [metadata.mtime(), metadata.mtime_nsec(), metadata.ctime(), metadata.ctime_nsec()];
@@ -164,7 +164,7 @@ async fn the_last_of_three_nodes_becomes_a_new_cluster() -> Result<()> {
         assert!(scene.get(second, "alice", path).await? == (StatusCode::OK, body(length)), "{path}");
     }
     assert!(scene.get(second, "alice", "in/large.bin").await?.1 == body(PART_BYTES).repeat(2));
-    wait_until("the pending webhook waits for a person", DEADLINE, async || {
+    wait_until("the pending webhook waits for an operator", DEADLINE, async || {
         Ok((scene.transfer(0, order).await?.state == "Paused").then_some(()))
     })
     .await?;
@@ -183,7 +183,7 @@ async fn a_recovery_stops_before_an_entry_and_leaves_the_old_folder_untouched() 
     scene.cluster.nodes[0].kill()?;
     let attempt = Attempt::prepare(&mut scene)?;
 
-    // Right after its entry, the log still carries a small file.
+    // Right after a small file's entry, its contents can still be recovered from the log.
     fs::remove_dir_all(attempt.old.join("blobs/segments"))?;
     let findings = attempt.findings(&["--dry-run", "--stop-before", &early])?;
     let mut entries = findings["left_out_entries"].as_array().into_iter().flatten();

@@ -57,7 +57,7 @@ async fn a_precondition_is_enforced_on_every_node() -> Result<()> {
         let request = request.header("content-type", "application/merge-patch+json");
         Ok(request.body(r#"{"is_enabled": false}"#).send().await?.status())
     };
-    let status = wait_until("changes are taken again", DEADLINE, async || {
+    let status = wait_until("changes are accepted again", DEADLINE, async || {
         let status = patch(other).await?;
         Ok((status != StatusCode::SERVICE_UNAVAILABLE).then_some(status))
     })

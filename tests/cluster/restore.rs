@@ -95,7 +95,7 @@ async fn a_node_with_damaged_data_exits_permanently_and_names_the_file() -> Resu
         std::fs::write(dir.join(file), &whole[..written / 2])?;
         scene.cluster.start_node(0)?;
         let node = &mut scene.cluster.nodes[0];
-        let ended = wait_until("the node ends", DEADLINE, async || node.has_ended()).await?;
+        let ended = wait_until("the node exits", DEADLINE, async || node.has_ended()).await?;
         let code = ended.code().context("it was killed")?;
         assert!(codes.contains(&code), "{file}: the unit starts it again after {code}");
         let name = file.rsplit('/').next().unwrap_or(file);

@@ -17,7 +17,7 @@ async fn secret_of(scene: &Scene, index: usize) -> Result<SecretView> {
 
 /// Waits until a node has discarded its previous secret.
 async fn changed(scene: &Scene, index: usize) -> Result<SecretView> {
-    wait_until("the change of the secret is over", DEADLINE, async || {
+    wait_until("the secret rotation has finished", DEADLINE, async || {
         let view = secret_of(scene, index).await?;
         let is_over = view.rotation.as_ref().is_some_and(|row| row.finished_at.is_some());
         Ok((is_over && view.previous.is_none()).then_some(view))
@@ -84,7 +84,7 @@ async fn a_node_that_missed_the_rotation_is_reported_and_repaired_manually() -> 
     changed(&scene, 1).await?;
 
     scene.cluster.start_node(2)?;
-    wait_until("the node says which secret the others have", DEADLINE, async || {
+    wait_until("the node reports the other nodes' secret", DEADLINE, async || {
         let log = scene.cluster.nodes[2].log_tail(2000);
         Ok((log.contains(&new) && log.contains("taeh import")).then_some(()))
     })

@@ -77,7 +77,7 @@ async fn a_frozen_node_does_not_delay_the_logs_of_other_nodes() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_log_is_followed_while_a_node_dies_and_comes_back() -> Result<()> {
+async fn following_the_log_survives_a_node_restart() -> Result<()> {
     let mut scene = scene().await?;
     let config = scene.cluster.nodes[0].config_file().display().to_string();
     let mut watch = Watch::start(&["log", "--follow", "--limit", "1", "--config", &config])?;

@@ -16,7 +16,7 @@ async fn servers(scene: &Scene, index: usize) -> Result<Vec<ServerView>> {
 
 /// Waits until `count` nodes are voters.
 async fn voters(scene: &Scene, count: usize) -> Result<()> {
-    wait_until("the voters are as many as they should be", DEADLINE, async || {
+    wait_until("the number of voters is correct", DEADLINE, async || {
         let consensus = scene.node_status(0).await?.consensus;
         Ok((consensus.voters.len() == count && consensus.learners.is_empty()).then_some(()))
     })
@@ -28,11 +28,11 @@ async fn remove_last(scene: &mut Scene) -> Result<()> {
     let mut node = scene.cluster.nodes.pop().context("no node is left")?;
     let id = node.number.to_string();
     scene.cluster.command(0, &["servers", "remove", &id]).await?;
-    let status = wait_until("the removed node ends", DEADLINE, async || node.has_ended()).await?;
+    let status = wait_until("the removed node exits", DEADLINE, async || node.has_ended()).await?;
     assert_eq!(status.code(), Some(REMOVED), "{}", node.log_tail(20));
     // A removed node does not rejoin when it is restarted.
     node.start(&[])?;
-    let status = wait_until("the removed node ends again", DEADLINE, async || node.has_ended()).await?;
+    let status = wait_until("the removed node exits again", DEADLINE, async || node.has_ended()).await?;
     assert_eq!(status.code(), Some(REMOVED), "{}", node.log_tail(20));
     assert!(node.log_tail(20).contains("was removed from the cluster"), "{}", node.log_tail(20));
     Ok(())
@@ -83,7 +83,7 @@ async fn a_dead_node_is_replaced_under_load() -> Result<()> {
     let load = SteadyLoad::start(&scene, 0);
     load.more(3).await?;
     scene.cluster.nodes[2].kill()?;
-    wait_until("its death is known", DEADLINE, async || {
+    wait_until("the node's death is detected", DEADLINE, async || {
         let status = scene.status_of(0).await?;
         Ok(status.nodes.iter().any(|node| node.node.0 == 3 && !node.is_up).then_some(()))
     })
@@ -105,7 +105,7 @@ async fn a_dead_node_is_replaced_under_load() -> Result<()> {
 
     // The dead node was down when it was removed. If it is started again, every node rejects it, and it logs that.
     dead.start(&[])?;
-    wait_until("the removed node says that it is refused", DEADLINE, async || {
+    wait_until("the removed node logs that it is refused", DEADLINE, async || {
         Ok(dead.log_tail(200).contains("every other node refuses this one").then_some(()))
     })
     .await?;
@@ -130,7 +130,7 @@ async fn files_lost_with_a_disk_are_found_and_deleted() -> Result<()> {
         let files: FileList = serde_json::from_value(answer)?;
         Ok(files.items.into_iter().map(|file| file.path).collect())
     };
-    wait_until("it is known what the node took with it", DEADLINE, async || {
+    wait_until("the lost files are listed", DEADLINE, async || {
         Ok((files(&["--unavailable"]).await? == ["lost/1", "lost/2"]).then_some(()))
     })
     .await?;
@@ -171,7 +171,7 @@ async fn files_held_only_by_one_member_are_copied_before_it_is_removed() -> Resu
     load.more(3).await?;
     let mut node = scene.cluster.nodes.pop().context("no node is left")?;
     scene.cluster.command(0, &["servers", "remove", "2", "--wait"]).await?;
-    let status = wait_until("the removed node ends", DEADLINE, async || node.has_ended()).await?;
+    let status = wait_until("the removed node exits", DEADLINE, async || node.has_ended()).await?;
     assert_eq!(status.code(), Some(REMOVED), "{}", node.log_tail(20));
     load.more(3).await?;
     load.finish().await?;
@@ -204,7 +204,7 @@ async fn a_removal_waits_until_the_other_nodes_have_all_copies() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_server_list_is_reordered_exported_and_imported() -> Result<()> {
+async fn the_server_list_can_be_reordered_by_command_or_by_import() -> Result<()> {
     let scene = Scene::start(3).await?;
     let order = |rows: &[ServerView]| rows.iter().map(|row| row.node.0).collect::<Vec<_>>();
     scene.cluster.command(1, &["servers", "move", "3", "1"]).await?;
@@ -261,9 +261,9 @@ async fn a_node_with_a_new_address_rejoins_even_if_the_primary_changed_too() -> 
     }
     scene.converged().await?;
     scene.cluster.nodes[2].stop(DEADLINE).await?;
-    // The node remembers a former primary, and the current primary cannot reach it.
+    // The node still points to a previous primary, and the current primary cannot reach it.
     scene.cluster.command(0, &["primary", "handover", "2"]).await?;
-    wait_until("its end is known", DEADLINE, async || {
+    wait_until("the node is reported as down", DEADLINE, async || {
         let status = scene.status_of(0).await?;
         Ok(status.nodes.iter().any(|node| node.node.0 == 3 && !node.is_up).then_some(()))
     })

@@ -73,7 +73,7 @@ impl Running {
     }
 
     async fn ended(&mut self) -> Result<ExitStatus> {
-        wait_until("the node ends", DEADLINE, async || Ok(self.0.try_wait()?)).await
+        wait_until("the node exits", DEADLINE, async || Ok(self.0.try_wait()?)).await
     }
 }
 
@@ -129,7 +129,7 @@ async fn the_service_manager_is_notified_of_each_lifecycle_stage() -> Result<()>
 }
 
 #[tokio::test]
-async fn the_journal_gets_the_priority_of_each_line_and_other_readers_do_not() -> Result<()> {
+async fn only_the_journal_gets_a_priority_on_each_log_line() -> Result<()> {
     let host = Host::new()?;
     File::create(host.log_file())?;
     let log = fs::metadata(host.log_file())?;

@@ -115,7 +115,7 @@ async fn all_mistakes_in_the_node_file_are_reported_together() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_token_is_valid_for_one_node() -> Result<()> {
+async fn a_token_is_valid_for_only_one_node() -> Result<()> {
     let scene = Scene::start(1).await?;
     let token = scene.cluster.command(0, &["token", "create"]).await?["token"].as_str().unwrap_or_default().to_owned();
     let dir = tempfile::tempdir()?;

@@ -45,7 +45,7 @@ async fn a_slow_upload_is_replicated_while_it_is_in_progress() -> Result<()> {
     let before = sent(&scene, secondary).await?;
     let request = scene.cluster.client().put(scene.file_url(secondary, "slow.bin")).basic_auth("alice", Some(PASSWORD));
     let sending = tokio::spawn(request.body(Body::wrap_stream(paced.chain(Box::pin(last)))).send());
-    wait_until("half of it has gone to the other node", DEADLINE, async || {
+    wait_until("half of the file is sent to the other node", DEADLINE, async || {
         Ok((sent(&scene, secondary).await? > before + TOTAL / 2).then_some(()))
     })
     .await?;

@@ -24,7 +24,7 @@ async fn all_are_there(scene: &Scene, nodes: &[usize], files: usize) -> Result<(
 
 /// Waits until both copies of each file are on disk.
 async fn all_are_written(scene: &Scene, nodes: &[usize], files: usize) -> Result<()> {
-    wait_until("all files have their copies", DEADLINE, async || {
+    wait_until("all files are fully replicated", DEADLINE, async || {
         let mut copies = 0;
         for node in nodes {
             let status = scene.node_status(*node).await?.files;

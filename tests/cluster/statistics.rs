@@ -71,7 +71,7 @@ async fn any_node_reports_the_last_hour_of_every_node() -> Result<()> {
     ensure!(refused.contains('9'), "{refused}");
     // An unreachable node is reported as such, and the other nodes' samples are still returned.
     scene.cluster.nodes[1].kill()?;
-    let found = wait_until("the dead one is named", DEADLINE, async || {
+    let found = wait_until("the dead node is reported", DEADLINE, async || {
         let found = history(&scene, 2, &[]).await?;
         Ok(found.nodes[1].failure.is_some().then_some(found))
     })

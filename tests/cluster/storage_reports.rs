@@ -1,4 +1,4 @@
-//! Failed snapshots, memory and files without contents are reported wherever operators look.
+//! Failed snapshots, memory use and files without contents are reported wherever operators look.
 
 use std::path::Path;
 
@@ -9,7 +9,7 @@ use reqwest::StatusCode;
 
 use crate::common::{DEADLINE, Scene, flotilla};
 
-/// Runs a command through a node, and returns whether it succeeded and all that it printed.
+/// Runs a command through a node, and returns whether it succeeded along with its output.
 fn run(scene: &Scene, index: usize, arguments: &[&str]) -> Result<(bool, String)> {
     let config = scene.cluster.nodes[index].config_file().display().to_string();
     let output = flotilla(&[arguments, &["--config", &config]].concat())?;
@@ -62,7 +62,7 @@ async fn start(scene: &mut Scene) -> Result<()> {
     scene.cluster.wait_ready(0).await
 }
 
-/// Removes the rows of all contents from the snapshot, as a wrong reference count would.
+/// Removes all content rows from the snapshot, as a wrong reference count would.
 fn forget_contents(raft: &Path) -> Result<()> {
     let mut files = std::fs::read_dir(raft)?.flatten();
     let snapshot = files.find(|file| file.file_name().to_string_lossy().starts_with("snapshot-"));

@@ -26,7 +26,7 @@ fn snapshot_of(scene: &Scene, index: usize) -> Result<PathBuf> {
     files.into_iter().find(is_snapshot).with_context(|| format!("no snapshot in {}", folder.display()))
 }
 
-/// Whether a node reports that the state of another one differs from its own.
+/// Whether a node reports that another node's state differs from its own.
 async fn reports_difference(scene: &Scene, asked: usize, other: usize) -> Result<bool> {
     let status = scene.status_of(asked).await?;
     Ok(status.nodes.iter().any(|row| row.node.0 == other as u64 + 1 && row.differs_at_index.is_some()))
@@ -70,7 +70,7 @@ async fn a_node_with_a_damaged_state_is_found_and_repaired_under_load() -> Resul
     // Repairing a healthy node does no harm, and leaves a snapshot.
     scene.cluster.command(witness, &["sync", "repair", &victim_id]).await?;
     let snapshot =
-        wait_until("the mended state is on disk", DEADLINE, async || Ok(snapshot_of(&scene, victim).ok())).await?;
+        wait_until("the repaired state is on disk", DEADLINE, async || Ok(snapshot_of(&scene, victim).ok())).await?;
     scene.cluster.nodes[victim].kill()?;
     damage(&snapshot)?;
     scene.cluster.start_node(victim)?;
@@ -109,7 +109,8 @@ async fn a_difference_is_reported_on_an_idle_cluster() -> Result<()> {
     let (witness, victim) = ((leader + 1) % 3, (leader + 2) % 3);
     let victim_id = (victim + 1).to_string();
     scene.cluster.command(witness, &["sync", "repair", &victim_id]).await?;
-    let snapshot = wait_until("its state is on disk", DEADLINE, async || Ok(snapshot_of(&scene, victim).ok())).await?;
+    let snapshot =
+        wait_until("the node's state is on disk", DEADLINE, async || Ok(snapshot_of(&scene, victim).ok())).await?;
     scene.cluster.nodes[victim].kill()?;
     damage(&snapshot)?;
     scene.cluster.start_node(victim)?;
@@ -127,14 +128,14 @@ async fn a_difference_is_reported_on_an_idle_cluster() -> Result<()> {
     })
     .await?;
     scene.cluster.command(witness, &["sync", "repair", &victim_id]).await?;
-    wait_until("it is equal again", DEADLINE, async || {
+    wait_until("the states are equal again", DEADLINE, async || {
         Ok((!reports_difference(&scene, witness, victim).await?).then_some(()))
     })
     .await
 }
 
 #[tokio::test]
-async fn an_idle_cluster_compares_states_and_makes_or_refuses_a_repair() -> Result<()> {
+async fn states_can_be_compared_and_repaired_on_an_idle_cluster() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let leader = scene.primary_as_seen_by(0).await?;
     let (other, third) = ((leader + 1) % 3, (leader + 2) % 3);
@@ -152,7 +153,7 @@ async fn an_idle_cluster_compares_states_and_makes_or_refuses_a_repair() -> Resu
     }
     scene.cluster.nodes[third].kill()?;
     let config = scene.cluster.nodes[other].config_file().display().to_string();
-    let (found, code, said) = wait_until("the dead one is told of", DEADLINE, async || {
+    let (found, code, said) = wait_until("the dead node is reported", DEADLINE, async || {
         let output = flotilla(&["sync", "verify", "--json", "--config", &config])?;
         let said = String::from_utf8_lossy(&output.stderr).into_owned();
         // Nothing can be compared without a majority.

@@ -76,7 +76,7 @@ impl Terminal {
 
     /// Waits for the exit code. The program's last output is on the screen by then.
     pub(crate) async fn ended(&mut self) -> Result<Option<i32>> {
-        let status = wait_until("the program ends", DEADLINE, async || Ok(self.child.try_wait()?)).await?;
+        let status = wait_until("the program exits", DEADLINE, async || Ok(self.child.try_wait()?)).await?;
         if let Some(reader) = self.reader.take() {
             reader.join().map_err(|_| anyhow::anyhow!("the reader of the terminal has panicked"))?;
         }

@@ -1,4 +1,4 @@
-//! Traces: one id per file across all nodes, and the effect of an unavailable receiver.
+//! Traces: one trace id per file across all nodes, and the effect of an unavailable collector.
 
 use std::net::{Ipv4Addr, TcpListener};
 use std::time::Duration;
@@ -29,7 +29,7 @@ async fn traced_to(endpoint: &str) -> Result<Scene> {
 async fn spans_of(collector: &Collector, row: &TransferView, names: &[&str]) -> Result<Vec<Received>> {
     let mut expected = names.to_vec();
     expected.sort_unstable();
-    wait_until("the spans of the file have come", DEADLINE, async || {
+    wait_until("the file's spans have arrived", DEADLINE, async || {
         let mut spans = collector.trace(&row.trace);
         spans.sort_by(|left, right| left.span.name.cmp(&right.span.name));
         let found: Vec<_> = spans.iter().map(|received| received.span.name.clone()).collect();
@@ -202,7 +202,7 @@ async fn an_application_event_continues_the_trace_of_its_publisher() -> Result<(
     ensure!(answer.status() == HttpStatus::CREATED, "{answer:?}");
     let id = answer.json::<serde_json::Value>().await?["id"].as_i64().context("no id")?;
 
-    let spans = wait_until("the spans of the event have come", DEADLINE, async || {
+    let spans = wait_until("the event's spans have arrived", DEADLINE, async || {
         let spans = collector.trace(CLIENTS_TRACE);
         Ok((spans.len() == 3).then_some(spans))
     })

@@ -68,7 +68,7 @@ async fn a_first_release_node_keeps_its_data_and_formats_until_the_upgrade_finis
         let files = std::fs::read_dir(&raft)?.collect::<std::io::Result<Vec<_>>>()?;
         Ok(files.iter().any(|file| file.file_name().to_string_lossy().starts_with("snapshot-")).then_some(()))
     };
-    wait_until("there is a snapshot in the new form", DEADLINE, snapshot).await?;
+    wait_until("there is a snapshot in the new format", DEADLINE, snapshot).await?;
     cluster.stop().await
 }
 
@@ -90,7 +90,7 @@ async fn a_load_balancer_notices_a_stop_before_the_port_closes() -> Result<()> {
     let connection = answer.headers().get(header::CONNECTION).context("the connection stays")?;
     assert_eq!((answer.status(), connection.to_str()?), (StatusCode::OK, "close"));
     let node = &mut scene.cluster.nodes[1];
-    let ended = wait_until("the node ends", DEADLINE, async || node.has_ended()).await?;
+    let ended = wait_until("the node exits", DEADLINE, async || node.has_ended()).await?;
     assert!(ended.success(), "{ended}");
     Ok(())
 }

@@ -109,7 +109,7 @@ async fn an_isolated_node_that_was_frozen_does_not_report_new_files_as_missing()
     let others: Vec<usize> = (0..3).filter(|index| *index != asleep).collect();
     scene.cluster.nodes[asleep].pause()?;
     let url = scene.cluster.nodes[asleep].admin_url();
-    wait_until("the others miss it", DEADLINE, async || {
+    wait_until("the other nodes report it as down", DEADLINE, async || {
         let status = scene.status_of(others[0]).await?;
         Ok(status.nodes.iter().any(|node| node.admin_url == url && !node.is_up).then_some(()))
     })

@@ -51,7 +51,7 @@ impl Watch {
     pub(crate) async fn interrupted(&mut self) -> Result<Option<i32>> {
         let pid = Pid::from_raw(i32::try_from(self.child.id())?).context("no process")?;
         kill_process(pid, Signal::INT)?;
-        Ok(wait_until("it ends", DEADLINE, async || Ok(self.child.try_wait()?)).await?.code())
+        Ok(wait_until("the command exits", DEADLINE, async || Ok(self.child.try_wait()?)).await?.code())
     }
 }
 
@@ -68,7 +68,7 @@ async fn watch_prints_a_json_line_per_update_and_survives_a_node_failure() -> Re
     let mut scene = Scene::start(1).await?;
     let config = scene.cluster.nodes[0].config_file().display().to_string();
     let mut watch = Watch::start(&["queue", "stats", "--watch=1", "--json", "--config", &config])?;
-    wait_until("two answers", DEADLINE, async || Ok((watch.out.lock().len() >= 2).then_some(()))).await?;
+    wait_until("two updates are printed", DEADLINE, async || Ok((watch.out.lock().len() >= 2).then_some(()))).await?;
     for line in watch.out.lock().iter() {
         let value: Value = serde_json::from_str(line)?;
         assert_eq!(value["queue"]["ready"], 0, "{line}");
@@ -88,7 +88,7 @@ async fn watch_exits_on_a_refusal_and_redraws_in_place_on_a_terminal() -> Result
     scene.partner("alice", &[]).await?;
     let config = scene.cluster.nodes[0].config_file().display().to_string();
     let mut watch = Watch::start(&["queue", "show", "999", "--watch=1", "--config", &config])?;
-    let code = wait_until("it ends", DEADLINE, async || Ok(watch.child.try_wait()?)).await?.code();
+    let code = wait_until("the command exits", DEADLINE, async || Ok(watch.child.try_wait()?)).await?.code();
     assert_eq!(code, Some(1), "{:?}", watch.complaints.lock());
     let mut terminal = Terminal::start(&["account", "list", "--watch=1", "--config", &config], &[], 100, 12)?;
     terminal.shows("the list", |text| text.contains("alice") && text.contains("every 1 s")).await?;

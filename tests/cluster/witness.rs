@@ -38,7 +38,7 @@ async fn two_nodes_with_a_witness_survive_the_loss_of_one() -> Result<()> {
     let leader = scene.primary_as_seen_by(0).await?;
     let other = 1 - leader;
     scene.cluster.nodes[leader].kill()?;
-    let id = wait_until("the other full node takes files", DEADLINE, async || {
+    let id = wait_until("the other full node accepts files", DEADLINE, async || {
         Ok(scene.upload(other, "alice", "after", b"y".to_vec()).await.ok())
     })
     .await?;

@@ -1,4 +1,4 @@
-//! The short form of fuzzing: each target's seeds, the inputs that once failed, and a fixed series of mutations.
+//! A quick fuzzing run: each target's seeds, the inputs that once failed, and a fixed series of mutations.
 
 use std::panic::catch_unwind;
 use std::path::Path;

@@ -12,11 +12,12 @@ use tokio::time::sleep;
 use crate::oracles::ACCOUNT;
 use crate::world::World;
 
-/// Contents on the disks of the nodes.
+/// The file contents on the nodes' disks.
 #[derive(Default)]
 pub(crate) struct BlobDisks {
     contents: Mutex<BTreeMap<(NodeId, BlobId), Vec<u8>>>,
-    /// Nodes that were ever asked to leave. While two of three are leaving, one copy is enough, and nothing here makes a second one later.
+    /// Nodes that were ever asked to leave. While two of the three nodes are leaving, one copy is enough, and the simulation never adds a
+    /// second one later.
     pub(crate) leavers: Mutex<BTreeSet<NodeId>>,
 }
 
@@ -57,7 +58,7 @@ pub(crate) async fn write(world: Arc<World>) {
 }
 
 impl BlobDisks {
-    /// Every small file of the state can be read: from the state, or from each of its holders.
+    /// Checks that every small file in the state can be read, either from the state or from each of its holders.
     pub(crate) fn check_end(&self, state: &State, paths: &[String]) -> Result<(), String> {
         let account = AccountName::parse(ACCOUNT).unwrap();
         let disks = self.contents.lock();

@@ -45,7 +45,7 @@ impl Trace {
     }
 }
 
-/// Adds the log lines of this thread that `SIM_LOG` selects to the trace, until the guard is dropped.
+/// Copies this thread's log lines into the trace until the guard is dropped. `SIM_LOG` selects the lines.
 pub(crate) fn add_log(world: &Arc<World>) -> Option<DefaultGuard> {
     let filter = EnvFilter::new(std::env::var("SIM_LOG").ok()?);
     let world = Arc::downgrade(world);

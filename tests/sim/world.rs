@@ -45,7 +45,7 @@ pub(crate) struct World {
     pub(crate) oracles: Oracles,
     pub(crate) copies: Copies,
     pub(crate) blob_disks: BlobDisks,
-    /// The number of the administrator's membership commands that are awaiting a response.
+    /// The number of membership commands from the administrator that are awaiting a response.
     pub(crate) member_commands: AtomicUsize,
     running: Mutex<BTreeMap<NodeId, Running>>,
     trace: Mutex<Trace>,
@@ -167,7 +167,7 @@ impl World {
         tokio::spawn(Arc::clone(self).observe(node, consensus, session, has_new_view));
     }
 
-    /// Kills a node. What it had not synced may be lost.
+    /// Kills a node. Its unsynced data may be lost.
     pub(crate) fn crash_node(&self, node: NodeId) {
         let Some(gone) = self.running.lock().remove(&node) else { return };
         gone.actors.iter().for_each(AbortHandle::abort);

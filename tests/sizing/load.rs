@@ -26,7 +26,7 @@ pub(crate) struct Measured {
 }
 
 pub(crate) async fn measure(cluster: &Cluster, shape: Shape) -> Measured {
-    // Let the messages that were sent at the higher speed settle.
+    // Wait until the traffic from before the links were slowed down has settled.
     sleep(Duration::from_secs(5)).await;
     let idle = per_second(cluster, sleep(Duration::from_secs(5))).await;
     let mut latencies = Vec::new();

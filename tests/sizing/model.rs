@@ -7,7 +7,7 @@ use crate::load::Measured;
 /// The time between two transfers.
 pub(crate) const PERIOD: Duration = Duration::from_millis(50);
 pub(crate) const TRANSFERS: u64 = 200;
-/// An upload, its claim, its completion.
+/// One command each for the upload, the claim and the completion.
 const COMMANDS_PER_TRANSFER: f64 = 3.0;
 /// Heartbeat rate on the Raft lane, per follower.
 const HEARTBEATS_PER_S: f64 = 10.0;

@@ -86,7 +86,7 @@ async fn a_key_that_cannot_be_used_is_refused_before_the_first_file() -> Result<
 }
 
 #[tokio::test]
-async fn a_program_returns_files_and_a_failed_step_leaves_none() -> Result<()> {
+async fn a_program_can_return_files_but_a_failed_step_stores_none() -> Result<()> {
     let folder = tempfile::tempdir()?;
     std::os::unix::fs::symlink("/bin/sh", folder.path().join("sh"))?;
     let scene = Scene::automated(1, &node_key("COMMANDS_DIR", folder.path())).await?;
@@ -101,7 +101,7 @@ async fn a_program_returns_files_and_a_failed_step_leaves_none() -> Result<()> {
     assert!(scene.process("bomb.zip", bomb).await?.starts_with("decompress: "));
     assert_eq!(scene.paths("alice").await?, ["bomb.zip", "lines", "link", "parts/xaa", "parts/xab"]);
 
-    // Each archive fits into the quota, and the step stops when they do not fit together.
+    // Each archive fits in the quota on its own, but the step stops when their total exceeds it.
     scene.run("route remove alice").await?;
     scene.run("account set alice --quota-bytes 1MB").await?;
     for name in ["one", "two"] {
@@ -113,7 +113,7 @@ async fn a_program_returns_files_and_a_failed_step_leaves_none() -> Result<()> {
     Ok(())
 }
 
-/// `STEP_MEGABYTES=5120` for the long form.
+/// Set `STEP_MEGABYTES=5120` for the long run.
 #[tokio::test]
 async fn memory_does_not_grow_with_the_file() -> Result<()> {
     let megabytes: u32 = std::env::var("STEP_MEGABYTES").map_or(Ok(96), |text| text.parse())?;

@@ -99,7 +99,7 @@ async fn each_kind_of_failure_is_reported_everywhere_until_it_is_resolved() -> R
     let (refusing, silent) =
         (Receiver::start(0, Behaviour::Answer("404 Not Found"))?, Receiver::start(0, Behaviour::HangUp)?);
     scene.run("param set EventQueue.maxRetryCount 0").await?;
-    // Uploads: a dead letter, two unknown outcomes, and a file that ends in the quarantine because no scanner has seen it.
+    // Uploads: a dead letter, two unknown outcomes, and a file that ends up in quarantine because it was never scanned.
     scene.partner("dead", &[&format!("webhook={}", refusing.url)]).await?;
     scene.partner("unclear", &[&format!("webhook={}", silent.url)]).await?;
     scene.partner("held", &[]).await?;

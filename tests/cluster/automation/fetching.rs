@@ -26,7 +26,7 @@ async fn run_job(scene: &Scene) -> Result<String> {
 }
 
 #[tokio::test]
-async fn three_nodes_send_a_wrong_password_once_and_continue_with_the_new_one() -> Result<()> {
+async fn the_cluster_tries_a_wrong_password_only_once_and_resumes_with_a_new_one() -> Result<()> {
     let (scene, sshd) = tokio::try_join!(Scene::automated(3, &[]), Sshd::start("AuthenticationMethods password"))?;
     set_site(&scene, &sshd, "the-old-password").await?;
     scene.run("route set alice --step 'send site=bank'").await?;
@@ -39,7 +39,11 @@ async fn three_nodes_send_a_wrong_password_once_and_continue_with_the_new_one() 
         let counts = (events(&scene, "dead").await?.len(), events(&scene, "waiting").await?.len());
         Ok((counts.0 + counts.1 == 9).then_some(counts.0))
     };
-    assert_eq!(wait_until("no delivery runs", DEADLINE, settled).await?, 1, "each rejected login is a dead letter");
+    assert_eq!(
+        wait_until("no delivery is running", DEADLINE, settled).await?,
+        1,
+        "each rejected login is a dead letter"
+    );
     for node in 0..3 {
         let is_held = async || {
             let site = scene.cluster.command_with_input(node, &["integration", "show", "bank"], "").await?;

@@ -5,12 +5,12 @@
 //! | `routes` | selection, steps that change names, the failure branch, retention, export |
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `sites` | schedules and monitors while nodes die |
-//! | `habits` | `fetch` and `send` against imitations of difficult servers |
+//! | `habits` | `fetch` and `send` against mocks of difficult servers |
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
 //! | `site_logins` | parts of secrets, proxies, client certificates |
 //! | `scanning`, `tracking`, `object_store` | the company's other systems |
-//! | `failures` | each kind of failure in each place that reports it |
-//! | `recover` | a recovery of files that only an object store has |
+//! | `failures` | each kind of failure, wherever it is reported |
+//! | `recover` | recovery of files that exist only in an object store |
 //! | `restored` | counters, the database and the bucket after a restore |
 
 mod contents;

@@ -1,4 +1,4 @@
-//! Contents move to an S3 server and come back on demand.
+//! File contents are moved to an S3 server and fetched back on demand.
 
 use anyhow::Result;
 use flotilla_local_cluster::wait_until;
@@ -9,7 +9,7 @@ use super::object_keys;
 use crate::common::{DEADLINE, PASSWORD, Scene, flotilla};
 
 #[tokio::test]
-async fn large_files_move_to_the_store_and_local_copies_survive_its_loss() -> Result<()> {
+async fn large_files_move_to_the_store_and_local_copies_survive_a_store_loss() -> Result<()> {
     let (scene, moto) = tokio::try_join!(Scene::automated(3, &[]), Moto::start())?;
     let body: Vec<u8> = (0..300_000_u32).map(|at| (at % 251) as u8).collect();
     scene.add_bucket(&moto).await?;

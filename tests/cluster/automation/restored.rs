@@ -11,7 +11,7 @@ use crate::common::{DEADLINE, Scene};
 use crate::restored_copy::Backup;
 
 #[tokio::test]
-async fn counters_skip_the_numbers_of_the_lost_cluster() -> Result<()> {
+async fn counters_skip_the_numbers_used_by_the_lost_cluster() -> Result<()> {
     let former = Scene::automated(1, &[]).await?;
     former.partner("bob", &["rename name=NEW-{counter:2}"]).await?;
     former.run("route set alice --step 'rename name=PAY-{counter:4}'").await?;
@@ -45,7 +45,7 @@ async fn has_rows(postgres: &Postgres, query: &str, rows: &str) -> Result<()> {
 const STATES: &str = "select string_agg(path || ' ' || state, ', ' order by id) from flotilla_transfers";
 
 #[tokio::test]
-async fn the_history_in_the_database_has_each_record_once() -> Result<()> {
+async fn the_database_history_contains_each_record_once() -> Result<()> {
     let (former, mut postgres) = tokio::try_join!(Scene::automated(1, &[]), Postgres::start())?;
     former.run("route set alice --step checksum").await?;
     let set = format!("integration set tracking db --server {}?sslmode=disable --secret-stdin", postgres.url);
@@ -54,7 +54,7 @@ async fn the_history_in_the_database_has_each_record_once() -> Result<()> {
     former.run("tm stop --all").await?;
     let open = former.upload(0, "alice", "b", vec![2]).await?;
     let backup = Backup::of(&former).await?;
-    // The lost cluster gets further in the feed than the restored one does.
+    // The lost cluster advances further in the feed than the restored one does.
     for name in ["c", "d", "e", "f", "g", "h"] {
         former.upload(0, "alice", name, vec![3]).await?;
     }
@@ -90,7 +90,7 @@ async fn the_history_in_the_database_has_each_record_once() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_objects_of_the_former_cluster_are_kept() -> Result<()> {
+async fn the_previous_clusters_objects_are_kept() -> Result<()> {
     let (former, moto) = tokio::try_join!(Scene::automated(1, &[]), Moto::start())?;
     former.add_bucket(&moto).await?;
     former.process("large", vec![7; 200_000]).await?;

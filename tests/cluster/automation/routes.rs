@@ -9,7 +9,7 @@ use crate::common::{Scene, binary};
 use crate::receiver::{Behaviour, Receiver};
 
 #[tokio::test]
-async fn files_take_the_first_route_that_selects_them() -> Result<()> {
+async fn a_file_takes_the_first_matching_route() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     scene.partner("bob", &[]).await?;
     scene.run("route set alice --step 'move folder=other'").await?;

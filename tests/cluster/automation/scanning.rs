@@ -1,4 +1,4 @@
-//! Uploads are held for c-icap and ClamAV.
+//! Uploads are held until c-icap and ClamAV have scanned them.
 
 use anyhow::Result;
 use flotilla_test_servers::clamav::{ClamAv, VIRUS};

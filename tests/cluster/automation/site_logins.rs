@@ -8,7 +8,7 @@ use super::shell;
 use crate::common::{Scene, binary};
 
 #[tokio::test]
-async fn key_password_and_proxy_login_of_a_site_can_be_set_separately() -> Result<()> {
+async fn each_credential_of_a_site_can_be_set_separately() -> Result<()> {
     let (scene, sshd) = tokio::try_join!(Scene::start(1), Sshd::start("AuthenticationMethods publickey,password"))?;
     let proxy = Tinyproxy::start_with(sshd.port, "BasicAuth gate hush").await?;
     let folder = sshd.folder.path();

@@ -36,7 +36,7 @@ async fn settle(scene: &Scene) -> Result<()> {
     Ok(())
 }
 
-/// Each firing sends a file that is named for its time, and a second delivery of a name would fail. Monitors fetch all files back.
+/// Each firing sends a file named after its time, and delivering the same name twice would fail. Monitors fetch all the files back.
 #[tokio::test]
 async fn each_of_200_firings_delivers_once_while_nodes_die() -> Result<()> {
     let commands = node_key("COMMANDS_DIR", std::path::Path::new("/bin"));
@@ -73,7 +73,7 @@ async fn each_of_200_firings_delivers_once_while_nodes_die() -> Result<()> {
         let reached = async || {
             Ok((schedules(&scene).await?.iter().map(|row| row.runs_total).sum::<u64>() >= wanted).then_some(()))
         };
-        wait_until("further runs", DEADLINE * 2, reached).await?;
+        wait_until("more runs have finished", DEADLINE * 2, reached).await?;
         scene.crash((scene.primary_as_seen_by(0).await? + round % 2) % 3).await?;
     }
     for row in schedules(&scene).await? {

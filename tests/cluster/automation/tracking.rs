@@ -1,4 +1,4 @@
-//! The feed reaches PostgreSQL, rsyslog, a receiver of CloudEvents and a stream, while nodes and the database fail.
+//! The feed reaches PostgreSQL, rsyslog, a CloudEvents receiver and a stream, while nodes and the database fail.
 
 use std::collections::BTreeSet;
 

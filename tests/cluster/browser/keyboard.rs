@@ -39,7 +39,7 @@ impl Browser {
         self.press([char::from(Key::Enter)]).await
     }
 
-    /// Replaces the text of a field, which the Tab key has selected.
+    /// Tabs to a field, which selects its text, and types over it.
     pub(crate) async fn type_into(&self, css: &str, text: &str) -> Result<()> {
         self.tab_to(css).await?;
         self.press(text.chars()).await

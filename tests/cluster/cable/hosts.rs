@@ -13,10 +13,10 @@ use tokio::net::UdpSocket;
 use super::name_server::NameServer;
 use crate::common::{DEADLINE, binary};
 
-/// The hosts of the name servers: one that answers, one that is silent.
+/// Host numbers of the two name servers: one answers and the other is silent.
 const SERVER: u16 = 253;
 const SILENT: u16 = 252;
-/// A host that no packet reaches.
+/// An unreachable host.
 pub(super) const NOWHERE: u16 = 99;
 /// `ip netns exec` mounts the files in this folder over those in `/etc`.
 const FILES: &str = "/etc/netns";
@@ -94,7 +94,7 @@ impl Hosts {
         Ok(std::fs::write(self.files(number).join("hosts"), text)?)
     }
 
-    /// Sets a parameter of the host's kernel.
+    /// Sets a kernel parameter on the host.
     pub(super) fn set_kernel(&self, number: u16, parameter: &str, value: u8) -> Result<()> {
         let mut command = self.network.command(number, Path::new("sh"));
         let output = command.args(["-c", &format!("echo {value} > /proc/sys/net/{parameter}")]).output()?;
@@ -196,8 +196,9 @@ impl Hosts {
     /// Waits until the cluster accepts a change through this node.
     pub(super) async fn wait_change(&self, number: u16) -> Result<()> {
         let change = ["param", "set", "EventQueue.maxRetryCount", "6"];
-        let changed =
-            wait_until("the cluster takes a change", DEADLINE, async || self.ask_node(number, &change).await.map(Some));
+        let changed = wait_until("the cluster accepts a change", DEADLINE, async || {
+            self.ask_node(number, &change).await.map(Some)
+        });
         changed.await.map(drop).with_context(|| self.log_tail(number))
     }
 

@@ -48,7 +48,7 @@ async fn serve(socket: UdpSocket, records: Records) {
     while let Ok((length, asker)) = socket.recv_from(&mut question).await {
         let answer = answer(&question[..length], &records.lock());
         if let Some(answer) = answer {
-            // A client that is gone needs no answer.
+            // Ignore errors: the client may be gone.
             let _ = socket.send_to(&answer, asker).await;
         }
     }

@@ -55,7 +55,7 @@ async fn a_partners_session_and_upload_can_be_viewed_and_ended() -> Result<()> {
     ensure!(question.contains("has to log in again"), "{question}");
     browser.reads("[role=status]", "The session was ended").await?;
     browser.reads("#sessions .empty", "Nobody is logged in").await?;
-    wait_until("the partner is led to the login", DEADLINE, async || {
+    wait_until("the partner is redirected to the login", DEADLINE, async || {
         alice.open(&partner::page(&scene, 2, "web/files/")).await?;
         Ok((alice.path().await? == "/web/login").then_some(()))
     })

@@ -53,7 +53,7 @@ async fn errors_appear_next_to_their_fields_and_survive_a_refresh() -> Result<()
     browser.click("#limits button").await?;
     browser.find("[name=bandwidth][aria-invalid]").await?;
 
-    // The form is in a live part, which changes after the refusal.
+    // The form is in a live section of the page, which refreshes after the refusal.
     scene.ended(0, scene.upload(0, "alice", "one", b"1".to_vec()).await?).await?;
     browser.open(&console(&scene, 0, "queue")).await?;
     let wrong =
@@ -71,7 +71,7 @@ async fn errors_appear_next_to_their_fields_and_survive_a_refresh() -> Result<()
 }
 
 #[tokio::test]
-async fn filters_accept_local_times_partial_names_and_causes() -> Result<()> {
+async fn list_filters_accept_local_times_and_partial_names() -> Result<()> {
     let scene = Scene::with_administrator(1, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("medlab", &[&format!("webhook={}", receiver.url)]).await?;

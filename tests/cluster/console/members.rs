@@ -65,7 +65,7 @@ async fn a_server_joins_with_the_displayed_command_and_leaves_gracefully() -> Re
     browser.confirm().await?;
     browser.reads("[role=status]", "The node was removed").await?;
     let left = &mut scene.cluster.nodes[1];
-    let code = wait_until("the process that left ends", DEADLINE, async || Ok(left.has_ended()?)).await?;
+    let code = wait_until("the removed node exits", DEADLINE, async || Ok(left.has_ended()?)).await?;
     assert_eq!(code.code(), Some(71));
     browser.close().await
 }

@@ -49,7 +49,7 @@ async fn a_route_is_dry_run_on_a_file_before_it_is_saved() -> Result<()> {
     let kinds: Vec<_> = route[0]["steps"].as_array().into_iter().flatten().map(|step| step["type"].clone()).collect();
     assert_eq!(kinds, ["webhook", "checksum", "publish"]);
 
-    // The key stays with its URL, and is never shown.
+    // Editing the route keeps the webhook's key, which is never shown.
     browser.click("tbody tr .actions a").await?;
     browser.arrives_at("/console/routes/edit").await?;
     ensure!(browser.has("[name='keep_key.0']:checked").await?, "the key is not kept");

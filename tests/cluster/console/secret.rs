@@ -19,7 +19,7 @@ async fn the_secret_is_rotated_while_the_cluster_keeps_working() -> Result<()> {
     browser.click("form[action$=change] button").await?;
     let question = browser.confirm().await?;
     ensure!(question.contains("Replace the cluster secret?"), "{question}");
-    wait_until("all nodes have the new secret alone", DEADLINE, async || {
+    wait_until("all nodes have only the new secret", DEADLINE, async || {
         let now = scene.cluster.command(1, &["taeh", "show-fingerprint"]).await?;
         Ok((!now["rotation"]["finished_at"].is_null()).then_some(()))
     })

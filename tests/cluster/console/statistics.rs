@@ -31,7 +31,7 @@ async fn the_page_opens_with_account_totals_and_charts_of_the_last_hour() -> Res
     browser.picture("statistics-charts").await?;
     let label = browser.find("[data-live] .chart svg").await?.attr("aria-label").await?.unwrap_or_default();
     ensure!(label.starts_with("CPU in the last 7 days.") && label.contains("now "), "{label}");
-    // A restarted node draws the queue history that the other nodes have recorded.
+    // A restarted node shows the queue history that the other nodes have recorded.
     scene.cluster.nodes[0].kill()?;
     scene.cluster.start_node(0)?;
     scene.cluster.wait_ready(0).await?;

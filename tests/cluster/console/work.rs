@@ -23,7 +23,7 @@ async fn a_drain_shows_a_countdown() -> Result<()> {
     let left = |text: String| text.trim_end_matches(" s").parse::<u64>();
     let first = left(browser.text_of("[data-countdown]").await?)?;
     ensure!((1..=30).contains(&first), "{first} s are left of 30");
-    flotilla_local_cluster::wait_until("the seconds become less", crate::common::DEADLINE, async || {
+    flotilla_local_cluster::wait_until("the countdown decreases", crate::common::DEADLINE, async || {
         let now = browser.text_of("[data-countdown]").await.ok().and_then(|text| left(text).ok());
         Ok(now.filter(|now| *now < first))
     })

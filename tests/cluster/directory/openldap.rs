@@ -99,7 +99,7 @@ async fn directory_users_can_log_in_until_the_directory_locks_them_out() -> Resu
     // A user whom the directory locks loses access, even with a key.
     slapd.modify(&dn_of("ann"), "add: pwdAccountLockedTime\npwdAccountLockedTime: 000001010000Z\n")?;
     slapd.modify(&group_dn("ops"), "replace: member\nmember: uid=dave,ou=people,dc=example,dc=org\n")?;
-    wait_until("they are shut out", DEADLINE, async || {
+    wait_until("the users lose access", DEADLINE, async || {
         let (ann, olga) = (log_in(&scene, 1, "ann", "pw-ann").await?, status("olga", "pw-olga").await?);
         Ok((ann == StatusCode::UNAUTHORIZED && olga == StatusCode::UNAUTHORIZED).then_some(()))
     })

@@ -128,7 +128,7 @@ async fn active_directory_users_can_log_in() -> Result<()> {
     let names: Vec<_> = accounts.as_array().into_iter().flatten().map(|row| row["name"].to_string()).collect();
     assert_eq!(names, [r#""alice""#, r#""bob""#]);
 
-    // An apostrophe is not valid in a name here. Carol is in `staff` only through her primary group.
+    // Flotilla does not allow an apostrophe in a name. Carol is in `staff` only through her primary group.
     for (password, expected) in [(PASSWORD, StatusCode::OK), ("Partner.Pw2", StatusCode::UNAUTHORIZED)] {
         assert_eq!(log_in(&scene, 0, "O'Brien", password).await?, expected);
         for name in ["carol", "o'brien@flotilla.test"] {
@@ -140,12 +140,12 @@ async fn active_directory_users_can_log_in() -> Result<()> {
 
     // While Alice is disabled, she has no access.
     controller.tool(&["user", "disable", "alice"])?;
-    wait_until("she is shut out", DEADLINE, async || {
+    wait_until("the user loses access", DEADLINE, async || {
         Ok((log_in(&scene, 0, "alice", PASSWORD).await? == StatusCode::UNAUTHORIZED).then_some(()))
     })
     .await?;
     controller.tool(&["user", "enable", "alice"])?;
-    wait_until("she is let in again", DEADLINE, async || {
+    wait_until("the user can log in again", DEADLINE, async || {
         Ok((log_in(&scene, 0, "alice", PASSWORD).await? == StatusCode::OK).then_some(()))
     })
     .await

@@ -1,4 +1,4 @@
-//! Single sign-on at a certified OpenID provider, in a browser.
+//! Single sign-on with a certified OpenID provider, in a browser.
 
 use std::process::{Child, Command, Stdio};
 
@@ -136,7 +136,7 @@ async fn users_log_in_and_out_through_the_companys_provider() -> Result<()> {
     // The provider ends the session on all nodes.
     olga.open(&format!("{}/session/end", provider.url())).await?;
     olga.click("button[value=yes], button[autofocus]").await?;
-    // Opening another page any earlier would cancel the form.
+    // Wait here, because opening another page too early would cancel the form submission.
     olga.arrives_at("/session/end/success").await?;
     wait_until("the session has ended", DEADLINE, async || {
         olga.open(&console(0, "overview")).await?;
@@ -146,7 +146,7 @@ async fn users_log_in_and_out_through_the_companys_provider() -> Result<()> {
 }
 
 #[tokio::test]
-async fn another_node_finishes_a_login_and_a_logout_ends_at_the_provider() -> Result<()> {
+async fn a_login_can_finish_on_another_node_and_a_logout_reaches_the_provider() -> Result<()> {
     let (mut scene, provider) = signing_on(3, true).await?;
     let urls: Vec<String> = scene.cluster.nodes.iter().map(|node| node.admin_url()).collect();
     let olga = Browser::start().await?;
@@ -160,7 +160,7 @@ async fn another_node_finishes_a_login_and_a_logout_ends_at_the_provider() -> Re
     scene.cluster.nodes[0].kill()?;
     // The browser cannot open the page.
     let _ = olga.click("button[type=submit]").await;
-    let back = wait_until("the browser is on its way back", DEADLINE, async || {
+    let back = wait_until("the browser is redirected back", DEADLINE, async || {
         let address = olga.address().await?;
         Ok(address.starts_with(&urls[0]).then_some(address))
     })

@@ -1,4 +1,5 @@
-//! Outside, DMZ and inside: curl, sftp and a browser upload through two Edges to three nodes, and each of the five is killed in turn.
+//! Three network zones: outside, DMZ and inside. curl, sftp and a browser upload through two Edges to three nodes, and each Edge and node
+//! is killed in turn.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -18,11 +19,11 @@ use crate::common::{DEADLINE, PASSWORD, Scene};
 const INSIDE: [u16; 3] = [1, 2, 3];
 const DMZ: [u16; 2] = [4, 5];
 const OUTSIDE: u16 = 6;
-/// The address that partners know. The test moves it between the Edges, as keepalived would.
+/// The address that partners connect to. The test moves it between the Edges, as keepalived would.
 const PUBLIC: u16 = 100;
 /// This machine, which drives the browser.
 const DRIVER: u16 = 254;
-/// An upload takes a minute until its limit is lifted.
+/// An upload of this size takes a minute unless its bandwidth limit is lifted.
 const FILE_BYTES: usize = 12 << 20;
 const BYTES_PER_SECOND: u32 = 200 << 10;
 const FIRST_PART_BYTES: usize = 1 << 20;
@@ -56,7 +57,7 @@ impl Zones {
         self.network.address(host.into()).to_string()
     }
 
-    /// A program with arguments that contain no spaces.
+    /// A command to run on `host`. Arguments must not contain spaces.
     fn on(&self, host: u16, line: &str) -> Command {
         let mut words = line.split(' ');
         let mut command = Command::from(self.network.command(host, Path::new(words.next().unwrap_or_default())));

@@ -15,7 +15,7 @@ pub(super) async fn change(scene: &Scene, arguments: &[&str]) -> Result<()> {
     scene.cluster.command(0, &["integration", "test", arguments[1]]).await.map(drop)
 }
 
-/// A connection from 127.0.0.`host`, if an SSH server answers on it.
+/// Connects from 127.0.0.`host`. Fails unless an SSH server responds.
 async fn ssh(port: u16, host: u8) -> Result<TcpStream> {
     let socket = TcpSocket::new_v4()?;
     socket.bind(([127, 0, 0, host], 0).into())?;
@@ -25,7 +25,7 @@ async fn ssh(port: u16, host: u8) -> Result<TcpStream> {
 }
 
 #[tokio::test]
-async fn networks_limits_and_ports_are_set_by_commands() -> Result<()> {
+async fn an_edge_is_configured_from_the_command_line() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner(ACCOUNT, &[]).await?;
     let mut edge = Edge::start(&scene, "edge1").await?;

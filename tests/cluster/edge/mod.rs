@@ -1,4 +1,4 @@
-//! Partners reach the nodes through a relay that only the nodes dial.
+//! Partners reach the nodes through a relay. The nodes connect to the relay, never the other way round.
 
 mod firewall;
 mod management;
@@ -99,7 +99,7 @@ impl Edge {
     }
 
     async fn serves(&self) -> Result<()> {
-        wait_until("partners get in", DEADLINE, async || self.curl(&[]).map(Some)).await.map(drop)
+        wait_until("partners can log in", DEADLINE, async || self.curl(&[]).map(Some)).await.map(drop)
     }
 
     /// Runs curl from a distinct address, which the nodes must see.

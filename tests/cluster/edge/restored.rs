@@ -1,4 +1,4 @@
-//! An Edge serves one cluster, although restored copies have the same keys.
+//! An Edge serves only one cluster, even though restored copies have the same keys.
 
 use anyhow::{Context, Result};
 use flotilla_local_cluster::wait_until;
@@ -10,7 +10,7 @@ use crate::restored_copy::{Backup, CountingPort, loops_have_looked};
 /// Uploads files through the Edge, one connection each, and expects all of them in this cluster.
 async fn only_serves(edge: &Edge, scene: &Scene, prefix: &str) -> Result<()> {
     edge.serves().await?;
-    // More than the ready connections of one node.
+    // Upload more files than one node has ready connections.
     for name in (0..12).map(|number| format!("{prefix}-{number}")) {
         let file = edge.folder.path().join(&name);
         std::fs::write(&file, &name)?;

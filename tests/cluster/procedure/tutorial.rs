@@ -1,6 +1,7 @@
-//! Runs the commands of `docs/tutorial.md` in one shell, and compares their standard output with the page.
+//! Runs the commands of `docs/tutorial.md` in one shell, and compares their standard output with the output shown in the tutorial.
 //!
-//! The comparison covers words and lines. It ignores what differs between runs: see [`shape`]. On the page, `…` matches any text.
+//! The comparison covers words and lines. It ignores anything that differs between runs; see [`shape`]. In the tutorial, `…` matches any
+//! text.
 
 use std::io::Write;
 use std::os::unix::process::CommandExt;
@@ -16,12 +17,12 @@ use tempfile::TempDir;
 use super::PAGE_PORTS;
 use crate::common::binary;
 
-/// Longer than the page's `status --wait 60`.
+/// Longer than the tutorial's `status --wait 60`.
 const DEADLINE: Duration = Duration::from_secs(90);
-/// Commands whose output depends on work in the background. The test is faster than a reader, so it repeats them.
+/// Commands whose output depends on background work. The test runs faster than a reader would, so it retries them.
 const REPEATED: [&str; 6] = ["cat received", "curl ", "flotilla status", "flotilla transfers", "for ", "grep "];
 
-/// A command of the page, and the output that the page shows for it.
+/// A command from the tutorial, and its documented output.
 struct Example {
     command: String,
     output: String,
@@ -42,7 +43,7 @@ fn examples(page: &str) -> Vec<Example> {
     examples
 }
 
-/// Reduces output to what all runs have in common: words with digits become `#`, and the widths of tables are dropped.
+/// Reduces output to what all runs have in common: words with digits become `#`, and table widths are ignored.
 fn shape(output: &str) -> String {
     let mut lines = Vec::new();
     for line in output.lines().filter(|line| !line.trim().is_empty()) {
@@ -57,7 +58,7 @@ fn word_shape(word: &str) -> Option<&str> {
         // A round trip is `0.62 ms`, or `-` if it is unknown.
         "" | "ms" => None,
         "-" => Some("#"),
-        // A busy machine may elect another primary than the page shows.
+        // A busy machine may elect a different primary from the one in the tutorial.
         "primary" | "secondary" => Some("voter"),
         _ if word.starts_with(['─', '═']) => Some("─"),
         _ if word.bytes().any(|byte| byte.is_ascii_digit()) => Some("#"),
@@ -65,7 +66,7 @@ fn word_shape(word: &str) -> Option<&str> {
     }
 }
 
-/// Whether the printed output agrees with the page, which may omit one part of it.
+/// Whether the printed output matches the tutorial, which may omit one part of it.
 fn agrees(shown: &str, printed: &str) -> bool {
     let (shown, printed) = (shape(shown), shape(printed));
     match shown.split_once('…') {
@@ -74,7 +75,7 @@ fn agrees(shown: &str, printed: &str) -> bool {
     }
 }
 
-/// A shell in a process group of its own, so that the nodes end with it.
+/// A shell in its own process group, so that the nodes are killed with it.
 struct Shell {
     process: Child,
     folder: TempDir,
@@ -104,7 +105,7 @@ impl Shell {
         Ok(())
     }
 
-    /// Runs the command once. Fails unless it succeeds and prints what the page shows.
+    /// Runs the command once. Fails unless it succeeds and prints the documented output.
     async fn check(&mut self, example: &Example) -> Result<()> {
         self.commands_run += 1;
         let number = self.commands_run;
@@ -135,7 +136,7 @@ impl Drop for Shell {
 }
 
 #[tokio::test]
-async fn each_command_prints_what_the_page_shows() -> Result<()> {
+async fn each_tutorial_command_prints_the_documented_output() -> Result<()> {
     let page = std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/tutorial.md"))?;
     let examples = examples(&page);
     ensure!(examples.len() > 25, "only {} commands were found", examples.len());
@@ -151,7 +152,7 @@ async fn each_command_prints_what_the_page_shows() -> Result<()> {
 }
 
 #[test]
-fn numbers_may_differ_from_the_page_but_words_and_lines_may_not() {
+fn only_numbers_may_differ_from_the_tutorial_output() {
     assert!(agrees("───\n 1   primary   0.62 ms\n", "─────\n 2  secondary  -  \n\n"));
     assert!(agrees("node=1 reason=…", "node=3 reason=\"its process is gone\""));
     assert!(!agrees("1 primary", "1 learner"));

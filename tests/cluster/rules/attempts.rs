@@ -1,7 +1,7 @@
-//! The files and operations that test each limit. Each way tries the operations that it supports.
+//! The files and operations that test each limit. Each way (access method) tries the operations that it supports.
 //!
 //! The folder `box` belongs to the account or is shared with it. All other paths belong to the account. Every operation that changes a file
-//! has its own file, so that the controls do not interfere with each other.
+//! has its own file, so that the control runs do not interfere with each other.
 
 use flotilla_model::Right;
 
@@ -16,9 +16,9 @@ pub(super) const TWINS: [&str; 2] = ["present", "missing"];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// Refused with the cell's status, and succeeds without the rule.
+    /// The request is refused with the cell's status, but succeeds without the rule.
     Refused,
-    /// The request may succeed, but the response shows no name, contents or checksum. Without the rule, it does.
+    /// The request may succeed, but the response reveals no name, contents or checksum. Without the rule, it reveals them.
     Concealed,
     /// Succeeds in spite of the rule.
     Allowed,
@@ -84,7 +84,7 @@ impl Plan {
         };
         plan.attempts.retain(|(_, action)| way.offers(action.operation));
         for (verdict, action) in &mut plan.attempts {
-            // The page shows a folder without its files, so that people can reach the folders below it. An archive omits held files.
+            // The partner page shows a folder without its files, so that users can reach its subfolders. An archive omits held files.
             let omits = (way == Way::Page && matches!(action.operation, List | Enter))
                 || (way == Way::Zip && limit == Limit::Held);
             if omits && *verdict == Verdict::Refused {
@@ -187,7 +187,7 @@ fn only(right: Right) -> Plan {
     }
 }
 
-/// Each request is also sent for its twin, and must get the same answer.
+/// Each request is also sent for its twin path, and must get the same response.
 fn no_rights(stored: &str, requested: &str) -> Plan {
     let path = |name: &str| format!("{requested}/{name}");
     let files = ["present-a", "present-b", "present-c", "present-d", "present-tree/*", "present-folder/"];
@@ -226,7 +226,7 @@ fn temporary_name(way: Way) -> Plan {
     if way != Way::Sftp {
         return plan;
     }
-    // WinSCP tries to delete the former file, and then sends a plain RENAME.
+    // WinSCP tries to delete the existing file, and then sends a plain RENAME.
     plan.refuses([Delete.on("box/b")]).allows([Move.between("box/b.filepart", "box/b")])
 }
 

@@ -21,7 +21,7 @@ use super::{Findings, brief};
 
 /// The guarantee is two seconds; the rest allows for a busy machine. Slow transfers would last more than twice as long.
 const END_DEADLINE: Duration = Duration::from_secs(10);
-/// The library's large file takes 25 s.
+/// At this rate, downloading the library's large file takes 25 s.
 const BYTES_PER_SECOND: u64 = 250_000;
 const EXPIRES_IN: Duration = Duration::from_millis(1500);
 
@@ -61,9 +61,9 @@ struct ChangeCell<'a> {
     change: Change,
     source: Source,
     way: Way,
-    /// The status that a new session gets afterwards. `None`: everything continues.
+    /// The status that a new session gets afterwards. `None` means that everything continues.
     status: Option<Status>,
-    /// The resource of the account's SSH key.
+    /// The REST resource of the account's SSH key.
     key: String,
 }
 
@@ -108,7 +108,7 @@ impl ChangeCell<'_> {
             (Operation::Publish.on(""), false),
             (Operation::Follow.on(""), false),
         ];
-        // A lock need not end an upload early.
+        // A lock does not have to interrupt a running upload.
         let is_tried = |(action, hurries): &(Action, bool)| {
             self.way.offers(action.operation) && (*hurries || self.change != Change::Locked)
         };

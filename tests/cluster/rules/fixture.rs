@@ -20,7 +20,7 @@ const PASSWORD_HASH: &str =
     "$argon2id$v=19$m=8,t=1,p=1$dGFibGUtb2YtcnVsZXM$yG4YBvIn16W+ou6vPqfhKAzzozRK9Klr3sU4hNz+Z9A";
 /// The scanner is down, so it releases nothing.
 pub(super) const SCANNER: &str = "scanner";
-/// An account that shares a large file and a small one with the cells about running transfers.
+/// An account that shares a large file and a small one with the cells that test running transfers.
 pub(super) const LIBRARY: &str = "library";
 const LARGE_BYTES: usize = 6 << 20;
 /// The folder that an owner shares. Members see it as `box`.
@@ -59,7 +59,7 @@ impl Server {
         scene.run(&format!("integration set scanner {SCANNER} --server clamd://{}", scanner.local_addr()?)).await?;
         let server = Self { scene, http, tls: Arc::new(tls), token, _scanner: scanner };
         server.add_account(LIBRARY, &[]).await?;
-        // A ZIP download must not be able to compress it.
+        // Use random bytes, so that a ZIP download cannot compress the file.
         let mut large = vec![0; LARGE_BYTES];
         ensure!(ring::rand::SecureRandom::fill(&ring::rand::SystemRandom::new(), &mut large).is_ok());
         server.put(LIBRARY, &format!("{SHARED_FOLDER}/large"), large).await?;
@@ -115,13 +115,13 @@ impl Server {
     }
 }
 
-/// An account in its own group. Both have the same name.
+/// An account in its own group of the same name.
 pub(super) struct Fixture<'a> {
     pub(super) server: &'a Server,
     pub(super) account: String,
-    /// The account that shares the folder `box`. `None`: the folder is the account's own.
+    /// The account that shares the folder `box`, or `None` if the folder is the account's own.
     pub(super) owner: Option<String>,
-    /// Whether SFTP logs in with a key in place of the password.
+    /// Whether SFTP logs in with a key instead of the password.
     pub(super) uses_key: bool,
 }
 

@@ -15,7 +15,7 @@ use super::ways::{Action, Operation, Way};
 use super::{Findings, brief};
 
 const BYTES_PER_SECOND: usize = 20_000;
-/// In the bandwidth row, a file takes two seconds. The first one may pass immediately, so two are sent.
+/// In the bandwidth row, a file takes two seconds. The first file may pass without delay, so two are sent.
 const SLOWED_BYTES: usize = 2 * BYTES_PER_SECOND;
 const SLOWED_MIN: Duration = Duration::from_millis(1500);
 
@@ -67,7 +67,7 @@ pub(super) async fn run(
         findings.faults.extend(fault.map(|fault| format!("{}: {fault}", name(verb, action))));
         findings.requests += 1;
     }
-    // If an attempt wrongly succeeded, the files that the controls need may be gone.
+    // If an attempt wrongly succeeded, the files that the control runs need may be gone.
     if findings.faults.is_empty() {
         cell.lift(imposed).await?;
         cell.run_controls(&mut visitor, findings).await;
@@ -79,7 +79,7 @@ fn name(verb: &str, action: &Action) -> String {
     format!("{:?} by {verb} {} {}", action.operation, action.path, action.target).trim_end().to_owned()
 }
 
-/// The secret that a text contains.
+/// The secret that a text reveals, if any.
 fn revealed(text: &str) -> Option<&'static str> {
     let checksum = ring::digest::digest(&ring::digest::SHA256, &contents(FILE_BYTES));
     let checksum: String = checksum.as_ref()[..8].iter().map(|byte| format!("{byte:02x}")).collect();
@@ -109,7 +109,7 @@ impl<'a> LimitCell<'a> {
         if self.limit == Limit::Bandwidth { SLOWED_BYTES } else { FILE_BYTES }
     }
 
-    /// The files of the plan that this way needs.
+    /// The plan's files that this access method needs.
     fn files(&self) -> impl Iterator<Item = &String> {
         let paths = || self.plan.attempts.iter().flat_map(|(_, action)| [&action.path, &action.target]);
         let plain = |path: &str| path.replace("a\u{308}", "\u{e4}").replace(TWINS[1], TWINS[0]);

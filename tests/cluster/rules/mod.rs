@@ -4,7 +4,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `table` | the rows, and the expected answer in each cell |
+//! | `table` | the rows, and the expected response in each cell |
 //! | `ways` | the columns, and their requests for each operation |
 //! | `attempts` | the files and operations that test each limit |
 //! | `limits` | runs the cell for a limit |
@@ -12,7 +12,7 @@
 //! | `fixture` | the node, and the accounts of a cell |
 //! | `clients` | clients for HTTPS, SFTP and FTP |
 
-/// Joins one list for each variant of an enum. It does not compile if a variant is missing.
+/// Concatenates one list per variant of an enum. It fails to compile if a variant is missing.
 macro_rules! for_every {
     ($kind:ty { $($variant:pat => $items:expr,)* }) => {{
         let _is_exhaustive = |value: $kind| match value { $($variant => (),)* };
@@ -47,7 +47,7 @@ const CELLS_AT_A_TIME: usize = 16;
 #[derive(Default)]
 struct Findings {
     faults: Vec<String>,
-    /// Requests under the rule, without the controls.
+    /// The number of requests made under the rule, excluding the control runs.
     requests: usize,
     /// The longest time from a change to the end of a session or transfer, and which one that was.
     slowest_end: (Duration, String),
@@ -79,7 +79,7 @@ async fn run_cell(server: &Server, number: usize, (rule, source, way): (Rule, So
         Expected::Refusal(status) => Some(status),
         Expected::NoRefusal => None,
         Expected::NotApplicable(reason) => {
-            // A way that gains an operation must not keep its exemption.
+            // An access method that gains an operation must lose its exemption.
             let Rule::Limit(limit) = rule else { return None };
             let (_, action) = Plan::of(limit, source, way).attempts.pop()?;
             findings.faults.push(format!("the table says \"{reason}\", but the way has {action:?}"));

@@ -1,4 +1,4 @@
-//! The table: its rows, and the expected response of each way under each rule.
+//! The table of rules: its rows, and the expected response of each access method under each rule.
 
 use flotilla_model::{AccountOption, Right};
 
@@ -25,19 +25,19 @@ pub(super) enum Spelling {
     Decomposed,
 }
 
-/// A rule that refuses or limits single operations. `attempts` has the operations of each.
+/// A rule that refuses or limits individual operations. `attempts` lists the operations for each rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Limit {
     /// The folder has all other rights.
     Without(Right),
-    /// A subfolder lacks the right, and the operation names the folder above it.
+    /// A subfolder lacks the right, and the operation targets its parent folder.
     WithoutBelow(Right),
     /// The folder has only this right, and the rest of the account has none.
     Only(Right),
     NoRights,
     /// An upload-only partner sends a file under a temporary name.
     TemporaryName,
-    /// A folder has no rights. It is stored in the spelling that the request does not use.
+    /// A folder has no rights. Its name is stored in a different spelling from the one in the request.
     Spelled {
         rule: Spelling,
         request: Spelling,
@@ -53,7 +53,7 @@ pub(super) enum Limit {
     Bandwidth,
 }
 
-/// A change while sessions are open and transfers run.
+/// A change made while sessions are open and transfers are running.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Change {
     /// Does not affect access, so everything continues. This is the control for the other changes.
@@ -61,7 +61,7 @@ pub(super) enum Change {
     Disabled,
     Removed,
     Expired,
-    /// The expiry time passes, without a change at that moment.
+    /// The expiry time is reached; no setting changes at that moment.
     ExpiryReached,
     OtherNetwork,
     OtherProtocols,
@@ -87,7 +87,7 @@ pub(super) enum Rule {
 pub(super) enum Expected {
     /// The status of a refused operation. After a change, the status that a new session gets.
     Refusal(Status),
-    /// The way is tried, and nothing is refused.
+    /// The access method is tried, and nothing is refused.
     NoRefusal,
     /// The reason why there is nothing to try.
     NotApplicable(&'static str),
@@ -102,7 +102,7 @@ const NO_MOVE: Expected = NotApplicable("moves and copies over HTTPS are in the 
 const NO_TRANSFER: Expected = NotApplicable("GET and PUT are in the column of HTTPS");
 const NO_TREES: Expected = NotApplicable("no request reaches below the folder that it names");
 
-/// All rows. A new option of accounts or a new right does not compile until it has its rows here.
+/// All rows. Adding an account option or a right causes a compile error until its rows are listed here.
 pub(super) fn rows() -> Vec<(Rule, Source)> {
     use Source::{Account, Group, Member, Share};
     let limit = |limit, sources: &[Source]| sources.iter().map(|source| (Rule::Limit(limit), *source)).collect();
@@ -171,7 +171,7 @@ pub(super) fn expected(rule: Rule, source: Source, way: Way) -> Expected {
     }
 }
 
-/// One match without wildcards, so that a new limit or way does not compile until each of its cells is decided.
+/// One match without wildcards, so that adding a limit or an access method causes a compile error until each new cell is filled in.
 fn under_limit(limit: Limit, way: Way) -> Expected {
     use Limit::*;
     use Right::{Delete, List, Read, Rename, Write};
@@ -279,7 +279,7 @@ fn after_change(change: Change, source: Source, way: Way) -> Expected {
         }
         CodeForHttps => match way {
             Https | WebDav | Tus | Events => Refusal(Http(403)),
-            // The login shows the form for the code.
+            // The login page shows the form for the one-time code.
             Zip | Page => Refusal(Http(200)),
             Ftps | Way::Ftp => Refusal(Ftp(530)),
             Way::Sftp => NoRefusal,

@@ -1,4 +1,4 @@
-//! The columns of the table: the ways in, and the requests that each has for an operation.
+//! The columns of the table: the ways (access methods), and the requests that each uses for an operation.
 
 use flotilla_model::Protocol;
 
@@ -16,7 +16,7 @@ pub(super) enum Way {
     Ftp,
 }
 
-/// A partner's request, in terms that all ways share.
+/// A partner's request, independent of the access method.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Operation {
     /// Size or time of a file.
@@ -31,7 +31,7 @@ pub(super) enum Operation {
     Read,
     ReadTree,
     Put,
-    /// Uploads in parallel parts, and names the final path last.
+    /// Uploads in parallel parts, and specifies the final path only at the end.
     PutInParts,
     Append,
     MakeFolder,
@@ -55,7 +55,7 @@ pub(super) enum Operation {
 }
 
 impl Operation {
-    /// Whether a success shows a name, contents or a checksum.
+    /// Whether a successful response reveals a name, contents or a checksum.
     pub(super) fn reveals(self) -> bool {
         matches!(self, Self::Checksum | Self::Headers | Self::List | Self::Read | Self::ReadTree)
     }
@@ -105,7 +105,7 @@ impl Way {
         }
     }
 
-    /// The requests for an operation, each of which is tried. Empty if the way does not support the operation.
+    /// The requests for an operation, each of which is tried. Empty if the access method does not support the operation.
     pub(super) fn verbs(self, operation: Operation) -> &'static [&'static str] {
         use Operation::*;
         match (self, operation) {

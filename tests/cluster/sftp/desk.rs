@@ -14,7 +14,7 @@ use tokio::process::Command;
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
 pub(super) const ACCOUNT: &str = "bank";
-/// No client may hang.
+/// Time limit that keeps a hung client from blocking the test.
 const PROGRAM_TIMEOUT: Duration = Duration::from_secs(120);
 /// Libraries that `cargo xtask test` installs.
 const TOOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/sftp-clients");

@@ -1,4 +1,4 @@
-//! Client habits around an upload: checking it, pausing, disconnecting, and resuming more or less carefully.
+//! Client behaviour around an upload: verifying it, pausing, disconnecting, and resuming with or without checks.
 
 use anyhow::{Context, Result, ensure};
 use flotilla_local_cluster::wait_until;
@@ -36,7 +36,7 @@ async fn a_sender_can_stat_and_set_the_time_of_a_file_that_a_route_has_taken() -
 }
 
 #[tokio::test]
-async fn only_a_real_resumption_completes_a_part() -> Result<()> {
+async fn only_a_genuine_resume_completes_a_partial_upload() -> Result<()> {
     let desk = Desk::start(1).await?;
     finish(start(&desk, "broken")?).await
 }

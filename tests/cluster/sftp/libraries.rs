@@ -8,7 +8,7 @@ use super::desk::{ACCOUNT, Desk};
 const MIB: usize = 1 << 20;
 
 #[tokio::test]
-async fn all_file_operations_of_paramiko_work() -> Result<()> {
+async fn all_paramiko_file_operations_work() -> Result<()> {
     let desk = Desk::start(3).await?;
     let large = desk.file("large.bin", 40 * MIB)?;
     let python = Desk::python_program("python");

@@ -1,4 +1,4 @@
-//! Refused logins in the activity log, as real clients cause them.
+//! Refused logins from real clients, as recorded in the activity log.
 
 use std::process::Stdio;
 
@@ -86,7 +86,7 @@ async fn refused_keys_are_recorded_only_if_the_login_fails() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_session_limit_codes_and_plain_ftp_are_recorded_as_refusals_not_logins() -> Result<()> {
+async fn logins_blocked_by_a_policy_are_recorded_as_refusals() -> Result<()> {
     let desk = Desk::start(1).await?;
     let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
     let key = fingerprint(&desk, "key").await?;

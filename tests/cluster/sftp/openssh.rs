@@ -61,7 +61,7 @@ async fn contents_are_intact_for_any_request_size_and_number_in_flight() -> Resu
 }
 
 #[tokio::test]
-async fn partners_log_in_with_keys_codes_and_certificates() -> Result<()> {
+async fn partners_can_use_each_key_based_login_method() -> Result<()> {
     let desk = Desk::start(1).await?;
     let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
     let lists = async |further: &[&str]| desk.sftp_with(0, further, "ls\n").await;
@@ -86,7 +86,7 @@ async fn partners_log_in_with_keys_codes_and_certificates() -> Result<()> {
     command(&["account", "second-factor", "remove", ACCOUNT]).await?;
     assert!(lists(&[]).await?.is_success);
 
-    // The key works only from its network. Without the key, a certificate from a trusted CA works.
+    // The key works only from its allowed network. A certificate from a trusted CA works without a registered key.
     let no_passwords = ["-o", "PreferredAuthentications=publickey"];
     let key = desk.path("key.pub").display().to_string();
     command(&["account", "key", "add", ACCOUNT, &key, "--from", "192.0.2.0/24"]).await?;

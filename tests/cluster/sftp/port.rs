@@ -11,7 +11,7 @@ use super::desk::{ACCOUNT, Desk};
 use crate::balancers::{HAPROXY, free_port, started};
 use crate::common::DEADLINE;
 
-/// The algorithms to which the auditor objects.
+/// The algorithms that the audit tool flags.
 async fn objections(desk: &Desk) -> Result<Vec<String>> {
     let (auditor, port) = (Desk::python_program("ssh-audit"), desk.port(0));
     let text = desk.run(&auditor, &["--json", "--skip-rate-test", "-p", &port, "127.0.0.1"], "").await?.text;
@@ -82,7 +82,7 @@ async fn only_the_legacy_port_offers_weak_algorithms_and_only_until_its_last_day
     Ok(())
 }
 
-/// The default number of sessions. `IDLE_SESSIONS=10000` is the long run: three minutes, mostly spent in the client.
+/// The default number of sessions. Set `IDLE_SESSIONS=10000` for the long run, which takes three minutes, mostly in the client.
 const IDLE_SESSIONS: usize = 300;
 const SESSION_BYTES_MAX: usize = 256 << 10;
 const ROUND_TRIP_SECONDS_MAX: u64 = 10;
@@ -124,7 +124,7 @@ async fn partners_migrated_from_another_server_notice_no_change() -> Result<()> 
     let desk = Desk::start(3).await?;
     desk.succeed("ssh-keygen", &["-q", "-t", "rsa", "-b", "3072", "-m", "PEM", "-N", "", "-f", "former"]).await?;
     let public = std::fs::read_to_string(desk.path("former.pub"))?;
-    // The partners know only this key, and have for years.
+    // Partners have trusted only this key for years.
     std::fs::write(desk.path("known_hosts"), format!("[127.0.0.1]:{} {public}", desk.port(2)))?;
     assert!(!desk.sftp_with(2, &[], "ls\n").await?.is_success);
     let former = desk.path("former").display().to_string();

@@ -62,7 +62,7 @@ async fn an_account_is_held_to_its_connection_and_bandwidth_limits() -> Result<(
     desk.sftp(0, "put large large\n").await?;
     set(&["--sessions", "1", "--bandwidth", "1MB"]).await?;
     // While one connection stays open, a second one is refused with the reason.
-    let mut staying = wait_until("a connection has the only place", DEADLINE, async || {
+    let mut staying = wait_until("a connection holds the only slot", DEADLINE, async || {
         let mut first = desk.command("sftp", &[]).args(desk.sftp_arguments(0, &[])).spawn()?;
         first.stdin.as_mut().context("no standard input")?.write_all(b"pwd\n").await?;
         // The client prints the command after its login, and nothing if it is refused.
@@ -75,16 +75,16 @@ async fn an_account_is_held_to_its_connection_and_bandwidth_limits() -> Result<(
     assert_eq!(desk.scene.get(0, ACCOUNT, "large").await?.0, StatusCode::SERVICE_UNAVAILABLE);
     drop(staying.stdin.take());
     staying.wait().await?;
-    // 3 MB at 1 MB/s; the first tenth of a second is free.
+    // Transfer 3 MB at 1 MB/s. The first tenth of a second is not throttled.
     for program in ["sftp", "https"] {
         let begun = Instant::now();
         if program == "sftp" {
-            wait_until("the place is free", DEADLINE, async || {
+            wait_until("the connection slot is free", DEADLINE, async || {
                 Ok(desk.sftp_with(0, &[], "get large back\n").await?.is_success.then_some(()))
             })
             .await?;
         } else {
-            wait_until("the place is free", DEADLINE, async || {
+            wait_until("the connection slot is free", DEADLINE, async || {
                 Ok((desk.scene.get(0, ACCOUNT, "large").await?.0 == StatusCode::OK).then_some(()))
             })
             .await?;
@@ -93,7 +93,7 @@ async fn an_account_is_held_to_its_connection_and_bandwidth_limits() -> Result<(
     }
     set(&["--sessions", "0", "--bandwidth", "0"]).await?;
     // A busy machine may slow one download down; the limit would slow all of them.
-    wait_until("a download is faster than the former limit", DEADLINE, async || {
+    wait_until("a download is faster than the previous limit", DEADLINE, async || {
         let begun = Instant::now();
         desk.sftp(0, "get large back\n").await?;
         Ok((begun.elapsed() < Duration::from_millis(2500)).then_some(()))

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `targets` | the seeds and checks of each parser |
-//! | `mutator` | the repeatable mutations of the short form |
+//! | `mutator` | the repeatable mutations of the quick run |
 //! | `stream` | in-memory connections |
 
 mod mutator;
@@ -18,14 +18,14 @@ pub use targets::TARGETS;
 /// Inputs that once caused a failure, in one folder per target.
 pub const REGRESSIONS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/regressions");
 
-/// A parser, and the rules that hold for each of its inputs.
+/// A parser, and the invariants that must hold for every input.
 pub struct FuzzTarget {
     pub name: &'static str,
     /// Returns whether the parser accepted the input. Panics if a rule is broken.
     pub check: fn(&[u8]) -> bool,
     /// Inputs that the parser accepts.
     pub seeds: fn() -> Vec<Vec<u8>>,
-    /// The number of mutations in the short form.
+    /// The number of mutations in the quick run.
     pub rounds: u32,
 }
 

@@ -1,6 +1,6 @@
 //! Mutations without feedback. The series depends only on the seeds, so a run can be repeated on any machine.
 
-/// Bytes at the limits of lengths and counts, and separators of the text formats.
+/// Boundary values for lengths and counts, and the separators of the text formats.
 const SPECIAL_BYTES: &[u8] = b"\0\x01\x7f\x80\xff\r\n /%<>&\"{}:,-.09";
 const MUTATIONS_MAX: usize = 3;
 const RUN_BYTES_MAX: usize = 16;
@@ -51,7 +51,7 @@ impl Mutator {
         }
     }
 
-    /// Marsaglia's xorshift. The generators of `rand` may change their series from one release to the next.
+    /// Marsaglia's xorshift. The generators in `rand` may change their output between releases.
     fn below(&mut self, end: usize) -> usize {
         self.state ^= self.state << 13;
         self.state ^= self.state >> 7;

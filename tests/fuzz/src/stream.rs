@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::io::{AsyncRead, ReadBuf};
 use tokio::runtime::{Builder, Runtime};
 
-/// For parsers that require a timeout. libFuzzer reports a hanging input long before it.
+/// For parsers that require a timeout. libFuzzer reports a hang long before it expires.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(600);
 
 pub(crate) fn block_on<T>(work: impl Future<Output = T>) -> T {

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `sshd`, `nginx`, `moto`, `tinyproxy` | sites over SFTP, WebDAV and S3, and a proxy |
-//! | `habits` | imitations of such sites, with the habits of difficult servers |
+//! | `habits` | mock sites with the quirks of difficult servers |
 //! | `vsftpd` | an FTPS server to compare with |
 //! | `clamav` | ClamAV, with c-icap in front |
 //! | `smtp` | a mail server |

@@ -1,4 +1,5 @@
-//! moto as an S3 server with one bucket. botocore checks signed requests; unsigned ones pass, for a test's own use.
+//! moto as an S3 server with one bucket. botocore verifies signed requests. Unsigned requests are accepted, so that tests can make their
+//! own.
 
 use std::net::UdpSocket;
 

@@ -24,7 +24,7 @@ impl Nginx {
     pub const USER: &str = "partner";
     pub const PASSWORD: &str = "correct horse";
 
-    /// Starts a server; `options` are further directives of its `server` block.
+    /// Starts a server. `options` are extra directives for its `server` block.
     pub async fn start(options: &str) -> Result<Self> {
         let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
         let (path, root) = (folder.path(), folder.path().join("files"));

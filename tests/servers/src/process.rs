@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 
-/// A TCP port outside the ranges of clusters and outgoing connections. The UDP socket reserves it against other tests.
+/// A TCP port outside the ranges used by clusters and outgoing connections. The UDP socket keeps other tests from taking it.
 pub(crate) fn reserve_port() -> Result<(u16, UdpSocket)> {
     let mut ports = (0..1000).map(|step| 17_000 + ((std::process::id() * 7 + step) % 1000) as u16);
     let reserved = ports.find_map(|port| {

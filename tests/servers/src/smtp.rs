@@ -1,6 +1,7 @@
-//! aiosmtpd. Recipients that begin with `busy` get 451, with `nobody` 550; mail to `silent` is stored but not acknowledged.
+//! aiosmtpd as a mail server. Recipients that begin with `busy` get 451, and those that begin with `nobody` get 550. Mail to `silent` is
+//! stored but not acknowledged.
 //!
-//! The server also imitates a provider of OAuth tokens, and accepts those by XOAUTH2. Tokens of the client `brief` must be renewed
+//! The server also acts as an OAuth token provider, and accepts its tokens through XOAUTH2. Tokens for the client `brief` must be renewed
 //! immediately, and the client `down` gets 503. The user `modern` cannot log in with a password.
 
 use std::fs;

@@ -41,7 +41,7 @@ impl Sshd {
     pub const USER: &str = "partner";
     pub const PASSWORD: &str = "correct horse";
 
-    /// Starts a server; `options` are further lines of `sshd_config`.
+    /// Starts a server. `options` are extra lines for `sshd_config`.
     pub async fn start(options: &str) -> Result<Self> {
         let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
         let (path, at) = (folder.path(), folder.path().display());

@@ -21,7 +21,7 @@ impl Tinyproxy {
         Self::start_with(allowed_port, "").await
     }
 
-    /// `options` are further lines of its configuration, such as `BasicAuth USER PASSWORD`.
+    /// `options` are extra configuration lines, such as `BasicAuth USER PASSWORD`.
     pub async fn start_with(allowed_port: u16, options: &str) -> Result<Self> {
         let (folder, (port, _reservation)) = (tempfile::tempdir()?, reserve_port()?);
         let config = folder.path().join("config");

@@ -20,7 +20,7 @@ mount --bind pam.d /etc/pam.d
 exec /usr/sbin/vsftpd "$PWD/config"
 "#;
 
-/// The last three lines let it run in containers.
+/// The last three lines let vsftpd run in containers.
 const SETTINGS: &str = "listen=YES
 listen_address=127.0.0.1
 anonymous_enable=NO

@@ -15,7 +15,7 @@ use super::{CONNECTION_TIMEOUT_MS, Pending, Process, TICK};
 use crate::setup::LEASE_TIMEOUT_MS;
 
 const WORKERS: u32 = 2;
-/// How long other nodes leave events to the node that accepted them, as in a real node.
+/// How long other nodes wait before claiming an event that this node accepted, as in a real node.
 const STEAL_AFTER_MS: u64 = 200;
 
 enum Answer {

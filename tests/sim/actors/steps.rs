@@ -1,4 +1,4 @@
-//! A worker's run: the steps of one event, with effects outside the cluster that the oracles watch.
+//! A worker's run: the steps of one event, whose external effects are checked by the oracles.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -103,7 +103,7 @@ impl Run {
     }
 }
 
-/// The result of an earlier attempt reaches the log late, as from a frozen process, while another attempt holds the lease.
+/// Delivers an earlier attempt's result to the log late, as a frozen process would, while another attempt holds the lease.
 async fn repeat_former_report(process: Arc<Process>, (event, attempt): (EventId, u32)) {
     let former = process.world.oracles.completions.reports.lock().remove(&event);
     let Some((former, report)) = former.filter(|(former, _)| *former < attempt) else { return };

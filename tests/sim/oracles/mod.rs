@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `acknowledged` | clients were told the truth |
+//! | `acknowledged` | responses to clients were correct |
 //! | `digests`, `leaders` | equal states at an index, one leader in a term |
 //! | `completions`, `order`, `work` | events end once, in order, and never run twice concurrently |
 //! | `panics` | no task panics |

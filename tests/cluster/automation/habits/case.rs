@@ -24,7 +24,7 @@ pub(super) enum Task {
         replaces: bool,
         names_kms_key: bool,
         folder: Option<&'static str>,
-        /// The server has [`FORMER_CONTENTS`] under the name of the first file.
+        /// Whether the first file's name already exists on the server, with [`FORMER_CONTENTS`].
         name_is_taken: bool,
     },
 }
@@ -36,7 +36,7 @@ pub(super) struct Sample {
     pub label: String,
     /// The corresponding label of the subfolder or link through which the file is reached.
     pub folder: Option<String>,
-    /// The name cannot be stored, or the file lies behind a link.
+    /// Whether the name cannot be stored, or the file is reached through a link.
     pub is_odd: bool,
     /// Different for each file of a case.
     pub contents: Vec<u8>,
@@ -80,7 +80,7 @@ impl Case {
         };
         let mut case = Self { seed, kind, habits: Vec::new(), task, files: Vec::new(), links: Vec::new() };
         case.draw_files(random);
-        // Half of the cases get only habits that they must cope with.
+        // Half of the cases get only habits that the step must be able to handle.
         let must_succeed: bool = random.random();
         for _ in 0..random.random_range(1..=4_u32) + 3 * u32::from(must_succeed) {
             let habit = if random.random_ratio(1, 3) { Habit::Fault(case.fault(random)) } else { case.habit(random) };
@@ -92,7 +92,7 @@ impl Case {
         case
     }
 
-    /// Whether the client observes the same as in a case that needs the opposite reaction.
+    /// Whether the client cannot distinguish this case from one that requires the opposite reaction.
     fn is_undecidable(&self) -> bool {
         self.faults().any(|fault| match (self.kind, fault.operation, self.task) {
             // Amazon recommends a retry after these errors, but the object was stored and has already been collected.
@@ -225,7 +225,7 @@ impl Case {
         let label = format!("file{}", self.files.len());
         let inside = folder.map(|name| format!("{name}/")).unwrap_or_default();
         let path = [format!("{}/{inside}{label}", HabitServer::BASE).as_bytes(), ending].concat();
-        // A prime period reveals blocks that were swapped.
+        // The pattern's period is prime, so swapped blocks are detected.
         let mut contents = [label.as_bytes(), &(0..246).collect::<Vec<u8>>()].concat().repeat(length / 251 + 1);
         contents.truncate(length);
         self.files.push(Sample { path, label, folder: folder.map(str::to_owned), is_odd: false, contents });

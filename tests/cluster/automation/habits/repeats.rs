@@ -1,4 +1,4 @@
-//! Habits that could double a file, or hide a failure, in a later run.
+//! Habits that could duplicate a file or hide a failure in a later run.
 
 use anyhow::Result;
 use flotilla_test_servers::habits::{Fault, FaultAnswer, Habit, HabitServer, Operation, ServerKind};
@@ -22,7 +22,7 @@ async fn dead_letters(scene: &Scene) -> Result<String> {
 }
 
 #[tokio::test]
-async fn a_file_that_stays_at_the_site_comes_in_once() -> Result<()> {
+async fn a_file_that_stays_on_the_site_is_fetched_only_once() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     let stamping = monitor(&scene, "stamped", &[Habit::StampsDownloads]).await?;
     let _pretending = monitor(&scene, "kept", &[Habit::Pretends(Operation::Delete)]).await?;
@@ -38,7 +38,7 @@ async fn a_file_that_stays_at_the_site_comes_in_once() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_run_with_a_lost_file_fails_until_the_file_comes() -> Result<()> {
+async fn a_run_with_a_lost_file_fails_until_the_file_is_provided_again() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     let answer = FaultAnswer::Disconnect;
     let cut = Habit::Fault(Fault { operation: Operation::Read, after: 0, times: 1, takes_effect: false, answer });
@@ -56,7 +56,7 @@ async fn a_run_with_a_lost_file_fails_until_the_file_comes() -> Result<()> {
 }
 
 #[tokio::test]
-async fn moved_files_are_not_fetched_again_from_a_folder_in_another_case() -> Result<()> {
+async fn moved_files_are_not_refetched_if_the_folder_name_differs_only_in_case() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     let server = monitor(&scene, "new", &[]).await?;
     server.put("box/Done/old", "old");

@@ -56,7 +56,7 @@ fn of_fetched(case: &Case, observed: &Observed, file: &Sample, deletes: bool, re
     if file.folder.is_some() && !recursive {
         return found(&file.label, [(arrivals > 0 || !stays, "lies in a subfolder, and was taken")]);
     }
-    // A failure of the site or of a folder covers the files in it, and a reason has room for only some names.
+    // A failure of the whole site or of a folder covers the files in it. A failure reason lists only a limited number of names.
     let names_it = |reason: &str| {
         case.has(Habit::Forbids(Operation::List))
             || reason.contains(&file.label)
@@ -65,7 +65,7 @@ fn of_fetched(case: &Case, observed: &Observed, file: &Sample, deletes: bool, re
     };
     let is_named = observed.failures.iter().filter_map(|event| event.reason.as_deref()).any(names_it);
     let is_handed_out = ledger.handed_out.contains(&file.path);
-    // No client can save a file that the server hands out once and then fails to send.
+    // No client can recover a file that the server offers only once and then fails to send.
     let is_lost_by_server = is_handed_out && ledger.faults > 0;
     found(
         &file.label,

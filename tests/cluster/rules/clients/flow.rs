@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures::stream::{self, BoxStream, StreamExt};
 use tokio::sync::watch;
 
-/// A slow upload would last 25 s.
+/// A slow upload of this size would take 25 s.
 const SLOW_BYTES: usize = 64 << 10;
 const PIECE_BYTES: usize = 256;
 const PIECE_INTERVAL: Duration = Duration::from_millis(100);
@@ -21,12 +21,12 @@ pub(in super::super) struct Flow {
 }
 
 impl Flow {
-    /// An upload sends everything immediately.
+    /// A flow that uploads everything immediately.
     pub(in super::super) fn quick(length: usize) -> Arc<Self> {
         Arc::new(Self { length, has_begun: watch::Sender::new(false), may_finish: watch::Sender::new(true) })
     }
 
-    /// An upload sends small pieces until [`Flow::finish`]. The account's bandwidth keeps a download slow.
+    /// A flow that uploads small pieces until [`Flow::finish`] is called. Downloads are kept slow by the account's bandwidth limit.
     pub(in super::super) fn slow() -> Arc<Self> {
         let flow = Self::quick(SLOW_BYTES);
         flow.may_finish.send_replace(false);

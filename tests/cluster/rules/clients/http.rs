@@ -1,4 +1,4 @@
-//! All ways through the HTTPS port, using Basic authentication or a session of the partner page.
+//! All access methods on the HTTPS port, using Basic authentication or a partner page session.
 
 use std::io::{self, Cursor};
 use std::sync::Arc;
@@ -46,7 +46,7 @@ fn with_contents(request: RequestBuilder, flow: &Arc<Flow>) -> RequestBuilder {
     request.header("content-length", flow.length).body(body(flow.pieces()))
 }
 
-/// The page redirects on success, and redirects to the login if the session is lost.
+/// The partner page redirects on success, and redirects to the login page if the session has ended.
 async fn accepted(request: RequestBuilder) -> Outcome<Response> {
     let response = request.send().await?;
     let status = response.status().as_u16();

@@ -39,7 +39,7 @@ const FOR_REPLACING: u32 = 0x1a;
 /// Write, append and create.
 const FOR_APPENDING: u32 = 0xe;
 const NO_ATTRIBUTES: [u8; 4] = [0; 4];
-/// The flag for times, and two times in 2001.
+/// The attribute flag for timestamps, followed by two timestamps in 2001.
 const TIMES: [u8; 12] = [0, 0, 0, 8, 59, 0, 0, 0, 59, 0, 0, 0];
 const READ_BYTES: u32 = 32 << 10;
 
@@ -58,7 +58,7 @@ fn private_key() -> PrivateKey {
     Ed25519Keypair::from_seed(&[7; 32]).into()
 }
 
-/// The key of accounts that log in with one.
+/// The public key for accounts that use key authentication.
 pub(in super::super) fn public_key() -> anyhow::Result<String> {
     Ok(private_key().public_key().to_openssh()?)
 }
@@ -137,7 +137,7 @@ impl SftpPartner {
         Ok(super::shown(&shown?))
     }
 
-    /// Returns the fields of the answer. The id of every request is 3, which `INIT` reads as the version.
+    /// Returns the fields of the response. Every request has the id 3, which for `INIT` serves as the protocol version.
     async fn call(&mut self, kind: u8, fields: &[&[u8]]) -> Outcome<Vec<u8>> {
         self.channel.write_all(&string([&[kind, 0, 0, 0, 3], &*fields.concat()].concat())).await?;
         self.channel.flush().await?;

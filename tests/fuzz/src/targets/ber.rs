@@ -1,4 +1,4 @@
-//! BER, as programs write it in PKCS#7 and PKCS#12 files.
+//! Fuzzes BER, as found in PKCS#7 and PKCS#12 files.
 
 use flotilla_pki::fuzzing::ber_to_der;
 use flotilla_pki::read_certificates;
@@ -18,7 +18,8 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     ]
 }
 
-/// The result is DER that a second conversion leaves unchanged, is at most a quarter longer than the input, and has the same certificates.
+/// Checks that the result is DER, is unchanged by a second conversion, is at most a quarter longer than the input, and has the same
+/// certificates.
 pub(super) fn check(input: &[u8]) -> bool {
     let certificates = read_certificates(input).ok();
     let Some(der) = ber_to_der(input) else { return false };
@@ -31,7 +32,7 @@ pub(super) fn check(input: &[u8]) -> bool {
     assert_stable(input, ber_to_der)
 }
 
-/// The length of the first element, if its length and those of all its parts are definite and in the shortest form.
+/// The length of the first element, provided that it and all nested elements use definite lengths in the shortest form.
 fn der_bytes(bytes: &[u8]) -> Option<usize> {
     let tag_bytes =
         if bytes.first()? & 0x1f == 0x1f { 2 + bytes[1..].iter().position(|byte| *byte < 0x80)? } else { 1 };

@@ -37,7 +37,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     documents.map(|(kind, document)| [vec![kind], document.to_string().into()].concat()).into()
 }
 
-/// An accepted document can be sent and read again. The input is tried as a frame, and as the contents of one.
+/// Checks that an accepted document survives a round trip. The input is tried both as a frame and as a frame's contents.
 pub(super) fn check(input: &[u8]) -> bool {
     let Some((kind, rest)) = input.split_first() else { return false };
     let repeat = |frame: &[u8]| block_on(repeat_document(*kind, Trickle::new(frame))).ok();

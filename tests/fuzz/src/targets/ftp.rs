@@ -21,7 +21,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     ]
 }
 
-/// Each line is one command and gets a one-line reply, however the network splits it. Accepted paths can be stored.
+/// Checks that each line is one command and gets a one-line reply, however the network splits it. Accepted paths must be storable.
 pub(super) fn check(input: &[u8]) -> bool {
     let (commands, replies) = converse(Trickle::new(input));
     assert_eq!(replies.matches('\n').count(), commands.len());

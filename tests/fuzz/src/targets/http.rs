@@ -6,7 +6,7 @@ use roxmltree::{Document, Node};
 
 use super::{account, assert_storable, texts};
 
-/// Two copies of a longer `If` header may have more conditions than the gateway accepts.
+/// Doubling a longer `If` header could produce more conditions than the gateway accepts.
 const DOUBLED_BYTES_MAX: usize = 256;
 const DEPTH_MAX: usize = 32;
 
@@ -19,7 +19,7 @@ pub(super) fn bodies() -> Vec<Vec<u8>> {
     ])
 }
 
-/// A response that echoes the elements of an accepted body is well-formed, and has the same names, attributes and text.
+/// Checks that a response that echoes the elements of an accepted body is well-formed, and has the same names, attributes and text.
 pub(super) fn check_body(input: &[u8]) -> bool {
     let Ok(body) = str::from_utf8(input) else { return false };
     let Some(answer) = repeat_elements(body) else { return false };
@@ -66,7 +66,7 @@ pub(super) fn if_headers() -> Vec<Vec<u8>> {
     ])
 }
 
-/// The lists of a header are alternatives, so a second copy of the header changes nothing. Each lock is one that the header names.
+/// The lists in a header are alternatives, so repeating the header must change nothing. Each returned lock must be named in the header.
 pub(super) fn check_if_header(input: &[u8]) -> bool {
     let (state, account) = (State::default(), account());
     let Some((tokens, holds)) = read_if_header(&[input], &state, &account) else { return false };
@@ -76,7 +76,7 @@ pub(super) fn check_if_header(input: &[u8]) -> bool {
     let header = String::from_utf8_lossy(input).to_ascii_lowercase();
     for token in tokens {
         assert_eq!(LockToken::parse(&token.to_string()), Some(token));
-        // The first digit of a ULID has two bits that are not read.
+        // Skip the first digit of the ULID, because two of its bits are ignored.
         let shown = token.to_string().to_ascii_lowercase();
         assert!(header.contains(&shown[shown.len() - 25..]), "the header does not name {token}");
     }
@@ -96,7 +96,7 @@ pub(super) fn paths() -> Vec<Vec<u8>> {
     ])
 }
 
-/// An accepted path can be stored, and the URL that responses use for it refers to the same path.
+/// Checks that an accepted path can be stored, and that the URL used for it in responses refers to the same path.
 pub(super) fn check_path(input: &[u8]) -> bool {
     let (state, account) = (State::default(), account());
     let read = |raw| read_url_path(raw, &state, &account);

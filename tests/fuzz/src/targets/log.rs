@@ -19,7 +19,7 @@ const FRAME_HEADER_BYTES: usize = 24;
 const FRAME_MAGIC: [u8; 4] = 0x4652_4d31_u32.to_le_bytes();
 const BLOCK_BYTES: usize = 4096;
 
-/// Flags in an input's first byte. Without this one, checksums are recomputed after the mutation.
+/// A flag in the input's first byte. Unless it is set, checksums are recomputed after the mutation.
 const KEEP_CHECKSUMS: u8 = 1;
 const NO_MANIFEST: u8 = 2;
 
@@ -43,12 +43,12 @@ pub(super) fn segments() -> Vec<Vec<u8>> {
     .concat();
     let sealed = [open.clone(), frame(3, &[record(20, 2, 6, &[]), record(22, 0, 0, &[])])].concat();
     let torn = [&open[..], &frame(3, &[record(2, 3, 8, &[7; 2000])])[..100]].concat();
-    // The golden log's oldest segment is the only one that is a complete log without the others.
+    // Only the golden log's oldest segment is a complete log on its own.
     let (_, golden) = read_folder(Path::new(GOLDEN_LOG)).remove(0);
     [open, sealed, torn, golden].map(|segment| [vec![0], segment].concat()).into()
 }
 
-/// A log that opens has each entry at its index, and reopens with the same entries and nothing more to truncate.
+/// If the log opens, checks that each entry is at its index, and that reopening yields the same entries and truncates nothing more.
 pub(super) fn check_segment(input: &[u8]) -> bool {
     let Some((mode, segment)) = input.split_first() else { return false };
     let mut segment = segment.to_vec();
@@ -118,7 +118,7 @@ pub(super) fn batches() -> Vec<Vec<u8>> {
     batches
 }
 
-/// Accepted commands can be written and read again.
+/// Checks that accepted commands survive a round trip.
 pub(super) fn check_batch(input: &[u8]) -> bool {
     let Some(commands) = decode_batch(input) else { return false };
     let encoded = encode_batch(&commands).expect("accepted commands can be written");

@@ -13,7 +13,7 @@ const HEAD_BYTES_MAX: usize = 17;
 const REFUSAL_BYTES_MAX: usize = 1024;
 
 const SNAPSHOT_PIECE: u8 = 4;
-/// The offset of a snapshot piece's checksum, after the version, kind, vote, id, length and offset.
+/// The offset of a snapshot chunk's checksum, after the version, kind, vote, id, length and offset.
 const PIECE_CHECKSUM_AT: usize = 2 + 17 + 24;
 
 /// A membership in postcard: one set of voters with node 1, and the name and address of that node.
@@ -32,7 +32,8 @@ pub(super) fn frames() -> Vec<Vec<u8>> {
     ]
 }
 
-/// Frames encode to the bytes that were read, however the network splits them. An accepted handshake message can be sent again.
+/// Checks that frames re-encode to the bytes that were read, however the network splits them, and that an accepted handshake message can be
+/// encoded again.
 pub(super) fn check_frames(input: &[u8]) -> bool {
     let read = block_on(repeat_frames(input, BODY_BYTES_MAX));
     assert_eq!(block_on(repeat_frames(Trickle::new(input), BODY_BYTES_MAX)), read);
@@ -54,13 +55,13 @@ pub(super) fn raft_requests() -> Vec<Vec<u8>> {
     vec![
         [&[1, 1][..], &vote, &log_id, &log_id, &3_u32.to_le_bytes(), &entries].concat(),
         [&[1, SNAPSHOT_PIECE][..], &vote, &numbers(&[9, 100, 10]), &[0; 4], b"piece"].concat(),
-        // A request for a vote and a hand-over, in postcard.
+        // A vote request and a hand-over, encoded with postcard.
         vec![1, 2, 2, 1, 1, 0, 1, 1, 5, 0],
         vec![1, 5, 2, 1, 1, 1, 2, 1, 1, 5],
     ]
 }
 
-/// An accepted request can be sent and read again.
+/// Checks that an accepted request survives a round trip.
 pub(super) fn check_raft_request(input: &[u8]) -> bool {
     let mut message = input.to_vec();
     if let Some(piece) = input.get(PIECE_CHECKSUM_AT + 4..).filter(|_| input[1] == SNAPSHOT_PIECE) {

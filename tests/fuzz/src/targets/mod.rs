@@ -55,7 +55,7 @@ fn account() -> AccountName {
     AccountName::parse("alice").expect("the name is valid")
 }
 
-/// An accepted path is the top folder, or the state can read it again, unchanged.
+/// Asserts that an accepted path is either the top folder or can be read back unchanged by the state.
 fn assert_storable(path: &str) {
     if !path.is_empty() {
         assert_eq!(FilePath::parse(path).as_ref().map(FilePath::as_str), Ok(path), "an accepted path is refused later");
@@ -67,7 +67,7 @@ fn assert_one_line(text: &str) {
     assert!(!text.contains(char::is_control), "{text:?} has a control character");
 }
 
-/// The encoding of an accepted input is accepted too, and is encoded in the same way.
+/// Asserts that re-encoding an accepted input yields bytes that are also accepted and that encode identically.
 fn assert_stable(input: &[u8], repeat: impl Fn(&[u8]) -> Option<Vec<u8>>) -> bool {
     let Some(encoded) = repeat(input) else { return false };
     assert_eq!(repeat(&encoded).as_ref(), Some(&encoded), "the encoding of an accepted input is read differently");

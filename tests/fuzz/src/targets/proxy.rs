@@ -22,7 +22,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     ]
 }
 
-/// The parser reads the header and none of the client's own bytes, however the network splits the input.
+/// Checks that the parser consumes the header but none of the client's data, however the network splits the input.
 pub(super) fn check(input: &[u8]) -> bool {
     let mut rest = input;
     let client = block_on(proxied_client(&mut rest)).ok();

@@ -22,7 +22,7 @@ pub(super) fn cron_lines() -> Vec<Vec<u8>> {
     ])
 }
 
-/// Firings are whole seconds in order, and searches from different times agree about them.
+/// Checks that firing times are whole seconds in ascending order, and that searches from different start times agree on them.
 pub(super) fn check_cron(input: &[u8]) -> bool {
     let Some((timetable, mut after_ms)) = read_schedule(input) else { return false };
     assert!(timetable.next_after(0).is_some(), "a schedule that never fires is accepted");
@@ -56,7 +56,7 @@ pub(super) fn patterns() -> Vec<Vec<u8>> {
     ])
 }
 
-/// The text is bounded, a doubled brace is a brace, and the names of results can be stored.
+/// Checks that the expanded text is bounded, that a doubled brace yields one brace, and that the resulting names can be stored.
 pub(super) fn check_pattern(input: &[u8]) -> bool {
     let Ok(mut lines) = str::from_utf8(input).map(str::lines) else { return false };
     let pattern = lines.next().unwrap_or_default();

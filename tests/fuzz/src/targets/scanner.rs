@@ -28,7 +28,7 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
     ])
 }
 
-/// A file counts as clean only if the response says so, however the network splits it. Messages are short and have one line.
+/// Checks that a file counts as clean only if the response says so, however the network splits it. Messages must be short and on one line.
 pub(super) fn check(input: &[u8]) -> bool {
     let returned_bytes = AtomicU64::new(0);
     let icap = block_on(read_icap_answer(input, FILE_BYTES, &returned_bytes));

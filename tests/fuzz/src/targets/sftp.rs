@@ -48,7 +48,7 @@ pub(super) fn requests() -> Vec<Vec<u8>> {
     ]
 }
 
-/// The requests are the packets of the input, however the channel splits it. Accepted paths can be stored.
+/// Checks that the parsed requests match the input's packets, however the channel splits the input. Accepted paths must be storable.
 pub(super) fn check_requests(input: &[u8]) -> bool {
     let requests = read_requests([input].into_iter());
     assert_eq!(read_requests(input.chunks(piece_bytes(input))), requests);
@@ -82,7 +82,7 @@ pub(super) fn answers() -> Vec<Vec<u8>> {
     ]
 }
 
-/// The client terminates, returns no more than the server has sent or announced, and reports errors in one line.
+/// Checks that the client terminates, returns no more than the server has sent or announced, and reports errors on one line.
 pub(super) fn check_answers(input: &[u8]) -> bool {
     let (client, server) = tokio::io::duplex(1 << 20);
     match block_on(async { tokio::join!(fetch_over_sftp(client, TIMEOUT), answer_requests(server, input)).0 }) {

@@ -12,7 +12,7 @@ use super::mesh::MEMBERSHIP;
 use crate::read_folder;
 
 const GOLDEN: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../crates/cluster/model/tests/golden");
-/// Larger samples would make each run of `snapshot-file` slow, and the target `snapshot` has them.
+/// Larger samples would slow down each run of `snapshot-file`, and the `snapshot` target already covers them.
 const SMALL_BYTES: usize = 8 << 10;
 
 /// The golden sample of each version.
@@ -22,7 +22,7 @@ pub(super) fn states() -> Vec<Vec<u8>> {
     read_folder(Path::new(GOLDEN)).into_iter().filter(|(path, _)| is_snapshot(path)).map(|(_, bytes)| bytes).collect()
 }
 
-/// An accepted state can be written and read again, with the same digest.
+/// Checks that an accepted state survives a round trip with the same digest.
 pub(super) fn check_state(input: &[u8]) -> bool {
     let Some((_, state)) = decode_with_repaired_digest(input) else { return false };
     let again = State::decode_snapshot(&mut encode(&state).as_slice()).expect("an accepted state can be read again");
@@ -30,7 +30,7 @@ pub(super) fn check_state(input: &[u8]) -> bool {
     true
 }
 
-/// Returns the state, and the input with the digest of that state.
+/// Returns the decoded state, and the input with its digest corrected to match.
 fn decode_with_repaired_digest(input: &[u8]) -> Option<(Vec<u8>, State)> {
     let mut rest = input;
     match State::decode_snapshot(&mut rest) {
@@ -53,7 +53,7 @@ fn encode(state: &State) -> Vec<u8> {
 
 /// Files without their checksum, which the check adds.
 pub(super) fn files() -> Vec<Vec<u8>> {
-    // The last entry, the entry of the membership, the membership, and an empty id.
+    // The last log entry, the membership's log entry, the membership, and an empty id.
     let meta = [&[1, 2, 9, 1, 1, 3][..], MEMBERSHIP, &[0]].concat();
     let head = [&b"FLTLSNP\0\x01\0"[..], &(meta.len() as u32).to_le_bytes(), &meta].concat();
     states()
@@ -63,7 +63,7 @@ pub(super) fn files() -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// A state that leaves event data in the file equals the state that is read fully into memory. A wrong checksum is rejected.
+/// Checks that a state whose event data stays in the file equals one that is read fully into memory, and that a wrong checksum is rejected.
 pub(super) fn check_file(input: &[u8]) -> bool {
     let meta_bytes = input.get(10..).and_then(<[u8]>::first_chunk).map_or(0, |length| u32::from_le_bytes(*length));
     let (head, rest) = input.split_at(input.len().min(14 + meta_bytes as usize));

@@ -23,7 +23,7 @@ pub enum Operation {
     CompleteUpload,
 }
 
-/// A wrong report of a size or a time.
+/// A way of misreporting a size or a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Distortion {
     Missing,
@@ -49,13 +49,13 @@ pub enum Habit {
     Sizes(Distortion),
     /// SFTP and WebDAV.
     Times(Distortion),
-    /// SFTP: entries have no permissions, and so no type.
+    /// SFTP: entries have no permissions, and therefore no type.
     OmitsTypes,
     /// SFTP: permissions lack the file type bits.
     OmitsTypeBits,
     /// SFTP: folders and links are described as regular files.
     CallsEverythingAFile,
-    /// The habits above affect only listings.
+    /// Limits the habits above to listings, so that `stat` reports correct values.
     HonestStat,
     /// Mailbox behaviour: a file vanishes as soon as any client opens it for reading, even its sender.
     VanishesAtOpening,
@@ -73,34 +73,34 @@ pub enum Habit {
     ForbidsTemporaryNames,
     /// SFTP: a read returns only a part of the requested bytes.
     ShortReads,
-    /// SFTP: the first read behind this offset is answered with the end of the file.
+    /// SFTP: the first read past this offset returns end of file.
     EndsEarly(usize),
-    /// SFTP: reads continue where the last one ended, whatever offset they name.
+    /// SFTP: each read continues where the previous one ended, regardless of the requested offset.
     IgnoresOffsets,
     /// SFTP: a mailbox that drops a file as soon as a read reaches its end. Later reads fail.
     VanishesAtLastRead,
-    /// SFTP: a file gets a later time whenever a reader closes it.
+    /// SFTP: a file's modification time advances whenever a reader closes it.
     StampsDownloads,
-    /// Deleting or renaming is confirmed, but not carried out.
+    /// A deletion or rename is confirmed, but not carried out.
     Pretends(Operation),
-    /// WebDAV: each download gets this status, this header and a short body in place of the file.
+    /// WebDAV: each download returns this status, this header and a short body instead of the file.
     Substitutes(u16, &'static str, &'static str),
-    /// The first renaming is never answered, and takes effect only after so many further requests.
+    /// The first rename gets no response, and takes effect only after the given number of further requests.
     SlowRename {
         requests: u32,
     },
-    /// WebDAV: Nextcloud refuses `.htaccess`, the endings `.part` and `.filepart`, and names above 250 bytes.
+    /// WebDAV: like Nextcloud, refuses `.htaccess`, the suffixes `.part` and `.filepart`, and names longer than 250 bytes.
     NextcloudNames,
     /// S3: a bucket with Object Lock requires a checksum header with each object and each part.
     ObjectLock,
     /// S3: the bucket's policy denies uploads that do not name its KMS key.
     RequiresKms,
-    /// S3: all objects are in an archive class.
+    /// S3: all objects are in an archive storage class.
     Archived,
     Fault(Fault),
 }
 
-/// A failure of some consecutive requests of one kind.
+/// A failure of one or more consecutive requests of the same kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fault {
     pub operation: Operation,
@@ -116,7 +116,7 @@ pub struct Fault {
 pub enum FaultAnswer {
     /// The connection is closed. An HTTP download that takes effect is cut off in the middle of its body.
     Disconnect,
-    /// An HTTP status, and for S3 its code. SFTP answers with a general failure.
+    /// An HTTP status and, for S3, an error code. SFTP responds with a generic failure.
     Error(u16, &'static str),
     /// WebDAV: this status inside a 207. S3: this code inside a 200.
     Embedded(u16, &'static str),

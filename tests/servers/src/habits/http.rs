@@ -1,4 +1,4 @@
-//! HTTP/1.1 with bodies of a known length. A web framework could not drop a connection in the middle of an answer.
+//! A minimal HTTP/1.1 server for bodies of known length. A web framework could not drop a connection in the middle of a response.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, UNIX_EPOCH};
@@ -12,7 +12,7 @@ use super::{FaultAnswer, Operation, SharedState};
 
 pub(super) struct WebRequest {
     pub method: String,
-    /// Decoded, without outer slashes.
+    /// Decoded, without leading and trailing slashes.
     pub path: Vec<u8>,
     pub query: BTreeMap<String, Vec<u8>>,
     /// Keyed by lower-case name.

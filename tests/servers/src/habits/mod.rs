@@ -1,4 +1,4 @@
-//! Imitations of partners' servers, with habits that can be combined. They run inside the test and keep their files in memory.
+//! Mock partner servers with quirks (habits) that can be combined. They run inside the test and keep their files in memory.
 //!
 //! Paths are relative to the server's root, without a leading slash. The site's address names the folder [`HabitServer::BASE`].
 //!
@@ -6,7 +6,7 @@
 //! |---|---|
 //! | `habit` | the habits, and single faults |
 //! | `state` | the files, the logins, and the ledger |
-//! | `ssh`, `sftp`, `sftp_packets` | the login, the requests of SFTP, and their encoding |
+//! | `ssh`, `sftp`, `sftp_packets` | the login, SFTP requests, and their encoding |
 //! | `http` | the subset of HTTP/1.1 that `webdav` and `s3` need |
 //! | `webdav`, `s3` | the requests of these protocols |
 
@@ -39,7 +39,7 @@ pub enum ServerKind {
     S3,
 }
 
-/// A running server. Three wrong passwords in a row lock its account for good.
+/// A running server. Three wrong passwords in a row lock its account permanently.
 pub struct HabitServer {
     kind: ServerKind,
     port: u16,
@@ -91,17 +91,17 @@ impl HabitServer {
         }
     }
 
-    /// The site's setting `endpoint`.
+    /// The site's `endpoint` setting.
     pub fn endpoint(&self) -> Option<String> {
         (self.kind == ServerKind::S3).then(|| format!("http://127.0.0.1:{}", self.port))
     }
 
-    /// The site's setting `host_keys`.
+    /// The site's `host_keys` setting.
     pub fn host_keys(&self) -> Vec<String> {
         (self.kind == ServerKind::Sftp).then(ssh::fingerprint).into_iter().collect()
     }
 
-    /// Stores a file, and the folders above it. The path may contain any bytes.
+    /// Stores a file and creates its parent folders. The path may contain any bytes.
     pub fn put(&self, path: impl AsRef<[u8]>, contents: impl Into<Vec<u8>>) {
         let mut state = self.state.lock();
         state.make_parents(path.as_ref());

@@ -1,4 +1,4 @@
-//! The requests of one SFTP session. The server offers no extensions.
+//! Handles the requests of one SFTP session. The server offers no extensions.
 
 use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
@@ -30,7 +30,7 @@ impl From<Refusal> for SftpStatus {
 enum Opened {
     Reading(usize),
     Writing(usize),
-    /// The names that have not been sent.
+    /// The names that have not been sent yet.
     Folder(Vec<(Vec<u8>, Entry)>),
     Closed,
 }

@@ -1,4 +1,4 @@
-//! Packets of SFTP version 3 (draft-ietf-secsh-filexfer-02). Names stay bytes, since some are not UTF-8.
+//! SFTP version 3 packets (draft-ietf-secsh-filexfer-02). Names are kept as bytes, because some are not UTF-8.
 
 use bytes::{Buf, BufMut, Bytes};
 
@@ -35,7 +35,7 @@ pub(super) enum SftpStatus {
     Unsupported = 8,
 }
 
-/// The fields of a request that have not been read.
+/// The unread fields of a request.
 pub(super) struct RequestFields(pub Bytes);
 
 impl RequestFields {

@@ -40,11 +40,11 @@ pub(super) enum Entry {
 
 pub(super) struct StoredFile {
     pub bytes: Vec<u8>,
-    /// S3: the headers `x-amz-meta-*`.
+    /// S3: the `x-amz-meta-*` headers.
     pub metadata: Vec<(String, String)>,
-    /// SFTP: how often a reader has closed it.
+    /// SFTP: the number of times a reader has closed the file.
     pub downloads: u64,
-    /// SFTP: where the last read has ended since the file was opened.
+    /// SFTP: the offset at which the last read ended. Opening the file resets it.
     pub position: usize,
 }
 
@@ -287,7 +287,7 @@ impl ServerState {
 
     fn finish_delayed(&mut self) {
         if let Some(DelayedRename { from, to, replaces, .. }) = self.delayed.take() {
-            // The client no longer waits for the result.
+            // The client is no longer waiting for the result.
             let _ = self.rename_now(&from, &to, replaces);
         }
     }

@@ -129,7 +129,7 @@ fn properties(state: &ServerState, path: &[u8], entry: &Entry, operation: Operat
     format!("<d:href>/{}{slash}</d:href>{}{missing}", encode_path(path), group(&found, "200 OK"))
 }
 
-/// An answer in which the last resource has a status in place of its properties.
+/// A response in which the last resource has a status instead of its properties.
 fn embedded_error(state: &ServerState, path: &[u8], operation: Operation, status: u16) -> WebAnswer {
     let mut entries = described(state, path, operation).unwrap_or_default();
     let failed = entries.pop().map_or_else(|| path.to_vec(), |(path, _)| path);
