@@ -19,7 +19,7 @@ const CLONES: &str = "target/advisories";
 
 #[derive(Args)]
 pub(crate) struct Options {
-    /// A local Git clone of RustSec's advisory-db, instead of the one on GitHub; a relative path starts at the repository's root
+    /// A local Git clone of RustSec's advisory-db to use instead of GitHub's; a relative path is resolved from the repository's root
     #[arg(long, value_name = "DIR")]
     database: Option<PathBuf>,
 }
@@ -37,7 +37,7 @@ pub(crate) fn check(options: &Options) -> Result<()> {
 
     let mut command = Command::new(deny);
     command.args(["--workspace", "--locked", "check", "--disable-fetch"]);
-    // An accepted advisory that no longer applies must leave `deny.toml` and `SECURITY.md`.
+    // An accepted advisory that no longer applies must be removed from `deny.toml` and `SECURITY.md`.
     command.args(["--deny", "advisory-not-detected", "advisories"]);
     run("audit", command).with_context(|| format!("checked against {database}"))?;
     println!("==> audit: only the advisories accepted in SECURITY.md apply, according to {database}");
@@ -56,19 +56,20 @@ fn fetch(deny: &Path, local: Option<&Path>) -> Result<PathBuf> {
     let mut command = Command::new(deny);
     command.args(["fetch", "db"]);
     if let Some(local) = local {
-        // `cargo deny` accepts only web addresses, so Git redirects the address.
+        // `cargo deny` accepts only web URLs, so make Git rewrite the URL to the local path.
         command.env("GIT_CONFIG_COUNT", "1").env("GIT_CONFIG_VALUE_0", DATABASE_URL);
         command.env("GIT_CONFIG_KEY_0", format!("url.{}.insteadOf", local.display()));
     }
     let source = local.map_or(DATABASE_URL.to_owned(), |local| local.display().to_string());
     run("advisory database", command).with_context(|| {
         format!(
-            "nothing was checked: cannot get RustSec's database from {source}; name a Git clone of it with --database DIR"
+            "nothing was checked: cannot get RustSec's database from {source}; specify a local Git clone with --database DIR"
         )
     })?;
     let mut entries = fs::read_dir(CLONES)?.flatten().map(|entry| entry.path());
     let clone = entries.find(|path| path.is_dir()).with_context(|| format!("{CLONES} contains no clone"))?;
-    // Another repository with a folder `crates` could pass as an empty database. RustSec never deletes an advisory.
+    // Any other repository with a `crates` folder could pass as an empty database, so look for a known advisory. RustSec never deletes
+    // one.
     ensure!(clone.join("crates/rsa").is_dir(), "nothing was checked: {source} is not RustSec's advisory database");
     Ok(clone)
 }

@@ -20,9 +20,9 @@ pub(crate) fn bench(arguments: &[String]) -> Result<()> {
     run("build", cargo(&["build", "--locked", "--release", "--bin", "flotilla"]))?;
     if arguments.first().is_some_and(|command| command == "compare") {
         needs::protoc()?;
-        // Build it next to the harness, which looks for it there.
+        // Build the rivals' clients next to the harness, which looks for them there.
         let peers = ["build", "--locked", "--release", "--manifest-path", PEERS, "--target-dir", "target"];
-        run("the rivals' clients", cargo(&peers))?;
+        run("build the rivals' clients", cargo(&peers))?;
     }
     let mut command = cargo(&["run", "--locked", "--release", "-p", "flotilla-loadtest", "--"]);
     command.args(arguments);

@@ -1,7 +1,7 @@
-//! The one build that all steps share.
+//! The single build that all steps share.
 //!
-//! Cargo gives a library the features that the chosen packages ask for. `crates/base/features` makes the program ask for all that any
-//! test needs, so every choice of packages that includes the program shares the compiled libraries.
+//! Cargo builds a library with the features that the selected packages request. `crates/base/features` makes the program request every
+//! feature that any test needs, so every package selection that includes the program shares the compiled libraries.
 
 use std::io::{BufRead, BufReader};
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ pub(crate) fn checked_cargo(arguments: &[&str]) -> Command {
     with_clippy(cargo(arguments))
 }
 
-/// Makes a command that calls cargo compile as [`checked_cargo`] does.
+/// Configures a command that calls cargo to compile the same way as [`checked_cargo`].
 pub(crate) fn with_clippy(mut command: Command) -> Command {
     // The variables that `cargo clippy -- -D warnings` sets.
     command
@@ -45,7 +45,7 @@ pub(crate) fn build_only(selection: &[&str]) -> Result<()> {
     run("build", checked_cargo(&[&["build", "--locked"], selection].concat()))
 }
 
-/// A program that [`build`] has built: `flotilla`, `examples/reference`.
+/// The path of a program built by [`build`], such as `flotilla` or `examples/reference`.
 pub(crate) fn built(name: &str) -> Result<PathBuf> {
     Ok(std::env::current_exe()?.with_file_name(name))
 }
@@ -55,7 +55,7 @@ pub(crate) fn built_for_release(name: &str) -> Result<PathBuf> {
     Ok(built("../release")?.join(name))
 }
 
-/// After [`build_with_tests`], fails if `cargo run` or `cargo xtask` would use different builds of the libraries from the tests.
+/// After [`build_with_tests`], fails if `cargo run` or `cargo xtask` would not share the tests' library builds.
 pub(crate) fn check_shared_libraries() -> Result<()> {
     for package in [PROGRAM, "xtask"] {
         let mut command = checked_cargo(&["build", "--locked", "--quiet", "--message-format=json", "-p", package]);

@@ -17,7 +17,7 @@ pub(crate) const DENY: CargoTool = CargoTool { name: "cargo-deny", version: "0.1
 pub(crate) const NEXTEST: CargoTool = CargoTool { name: "cargo-nextest", version: "0.9.132" };
 
 impl CargoTool {
-    /// The program, which is installed first if necessary: conda-forge's build where `micromamba` exists, otherwise from source.
+    /// The program's path. If necessary, it is installed first: from conda-forge if `micromamba` is available, otherwise from source.
     pub(crate) fn program(&self) -> Result<PathBuf> {
         let folder = std::path::absolute(format!("target/tools/{}-{}", self.name, self.version))?;
         let own = folder.join("bin").join(self.name);

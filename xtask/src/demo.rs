@@ -18,7 +18,7 @@ const DEADLINE: Duration = Duration::from_secs(300);
 const GRACE: Duration = Duration::from_secs(120);
 const NODES: usize = 3;
 
-/// Needs the programs of `build::build`.
+/// Requires the programs built by `build::build`.
 pub(crate) fn check() -> Result<()> {
     let folder = std::env::temp_dir().join(format!("flotilla-demo-check-{}", std::process::id()));
     let folder_text = folder.to_str().context("the temporary folder's name is not UTF-8")?;
@@ -35,7 +35,7 @@ pub(crate) fn check() -> Result<()> {
     Ok(())
 }
 
-/// Returns the standard output of a command that must succeed in time. A late command is stopped.
+/// Returns the standard output of a command that must succeed before the deadline. A command that times out is stopped.
 fn output_within(command: &mut Command, deadline: Duration) -> Result<String> {
     let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
     let mut stdout = child.stdout.take().context("standard output was not captured")?;
@@ -49,17 +49,17 @@ fn output_within(command: &mut Command, deadline: Duration) -> Result<String> {
     });
     let Ok(text) = receiver.recv_timeout(deadline) else {
         end(&mut child, &receiver, GRACE)?;
-        bail!("it did not end within {} s", deadline.as_secs());
+        bail!("the command did not end within {} s", deadline.as_secs());
     };
     let status = child.wait()?;
-    ensure!(status.success(), "it ended with {status}");
+    ensure!(status.success(), "the command exited with {status}");
     Ok(text?)
 }
 
 /// Lets the child stop its own children first, because killing the demo outright would leave its nodes running. `ended` signals the end of
 /// its output.
 fn end<T>(child: &mut Child, ended: &Receiver<T>, grace: Duration) -> Result<ExitStatus> {
-    let id = Pid::from_raw(i32::try_from(child.id())?).context("no process id")?;
+    let id = Pid::from_raw(i32::try_from(child.id())?).context("the process id is invalid")?;
     kill_process(id, Signal::TERM)?;
     if let Err(RecvTimeoutError::Timeout) = ended.recv_timeout(grace) {
         child.kill()?;
@@ -68,7 +68,8 @@ fn end<T>(child: &mut Child, ended: &Receiver<T>, grace: Duration) -> Result<Exi
 }
 
 fn check_report(output: &str) -> Result<()> {
-    let report: Value = serde_json::from_str(output).with_context(|| format!("not one JSON document: {output}"))?;
+    let report: Value =
+        serde_json::from_str(output).with_context(|| format!("the output is not a single JSON document: {output}"))?;
     let nodes = report.get("nodes").and_then(Value::as_array).context("the report lists no nodes")?;
     ensure!(nodes.len() == NODES, "the report lists {} nodes instead of {NODES}", nodes.len());
     Ok(())
@@ -94,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn a_late_command_is_asked_to_stop_before_it_is_killed() {
+    fn a_timed_out_command_is_asked_to_stop_before_it_is_killed() {
         use std::os::unix::process::ExitStatusExt;
         for (on_signal, grace, code, signal) in
             [("exit 7", Duration::from_secs(20), Some(7), None), ("", Duration::from_millis(50), None, Some(9))]

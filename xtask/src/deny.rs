@@ -12,7 +12,7 @@ use crate::step::run;
 pub(crate) fn check() -> Result<()> {
     let mut command = Command::new(DENY.program()?);
     command.args(["--workspace", "--locked", "check", "--hide-inclusion-graph"]);
-    // An accepted duplicate that is gone must leave the list, or it could return unnoticed.
+    // An accepted duplicate that no longer exists must be removed from the list, or it could come back unnoticed.
     command.args(["--deny", "unmatched-skip", "--deny", "unnecessary-skip"]);
     command.args(["bans", "licenses", "sources"]);
     run("dependencies", command)

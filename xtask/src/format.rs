@@ -11,7 +11,7 @@ pub(crate) fn format(check: bool) -> Result<()> {
     run("format", cargo(arguments))?;
     // The rivals' clients are a separate workspace.
     let peers = [&arguments[..1], &["--manifest-path", PEERS], &arguments[1..]].concat();
-    run("format of the rivals' clients", cargo(&peers))
+    run("format the rivals' clients", cargo(&peers))
 }
 
 pub(crate) fn lint() -> Result<()> {

@@ -49,7 +49,7 @@ pub(crate) fn run(options: &Options) -> Result<()> {
         workers.into_iter().flat_map(|worker| worker.join().unwrap_or_else(|_| vec!["a worker of xtask"])).collect()
     });
     if !failed.is_empty() {
-        bail!("{}; keep each input with its fix in tests/fuzz/regressions/TARGET/", failed.join(", "));
+        bail!("{}; fix each failure and save its input in tests/fuzz/regressions/TARGET/", failed.join(", "));
     }
     Ok(())
 }
@@ -80,7 +80,7 @@ fn choose(all: Vec<String>, named: &[String]) -> Result<Vec<String>> {
     Ok(all.into_iter().filter(|name| named.is_empty() || named.contains(name)).collect())
 }
 
-/// Runs one target until its time is over or an input fails, and returns libFuzzer's last figures.
+/// Runs one target until its time is up or an input fails, and returns libFuzzer's final statistics.
 fn fuzz(fuzzer: &Path, target: &str, seconds: NonZero<u32>) -> Result<String> {
     let log_file = format!("{FOLDER}/{target}.log");
     let mut command = Command::new(fuzzer);

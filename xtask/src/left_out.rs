@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::step::describe;
 
-/// A step returns this as its error. `cargo xtask test` continues and lists it at the end; any other chore fails with it.
+/// A step returns this as its error. `cargo xtask test` continues and lists it at the end; any other task fails.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct LeftOut {
     /// The checks that did not run, such as "the tests with Chromium".

@@ -1,16 +1,16 @@
-//! The chores of this repository, one command each: `cargo xtask --help`.
+//! The development tasks of this repository, one command each: `cargo xtask --help`.
 //!
-//! `cargo xtask test` is what a fresh machine and CI run. Every chore is a list of ordinary commands; they are printed, so
+//! `cargo xtask test` is what a fresh machine and CI run. Every task is a list of ordinary commands; they are printed, so
 //! that any of them can be repeated by hand.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `suite`, `build`, `format`, `tidy`, `scripts`, `deny`, `demo`, `parts` | `cargo xtask test` and its steps |
-//! | `needs`, `cargo_tools`, `left_out` | programs that checks need, and checks that lack them |
+//! | `needs`, `cargo_tools`, `left_out` | programs that checks require, and checks that are skipped without them |
 //! | `simulation`, `fuzz`, `api_test`, `upgrade_test`, `bench` | checks and measurements outside CI |
 //! | `docs`, `distribution` | generated pages; packages |
-//! | `audit`, `licences` | advisories about the dependencies; their licence notes |
-//! | `step` | one command of a chore |
+//! | `audit`, `licences` | advisories about the dependencies; their licence notices |
+//! | `step` | one command of a task |
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a command-line tool")]
 
 mod api_test;
@@ -40,7 +40,7 @@ use std::process::ExitCode;
 use clap::{Parser, Subcommand};
 
 #[derive(Parser)]
-#[command(name = "cargo xtask", about = "The chores of this repository")]
+#[command(name = "cargo xtask", about = "Development tasks for this repository")]
 struct Arguments {
     #[command(subcommand)]
     chore: Chore,
@@ -57,7 +57,8 @@ enum Chore {
     },
     /// Run clippy on all targets, with warnings denied
     Lint,
-    /// Check rules that clippy cannot: long functions, public ones that only tests use, comments without a noun, folders without a table, layers
+    /// Check rules that clippy cannot: function length, public functions that only tests use, comment openings, file tables and crate
+    /// layers
     Tidy,
     /// Run linters and type checkers on new JavaScript, Python and shell files
     Scripts,
@@ -76,7 +77,7 @@ enum Chore {
     Demo,
     /// Build a .deb, an .rpm, a .tar.gz and a container image in target/packages
     Package(distribution::Options),
-    /// Test a real node's REST interface against its description, using schemathesis
+    /// Test a real node's REST interface against its OpenAPI document, using schemathesis
     ApiTest {
         /// Send hundreds of requests for each operation instead of a few
         #[arg(long)]
@@ -85,7 +86,7 @@ enum Chore {
         #[arg(long, default_value_t = 1)]
         seed: u64,
     },
-    /// Upgrade three nodes of an earlier release under load, downgrade them, and upgrade for good, without a failed request
+    /// Upgrade three nodes from an earlier release under load, downgrade them, then upgrade permanently; no request may fail
     UpgradeTest(upgrade_test::Arguments),
     /// Run the seeded simulation
     Sim(simulation::Options),
@@ -93,7 +94,7 @@ enum Chore {
     Fuzz(fuzz::Options),
     /// Check the manual's sizing model against 5, 7, 20 and 100 simulated members
     Sizing,
-    /// Benchmark the parts as ratios to fixed reference work; a short run is compared with the recorded ratios
+    /// Benchmark components relative to a fixed reference workload; a short run is compared with the recorded ratios
     Parts {
         /// Run each benchmark briefly, using the test build
         #[arg(long)]

@@ -35,7 +35,7 @@ const PARTS: [(&str, &str); 11] = [
 /// Ratios by part name.
 type Ratios = BTreeMap<String, f64>;
 
-/// The short run is brief and uses the test build.
+/// The kind of benchmark run. A short run uses the test build.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Run {
     Release,

@@ -24,7 +24,7 @@ pub(crate) struct Options {
     /// Insert known bugs one at a time, and fail if any is not found
     #[arg(long, conflicts_with_all = ["seeds", "first", "test"])]
     planted: bool,
-    /// Only tests whose names contain this
+    /// Run only the tests whose names contain this text
     test: Option<String>,
 }
 

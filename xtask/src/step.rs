@@ -1,4 +1,4 @@
-//! One command of a chore. It is named and timed, and can be repeated manually if it fails.
+//! One command of a task. It is named and timed, and can be repeated manually if it fails.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -23,7 +23,7 @@ pub(crate) fn cargo(arguments: &[&str]) -> Command {
 /// A command for a build tool, with the environment of the user's shell.
 pub(crate) fn like_cargo(program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new(program);
-    // `cargo run` describes xtask's own package in these variables. Some build scripts watch them, and would run again.
+    // `cargo run` sets these variables for xtask's own package. Some build scripts watch them and would be rerun.
     for (name, _) in std::env::vars_os() {
         if ["CARGO_PKG_", "CARGO_MANIFEST_", "OUT_DIR"].iter().any(|start| name.to_string_lossy().starts_with(start)) {
             command.env_remove(name);
@@ -70,7 +70,7 @@ pub(crate) fn output_of(command: &mut Command) -> Result<Vec<u8>> {
     Ok(output.stdout)
 }
 
-/// A minimal toolchain lacks rustfmt and clippy.
+/// Installs a toolchain component if it is missing. A minimal toolchain lacks rustfmt and clippy.
 pub(crate) fn add_component(component: &str, subcommand: &str) -> Result<()> {
     if works(cargo(&[subcommand, "--version"])) {
         return Ok(());

@@ -29,7 +29,7 @@ pub(crate) fn check(arguments: &Arguments) -> Result<()> {
     let mut command = Command::new(built("flotilla-loadtest")?);
     command.args(["run", "upgrade-and-back", "--overwrite", "--report", &format!("{FOLDER}/report")]);
     command.arg("--binary").arg(built("flotilla")?).arg("--previous").arg(previous);
-    run_last("upgrade and back", command)
+    run_last("upgrade and downgrade", command)
 }
 
 /// Builds the program at a commit, in a separate source tree and target folder.
@@ -42,17 +42,17 @@ fn release(commit: &str) -> Result<PathBuf> {
     std::fs::create_dir_all(&folder)?;
     let source = folder.join(format!("source-{commit}"));
     if !source.exists() {
-        run("source of the earlier release", git(&["worktree", "add", "--detach"], &source, Some(commit)))
+        run("check out the earlier release", git(&["worktree", "add", "--detach"], &source, Some(commit)))
             .context("a shallow clone lacks this commit: run 'git fetch --unshallow'")?;
     }
     let mut compile = cargo(&["build", "--locked", "-p", "flotilla", "--bin", "flotilla", "--target-dir"]);
     compile.arg(folder.join("build")).current_dir(&source);
-    run("build of the earlier release", compile)?;
+    run("build the earlier release", compile)?;
     // Put the binary in place atomically, because an existing file is never rebuilt.
     let unfinished = folder.join("flotilla-unfinished");
     std::fs::copy(folder.join("build/debug/flotilla"), &unfinished)?;
     std::fs::rename(&unfinished, &program)?;
-    run("source of the earlier release removed", git(&["worktree", "remove", "--force"], &source, None))?;
+    run("remove the earlier release's source", git(&["worktree", "remove", "--force"], &source, None))?;
     Ok(program)
 }
 

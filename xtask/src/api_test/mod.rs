@@ -13,7 +13,7 @@ use crate::step::run;
 
 /// Generated requests per operation, in addition to those derived from its description. Limited so that the test takes a minute or two.
 const EXAMPLES: u32 = 8;
-/// The number for a nightly run.
+/// The number of generated requests per operation in a nightly run.
 const EXAMPLES_LONG: u32 = 400;
 
 pub(crate) fn check(long: bool, seed: u64) -> Result<()> {
@@ -21,7 +21,7 @@ pub(crate) fn check(long: bool, seed: u64) -> Result<()> {
     let program = schemathesis::install_missing()?;
     let node = node::start()?;
     let examples = if long { EXAMPLES_LONG } else { EXAMPLES };
-    run("REST against its description", schemathesis::command(&program, &node, examples, seed)?)
+    run("REST API conformance", schemathesis::command(&program, &node, examples, seed)?)
         .with_context(|| format!("the node's folder, with its log: {}", node.folder().display()))?;
     // The node must have survived all requests.
     node.stop()

@@ -35,7 +35,7 @@ pub(super) fn start() -> Result<Node> {
     }
     // `init` prints a password that the test does not need.
     init.stdout(Stdio::null());
-    run("make a node", init)?;
+    run("create a node", init)?;
     let log = File::create(folder.join("node.log")).context("cannot write the node's log")?;
     let mut command = Command::new(&program);
     command.arg("run").arg("--config").arg(folder.join("flotilla.toml"));
@@ -103,7 +103,7 @@ impl Node {
         }
         let log = std::fs::read_to_string(self.log()).unwrap_or_default();
         if let Some(line) = log.lines().find(|line| line.contains("panicked")) {
-            bail!("something panicked in the node: {line}\nsee {}", self.log().display());
+            bail!("the node logged a panic: {line}\nsee {}", self.log().display());
         }
         self.process.kill()?;
         self.process.wait()?;

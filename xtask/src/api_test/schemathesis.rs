@@ -31,7 +31,7 @@ pub(super) fn install_missing() -> Result<PathBuf> {
     needs::python()?;
     let mut venv = Command::new("python3");
     venv.args(["-m", "venv", "--clear"]).arg(folder());
-    run("a folder for schemathesis", venv)?;
+    run("create a virtual environment for schemathesis", venv)?;
     let mut pip = Command::new(folder().join("bin/pip"));
     pip.args(["install", "--quiet", "--disable-pip-version-check"]).arg(format!("schemathesis=={VERSION}"));
     run("install schemathesis", pip)?;
@@ -41,12 +41,12 @@ pub(super) fn install_missing() -> Result<PathBuf> {
 pub(super) fn command(program: &Path, node: &Node, examples: u32, seed: u64) -> Result<Command> {
     let configuration = node.folder().join("schemathesis.toml");
     // Pass the token in a file in the node's folder, because every user can see a command line.
-    std::fs::write(&configuration, settings(&node.token()?)).context("cannot write the settings of schemathesis")?;
+    std::fs::write(&configuration, settings(&node.token()?)).context("cannot write the schemathesis settings")?;
     // Schemathesis writes files to its working directory.
     let mut command = Command::new(std::path::absolute(program)?);
     command.current_dir(node.folder()).arg("--config-file").arg(&configuration).arg("run");
     let file = node.folder().join("openapi.json");
-    std::fs::write(&file, description()?).context("cannot write the description")?;
+    std::fs::write(&file, description()?).context("cannot write the OpenAPI document")?;
     // Skip TLS verification, because the requests also change the CA.
     command.arg(file).args(["--url", &node.url, "--tls-verify", "false"]);
     command.arg("--max-examples").arg(examples.to_string()).arg("--seed").arg(seed.to_string());
@@ -54,12 +54,12 @@ pub(super) fn command(program: &Path, node: &Node, examples: u32, seed: u64) -> 
     Ok(command)
 }
 
-/// The description without HTTP Basic and without streams. A wrong password for each operation would soon hit the limit on failed logins,
-/// and a stream never ends.
+/// The OpenAPI document without HTTP Basic and without streams. A wrong password for each operation would soon hit the limit on failed
+/// logins, and a stream never ends.
 fn description() -> Result<String> {
-    let text = std::fs::read_to_string("docs/reference/openapi.json").context("cannot read the description")?;
+    let text = std::fs::read_to_string("docs/reference/openapi.json").context("cannot read the OpenAPI document")?;
     let mut description: Value = serde_json::from_str(&text)?;
-    let paths = description["paths"].as_object_mut().context("the description has no paths")?;
+    let paths = description["paths"].as_object_mut().context("the OpenAPI document has no paths")?;
     for path in paths.values_mut().filter_map(Value::as_object_mut) {
         path.retain(|_, operation| operation["responses"]["200"]["content"].get("text/event-stream").is_none());
     }

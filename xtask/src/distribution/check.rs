@@ -19,7 +19,7 @@ pub(super) fn check(packages: &Path) -> Result<()> {
     if !can_copy_the_system() {
         bail!(LeftOut {
             checks: "the installation of the packages".to_owned(),
-            cause: "only root can make the mounts for a copy of the system".to_owned(),
+            cause: "only root can mount a copy of the system".to_owned(),
             remedy: repeat_as_root(),
         });
     }
@@ -29,7 +29,7 @@ pub(super) fn check(packages: &Path) -> Result<()> {
         let mut machine = Command::new("unshare");
         machine.args(["--mount", "--net", "--pid", "--fork", "--kill-child", "sh", "-c", MACHINE, "machine"]);
         machine.arg(&packages).arg(std::env::current_dir()?).arg(kind);
-        run(&format!("use of the {kind}"), machine)?;
+        run(&format!("test the {kind}"), machine)?;
     }
     Ok(fs::remove_file(packages.join("use.sh"))?)
 }

@@ -50,7 +50,7 @@ pub(super) fn make(program: &Path, is_fast: bool) -> Result<()> {
     Ok(fs::remove_dir_all(&root)?)
 }
 
-/// The oldest C library that has all functions that the program calls.
+/// The oldest C library version that provides every function the program calls.
 fn libc_version(program: &Path) -> Result<(u32, u32)> {
     let text = String::from_utf8(output_of(Command::new("objdump").arg("-p").arg(program))?)?;
     newest_version(&text).context("the program references no version of the C library")

@@ -1,4 +1,4 @@
-//! Packages for Debian and for systems with RPM, an archive for all others, and a container image.
+//! Builds Debian and RPM packages, an archive for all other systems, and a container image.
 //!
 //! | file | subject |
 //! |---|---|
@@ -40,10 +40,10 @@ pub(crate) struct Options {
     /// Compress less, which is faster but gives larger packages
     #[arg(long)]
     fast: bool,
-    /// Install, use and remove each package on a copy of this system afterwards (as root)
+    /// Afterwards, install, use and remove each package on a copy of this system (requires root)
     #[arg(long)]
     check: bool,
-    /// Only check that `cargo install` works from a Git repository: compiles everything
+    /// Only check that `cargo install` works from a Git repository; this compiles everything
     #[arg(long, conflicts_with_all = ["binary", "fast", "check"])]
     check_source: bool,
 }

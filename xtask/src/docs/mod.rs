@@ -52,7 +52,7 @@ pub(crate) fn docs(check: bool) -> Result<()> {
     problems.extend(terms::missing()?);
     problems.extend(observability::problems()?);
     if !problems.is_empty() {
-        bail!("the documentation has {} mistakes:\n{}", problems.len(), problems.join("\n"));
+        bail!("the documentation has {} errors:\n{}", problems.len(), problems.join("\n"));
     }
     println!("==> documentation: passed");
     Ok(())

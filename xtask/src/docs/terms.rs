@@ -17,7 +17,7 @@ struct Rule {
 
 const METRICS: (&str, &str) = ("crates/admin/rest/src/resources", "docs/reference/metrics.md");
 
-/// The folder in which the node registers its metrics. A name there does not tell whether it is a counter, with `_total`.
+/// The folder in which the node registers its metrics. The names there do not show which metrics are counters and thus get `_total`.
 const MEASURED: &str = "crates/node/src/metrics";
 
 const RULES: &[Rule] = &[
@@ -49,7 +49,8 @@ pub(super) fn missing() -> Result<Vec<String>> {
         let words = words(&source, *around);
         anyhow::ensure!(!words.is_empty(), "{sources} has no words between {around:?}: fix the rule");
         let lacking = words.into_iter().filter(|word| !text.contains(&[shown.0, word, shown.1].concat()));
-        problems.extend(lacking.map(|word| format!("{page} lacks {}{word}{} of {sources}", shown.0, shown.1)));
+        problems
+            .extend(lacking.map(|word| format!("{page} does not mention {}{word}{} from {sources}", shown.0, shown.1)));
     }
     Ok(problems)
 }

@@ -1,9 +1,9 @@
-//! The licence notes: all third-party work in the shipped program. Nothing is compiled to produce them.
+//! Generates the licence notices for all third-party work in the shipped program. Nothing is compiled to produce them.
 //!
 //! | file | subject |
 //! |---|---|
 //! | `crates` | the crates that are linked into the program |
-//! | `embedded` | code and data inside those crates or beside them, which Cargo does not list |
+//! | `embedded` | code and data inside or alongside those crates, which Cargo does not list |
 //! | `page` | the overview in the documentation |
 //! | `notices` | `THIRD-PARTY-LICENSES`, the file with the full texts that each package contains |
 

@@ -26,10 +26,10 @@ The source code of each crate, including those under the Mozilla Public License,
 const NOT_LINKED: &[&str] = &["tests", "test", "benches", "examples", "fuzz", ".github"];
 const LICENCE_NAMES: &[&str] = &["license", "licenses", "licence", "unlicense", "copying", "copyright", "notice"];
 const CODE_EXTENSIONS: &[&str] = &["rs", "c", "h", "S", "pl"];
-/// A copyright notice is at the head of a source file.
+/// Copyright notices appear within this many bytes of the start of a source file.
 const HEAD_BYTES: u64 = 1024;
 
-/// The contents of the file. They are collected once for all packages.
+/// The contents of `THIRD-PARTY-LICENSES`, collected once for all packages.
 pub(crate) fn notices() -> Result<&'static str> {
     static COLLECTED: OnceLock<String> = OnceLock::new();
     if let Some(text) = COLLECTED.get() {
@@ -154,7 +154,7 @@ fn standard_library() -> Result<String> {
     let sysroot = String::from_utf8(output_of(Command::new("rustc").args(["--print", "sysroot"]))?)?;
     let path = Path::new(sysroot.trim()).join("share/doc/rust/COPYRIGHT-library.html");
     let html = fs::read_to_string(&path).map_err(|error| LeftOut {
-        checks: "the packages and their licence notes".to_owned(),
+        checks: "the packages and their licence notices".to_owned(),
         cause: format!("cannot read {}: {error}", path.display()),
         remedy: "rustup toolchain install stable".to_owned(),
     })?;
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crate_without_a_licence_file_keeps_its_licence_source_and_copyright() {
+    fn a_crate_without_a_licence_file_still_gets_a_full_entry() {
         let files = [("src/lib.rs", "// Copyright 2016 Bob\n// Code follows.\n"), ("a.c", "/* Copyright 2016 Bob */")];
         let entry = entry_of("bare", &files, &mut Texts::default());
         assert!(

@@ -19,7 +19,7 @@ pub(super) struct Package<'a> {
     pub(super) probe: Probe<'a>,
 }
 
-/// Probes look where the tests look, and not at dpkg's records: a program from another source counts too.
+/// A probe looks where the tests look rather than at dpkg's records, so a program from another source counts too.
 #[derive(Clone, Copy)]
 pub(super) enum Probe<'a> {
     /// A program on the `PATH`.
@@ -65,7 +65,7 @@ fn is_program(path: &Path) -> bool {
     path.metadata().is_ok_and(|file| file.is_file() && file.permissions().mode() & 0o111 != 0)
 }
 
-/// Installs the packages in one call of apt, if this user is root. [`lack`] reports a failure.
+/// Installs the packages with a single apt call, if this user is root. [`lack`] reports any failure.
 pub(super) fn install(mut packages: BTreeSet<&str>) {
     if packages.is_empty() || !rights::is_root() {
         return;
@@ -77,7 +77,7 @@ pub(super) fn install(mut packages: BTreeSet<&str>) {
     }
     println!("==> installing {}", Vec::from_iter(packages.iter().copied()).join(" "));
     // One unreachable repository fails the update, although the others may have every package.
-    if let Err(error) = run_quietly("lists of Debian packages", apt(&["update"])) {
+    if let Err(error) = run_quietly("update the Debian package lists", apt(&["update"])) {
         report_failure(&error);
     }
     let mut command = apt(&["install", "-y", "--no-install-recommends"]);

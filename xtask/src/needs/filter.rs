@@ -31,7 +31,7 @@ impl Tests {
         format!("(package(={}) & {}{exceptions})", self.package, any_of(self.names))
     }
 
-    /// Whether the test with this full name is among these.
+    /// Whether this selection includes the test with this full name.
     pub(super) fn contains(&self, test: &str) -> bool {
         let is_named = |names: &[&str]| names.iter().any(|name| selects(name, test));
         is_named(self.names) && !is_named(self.exceptions)
@@ -90,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn modules_tests_and_exceptions_become_one_filterset() {
+    fn a_selection_with_exceptions_becomes_one_filterset() {
         let all = [Tests::of("p", &["m::", "a"]).except(&["m::b"]), Tests::of("q", &["c"])];
         assert_eq!(
             filterset(&all).unwrap(),

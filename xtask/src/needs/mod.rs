@@ -1,4 +1,4 @@
-//! Programs and rights that checks need. Missing programs are installed where that is possible; the rest is reported together with the
+//! Programs and privileges that checks need. Missing programs are installed if possible; the rest are reported together with the
 //! tests that cannot run.
 //!
 //! | file | subject |
@@ -42,9 +42,9 @@ pub(crate) enum Scope<'a> {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Unmet {
     pub(crate) left_out: LeftOut,
-    /// A filterset of the tests that cannot run. `None` if another step has the need: that step fails with an equal `left_out`.
+    /// A filterset of the tests that cannot run. `None` if the need belongs to another step, which then fails with the same `left_out`.
     pub(crate) tests: Option<String>,
-    /// Packages to install. Empty if the need is a right, or if pip or npm failed.
+    /// Packages to install. Empty if the need is a privilege, or if pip or npm failed.
     pub(crate) debian_packages: Vec<String>,
     affected: Vec<Tests>,
 }
@@ -70,7 +70,7 @@ enum Source<'a> {
     Right(Right),
 }
 
-/// The part of an [`Unmet`] that its source determines.
+/// The part of an [`Unmet`] that depends on the need's source.
 #[derive(Debug)]
 struct Lack {
     cause: String,
@@ -78,12 +78,12 @@ struct Lack {
     debian_packages: Vec<String>,
 }
 
-/// Installs what `scope` needs, as far as this user can, and returns the needs that remain.
+/// Installs what `scope` needs, as far as this user's privileges allow, and returns the unmet needs.
 pub(crate) fn supply(scope: Scope<'_>) -> Vec<Unmet> {
     supply_all(&table::NEEDS.iter().filter(|need| need.is_in(scope)).collect::<Vec<_>>())
 }
 
-/// One command that installs the Debian packages of all these needs, if they lack any.
+/// One command that installs the missing Debian packages for all these needs, if there are any.
 pub(crate) fn install_command(unmet: &[Unmet]) -> Option<String> {
     let packages: BTreeSet<&str> = unmet.iter().flat_map(|need| &need.debian_packages).map(String::as_str).collect();
     (!packages.is_empty()).then(|| debian::install_command(packages))
@@ -147,7 +147,7 @@ fn require(need: &Need<'_>) -> Result<()> {
     supply_all(&[need]).pop().map_or(Ok(()), |unmet| Err(unmet.left_out.into()))
 }
 
-/// Debian packages come first and in one call, because pip, npm and the rights probes depend on some of them.
+/// Debian packages are installed first, in one call, because pip, npm and the privilege probes depend on some of them.
 fn supply_all(needs: &[&Need<'_>]) -> Vec<Unmet> {
     debian::install(needs.iter().flat_map(|need| need.missing_packages()).map(|package| package.name).collect());
     needs.iter().filter_map(|need| need.complete().err().map(|lack| need.unmet(lack))).collect()
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scope_has_only_the_needs_of_its_checks() {
+    fn a_scope_includes_only_the_needs_of_its_checks() {
         let of = |package, test: &str| names(Scope::Tests { package, names: &[test.to_owned()] });
         assert_eq!(of("flotilla-tracking", "database::any_test"), ["PostgreSQL"]);
         assert_eq!(of("flotilla-model", "database::any_test"), [""; 0]);
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_program_names_its_tests_and_only_its_own_package() {
+    fn a_missing_program_is_reported_with_its_tests_and_only_its_own_package() {
         assert_eq!(unmet(&["sh"], &[]), None);
         let found = unmet(&["sh", "absent-a"], &[Tests::of("p", &["m::"])]).unwrap();
         assert_eq!(

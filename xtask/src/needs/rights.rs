@@ -1,4 +1,4 @@
-//! Rights that no installation can give. Containers withhold some of them from root too, so each probe tries the operation itself, in
+//! Privileges that cannot be installed. Containers withhold some of them even from root, so each probe tries the operation itself, in
 //! namespaces that end with the probe. That takes milliseconds.
 
 use std::fs::File;

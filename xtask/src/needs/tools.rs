@@ -63,7 +63,7 @@ impl Tools<'_> {
 
     fn run_installer(&self) -> Result<()> {
         let record =
-            |text: &str| fs::write(self.marker(), text).with_context(|| format!("cannot write in {}", self.folder));
+            |text: &str| fs::write(self.marker(), text).with_context(|| format!("cannot write to {}", self.folder));
         fs::create_dir_all(self.folder).with_context(|| format!("cannot create {}", self.folder))?;
         // An interrupted installation must not be mistaken for the previous, complete one.
         record("")?;

@@ -1,4 +1,4 @@
-//! The scripts of the repository: found by extension or by `#!` line, whether Git tracks them yet or not.
+//! Finds the repository's scripts by extension or by `#!` line, including those that Git does not track yet.
 
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
@@ -27,7 +27,7 @@ pub(super) enum Language {
     Refused(&'static str),
 }
 
-/// The place where JavaScript runs, which decides the global names that it may use.
+/// The environment that JavaScript runs in, which determines the globals that it may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Runtime {
     Browser,
@@ -36,7 +36,7 @@ pub(super) enum Runtime {
 
 const NOT_JAVASCRIPT: Language =
     Language::Refused("nothing here compiles TypeScript or JSX; write JavaScript with JSDoc types");
-const NO_EXTENSION: Language = Language::Refused("tsc cannot read this script; end its name with .mjs or .cjs");
+const NO_EXTENSION: Language = Language::Refused("tsc cannot read this script; give it the extension .mjs or .cjs");
 
 #[derive(Debug)]
 pub(super) struct Script {
@@ -56,7 +56,7 @@ impl Script {
         });
         let language = match path.extension().and_then(OsStr::to_str) {
             Some("js" | "mjs") if is_below(path, "assets") => Language::JavaScript(Runtime::Browser),
-            // The product contains no Node.js, so its plain scripts belong to pages.
+            // The product does not use Node.js, so its plain scripts run in the browser.
             Some("js") if !is_below(path, "tests") && !head.starts_with("#!") => Language::JavaScript(Runtime::Browser),
             Some("js" | "mjs" | "cjs") => Language::JavaScript(Runtime::Node),
             Some("ts" | "mts" | "cts" | "tsx" | "jsx") => NOT_JAVASCRIPT,

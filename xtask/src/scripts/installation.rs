@@ -1,4 +1,5 @@
-//! The releases of the linters and type checkers. ShellCheck is Debian's; the rest are pinned, so that a new release cannot fail an old commit.
+//! The versions of the linters and type checkers. ShellCheck comes from Debian; the rest are pinned, so that a new release cannot fail an
+//! old commit.
 
 use std::process::Command;
 
@@ -12,7 +13,7 @@ pub(super) const PYTHON_FOLDER: &str = "target/tools/linters/python";
 /// `xtask/linters/tsconfig.node.json` also names this folder.
 pub(super) const NODE_FOLDER: &str = "target/tools/linters/node";
 
-/// A package that a new source file imports belongs in one of these lists, or its types do.
+/// If a new source file imports a package, add that package or its type stubs to one of these lists.
 const PYTHON_PACKAGES: &[&str] = &["ruff==0.17.8", "mypy==2.5.0"];
 const NODE_PACKAGES: &[&str] =
     &["eslint@10.17.0", "@eslint/js@10.0.1", "globals@17.15.1", "typescript@7.1.2", "@types/node@20.19.43"];

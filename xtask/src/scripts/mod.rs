@@ -1,4 +1,4 @@
-//! New JavaScript, Python and shell files pass their linters. New JavaScript and Python outside `tests` folders also passes its type checker.
+//! Lints new JavaScript, Python and shell files. New JavaScript and Python files outside `tests` folders are also type-checked.
 //!
 //! The settings and the list of exempt files are in `xtask/linters`.
 //!
@@ -25,7 +25,7 @@ const SETTINGS: &str = "xtask/linters";
 /// The folder for samples, generated settings and caches.
 const SCRATCH: &str = "target/scripts";
 
-/// Installs the tools ahead of [`check`], which reports those that this machine cannot have.
+/// Installs the tools ahead of [`check`], which reports any that cannot be installed on this machine.
 pub(crate) fn install() -> Result<()> {
     installation::provide().map(drop)
 }
@@ -44,7 +44,7 @@ pub(crate) fn check() -> Result<()> {
         samples::check(tool)?;
         let count = scripts.iter().filter(|script| tool.reads(script)).count();
         let report = tool.report(&scripts, &exempt)?;
-        println!("{tool}: samples judged correctly; new files: {count}");
+        println!("{tool}: self-test passed; new files: {count}");
         if !report.is_empty() {
             findings.push(format!("{tool} reports:\n{}", report.trim_end()));
         }

@@ -9,7 +9,7 @@ use super::tools::Tool;
 use super::{SCRATCH, SETTINGS};
 
 struct Sample {
-    /// The name decides the language and the runtime, as it does for real scripts.
+    /// The name determines the language and the runtime, as it does for real scripts.
     name: &'static str,
     source: &'static str,
     /// Text that the report must contain. A clean sample has none, and the report must not name it.

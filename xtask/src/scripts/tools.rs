@@ -75,7 +75,7 @@ impl Tool {
             Self::ShellCheck => "shellcheck".into(),
         });
         let settings = |name: &str| Path::new(SETTINGS).join(name);
-        // With `./` in front, no name looks like an option.
+        // Prefix the names with `./`, so that none looks like an option.
         let paths = batch.iter().map(|script| Path::new(".").join(&script.path));
         match self {
             Self::Eslint => {
@@ -114,7 +114,7 @@ fn write_project(batch: &[&Script]) -> Result<PathBuf> {
     Ok(path)
 }
 
-/// The output of a command that fails, never empty; nothing for a command that succeeds.
+/// The output of a failed command, which is never empty, or an empty string if the command succeeds.
 fn findings(mut command: Command) -> Result<String> {
     let line = describe(&command);
     let output = command.output().with_context(|| format!("cannot start {line}"))?;

@@ -24,13 +24,13 @@ const QUICK: &str =
 
 #[derive(Args)]
 pub(crate) struct Options {
-    /// Only format, lints and the tests that start no cluster of real nodes
+    /// Run only the format check, lints and the tests that do not start a cluster of real nodes
     #[arg(long, conflicts_with = "package")]
     quick: bool,
-    /// Only the tests of this crate, such as flotilla-model
+    /// Run only the tests of this crate, such as flotilla-model
     #[arg(short, long, value_name = "CRATE")]
     package: Option<String>,
-    /// Only the crate's tests whose names contain this
+    /// Run only the crate's tests whose names contain this text
     #[arg(requires = "package")]
     filter: Option<String>,
 }
@@ -69,15 +69,15 @@ fn workspace(record: &mut Record, is_quick: bool) -> Result<()> {
         record.step("demo", demo::check)?;
         record.step("packages", distribution::check_quickly)?;
         record.step("parts", || parts::measure(parts::Run::Short))?;
-        record.step("lists of tests", || needs::check_filters(runner.command("list")))?;
+        record.step("test filters", || needs::check_filters(runner.command("list")))?;
         let examples = checked_cargo(&["test", "--locked", "--workspace", "--doc", "--quiet"]);
-        record.step("tests in documentation", || run("tests in documentation", examples))?;
+        record.step("doctests", || run("doctests", examples))?;
     }
     record.print_times();
     runner.run(if is_quick { QUICK } else { "all()" }, None, &unmet)
 }
 
-/// Returns the needs of tests that remain unmet, and the time taken.
+/// Returns the test needs that remain unmet, and the time taken.
 fn install(is_quick: bool) -> (Vec<Unmet>, Duration) {
     let started = Instant::now();
     let unmet = needs::supply(if is_quick { Scope::Quick } else { Scope::All });

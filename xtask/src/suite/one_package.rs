@@ -39,19 +39,19 @@ pub(super) fn test(record: &mut Record, package: &str, filter: Option<&str>) -> 
     ensure!(!names.is_empty(), "the crate '{package}' has no tests");
     if let Some(filter) = filter {
         names.retain(|name| name.contains(filter));
-        ensure!(!names.is_empty(), "no test of '{package}' has '{filter}' in its name");
+        ensure!(!names.is_empty(), "no test in '{package}' has '{filter}' in its name");
     }
     let unmet = needs::supply(Scope::Tests { package, names: &names });
     record.add_unmet(&unmet);
     let can_run = |name: &String| !unmet.iter().any(|need| need.leaves_out(package, name));
-    ensure!(names.iter().any(can_run), "no test ran: all that match were left out");
+    ensure!(names.iter().any(can_run), "no tests ran: all matching tests were skipped");
     if package == LOAD_HARNESS {
         build_only(&["-p", PROGRAM])?;
     }
     runner.run(&format!("package(={package})"), filter, &unmet)
 }
 
-/// Selecting the program too gives the libraries their usual features. Naming the crate's targets leaves the program unbuilt.
+/// Also selecting the program gives the libraries their usual features. Naming the crate's targets avoids building the program.
 fn selection(workspace: &Workspace, name: &str) -> Result<Vec<String>> {
     let Some(package) = workspace.packages.iter().find(|package| package.name == name) else {
         let mut names: Vec<&str> = workspace.packages.iter().map(|package| package.name.as_str()).collect();
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_targets_with_tests_of_one_crate_are_selected() {
+    fn only_the_test_targets_of_one_crate_are_selected() {
         let target = |name: &str, kind: &str, test: bool| json!({"name": name, "kind": [kind], "test": test});
         let workspace: Workspace = serde_json::from_value(json!({"packages": [
             {"name": "mail", "targets": [target("mail", "lib", true), target("it", "test", true), target("cost", "example", false)]},

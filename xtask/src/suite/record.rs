@@ -50,9 +50,9 @@ impl Record {
         }
     }
 
-    /// Lists what was left out, also after a failure. In CI, anything on that list fails the run.
+    /// Lists the skipped checks, even after a failure. In CI, any skipped check fails the run.
     pub(super) fn finish(self, result: Result<()>, is_ci: bool) -> Result<()> {
-        println!("\n==> all steps together: {:.0} s", self.started.elapsed().as_secs_f64());
+        println!("\n==> total time: {:.0} s", self.started.elapsed().as_secs_f64());
         if self.left_out.is_empty() {
             return result;
         }
@@ -65,7 +65,7 @@ impl Record {
         }
         result?;
         if is_ci {
-            bail!("the checks listed above were left out, which is a failure when the variable CI is set");
+            bail!("the checks listed above were left out, which counts as a failure when the CI variable is set");
         }
         Ok(())
     }
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_check_that_was_left_out_fails_only_in_ci() {
+    fn a_skipped_check_fails_the_run_only_in_ci() {
         assert!(with_a_step_left_out().finish(Ok(()), false).is_ok());
         assert!(with_a_step_left_out().finish(Ok(()), true).unwrap_err().to_string().contains("left out"));
         assert!(Record::new().finish(Ok(()), true).is_ok());

@@ -30,7 +30,8 @@ pub(super) fn without_table(files: &[File<'_>]) -> Vec<Finding> {
         let missing: Vec<_> =
             names.iter().filter(|name| !UNNAMED.contains(name) && !table.contains(**name)).copied().collect();
         if !missing.is_empty() {
-            let text = format!("{} files, and no row of a table for {}", names.len(), missing.join(", "));
+            let text =
+                format!("the folder has {} files, but its table has no row for {}", names.len(), missing.join(", "));
             found.push(Finding { path: head.path.clone(), line: 1, text });
         }
     }

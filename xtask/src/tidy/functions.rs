@@ -23,7 +23,7 @@ pub(super) fn too_long(files: &[File<'_>]) -> Vec<Finding> {
             let end = after_item(&file.tokens, at);
             let lines = file.tokens[end - 1].line - name.line + 1;
             if lines > LINES_MAX && !is_marked(&file.tokens[..at], ONE_MATCH) {
-                let text = format!("`{}` has {lines} lines: {LINES_MAX} fit a screen", name.text);
+                let text = format!("`{}` has {lines} lines; the limit is {LINES_MAX}", name.text);
                 found.push(Finding { path: file.path.clone(), line: name.line, text });
             }
         }

@@ -61,7 +61,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("crates/local-cluster", &[]),
 ];
 
-/// Checks the workspace in the current folder. Dependencies of tests are free.
+/// Checks the workspace in the current folder. Dev-dependencies are not restricted.
 pub(super) fn wrong_directions() -> Result<Vec<Finding>> {
     let read =
         |folder: &str| -> Result<Table> { Ok(std::fs::read_to_string(format!("{folder}/Cargo.toml"))?.parse()?) };
@@ -81,7 +81,7 @@ pub(super) fn wrong_directions() -> Result<Vec<Finding>> {
 fn breaches<'a>(folder: &str, dependencies: impl Iterator<Item = &'a str>) -> Vec<String> {
     let is_in = |folder: &str, layer: &str| folder == layer || (layer.ends_with('/') && folder.starts_with(layer));
     let Some((_, allowed)) = LAYERS.iter().find(|(layer, _)| is_in(folder, layer)) else {
-        return vec!["the crate is in no layer; see xtask/src/tidy/layers.rs".to_owned()];
+        return vec!["the crate is not assigned to a layer; see xtask/src/tidy/layers.rs".to_owned()];
     };
     let forbidden = dependencies.filter(|other| !allowed.iter().any(|layer| is_in(other, layer)));
     forbidden.map(|other| format!("the crate must not depend on {other}")).collect()
@@ -92,7 +92,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_dependency_upwards_or_between_protocols_is_reported() {
+    fn upward_and_cross_protocol_dependencies_are_reported() {
         let count = |folder, other| breaches(folder, [other].into_iter()).len();
         assert_eq!(count("crates/protocols/sftp", "crates/protocols/file-space"), 0);
         assert_eq!(count("crates/protocols/sftp", "crates/protocols/ftp"), 1);

@@ -12,7 +12,7 @@ pub(super) fn too_many_exceptions(manifest: &str) -> Result<Vec<Finding>> {
     let profiles = manifest.get("profile").and_then(Value::as_table).into_iter().flat_map(Table::values);
     let count: usize = profiles.filter_map(|profile| profile.get("package")?.as_table()).map(Table::len).sum();
     let text =
-        format!("the profiles have {count} exceptions for single packages; at most {EXCEPTIONS_MAX} are allowed");
+        format!("the profiles have {count} exceptions for individual packages; at most {EXCEPTIONS_MAX} are allowed");
     Ok(Vec::from_iter((count > EXCEPTIONS_MAX).then(|| Finding { path: "Cargo.toml".to_owned(), line: 1, text })))
 }
 

@@ -20,7 +20,7 @@ impl Catalogue {
         for row in page.lines().filter(|line| line.starts_with("| `flotilla_")) {
             let cells: Vec<&str> = row.trim_matches('|').split('|').map(str::trim).collect();
             let [metric, kind, unit, labels, meaning] = cells[..] else {
-                problems.push(format!("metrics.md: not five cells: {row}"));
+                problems.push(format!("metrics.md: the row is not five cells long: {row}"));
                 continue;
             };
             let metric = metric.trim_matches('`');
@@ -29,8 +29,9 @@ impl Catalogue {
                     .push(format!("metrics.md: {metric} needs a type ({}), a unit and a meaning", TYPES.join(", ")));
             }
             if (kind == "counter") != metric.ends_with("_total") {
-                problems
-                    .push(format!("metrics.md: {metric} is called a {kind}; counters end in _total, and they alone"));
+                problems.push(format!(
+                    "metrics.md: {metric} is declared as a {kind}, but counters, and only counters, end in _total"
+                ));
             }
             let labels: BTreeSet<String> = labels.split('`').skip(1).step_by(2).map(str::to_owned).collect();
             let names: Vec<String> = match kind {
@@ -55,11 +56,11 @@ impl Catalogue {
         self.0.insert(name.to_owned(), BTreeSet::new());
     }
 
-    /// The series and labels of an expression that no node reports.
+    /// The series and labels that an expression uses but no node reports.
     pub(super) fn unknown_in(&self, expression: &str) -> Vec<String> {
         let asked = selectors(expression);
         if asked.is_empty() {
-            return vec![format!("asks for no series: {expression}")];
+            return vec![format!("the expression asks for no series: {expression}")];
         }
         asked.iter().flat_map(|selector| self.unknown(selector)).collect()
     }

@@ -49,7 +49,7 @@ fn of_panel(panel: &Value, catalogue: &Catalogue) -> Vec<String> {
     }
     let expressions: Vec<&str> = list(&panel["targets"]).filter_map(|target| target["expr"].as_str()).collect();
     if expressions.is_empty() {
-        problems.push("it shows nothing".to_owned());
+        problems.push("it has no query".to_owned());
     }
     problems.extend(expressions.into_iter().flat_map(|expression| catalogue.unknown_in(expression)));
     problems

@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn series_are_distinguished_from_functions_keywords_labels_and_numbers() {
+    fn only_series_names_count_as_selectors() {
         for (expression, expected) in [
             ("up == 0", "up"),
             ("max by (job, lane) (a_b) > 2 * 1024", "a_b"),

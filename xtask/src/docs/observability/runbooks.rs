@@ -22,7 +22,7 @@ pub(super) fn problems(
         match runbook.strip_prefix(FOLDER).and_then(|page| pages.get(page)) {
             None => problems.push(format!("alerts.yml: {name}: its runbook {runbook} is not there")),
             Some(text) if text.lines().next() != Some(&format!("# {name}")) => {
-                problems.push(format!("{runbook}: the page of {name} has to begin with its name"));
+                problems.push(format!("{runbook}: the runbook for {name} has to begin with its name"));
             }
             Some(_) => {}
         }
