@@ -46,7 +46,7 @@ pub(crate) struct StreamArguments {
     /// Size of each event's data, a JSON string, without its quotes.
     #[arg(long, default_value_t = 1024, value_parser = clap::value_parser!(u32).range(1..=60_000))]
     pub(crate) data_bytes: u32,
-    /// Connections that share a window.
+    /// Number of connections that share the window.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=64))]
     pub(crate) connections: u64,
     /// The nodes to publish through.

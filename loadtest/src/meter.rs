@@ -54,7 +54,7 @@ impl Meter {
         let client_s = process_cpu_s(std::process::id())? - self.client_s;
         let all_s = (machine.all_s - self.machine.all_s).max(1.0 / TICKS_PER_SECOND);
         let others_s = machine.busy_s - self.machine.busy_s - nodes_s - client_s;
-        // The sums are rounded to whole ticks, so a quiet machine can come out slightly negative.
+        // The sums are rounded to whole ticks, so the result can be slightly negative on a quiet machine.
         let others_percent = (others_s / all_s * 100.0).max(0.0);
         Ok(Usage { nodes_s, client_s, others_percent })
     }

@@ -174,7 +174,7 @@ async fn a_stream_continues_when_the_primary_dies() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_publisher_whose_node_dies_continues_through_another() -> Result<()> {
+async fn a_publisher_continues_on_another_node_when_its_node_dies() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let primary = scene.primary_as_seen_by(0).await?;

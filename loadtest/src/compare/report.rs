@@ -137,7 +137,7 @@ impl Table {
 fn row(rounds: &Rounds, subject: &Subject) -> Result<Row> {
     let figure = |values: &[Values]| {
         let runs = values.iter().map(|round| round.get(&subject.key).copied()).collect::<Option<Vec<f64>>>();
-        let runs = runs.with_context(|| format!("a round has no figure {}", subject.key))?;
+        let runs = runs.with_context(|| format!("a round is missing the figure {}", subject.key))?;
         anyhow::Ok(Figure::of(&subject.key, subject.unit, runs))
     };
     let better = |ours: f64, theirs: f64| if subject.is_rate { ours / theirs } else { theirs / ours };

@@ -16,7 +16,7 @@ async fn log_in_as(browser: &Browser, name: &str, password: &str) -> Result<()> 
 }
 
 #[tokio::test]
-async fn an_administrator_is_created_disabled_and_enabled_again() -> Result<()> {
+async fn a_new_administrator_can_be_disabled_and_re_enabled() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let (ada, bob) = (at(&scene, 0, "administrators").await?, Browser::start().await?);
     ada.unfold().await?;

@@ -92,7 +92,7 @@ pub(crate) fn install_command(unmet: &[Unmet]) -> Option<String> {
 /// Runs `cargo nextest list`, which compiles the tests if necessary. Cargo's messages go to the terminal.
 pub(crate) fn list_tests(mut list: Command) -> Result<Existing> {
     let json = output_of(list.args(["--message-format", "json"]))?;
-    filter::parse_list(&json).with_context(|| format!("unexpected output of {}", describe(&list)))
+    filter::parse_list(&json).with_context(|| format!("unexpected output from {}", describe(&list)))
 }
 
 /// Fails if the table names a test or a module that does not exist. `list` is `cargo nextest list` for the whole workspace.

@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn each_nine_has_the_same_width() {
+    fn percentiles_are_evenly_spaced_by_their_number_of_nines() {
         let run = sample::run();
         let line = distribution_line(0, &run.loads[0], 3.0);
         let xs: Vec<f64> = line.points.iter().map(|point| (point.x * 1e6).round() / 1e6).collect();

@@ -58,7 +58,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn event_step_and_key_are_parsed_from_a_request() {
+    fn the_identifying_fields_are_parsed_from_a_request() {
         let read = |text: &str| Request::read(text.as_bytes());
         let request =
             read("POST /2 HTTP/1.1\r\nhost: a\r\nFlotilla-Event: 7\r\n\r\n{\"key\":3,\"text\":\"\"}").unwrap();
