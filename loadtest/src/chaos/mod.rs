@@ -61,8 +61,7 @@ pub(crate) struct ChaosArguments {
     /// Only these faults and changes. [default: all]
     #[arg(long, value_enum, value_delimiter = ',')]
     only: Vec<Fault>,
-    /// Multiplier for the rates of all loads. No load drops below one operation every two seconds. Lower rates let several runs share a
-    /// small machine.
+    /// Factor for the rates of all loads, down to one operation in two seconds. Less load lets several runs share a small machine.
     #[arg(long, default_value_t = 1.0)]
     rate: f64,
     #[command(flatten)]
@@ -139,11 +138,11 @@ pub(crate) async fn run(arguments: &ChaosArguments) -> Result<()> {
         ground.end().await;
     }
     terminal::print(&summary.text(&report))?;
-    ensure!(summary.breaches() == 0, "{} guarantees were violated", summary.breaches());
+    ensure!(summary.breaches() == 0, "{} promises were broken", summary.breaches());
     summary.histories.check_minima()
 }
 
-/// Detects a process that exited on its own for any reason other than to let the cluster take over.
+/// Detects a process that exited on its own, except to let the cluster take over.
 fn died(run: &Run) -> Option<Check> {
     let mut ends = run.marks.iter().map(|mark| &mark.text).filter(|text| text.contains(ENDED_BY_ITSELF));
     let detail = ends.find(|text| !text.ends_with(TAKEN_OVER))?.clone();
@@ -162,7 +161,7 @@ impl Round {
         let checks = match &self.run {
             Ok(run) => run.checks.iter().cloned().chain(died(run)).collect(),
             Err(error) => {
-                let name = "the round runs to completion".to_owned();
+                let name = "the round can be completed".to_owned();
                 vec![Check { name, passed: false, detail: format!("{error:#}") }]
             }
         };
@@ -171,7 +170,7 @@ impl Round {
 }
 
 impl Ground {
-    /// Startup may fail on a machine that is busy with other work. That does not count as a breach.
+    /// Startup may fail on a machine that is busy with other work. That is not a finding.
     async fn new(binary: &Path, previous: Option<&Path>) -> Result<Self> {
         for _ in 1..STARTS_MAX {
             match Self::start(binary, previous).await {

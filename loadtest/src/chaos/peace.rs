@@ -1,5 +1,5 @@
-//! Health checks that run after a round's faults have ended, in addition to the scenario's own checks. Every node must be serving, every
-//! file must be fully replicated, the logs must contain no error that needs an administrator, and no process may grow without bound.
+//! Health checks after a round's faults have ended, in addition to each scenario's own: every node serves, every file has its copies, the
+//! logs have no error that needs an administrator, and no process grows without bound.
 
 use std::time::Duration;
 
@@ -35,9 +35,9 @@ impl Peace {
         };
         let Some(own) = &site.cluster else { return Vec::new() };
         vec![
-            check("every node is serving again", serving(site).await),
-            check("every file is fully replicated", copies(site).await),
-            check("no log contains an unexpected error", self.logs(own, plan)),
+            check("every node serves again", serving(site).await),
+            check("every file has its copies", copies(site).await),
+            check("no log has an unexpected error", self.logs(own, plan)),
             check("memory and descriptors are bounded", footprint(site, own)),
         ]
     }
