@@ -46,13 +46,13 @@ pub(crate) struct StreamArguments {
     /// Size of each event's data, a JSON string, without its quotes.
     #[arg(long, default_value_t = 1024, value_parser = clap::value_parser!(u32).range(1..=60_000))]
     pub(crate) data_bytes: u32,
-    /// Connections that share a window.
+    /// Number of connections that share the window.
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=64))]
     pub(crate) connections: u64,
     /// The nodes to publish through.
     #[arg(long, value_enum, default_value_t = Through::Primary)]
     pub(crate) through: Through,
-    /// The method that keeps published events in the queue while the publishing rate is measured.
+    /// How published events are held in the queue while the publishing rate is measured.
     #[arg(long, value_enum, default_value_t = Hold::Lane)]
     pub(crate) hold: Hold,
     /// GMP workers per node while events are being processed.
