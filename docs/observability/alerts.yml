@@ -165,7 +165,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} cannot make a snapshot"
-          description: It keeps its former snapshot and its log. The log grows, and a restart takes longer.
+          description: It keeps its previous snapshot and its log. The log grows, and a restart takes longer.
           runbook_url: docs/runbooks/snapshot-failing.md
       # If all nodes fail, the cause is probably in the state, and backups fail too.
       - alert: FlotillaSnapshotFailing

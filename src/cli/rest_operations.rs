@@ -90,6 +90,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("PUT /integrations/{name}", "integration set-directory"),
     ("PATCH /integrations/{name}", "integration change"),
     ("DELETE /integrations/{name}", "integration remove"),
+    ("POST /integrations/{name}/operations/takeOver", "edge take-over"),
     ("POST /integrations/{name}/test", "integration test"),
     ("POST /integrations/{name}/probe", "integration test"),
     ("GET /groups", "group list"),

@@ -211,7 +211,7 @@ mod tests {
             "profile a: urls is empty",
             "profile a: it needs one of",
             "profile -b: it needs one of",
-            "profile -b: a name has",
+            "profile -b: a name must have",
             "there is no profile \"x\"",
         ] {
             assert!(wrong.contains(part), "{part} is missing in {wrong}");

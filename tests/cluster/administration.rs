@@ -79,7 +79,7 @@ async fn a_partner_logs_in_with_a_password_imported_from_another_server() -> Res
     let hash = Passwords::new(Limits::default())?.hash(PASSWORD).await?;
     let add = ["account", "add", "alice", "--password-hash-stdin"];
     let refused = scene.cluster.command_with_input(0, &add, "$2y$10$abcdefghijklmnopqrstuv\n").await.unwrap_err();
-    assert!(refused.to_string().contains("provide an Argon2 hash"), "{refused}");
+    assert!(refused.to_string().contains("provide an Argon2, bcrypt"), "{refused}");
     let added = scene.cluster.command_with_input(0, &add, &format!("{hash}\n")).await?;
     assert_eq!(added, serde_json::json!({ "name": "alice" }));
     scene.upload(0, "alice", "in/first.txt", b"a".to_vec()).await?;

@@ -144,7 +144,7 @@ async fn a_certificate_is_distributed_as_p12_and_activated_under_load() -> Resul
         assert_eq!((taken.bound_to, taken.refusal), (None, None));
     }
     let said = refused(&scene, 0, &import("2", &password)).await?;
-    assert!(said.contains("there is a certificate with the alias mesh"), "{said}");
+    assert!(said.contains("the alias mesh already exists"), "{said}");
 
     let before = reconnects(&scene).await?;
     let load = SteadyLoad::start(&scene, 1);
@@ -157,7 +157,7 @@ async fn a_certificate_is_distributed_as_p12_and_activated_under_load() -> Resul
     load.finish().await?;
     assert_eq!(reconnects(&scene).await?, before, "connections move, they do not break");
     let said = refused(&scene, 0, &["cert", "delete", "--alias", "flotilla-cluster"]).await?;
-    assert!(said.contains("Cluster.Crypto.Alias names it"), "{said}");
+    assert!(said.contains("Cluster.Crypto.Alias selects it"), "{said}");
     run(&scene, 2, &["cert", "delete", "--node", "1", "--alias", "mesh"]).await?;
     let audit = run(&scene, 0, &["audit", "list", "--operation", "certificate"]).await?.to_string();
     for operation in ["certificate.generate", "certificate.export", "certificate.import", "certificate.delete"] {
@@ -193,7 +193,7 @@ async fn certificates_that_would_cut_a_node_off_are_refused() -> Result<()> {
     assert!(said.contains("a CA that the cluster does not trust") && said.contains("node 3 "), "{said}");
     let replace = ["cert", "import", "--alias", "flotilla-cluster", "--replace", "--no-password", &both];
     let said = refused(&scene, 0, &replace).await?;
-    assert!(said.contains("would be refused by our own trust") && said.contains("ca import"), "{said}");
+    assert!(said.contains("would be refused by this node's own trust") && said.contains("ca import"), "{said}");
     let company = desk.text("company.pem");
     run(&scene, 0, &["ca", "import", &company]).await?;
     let serial = certificate(&scene, 2, "company").await?.serial;
@@ -492,7 +492,7 @@ async fn a_node_folder_can_be_prepared_manually() -> Result<()> {
     done(flotilla(&["ca", "import", "--dir", &other, &pem])?)?;
     done(flotilla(&import)?)?;
     let taken = said(flotilla(&import)?);
-    assert!(taken.contains("there is a certificate with the alias mesh"), "{taken}");
+    assert!(taken.contains("the alias mesh already exists"), "{taken}");
     let listed = flotilla(&["cert", "list", "--dir", &other, "--json"])?;
     let rows: Vec<CertificateView> = serde_json::from_slice(&listed.stdout)?;
     assert_eq!((rows.len(), rows[0].alias.as_str(), rows[0].refusal.as_deref()), (1, "mesh", None));

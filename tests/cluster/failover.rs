@@ -180,7 +180,7 @@ async fn says_that_it_cannot_lead(scene: &Scene, primary: usize) -> Result<()> {
         Ok(is_refused.then_some(body))
     })
     .await?;
-    assert!(reasons.contains("hears no majority"), "{reasons}");
+    assert!(reasons.contains("cannot reach a majority"), "{reasons}");
     assert!(scene.metrics(primary).await?.contains("\nflotilla_primary 0\n"));
     let config = scene.cluster.nodes[primary].config_file().display().to_string();
     let status = flotilla(&["status", "--config", &config])?;

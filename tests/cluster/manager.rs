@@ -87,7 +87,7 @@ async fn passive_mode_serves_only_on_the_primary_and_disabled_mode_needs_one_nod
     assert!(refused.contains("standby") && refused.contains(&url), "{refused}");
     let ready = scene.cluster.client().get(format!("{}/readyz", scene.cluster.nodes[other].admin_url())).send().await?;
     assert_eq!(ready.status(), StatusCode::SERVICE_UNAVAILABLE);
-    assert!(ready.text().await?.contains("stands by"));
+    assert!(ready.text().await?.contains("on standby"));
     let id = scene.upload(leader, "alice", "g", b"x".to_vec()).await?;
     let row = scene.ended(leader, id).await?;
     assert_eq!(row.worker_node.map(|node| node.0), Some(leader as u64 + 1));

@@ -82,7 +82,7 @@ async fn a_public_ca_certificate_serves_partners_and_is_renewed_without_a_restar
     }
     assert_eq!(certificate(&scene, 1, "site").await?.ports, ["partners"]);
     let said = refused(&scene, 0, &["cert", "delete", "--alias", "site"]).await?;
-    assert!(said.contains("Gateway.Crypto.Alias names it"), "{said}");
+    assert!(said.contains("Gateway.Crypto.Alias selects it"), "{said}");
 
     // The new certificate is in use when the command returns, or shortly after.
     let second = issue(&desk, "second", &names)?;

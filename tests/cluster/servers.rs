@@ -236,8 +236,8 @@ async fn the_server_list_can_be_reordered_by_command_or_by_import() -> Result<()
     for (text, part) in [
         (format!("{}\n{}\n", lines[0], lines[1]), "members are left out: 127.0.0.1 (node 2)"),
         (format!("{text}ft9\thttps://ft9.example.org:8444\n"), "no members: ft9"),
-        (format!("{}\nft9\n", lines[0]), "line 2: a line has 2 fields"),
-        (format!("{}\n{}\n", lines[0], lines[0]), "stands in line 1 already"),
+        (format!("{}\nft9\n", lines[0]), "line 2: expected 2 fields"),
+        (format!("{}\n{}\n", lines[0], lines[0]), "already appears on line 1"),
         (String::new(), "no server is listed"),
     ] {
         let refused = import(&text, &[]).await.unwrap_err().to_string();

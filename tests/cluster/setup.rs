@@ -146,7 +146,7 @@ async fn a_token_is_valid_for_only_one_node() -> Result<()> {
     };
     let join = |name: &str, token: &str, number: u16| join_by(&primary.admin_url(), name, token, number);
     let at_partners = join_by(&primary.transfer_url(), "x", &token, 1)?;
-    assert!(stderr(&at_partners).contains("another service answers there"), "{}", stderr(&at_partners));
+    assert!(stderr(&at_partners).contains("a different service responds"), "{}", stderr(&at_partners));
     let nonsense = join("x", "nonsense", 1)?;
     assert!(!nonsense.status.success());
     assert!(stderr(&nonsense).contains("token"), "{}", stderr(&nonsense));

@@ -20,9 +20,9 @@ async fn each_credential_of_a_site_can_be_set_separately() -> Result<()> {
         sshd.fingerprint
     );
     let with_key = format!("{set} --secret-file {}/client", folder.display());
-    assert!(scene.refusal(&with_key).await?.contains("give its passphrase"));
+    assert!(scene.refusal(&with_key).await?.contains("provide its passphrase"));
     scene.run_with_secret(&format!("{with_key} --passphrase-stdin"), "pass word").await?;
-    assert!(scene.refusal("integration test bank").await?.contains("wants a second proof"));
+    assert!(scene.refusal("integration test bank").await?.contains("requires a second credential"));
     scene.run_with_secret("integration set-secret bank --secret-part password=-", Sshd::PASSWORD).await?;
     scene.run("integration test bank").await?;
 

@@ -123,11 +123,11 @@ async fn users_log_in_and_out_through_the_companys_provider() -> Result<()> {
     let eve = Browser::start().await?;
     eve.open(&console(1, "login")).await?;
     log_in(&eve, "eve").await?;
-    eve.reads("[role=alert]", "in no group").await?;
+    eve.reads("[role=alert]", "not in any group").await?;
     wait_until("the refusal is recorded", DEADLINE, async || {
         let rows =
             scene.cluster.command(0, &["activity", "list", "--failed", "--account", "administrator eve"]).await?;
-        Ok(rows["items"][0]["failure"].as_str().filter(|failure| failure.contains("in no group")).map(drop))
+        Ok(rows["items"][0]["failure"].as_str().filter(|failure| failure.contains("not in any group")).map(drop))
     })
     .await?;
     let log = scene.cluster.command(1, &["log"]).await?.to_string();

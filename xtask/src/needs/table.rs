@@ -129,7 +129,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "edge::idle_clients_use_little_memory_and_block_no_other_clients",
             "sftp::failures::without_a_majority_no_file_looks_complete",
             "sftp::habits::",
-            "sftp::libraries::all_file_operations_of_paramiko_work",
+            "sftp::libraries::all_paramiko_file_operations_work",
             "sftp::libraries::asyncssh_and_ssh2_keep_many_requests_in_flight",
             "sftp::port::an_audit_flags_only_the_nist_curves_which_can_be_disabled",
             "sftp::port::idle_sessions_use_little_memory_and_block_no_other_clients",
@@ -154,7 +154,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "balancers::nginx_passes_the_client_address_in_a_header",
                 "certificates::a_certificate_is_distributed_as_p12_and_activated_under_load",
                 "certificates::a_node_folder_can_be_prepared_manually",
-                "certificates::a_revoked_node_is_cut_off_within_a_second_and_repaired_from_its_folder",
+                "certificates::a_revoked_node_is_cut_off_within_a_second_and_can_be_repaired_locally",
                 "certificates::certificates_that_would_cut_a_node_off_are_refused",
                 "console::certificates::a_certificate_is_created_on_one_node_and_imported_on_another",
                 "console::certificates::a_request_is_signed_by_an_external_ca_and_the_reply_is_imported",
@@ -162,8 +162,11 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             .except(&["port_certificates::a_shared_certificate_stays_shared_after_renewal"]),
             CLIENT_CERTIFICATES,
             KEY_FILES,
-            Tests::of("flotilla-pki", &["forms::", "openssl::", "requests::", "ber::we_read_what_nss_exports"])
-                .except(&["forms::ber::", "openssl::containers_modified_by_text_tools_can_be_read"]),
+            Tests::of(
+                "flotilla-pki",
+                &["forms::", "openssl::", "requests::", "ber::files_exported_by_nss_can_be_read"],
+            )
+            .except(&["forms::ber::", "openssl::containers_modified_by_text_tools_can_be_read"]),
         ],
     },
     Need {
@@ -174,19 +177,19 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             &[
                 "keytool::",
                 "forms::the_error_for_an_unsupported_format_names_the_conversion_command",
-                "ber::we_read_what_bouncy_castle_exports",
+                "ber::files_exported_by_bouncy_castle_can_be_read",
             ],
         )],
     },
     Need {
         name: "Bouncy Castle",
         source: Source::Debian(&[file("/usr/share/java/bcprov.jar", "libbcprov-java")]),
-        tests: &[Tests::of("flotilla-pki", &["ber::we_read_what_bouncy_castle_exports"])],
+        tests: &[Tests::of("flotilla-pki", &["ber::files_exported_by_bouncy_castle_can_be_read"])],
     },
     Need {
         name: "NSS",
         source: Source::Debian(&[program("pk12util", "libnss3-tools"), program("certutil", "libnss3-tools")]),
-        tests: &[Tests::of("flotilla-pki", &["ber::we_read_what_nss_exports"])],
+        tests: &[Tests::of("flotilla-pki", &["ber::files_exported_by_nss_can_be_read"])],
     },
     Need {
         name: "Pebble",
@@ -198,7 +201,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 &[
                     "a_certificate_can_be_ordered_with_each_challenge_type",
                     "an_account_is_reused_until_the_ca_no_longer_has_it",
-                    "failures_carry_the_error_message_of_the_ca",
+                    "failures_include_the_ca_error_message",
                 ],
             ),
         ],
@@ -221,7 +224,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[
             cluster(&[
                 "automation::contents::gnupg_and_zip_interoperate_in_both_directions",
-                "automation::contents::a_program_returns_files_and_a_failed_step_leaves_none",
+                "automation::contents::a_program_can_return_files_but_a_failed_step_stores_none",
                 "automation::contents::a_step_whose_change_is_too_large_for_a_log_entry_fails_once",
             ]),
             Tests::of(
@@ -229,10 +232,10 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 &[
                     "archives_from_real_programs_are_read",
                     "as_sent::",
-                    "bombs_are_stopped",
+                    "decompression_bombs_are_stopped",
                     "damage_is_found_even_if_the_contents_are_not_read",
                     "hundreds_of_files_need_few_seeks",
-                    "unsupported_features_are_named",
+                    "errors_name_the_unsupported_feature",
                 ],
             ),
             Tests::of("flotilla-openpgp", &["messages::compressed_files_are_not_compressed_again"]),
@@ -253,10 +256,10 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "flotilla-archives",
             &[
                 "archives_from_real_programs_are_read",
-                "as_sent::input_that_would_be_dropped_fails",
-                "bombs_are_stopped",
+                "as_sent::decompression_fails_if_input_would_be_lost",
+                "decompression_bombs_are_stopped",
                 "real_programs_read_our_archives",
-                "unsupported_features_are_named",
+                "errors_name_the_unsupported_feature",
             ],
         )],
     },
@@ -265,7 +268,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[program("gzip", "gzip")]),
         tests: &[
             cluster(&[
-                "automation::contents::a_program_returns_files_and_a_failed_step_leaves_none",
+                "automation::contents::a_program_can_return_files_but_a_failed_step_stores_none",
                 "upgrade::a_first_release_node_keeps_its_data_and_formats_until_the_upgrade_finishes",
             ]),
             Tests::of(
@@ -273,7 +276,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 &[
                     "archives_from_real_programs_are_read",
                     "as_sent::",
-                    "bombs_are_stopped",
+                    "decompression_bombs_are_stopped",
                     "real_programs_read_our_archives",
                 ],
             ),
@@ -290,7 +293,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[program("tar", "tar")]),
         tests: &[
             cluster(&["upgrade::a_first_release_node_keeps_its_data_and_formats_until_the_upgrade_finishes"]),
-            Tests::of("flotilla-archives", &["as_sent::input_that_would_be_dropped_fails"]),
+            Tests::of("flotilla-archives", &["as_sent::decompression_fails_if_input_would_be_lost"]),
         ],
     },
     Need {
@@ -366,8 +369,8 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "flotilla-sites",
                 &[
                     PROXY_LOGINS,
-                    "http::nginx_conforms_behind_a_proxy_without_ranges_and_temporary_names",
-                    "sftp::the_proxy_is_used_and_a_silent_address_is_skipped",
+                    "http::nginx_conforms_behind_a_proxy_without_ranges_or_temporary_names",
+                    "sftp::the_proxy_is_used_and_an_unresponsive_address_is_skipped",
                 ],
             ),
         ],
@@ -382,18 +385,18 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             cluster(&[
                 "automation::object_store::",
                 "automation::recover::",
-                "automation::restored::the_objects_of_the_former_cluster_are_kept",
+                "automation::restored::the_previous_clusters_objects_are_kept",
                 "automation::routes::a_route_waits_for_its_trigger_and_reports_a_failure_by_mail",
                 "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",
             ]),
             Tests::of(
                 "flotilla-mail",
                 &[
-                    "an_unacknowledged_mail_is_repeated_with_the_same_message_id",
+                    "an_unacknowledged_mail_is_resent_with_the_same_message_id",
                     "failures_are_classified_and_deliver_nothing",
                     "mail_arrives_over_tls_and_text_cannot_inject_headers",
                     "oauth::a_token_is_cached_until_it_expires_or_is_refused",
-                    "oauth::failed_logins_give_a_remedy_and_leak_no_secret",
+                    "oauth::login_errors_suggest_a_remedy_and_leak_no_secret",
                 ],
             ),
             Tests::of("flotilla-sites", &["http::moto_conforms_and_transfers_resume"]),
@@ -414,8 +417,8 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                     "a_dead_engine_is_an_error_and_the_next_server_takes_over",
                     "a_file_echoed_back_during_the_upload_causes_no_deadlock",
                     "every_protocol_distinguishes_clean_from_infected",
-                    "clamav_limits_mean_not_scanned",
-                    "the_test_refuses_scanners_that_skip_large_files",
+                    "a_file_over_a_clamav_limit_counts_as_not_scanned",
+                    "the_acceptance_test_rejects_scanners_that_skip_large_files",
                 ],
             ),
         ],
@@ -428,7 +431,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "automation::failures::each_kind_of_failure_is_reported_everywhere_until_it_is_resolved",
                 "automation::tracking::readers_miss_nothing_while_nodes_and_the_database_fail",
             ]),
-            cluster(&["automation::restored::the_history_in_the_database_has_each_record_once"]),
+            cluster(&["automation::restored::the_database_history_contains_each_record_once"]),
             Tests::of("flotilla-tracking", &["database::"]),
         ],
     },
@@ -483,7 +486,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "console::forms::without_scripts_a_refused_form_keeps_its_input",
             "console::people::a_second_factor_is_enrolled",
             "edge::management::the_console_bans_an_address",
-            "partner::the_page_is_accessible",
+            "partner::the_partner_page_is_accessible",
         ])],
     },
     // Faults.
@@ -549,8 +552,8 @@ pub(super) const PROTOC: Need<'static> = Need {
 // Tests that several needs share.
 const SSHD_SITES: Tests = Tests::of("flotilla-sites", &["sftp::", "logins::"])
     .except(&["logins::client_certificate_alerts_count_as_rejected_logins"]);
-const PROXY_LOGINS: &str = "logins::every_kind_of_site_logs_in_at_its_proxy";
-const SECRET_PARTS: &str = "automation::site_logins::key_password_and_proxy_login_of_a_site_can_be_set_separately";
+const PROXY_LOGINS: &str = "logins::every_kind_of_site_can_log_in_to_its_proxy";
+const SECRET_PARTS: &str = "automation::site_logins::each_credential_of_a_site_can_be_set_separately";
 const CLIENT_CERTIFICATES: Tests = cluster(&["automation::site_logins::webdav_and_syslog_get_a_client_certificate"]);
 const KEY_FILES: Tests =
     Tests::of("flotilla-ssh-keys", &["private::tests::keys_from_real_programs_decrypt_only_with_their_passphrase"]);
@@ -564,7 +567,7 @@ const CABLES: Tests = cluster(&[
     "cable::",
     "directory::samba::",
     "edge::firewall::",
-    "failover::a_primary_whose_cable_is_pulled_does_no_harm_when_it_is_back",
+    "failover::a_primary_whose_cable_is_pulled_does_no_harm_after_reconnecting",
     "ordering::a_node_whose_cable_is_pulled_stops_before_other_nodes_take_over",
 ]);
 const CHAOS: Tests = Tests::of("flotilla-loadtest", &["chaos_rounds_with_cable_faults_pass"]);

@@ -1,6 +1,6 @@
 //! The positions in the logs at which a restored cluster took over from the former one.
 //!
-//! Both clusters continue numbering from there. Records up to that point belong to the former cluster, which may already have exported
+//! Both clusters continue numbering from there. Records up to that point belong to the original cluster, which may already have exported
 //! them. The points are stored as text in a parameter outside the catalogue, so that the state's format does not change.
 
 use std::fmt;
@@ -12,7 +12,7 @@ use crate::state::{State, parameter_names};
 /// The positions of a cluster's newest records in the backup that was restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RestorePoint {
-    /// The id of the former cluster.
+    /// The id of the original cluster.
     pub cluster: u128,
     pub feed_position: u64,
     pub last_transfer: TransferId,

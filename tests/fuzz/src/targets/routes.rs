@@ -17,7 +17,7 @@ pub(super) fn cron_lines() -> Vec<Vec<u8>> {
         "* * * * *\nPacific/Apia\n1325239000",
         "0 0 9 LW,15W * ? 2027-2031/2\nEurope/Berlin\n1800000000",
         "cron(0 * ? * 6#3 *)\nAmerica/New_York\n1800000000",
-        "H(0-29)/10 H 13 * +fri\nUTC\n1800000000",
+        "0-29/10 2 13 * +fri\nUTC\n1800000000",
         "@yearly\nAsia/Kathmandu\n253370000000",
     ])
 }

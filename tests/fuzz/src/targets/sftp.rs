@@ -71,7 +71,8 @@ pub(super) fn answers() -> Vec<Vec<u8>> {
     let status = |code: u8| packet(101, &[&[0, 0, 0, code], &with_length(b"text"), &with_length(b"en")]);
     let entry = |name: &[u8], mode| [with_length(name), with_length(b"long name"), attributes(5, mode)].concat();
     let handle = packet(102, &[&with_length(b"h")]);
-    let names = packet(104, &[&[0, 0, 0, 3], &entry(b"a", 0o100_644), &entry(b"b", 0o040_755), &entry(b"\xff", 0)]);
+    let names =
+        packet(104, &[&[0, 0, 0, 3], &entry(b"a", 0o100_644), &entry(b"b", 0o040_755), &entry(b"\xff", 0o100_644)]);
     let listing = [handle.clone(), names, status(1), status(0)].concat();
     let file = |length| packet(105, &[&attributes(length, 0o100_644)]);
     let data = |bytes: &[u8]| packet(103, &[&with_length(bytes)]);

@@ -7,7 +7,7 @@ use super::warning;
 
 pub(crate) fn isolation(state: &State, node: NodeId) -> Option<Finding> {
     let detail = "this cluster is an isolated copy of a backup: it contacts no other system, so none was checked";
-    let remedy = "if the former cluster is gone, end the isolation with 'flotilla tm start --all'";
+    let remedy = "if the original cluster is gone, end the isolation with 'flotilla tm start --all'";
     state.is_isolated().then(|| warning(node, "isolation", detail.to_owned(), Some(remedy)))
 }
 

@@ -289,7 +289,8 @@ async fn a_schedule_that_deletes_files_needs_confirmation_to_be_saved_or_run() {
 
     let form = [("account", "ann"), ("name", "purge")];
     for confirmed in [&[][..], &[("deletes", "1")]] {
-        assert!(answer("/console/schedules", &form, confirmed).await.contains("This deletes 2 of 2 files now."));
+        let question = answer("/console/schedules", &form, confirmed).await;
+        assert!(question.contains("This deletes 2 of 2 files now."), "{question}");
         assert_eq!(runs(), Some(0));
     }
     answer("/console/schedules", &form, &[("deletes", "2")]).await;

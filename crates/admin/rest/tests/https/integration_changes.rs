@@ -42,11 +42,13 @@ async fn a_patch_keeps_the_other_settings_and_secrets() {
     assert_eq!(client.integration("bank").await.unwrap(), view);
     assert_eq!(code(client.patch_integration("none", &document(json!({}))).await), "not-found");
 
-    let directory = json!({"bind_dn": "cn=a", "base_dn": "dc=b", "key_attribute": "key"});
+    let directory =
+        json!({"bind_dn": "cn=a", "base_dn": "dc=b", "key_attribute": "key", "partners": [{"members_of": "cn=p"}]});
     let request = json!({"urls": ["ldaps://127.0.0.1:1"], "password": "p", "directory": directory});
     client.put_integration("corp", &document(request)).await.unwrap();
     client.patch_integration("corp", &document(json!({"directory": {"base_dn": "dc=c"}}))).await.unwrap();
-    let expected = json!({"bind_dn": "cn=a", "base_dn": "dc=c", "key_attribute": "key"});
+    let expected =
+        json!({"bind_dn": "cn=a", "base_dn": "dc=c", "key_attribute": "key", "partners": [{"members_of": "cn=p"}]});
     assert_eq!(client.integration("corp").await.unwrap().directory, Some(document(expected)));
     let removal = document(json!({"secrets": {"password": null}}));
     assert_eq!(code(client.patch_integration("corp", &removal).await), "invalid-value");

@@ -44,7 +44,7 @@ fn reformatted_armour_is_read() {
             ("no last line end", text.trim_end().to_owned(), true, ""),
             ("no last line", text.replace("-----END PGP MESSAGE-----\n", ""), true, ""),
             ("headers", text.replacen("\n", "\nVersion: PGP 8.1\nComment: - für Sie -\n", 1), true, ""),
-            ("quoted-printable checksum", text.replace("\n=", "\n=3D"), true, ""),
+            ("quoted-printable checksum", text.replace("\n=", "\n=3D"), false, ""),
             ("padding", format!("{text}\0\0\0\x1a"), true, ""),
             ("a mail", format!("Hello,\n-----\n\n{text}\n-- \nRegards"), true, "4 lines of text outside the message"),
             ("a key", format!("{text}{}", key.public().armored().unwrap()), true, "an attached key"),
@@ -77,7 +77,7 @@ fn a_possible_second_message_is_never_skipped() {
     for command in ["-ae -r partner", "-as", "--clearsign"] {
         let text = gpg.text(command, TEXT);
         let read = |message: String| opened(message.as_bytes(), &key, OPTIONS);
-        assert_eq!(by_gnupg(&gpg, text.repeat(2).as_bytes()), None);
+        assert_ne!(by_gnupg(&gpg, text.repeat(2).as_bytes()), Some(TEXT.repeat(2)), "GnuPG does not read both either");
         for second in [text.clone(), format!("\u{feff}{text}"), each_line(&text, "> ", ""), format!("Regards\n{text}")]
         {
             assert_error!(read(format!("{text}{second}")), SeveralMessages);

@@ -17,6 +17,7 @@ fn fault(operation: Operation, after: u32, answer: FaultAnswer) -> Habit {
 async fn session(server: &HabitServer, skip_checksum: bool, skip_temporary_name: bool) -> Result<Session> {
     let mut site = config(server.url(), HabitServer::USER, HabitServer::PASSWORD);
     site.settings.host_keys = server.host_keys();
+    site.settings.endpoint = server.endpoint();
     site.settings.skip_checksum = skip_checksum;
     site.settings.skip_temporary_name = skip_temporary_name;
     connect(site).await

@@ -1,6 +1,6 @@
 //! Moves the state from a backup into a new cluster on a new host.
 //!
-//! This happens once, before the new cluster has a log, and never through a command. The former cluster may have kept running after the
+//! This happens once, before the new cluster has a log, and never through a command. The original cluster may have kept running after the
 //! backup was taken, and may still be running. So no id that it has assigned since is reused, none of its nodes remains a member, and steps
 //! that it may have run since are marked as such; see [`FormerCluster`].
 
@@ -34,7 +34,7 @@ pub struct NewHome {
     pub admin_url: String,
     pub transfer_url: String,
     pub authority: Authority,
-    /// Run pending steps that are unsafe to repeat without asking, because the former cluster has done nothing since the backup.
+    /// Run pending steps that are unsafe to repeat without asking, because the original cluster has done nothing since the backup.
     pub runs_pending_steps: bool,
     /// The cluster processes no events and is [isolated](crate::Isolated) until an operator starts a Transaction Manager.
     pub is_stopped: bool,
@@ -60,7 +60,7 @@ impl State {
         self.login_sessions = Table::default();
         self.partner_sessions = PartnerSessions::default();
         self.login_failures = Table::default();
-        // The former cluster has already finished or reported these downloads.
+        // The original cluster has already finished or reported these downloads.
         self.downloads = Table::default();
         self.header.skip_ids(home.now_ms);
         self.header.cluster.id = home.cluster_id;
@@ -70,7 +70,7 @@ impl State {
         let node = self.move_in(home)?;
         // The archive stores carried contents like any other contents.
         self.blobs.drop_all_carried();
-        // Objects belong to the former cluster, which may still delete them.
+        // Objects belong to the original cluster, which may still delete them.
         self.objects = Table::default();
         if former.holds_steps {
             for key in self.schedules.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>() {
@@ -176,7 +176,7 @@ impl State {
 }
 
 impl Header {
-    /// Skips all ids that the former cluster could have assigned since its last command.
+    /// Skips all ids that the original cluster could have assigned since its last command.
     fn skip_ids(&mut self, now_ms: u64) {
         let given_out = now_ms.saturating_sub(self.clock_ms).saturating_mul(IDS_PER_MS);
         for last in [&mut self.last_event, &mut self.last_transfer, &mut self.last_version] {

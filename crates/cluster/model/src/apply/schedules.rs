@@ -16,7 +16,7 @@ pub struct Schedule {
     /// Every firing up to this time has started a run or was skipped.
     pub settled_ms: u64,
     pub runs_total: u64,
-    /// Set after a restore until the schedule is saved again, because the former cluster may already have delivered the files that the
+    /// Set after a restore until the schedule is saved again, because the original cluster may already have delivered the files that the
     /// schedule would select.
     pub is_suspended: bool,
     pub last_run: Option<ScheduleRun>,

@@ -17,7 +17,7 @@ use crate::setup::Room;
 #[derive(Clone, Debug, Serialize)]
 pub struct Findings {
     pub cluster_name: String,
-    /// The id of the former cluster.
+    /// The id of the original cluster.
     pub cluster_id: String,
     /// The last applied entry, and the cluster time at that entry. Later changes are lost.
     pub log_index: u64,

@@ -1,4 +1,4 @@
-//! Reads the former cluster's objects. The new cluster gets copies on its disk, as after a restore, and never changes these objects.
+//! Reads the original cluster's objects. The new cluster gets copies on its disk, as after a restore, and never changes these objects.
 
 use std::io::Read;
 use std::sync::Arc;

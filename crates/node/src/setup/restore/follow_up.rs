@@ -1,4 +1,4 @@
-//! The parts of the former cluster that an operator has to check after a restore.
+//! The parts of the original cluster that an operator has to check after a restore.
 
 use flotilla_model::State;
 use flotilla_routes::{CounterGap, counter_gaps};
@@ -6,12 +6,12 @@ use serde::Serialize;
 
 use super::RestoreOptions;
 
-/// A `{counter}` that was advanced past any numbers that the former cluster may have used.
+/// A `{counter}` that was advanced past any numbers that the original cluster may have used.
 #[derive(Clone, Debug, Serialize)]
 pub struct ContinuedCounter {
     pub account: String,
     pub pattern: String,
-    /// The last number that the former cluster is known to have used.
+    /// The last number that the original cluster is known to have used.
     pub last_known: u64,
     pub next: u64,
     /// `next` has more digits than the pattern specifies.
@@ -24,12 +24,12 @@ pub struct FollowUp {
     pub counters: Vec<ContinuedCounter>,
     /// Edges that serve the new cluster only after `edge take-over`.
     pub edges: Vec<String>,
-    /// The folder of the former cluster's objects in its buckets, if it had any.
+    /// The folder of the original cluster's objects in its buckets, if it had any.
     pub former_object_prefix: Option<String>,
 }
 
 impl FollowUp {
-    /// Advances the counters in the former cluster's state. Call this before the state is settled.
+    /// Advances the counters in the original cluster's state. Call this before the state is settled.
     pub(super) fn prepare(state: &mut State, options: &RestoreOptions, now_ms: u64) -> Self {
         let mut counters = Vec::new();
         for gap in counter_gaps(state, now_ms, options.counter_gap) {

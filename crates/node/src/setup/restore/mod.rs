@@ -113,7 +113,7 @@ pub enum RestoreError {
     Store(#[from] StoreError),
     #[error(transparent)]
     Trust(#[from] TrustError),
-    #[error("the state of the former cluster cannot be used here: {0}")]
+    #[error("the state of the original cluster cannot be used here: {0}")]
     State(#[from] Rejection),
     #[error(transparent)]
     Log(#[from] BeginError),
