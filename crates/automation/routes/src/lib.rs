@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `check` | settings, order and references of steps |
 //! | `placeholders`, `names` | the names of results |
-//! | `deletions` | the number of files that a schedule would delete |
+//! | `retention` | the files that a deleting schedule would delete |
 //! | `counters` | the values of `{counter}` after a restore |
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `fetching` | markers, and the folder for fetched files |
@@ -15,21 +15,21 @@
 mod check;
 mod counters;
 mod cron_lines;
-mod deletions;
 mod fetching;
 mod names;
 mod placeholders;
 mod plan;
+mod retention;
 mod schedule;
 mod selection;
 
 pub use check::{Reference, action_of, check_order, check_release, references, step_of};
 pub use counters::{CounterGap, counter_gaps};
 pub use cron_lines::{check_new_cron_line, cron_warning};
-pub use deletions::deletions;
 pub use fetching::{Marker, archive_of};
 pub use names::Naming;
 pub use placeholders::Placeholders;
 pub use plan::Plan;
+pub use retention::deletions;
 pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};

@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use crate::administrator::AdministratorRole;
 use crate::names::AccountName;
-use crate::party::AdministratorRole;
 
 /// The maximum number of tokens in a cluster. More would indicate a program that creates tokens and never revokes them.
 pub(crate) const API_TOKENS_MAX: usize = 1000;

@@ -5,7 +5,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::party::Sealed;
+use crate::sealed::Sealed;
 
 /// How the cluster proves to the CA that it controls the names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -15,7 +15,7 @@ use crate::command::{ChangeRun, Command, EventAction, OpenUpload, PutCondition, 
 use crate::integration::Integration;
 use crate::member::Member;
 use crate::outcome::Rejection;
-use crate::party::Step;
+use crate::route::Step;
 use crate::route_run::RunChange;
 use crate::state::{State, parameter_names};
 use crate::upload::LENGTH_UNKNOWN;

@@ -9,7 +9,8 @@ use std::str::FromStr;
 use crate::action::ActionKind;
 use crate::event::EventRecord;
 use crate::ids::EventId;
-use crate::party::{Parameter, Step};
+use crate::parameter::Parameter;
+use crate::route::Step;
 use crate::state::{State, parameter_names};
 use crate::work::StepReport;
 

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::names::AccountName;
-use crate::party::Sealed;
+use crate::sealed::Sealed;
 use crate::state::State;
 
 /// The maximum size of an integration's settings, including addresses and CAs.

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::administrator::AdministratorRole;
 use crate::apply::Job;
 use crate::event::{EventRecord, EventState};
 use crate::file::TIME_MAX_MS;
 use crate::folder::{Entry, Walk};
 use crate::ids::BlobId;
 use crate::names::FilePath;
-use crate::party::AdministratorRole;
 use crate::queue::Queue;
 use crate::recount::Change;
 use crate::state::State;

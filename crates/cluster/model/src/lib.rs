@@ -9,7 +9,7 @@
 //! | `state`, `table`, `ordered_map`, `shared`, `added`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
 //! | `member`, `trust`, `acme` | members and their certificates |
 //! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |
-//! | `party`, `account_option`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
+//! | `account`, `administrator`, `route`, `parameter`, `sealed`, `account_option`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
 //! | `login`, `access`, `request` | administrators' logins and requests |
 //! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the namespace |
 //! | `contents`, `recount` | contents and their copies |
@@ -19,11 +19,13 @@
 //! | `ids`, `names`, `mix`, `planted` | identifiers, validated names, hash mixing, planted bugs for the simulation |
 
 mod access;
+mod account;
 mod account_option;
 mod acme;
 mod action;
 mod activity;
 mod added;
+mod administrator;
 mod apply;
 mod attempt;
 mod audit;
@@ -54,8 +56,8 @@ mod names;
 mod new_event;
 mod ordered_map;
 mod outcome;
+mod parameter;
 mod partner_session;
-mod party;
 mod payload;
 #[cfg(feature = "planted-bugs")]
 mod planted;
@@ -63,7 +65,9 @@ mod queue;
 mod recount;
 mod request;
 mod restore_point;
+mod route;
 mod route_run;
+mod sealed;
 mod selector;
 mod shared;
 mod shared_folder;
@@ -83,6 +87,7 @@ mod work;
 pub use access::AdministratorCertificate;
 pub use access::ApiToken;
 pub use access::Delegation;
+pub use account::Account;
 pub use account_option::{AccountOption, AccountOptions, FolderRights, PartnerGroup, Right};
 pub use acme::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeExternalAccount, AcmeFailure, AcmeIssue, AcmeSettings,
@@ -90,6 +95,7 @@ pub use acme::{
 pub use action::ActionKind;
 pub use activity::{Activity, ActivityKind};
 pub use added::Added;
+pub use administrator::{Administrator, AdministratorRole};
 pub use apply::{
     CLOCK_TOLERANCE_MS, Firing, NewHome, ObjectChange, QuarantinedFile, REST_MS, Schedule, ScheduleRun, StoredObject,
 };
@@ -126,15 +132,17 @@ pub use member::{Authority, Cluster, JoinToken, Leaving, Member, MemberRole};
 pub use names::{AccountName, EventKey, FilePath, KindName, KindPattern, LaneName, NameError, PathError};
 pub use new_event::NewEvent;
 pub use outcome::{Outcome, Publication, Rejection};
+pub use parameter::{Parameter, ParameterVersion};
 pub use partner_session::{PartnerSession, PartnerSessions};
-pub use party::{Account, Administrator, AdministratorRole, Parameter, ParameterVersion, Route, Sealed, Step};
 pub use payload::{Payload, PayloadFile, WeakPayload};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;
 pub use queue::{QueueBounds, QueueStatistics, Room};
 pub use request::RememberedRequest;
 pub use restore_point::RestorePoint;
+pub use route::{Route, Step};
 pub use route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
+pub use sealed::Sealed;
 pub use selector::{Arrival, Selector, TimeWindow, matches_pattern};
 pub use shared_folder::SharedFolder;
 pub use site_state::{SiteFailure, SiteNews, SiteState};

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::Sha256;
 use crate::names::AccountName;
-use crate::party::Sealed;
+use crate::sealed::Sealed;
 
 /// The maximum number of sessions per administrator. A new session evicts the oldest.
 pub(crate) const SESSIONS_MAX: usize = 20;

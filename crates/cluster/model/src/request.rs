@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::Sha256;
 use crate::outcome::Rejection;
-use crate::party::Sealed;
+use crate::sealed::Sealed;
 use crate::state::State;
 
 /// How long a repeated request is recognised.

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::file::Properties;
 use crate::names::{AccountName, FilePath, KindPattern};
-use crate::party::{Route, Step};
+use crate::route::{Route, Step};
 use crate::state::State;
 use crate::transfer::Protocol;
 

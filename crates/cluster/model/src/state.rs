@@ -3,9 +3,11 @@
 use serde::{Deserialize, Serialize};
 
 use crate::access::{AdministratorCertificate, ApiToken, Delegation};
+use crate::account::Account;
 use crate::account_option::{AccountOption, PartnerGroup};
 use crate::acme::AcmeCertificate;
 use crate::activity::{Activity, ActivityIndex};
+use crate::administrator::Administrator;
 use crate::apply::{Job, QuarantinedFile, Schedule, StoredObject};
 use crate::audit::{AuditId, AuditIndex, AuditRecord};
 use crate::contents::Contents;
@@ -23,11 +25,12 @@ use crate::login::{LoginFailures, LoginSession, LoginSessionId, SecondFactor};
 use crate::member::{Authority, Cluster, JoinToken, Leaving, Member};
 use crate::names::{AccountName, EventKey, KindPattern, LaneName};
 use crate::ordered_map::{OrderedMap, OrderedSet};
+use crate::parameter::{Parameter, ParameterVersion};
 use crate::partner_session::PartnerSessions;
-use crate::party::{Account, Administrator, Parameter, ParameterVersion, Route};
 use crate::queue::Queue;
 use crate::recount::Recount;
 use crate::request::RememberedRequest;
+use crate::route::Route;
 use crate::route_run::{FetchedFile, RouteRun, WorkFile};
 use crate::ssh::{PartnerFactor, SshHostKey, SshKey};
 use crate::table::{Table, row_digest};

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ids::NodeId;
-use crate::party::Sealed;
+use crate::sealed::Sealed;
 
 /// A local certificate in a node's store, as the node reports it. The key stays on its node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::party::{Sealed, Step};
+use crate::route::Step;
+use crate::sealed::Sealed;
 
 /// A rarely needed webhook setting. New options are added at the end.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

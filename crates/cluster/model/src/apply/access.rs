@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 use crate::access::{
     API_TOKENS_MAX, AdministratorCertificate, ApiToken, CERTIFICATES_MAX, DELEGATED_ACCOUNTS_MAX, Delegation,
 };
+use crate::administrator::AdministratorRole;
 use crate::audit::shortened;
 use crate::command::{AddAdministratorCertificate, CreateApiToken};
 use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
-use crate::party::AdministratorRole;
 use crate::state::State;
 
 impl State {

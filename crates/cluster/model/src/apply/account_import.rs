@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::account::Account;
 use crate::account_option::{AccountOption, AccountOptions};
 use crate::command::{Command, NewAccount};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
-use crate::party::Account;
 use crate::ssh::SshAccessChange;
 use crate::state::State;
 

@@ -11,11 +11,11 @@ use crate::formats::Feature;
 use crate::ids::{EventId, NodeId};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
-use crate::party::Step;
+use crate::route::Step;
 use crate::ssh::{SshAccessChange, SshKey};
 use crate::state::State;
 
-use super::parties::check_version;
+use super::accounts::check_version;
 use super::ssh;
 
 /// A command's operation and subject, as text.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::event::{EventKind, EventRecord};
 use crate::outcome::Rejection;
-use crate::party::{Route, Step};
+use crate::route::{Route, Step};
 use crate::route_run::StepProgress;
 use crate::selector::Arrival;
 use crate::state::State;

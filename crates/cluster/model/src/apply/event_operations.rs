@@ -10,7 +10,7 @@ use crate::journal::EventEnd;
 use crate::lane::Lane;
 use crate::names::LaneName;
 use crate::outcome::{Outcome, Rejection};
-use crate::party::{Route, Step};
+use crate::route::{Route, Step};
 use crate::route_run::StepProgress;
 use crate::selector::Arrival;
 use crate::state::State;

@@ -29,7 +29,7 @@ pub(super) struct FileTarget {
     /// The members that hold the contents.
     copies: Vec<NodeId>,
     replaces: bool,
-    route: Option<(Arc<crate::party::Route>, LaneName)>,
+    route: Option<(Arc<crate::route::Route>, LaneName)>,
     /// The modification time reported by the client.
     client_modified_ms: Option<u64>,
     /// The file is final even if it is empty, so its event is not delayed.
@@ -277,7 +277,7 @@ impl State {
         account: &AccountName,
         file: FileSubject,
         start: (NodeId, Option<u64>),
-        route: Arc<crate::party::Route>,
+        route: Arc<crate::route::Route>,
         lane: &LaneName,
     ) -> EventId {
         self.blobs.refer_to(file.blob);
@@ -290,7 +290,7 @@ impl State {
         account: &AccountName,
         (kind, subject): (EventKind, Subject),
         (origin, not_before_ms): (NodeId, Option<u64>),
-        route: Arc<crate::party::Route>,
+        route: Arc<crate::route::Route>,
         lane: &LaneName,
     ) -> EventId {
         self.header.last_event += 1;

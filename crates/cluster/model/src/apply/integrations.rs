@@ -5,11 +5,11 @@ use crate::ids::NodeId;
 use crate::integration::{DirectoryRefusals, INTEGRATION_MAX_BYTES, INTEGRATIONS_MAX, Integration, OF_PARTNERS_MAX};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
-use crate::party::Sealed;
+use crate::sealed::Sealed;
 use crate::site_state::{SiteFailure, SiteNews, SiteState};
 use crate::state::State;
 
-use super::parties::check_version;
+use super::accounts::check_version;
 
 const REASON_BYTES_MAX: usize = 1024;
 

@@ -1,7 +1,7 @@
 //! Administrator logins: sessions, lockouts after failures, and the second factor.
 
+use super::accounts::check_version;
 use super::audit::deed;
-use super::parties::check_version;
 use crate::audit::{Origin, shortened, shortened_to};
 use crate::command::OpenLoginSession;
 use crate::ids::Sha256;
@@ -11,7 +11,7 @@ use crate::login::{
 };
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
-use crate::party::Sealed;
+use crate::sealed::Sealed;
 use crate::state::{State, parameter_names};
 
 /// The actor recorded in the audit log for changes that no user requested.

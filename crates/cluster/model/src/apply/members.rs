@@ -7,7 +7,7 @@ use crate::command::{AdmitMember, NodeStarted};
 use crate::ids::{NodeId, SessionId, Sha256};
 use crate::member::{Authority, Cluster, JoinToken, Leaving, Member};
 use crate::outcome::{Outcome, Rejection};
-use crate::party::Parameter;
+use crate::parameter::Parameter;
 use crate::state::State;
 
 use super::backlog::Job;

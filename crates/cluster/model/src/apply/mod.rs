@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `members`, `trust`, `acme`, `secret`, `parameters`, `restored` | the cluster |
-//! | `parties`, `account_import`, `partner_groups`, `partner_sessions`, `ssh`, `integrations` | partners and the company's systems |
+//! | `accounts`, `administrators`, `account_import`, `partner_groups`, `partner_sessions`, `ssh`, `integrations` | partners and the company's systems |
 //! | `login`, `access` | administrators |
 //! | `files`, `entries`, `locks`, `uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
 //! | `routes`, `schedules`, `publish` | what starts events |
@@ -16,8 +16,10 @@
 
 mod access;
 mod account_import;
+mod accounts;
 mod acme;
 mod activity;
+mod administrators;
 mod attempts;
 mod audit;
 mod audit_retention;
@@ -40,7 +42,6 @@ mod members;
 mod numbering;
 mod object_store;
 mod parameters;
-mod parties;
 mod partner_groups;
 mod partner_sessions;
 mod publish;

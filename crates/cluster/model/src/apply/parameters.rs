@@ -3,10 +3,10 @@
 use crate::command::ParameterChange;
 use crate::ids::NodeId;
 use crate::outcome::{Outcome, Rejection};
-use crate::party::{Parameter, ParameterVersion};
+use crate::parameter::{Parameter, ParameterVersion};
 use crate::state::{State, parameter_names};
 
-use super::parties::check_version;
+use super::accounts::check_version;
 
 /// The maximum number of previous values kept, across all parameters.
 const MAX_HISTORY: usize = 10_000;

@@ -10,7 +10,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::shared_folder::{Place, SharedFolder};
 use crate::state::State;
 
-use super::parties::check_version;
+use super::accounts::check_version;
 
 impl State {
     /// Applies a change to the options and validates the result.

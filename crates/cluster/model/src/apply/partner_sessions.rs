@@ -8,7 +8,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::partner_session::PartnerSession;
 use crate::state::State;
 
-use super::parties::check_version;
+use super::accounts::check_version;
 
 impl State {
     pub(super) fn open_partner_session(&mut self, command: &OpenPartnerSession) -> Result<Outcome, Rejection> {

@@ -8,8 +8,8 @@ use crate::journal::{EventEnd, JournalEntry, JournalHeader};
 use crate::names::{AccountName, KindName, KindPattern, LaneName};
 use crate::new_event::NewEvent;
 use crate::outcome::{Outcome, Publication, Rejection};
-use crate::party::Route;
 use crate::queue::{Arrivals, QueueBounds};
+use crate::route::Route;
 use crate::shared::Shared;
 use crate::state::{State, parameter_names};
 

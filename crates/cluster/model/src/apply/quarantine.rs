@@ -14,7 +14,7 @@ use crate::ids::{BlobId, EventId};
 use crate::journal::EventEnd;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
-use crate::party::Step;
+use crate::route::Step;
 use crate::route_run::WorkFile;
 use crate::state::{State, parameter_names};
 use crate::transfer::TransferState;

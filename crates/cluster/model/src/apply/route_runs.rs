@@ -12,7 +12,7 @@ use crate::ids::{BlobId, EventId, NodeId};
 use crate::limits::Limits;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
-use crate::party::Step;
+use crate::route::Step;
 use crate::route_run::{Inputs, RouteRun, RunChange, RunFailure, StepProgress, WorkFile};
 use crate::state::State;
 

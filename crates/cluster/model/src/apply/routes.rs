@@ -6,10 +6,10 @@ use crate::event::EventKind;
 use crate::lane::Priority;
 use crate::names::{AccountName, FilePath, KindPattern, LaneName};
 use crate::outcome::{Outcome, Rejection};
-use crate::party::{Route, Step};
+use crate::route::{Route, Step};
 use crate::state::State;
 
-use super::parties::check_version;
+use super::accounts::check_version;
 
 /// The maximum number of steps in a route.
 const MAX_STEPS: usize = 32;

@@ -9,7 +9,7 @@ use crate::file_names::{DeliveryId, KnownName, NameBound, NamePlace};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
-use crate::party::Step;
+use crate::route::Step;
 use crate::route_run::WorkFile;
 use crate::state::State;
 

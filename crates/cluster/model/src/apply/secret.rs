@@ -2,7 +2,7 @@
 
 use crate::ids::NodeId;
 use crate::outcome::{Outcome, Rejection};
-use crate::party::Sealed;
+use crate::sealed::Sealed;
 use crate::state::State;
 use crate::table::Table;
 use crate::trust::SecretRotation;

@@ -3,10 +3,10 @@
 use serde::{Deserialize, Serialize};
 
 use crate::account_option::AccountOption;
+use crate::administrator::AdministratorRole;
 use crate::ids::Sha256;
 use crate::login::{FactorProof, LoginSessionId};
 use crate::names::AccountName;
-use crate::party::AdministratorRole;
 use crate::ssh::SshKey;
 
 /// Creates or updates an account. `None` keeps the current value.

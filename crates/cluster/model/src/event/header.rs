@@ -6,7 +6,7 @@ use crate::event::EventKind;
 use crate::ids::{LaneId, NodeId};
 use crate::lane::Priority;
 use crate::names::AccountName;
-use crate::party::Route;
+use crate::route::Route;
 
 /// An event's kind, account, origin, place in the queue and route.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]

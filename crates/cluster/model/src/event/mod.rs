@@ -12,8 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{BlobId, EventId, NodeId, SessionId, Sha256, TransferId};
 use crate::names::{EventKey, FilePath, KindName, KindPattern};
-use crate::party::Route;
 use crate::payload::Payload;
+use crate::route::Route;
 use crate::shared::Shared;
 use crate::work::StepReport;
 

@@ -9,7 +9,7 @@ use crate::event::{EventHeader, EventKind, EventOptions, EventRecord, EventState
 use crate::ids::{EventId, LaneId, NodeId};
 use crate::lane::Priority;
 use crate::names::AccountName;
-use crate::party::Route;
+use crate::route::Route;
 use crate::shared::Shared;
 
 /// The field order defines the format. `R` is the route itself up to snapshot version 16, and its index in a list of routes after that.

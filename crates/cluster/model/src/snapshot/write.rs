@@ -9,7 +9,7 @@ use super::rows::Writer;
 use crate::contents::CarriedContent;
 use crate::event::{EventRecord, EventRow, Subject};
 use crate::journal::JournalEntry;
-use crate::party::Route;
+use crate::route::Route;
 use crate::state::State;
 
 impl Writer<'_, '_> {

@@ -1,4 +1,6 @@
-//! Counts the files that a schedule would delete if it ran now, so that a wrong age or folder is noticed before the files are gone.
+//! Retention is a schedule with `select older_than=…` and `delete`; `selection` finds its files.
+//!
+//! This file counts the files that a schedule would delete if it ran now, so that a wrong age or folder is noticed before the files are gone.
 
 use std::collections::BTreeSet;
 
