@@ -48,7 +48,7 @@ mod tests {
 
     use super::*;
     use crate::from_ms;
-    use crate::join::JoinToken;
+    use crate::join_token::JoinToken;
 
     #[test]
     fn a_secret_can_be_unsealed_only_with_its_token() {
