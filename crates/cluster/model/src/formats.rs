@@ -257,7 +257,7 @@ impl Command {
 
     /// The cluster feature that the command requires.
     ///
-    /// This is a single match, despite its length, so that the order of its arms is visible in one place.
+    /// One match, however long, so that the order of its arms is visible in one place.
     pub fn feature(&self) -> Option<Feature> {
         let has_options = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::WebhookWith { .. }));
         let replaces = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::PublishWith { .. }));

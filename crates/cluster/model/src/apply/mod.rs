@@ -86,7 +86,7 @@ impl State {
         answer
     }
 
-    /// A single match, despite its length, so that the compiler catches any unhandled command.
+    /// One match, however long, so that the compiler catches any unhandled command.
     fn dispatch(&mut self, command: &Command) -> Result<Outcome, Rejection> {
         use Command as C;
         let created = self.header.cluster.id != 0;
