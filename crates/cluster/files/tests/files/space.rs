@@ -9,6 +9,8 @@ use tokio::{runtime::Handle, time::Instant};
 
 const MIB: u64 = 1 << 20;
 const RESERVE_BYTES: u64 = 8 * MIB;
+/// The file system may add blocks of its own to a file, such as extent blocks. They cannot be reserved in advance.
+const METADATA_BYTES: u64 = 32 << 10;
 
 fn open_small(directory: &Path, capacity_bytes: u64) -> (BlobStore, Arc<SmallDisk>) {
     let disk = SmallDisk::new(directory, capacity_bytes);
@@ -39,7 +41,7 @@ async fn concurrent_uploads_do_not_use_up_the_reserve() {
         let case = format!("{count} of {length} bytes, announced: {is_announced}");
         assert!(!refused.is_empty() && refused.iter().all(is_no_space), "{case}: {refused:?}");
         let lowest = disk.lowest_bytes.load(Ordering::SeqCst).min(disk.free());
-        assert!(lowest >= RESERVE_BYTES, "{case}: only {lowest} bytes were left");
+        assert!(lowest + METADATA_BYTES >= RESERVE_BYTES, "{case}: only {lowest} bytes were left");
     }
 }
 
