@@ -21,7 +21,7 @@ fn the_page_shows_every_part_of_a_run() {
         "1 min (warm-up 10 s), drained in 4 s",
         "every acknowledged file is there",
         "kill -9 node 1 (the primary)",
-        "<caption>Each load after the warm-up</caption>",
+        "<caption>Totals per load, excluding the warm-up</caption>",
         "id=\"latency-1-half-title\"",
         "id=\"cpu-narrow-description\"",
     ] {

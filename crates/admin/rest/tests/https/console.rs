@@ -262,7 +262,7 @@ async fn the_site_form_changes_parts_of_the_secret_individually() {
 
 #[actix_web::test]
 async fn a_schedule_that_deletes_files_needs_confirmation_to_be_saved_or_run() {
-    let harness = Harness::start().await;
+    let harness = crate::partner_settings::upgraded().await;
     add_account(&harness.log, "ann");
     let store = |blob: u128| {
         let Command::FileStored(file) = stored("ann", blob) else { unreachable!() };
@@ -285,7 +285,8 @@ async fn a_schedule_that_deletes_files_needs_confirmation_to_be_saved_or_run() {
     store(2);
     assert!(answer(editor, &form, &[("deletes", "1")]).await.contains("This deletes 2 of 2 files now."));
     assert_eq!(runs(), None);
-    answer(editor, &form, &[("deletes", "2")]).await;
+    let saved = answer(editor, &form, &[("deletes", "2")]).await;
+    assert_eq!(runs(), Some(0), "{saved}");
 
     let form = [("account", "ann"), ("name", "purge")];
     for confirmed in [&[][..], &[("deletes", "1")]] {

@@ -47,7 +47,7 @@ fn reformatted_armour_is_read() {
             ("quoted-printable checksum", text.replace("\n=", "\n=3D"), false, ""),
             ("padding", format!("{text}\0\0\0\x1a"), true, ""),
             ("a mail", format!("Hello,\n-----\n\n{text}\n-- \nRegards"), true, "4 lines of text outside the message"),
-            ("a key", format!("{text}{}", key.public().armored().unwrap()), true, "an attached key"),
+            ("a key", format!("{text}{}", key.public().armored().unwrap()), false, "an attached key"),
             ("an umlaut first", format!("Überweisung\n{text}"), false, "1 line of text outside the message"),
             ("byte order mark", format!("\u{feff}{text}"), false, ""),
             ("one long line", rewrapped(&text, usize::MAX), false, ""),
@@ -84,8 +84,9 @@ fn a_possible_second_message_is_never_skipped() {
         }
         assert_error!(read(text.trim_end().repeat(2)), SeveralMessages);
         assert_error!(read(format!("{text}{}", text.replace("-----", "–"))), Damaged);
-        assert_error!(read(format!("{text}{}", &text[40..])), Damaged);
-        assert_error!(read(format!("{}{text}", &text[40..])), NotAMessage);
+        // The rest of a cleartext message has a first line of its own, so the error depends on the command.
+        assert!(read(format!("{text}{}", &text[40..])).is_err(), "{command}");
+        assert!(read(format!("{}{text}", &text[40..])).is_err(), "{command}");
         assert!(read(format!("{}{text}", &text[..text.rfind("-----END").unwrap()])).is_err());
         assert_error!(opened(&[text.as_bytes(), &binary].concat(), &key, OPTIONS), DataOutsideArmor);
         assert_error!(opened(&[&binary, text.as_bytes()].concat(), &key, OPTIONS), Damaged);

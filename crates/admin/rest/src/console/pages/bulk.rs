@@ -76,7 +76,7 @@ impl Deed {
             }
             Self::Discard => {
                 "The remaining steps will never run. This cannot be undone, but you can run all steps again for a file that still exists. \
-                 A schedule sends files again if a discarded run has left them in its folder."
+                 If a discarded run leaves files in the schedule's folder, the next run sends them again."
             }
             Self::Cancel => "Steps that have not run yet will never run. This cannot be undone.",
         }
