@@ -23,7 +23,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "automation::contents::memory_does_not_grow_with_the_file",
                 "automation::scanning::",
                 "files::real_curl_uploads_and_downloads",
-                "procedure::tutorial::each_command",
+                "procedure::tutorial::each_tutorial_command_prints_the_documented_output",
                 "sftp::programs::curl_appends_and_lftp_resumes",
             ])
             .except(&[
@@ -104,7 +104,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             cluster(&[
                 "ftps::rclone_and_libraries_work_with_their_defaults",
                 "ftps::interrupted_uploads_resume_at_the_size_that_the_client_saw",
-                "procedure::tutorial::each_command",
+                "procedure::tutorial::each_tutorial_command_prints_the_documented_output",
             ]),
             DIFFERENCES,
             Tests::of(
