@@ -4,8 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, Command, KindPattern, LaneName, MemberRole, NodeId, PutAccount, Release,
-    Sha256, Step, parameter_names,
+    AccountName, AdmitMember, Authority, Command, KindPattern, LaneName, MemberRole, NodeId, Password, PutAccount,
+    Release, Sha256, Step, parameter_names,
 };
 use tokio::time::{Instant, sleep};
 
@@ -70,19 +70,19 @@ fn commands(world: &World) -> Vec<Command> {
     }
     let partner = AccountName::parse(ACCOUNT).unwrap();
     commands.push(Command::PutAccount(PutAccount {
-        name: partner.clone(),
-        password_hash: Some("$argon2id$".to_owned()),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
-        expected_version: None,
-        now_ms,
+        password: Some(Password::Hash("$argon2id$".to_owned())),
+        ..PutAccount::new(partner.clone(), now_ms)
     }));
-    let once =
-        Step::Command { program: "pay".to_owned(), arguments: Vec::new(), timeout_ms: 60_000, idempotent: false };
-    let steps = vec![Step::Checksum, once];
+    let once = Step::Command {
+        program: "pay".to_owned(),
+        arguments: Vec::new(),
+        timeout_ms: 60_000,
+        idempotent: false,
+        returns_files: false,
+    };
+    let steps = vec![Step::CHECKSUM, once];
     commands.push(Command::PutRoute { account: partner.clone(), steps: steps.clone(), expected_version: None });
-    for (kind, steps) in [("simulation.event", vec![Step::Checksum]), ("simulation.payment", steps)] {
+    for (kind, steps) in [("simulation.event", vec![Step::CHECKSUM]), ("simulation.payment", steps)] {
         commands.push(Command::PutKindRoute {
             account: partner.clone(),
             kind: KindPattern::parse(kind).unwrap(),

@@ -7,7 +7,8 @@ use std::time::Duration;
 use flotilla_consensus::sim::{DiskFaults, LinkFaults, SimDisk, SimNetwork};
 use flotilla_consensus::{Config, Consensus, PeerAddress, Role};
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, Command, MemberRole, NodeId, NodeStarted, PutAccount, SessionId, Sha256, Step,
+    AccountName, AdmitMember, Authority, Command, MemberRole, NodeId, NodeStarted, Password, PutAccount, SessionId,
+    Sha256, Step,
 };
 use tokio::time::sleep;
 
@@ -103,14 +104,9 @@ fn commands(members: u64) -> Vec<Command> {
     }
     let account = AccountName::parse(ACCOUNT).unwrap();
     commands.push(Command::PutAccount(PutAccount {
-        name: account.clone(),
-        password_hash: Some("$argon2id$".to_owned()),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
-        expected_version: None,
-        now_ms,
+        password: Some(Password::Hash("$argon2id$".to_owned())),
+        ..PutAccount::new(account.clone(), now_ms)
     }));
-    commands.push(Command::PutRoute { account, steps: vec![Step::Checksum], expected_version: None });
+    commands.push(Command::PutRoute { account, steps: vec![Step::CHECKSUM], expected_version: None });
     commands
 }

@@ -2,7 +2,7 @@
 
 use flotilla_model::{
     AccountName, AdmitMember, Authority, BlobId, Command, EventId, FilePath, FileStored, MemberRole, NodeId,
-    NodeStarted, Outcome, Protocol, PutAccount, PutCondition, Rejection, SessionId, Sha256, State, Step,
+    NodeStarted, Outcome, Password, Protocol, PutAccount, PutCondition, Rejection, SessionId, Sha256, State, Step,
 };
 
 use flotilla_replicated_log::MemoryLog;
@@ -45,7 +45,7 @@ impl Cluster {
             cluster.start(node, session(node));
         }
         cluster.set("Files.replicas", Some("1"));
-        cluster.route(vec![Step::Checksum]);
+        cluster.route(vec![Step::CHECKSUM]);
         cluster
     }
 
@@ -130,13 +130,9 @@ impl Cluster {
         let account = AccountName::parse("acme").unwrap();
         if !self.view.state.accounts.contains(&account) {
             let put = Command::PutAccount(PutAccount {
-                name: account.clone(),
-                password_hash: Some("hash".to_owned()),
+                password: Some(Password::Hash("hash".to_owned())),
                 enabled: Some(true),
-                quota_bytes: None,
-                quota_files: None,
-                expected_version: None,
-                now_ms: 1,
+                ..PutAccount::new(account.clone(), 1)
             });
             self.apply(put).unwrap();
         }

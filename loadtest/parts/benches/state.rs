@@ -3,7 +3,7 @@
 use criterion::{BatchSize, Criterion, Throughput};
 use flotilla_model::{
     AccountName, AdmitMember, Authority, Command, KindName, KindPattern, MemberRole, NewEvent, NodeId, NodeStarted,
-    Outcome, Payload, PutAccount, SessionId, State, Step, WorkEnd, WorkResult, WorkerId,
+    Outcome, Password, Payload, PutAccount, SessionId, State, Step, WorkEnd, WorkResult, WorkerId,
 };
 
 use crate::{BATCH, RECORD_BYTES};
@@ -69,18 +69,13 @@ pub(crate) fn setup() -> Vec<Command> {
             now_ms: NOW_MS,
         }),
         Command::PutAccount(PutAccount {
-            name: account(),
-            password_hash: Some("$argon2id$".to_owned()),
-            enabled: None,
-            quota_bytes: None,
-            quota_files: None,
-            expected_version: None,
-            now_ms: NOW_MS,
+            password: Some(Password::Hash("$argon2id$".to_owned())),
+            ..PutAccount::new(account(), NOW_MS)
         }),
         Command::PutKindRoute {
             account: account(),
             kind: KindPattern::parse("load.*").unwrap(),
-            steps: vec![Step::Checksum],
+            steps: vec![Step::CHECKSUM],
             lane: None,
             priority: None,
             expected_version: None,

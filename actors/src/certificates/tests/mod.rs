@@ -352,12 +352,12 @@ fn one_warning_is_issued_per_threshold() {
 #[test]
 fn accounts_with_a_matching_route_receive_the_expiry_event() {
     let mut cluster = Cluster::new(1);
-    cluster.route(vec![Step::Checksum]);
+    cluster.route(vec![Step::CHECKSUM]);
     let (account, kind) = (AccountName::parse("acme").unwrap(), KindPattern::parse(EXPIRING).unwrap());
     let route = Command::PutKindRoute {
         account: account.clone(),
         kind,
-        steps: vec![Step::Checksum],
+        steps: vec![Step::CHECKSUM],
         lane: None,
         priority: None,
         expected_version: None,

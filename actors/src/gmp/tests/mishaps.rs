@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use flotilla_model::{Command, EventState, Step, StepResult};
+use flotilla_model::{Command, EventState, Step, StepResult, Webhook};
 
 use super::bench::{Bench, Mishap};
 use crate::testing::{ChangeCluster, within};
@@ -33,7 +33,13 @@ async fn a_fault_in_a_non_repeatable_step_waits_for_an_operator() {
     for mishap in [Mishap::Panic, Mishap::Hang] {
         let bench = Bench::start(2, |cluster| {
             let url = "https://partner.example".to_owned();
-            cluster.route(vec![Step::Webhook { url, key: None, timeout_ms: 1000, idempotent: false }]);
+            cluster.route(vec![Step::Webhook(Webhook {
+                url,
+                key: None,
+                timeout_ms: 1000,
+                idempotent: false,
+                authorities_pem: None,
+            })]);
         });
         bench.runner.idempotent.store(false, Ordering::SeqCst);
         *bench.runner.next.lock() = Some(mishap);

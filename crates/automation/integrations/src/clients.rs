@@ -9,7 +9,7 @@ use std::time::Instant;
 use flotilla_api::{SecretPart, Service};
 use flotilla_ldap::HealthOfAll;
 use flotilla_mail::Mailer;
-use flotilla_model::{AccountName, Integration, NodeId};
+use flotilla_model::{Integration, IntegrationName, NodeId};
 use flotilla_openpgp::{PrivateKey, PublicKey};
 use flotilla_pki::{ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;
@@ -45,10 +45,10 @@ pub struct Services {
     /// The folder below which this node may use `file://` sites.
     sites_dir: Option<PathBuf>,
     /// The cached clients, each with the version of its settings.
-    clients: Mutex<BTreeMap<AccountName, (u64, ServiceClient)>>,
+    clients: Mutex<BTreeMap<IntegrationName, (u64, ServiceClient)>>,
     pub(crate) health: HealthOfAll,
     /// When each integration was last used, and with which version of its settings.
-    pub(crate) used: Mutex<BTreeMap<AccountName, (u64, Instant)>>,
+    pub(crate) used: Mutex<BTreeMap<IntegrationName, (u64, Instant)>>,
 }
 
 fn unusable(name: &str, reason: impl ToString) -> ServiceError {
@@ -106,8 +106,12 @@ impl Services {
         PrivateKey::parse(secret.as_bytes(), None).map_err(|error| unusable(name, error))
     }
 
-    pub(crate) fn row(&self, kind: &'static str, name: &str) -> Result<(AccountName, Arc<Integration>), ServiceError> {
-        let (state, key) = (self.log.view().state, AccountName::parse(name).ok());
+    pub(crate) fn row(
+        &self,
+        kind: &'static str,
+        name: &str,
+    ) -> Result<(IntegrationName, Arc<Integration>), ServiceError> {
+        let (state, key) = (self.log.view().state, IntegrationName::parse(name).ok());
         let row = key.as_ref().and_then(|key| state.integrations.shared(key)).filter(|row| row.kind == kind).cloned();
         key.zip(row).ok_or_else(|| ServiceError::Missing { kind, name: name.to_owned() })
     }
@@ -130,12 +134,12 @@ impl Services {
         self.clients.lock().retain(|name, _| state.integrations.contains(name));
     }
 
-    fn secret(&self, name: &AccountName, row: &Integration) -> Result<SecretParts, &'static str> {
+    fn secret(&self, name: &IntegrationName, row: &Integration) -> Result<SecretParts, &'static str> {
         SecretParts::open(&self.secrets.current(), name, row)
             .ok_or("its secret cannot be decrypted with the cluster secret: set it again")
     }
 
-    fn build(&self, name: &AccountName, row: &Integration) -> Result<ServiceClient, Box<dyn Error>> {
+    fn build(&self, name: &IntegrationName, row: &Integration) -> Result<ServiceClient, Box<dyn Error>> {
         let parts = self.secret(name, row)?;
         let (secret, urls, pem) = (parts.text(SecretPart::Password), &row.urls, &row.authorities_pem);
         let authorities =

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use flotilla_api::{Service, from_ms};
 use flotilla_clock::now_ms;
 use flotilla_ldap::{Check, Health};
-use flotilla_model::{AccountName, Feature, Integration};
+use flotilla_model::{Feature, Integration, IntegrationName};
 use futures::future::join_all;
 
 use crate::sites::{Caller, trouble};
@@ -30,7 +30,7 @@ type Tested = Result<String, Box<dyn Error + Send + Sync>>;
 impl Services {
     /// Records whether an integration responded.
     pub fn note<T, E: Display>(&self, name: &str, result: &Result<T, E>) {
-        let Ok(name) = AccountName::parse(name) else { return };
+        let Ok(name) = IntegrationName::parse(name) else { return };
         if let Some(row) = self.log.view().state.integrations.get(&name) {
             self.used.lock().insert(name.clone(), (row.version, Instant::now()));
             self.health.note(&name, result);
@@ -38,7 +38,7 @@ impl Services {
     }
 
     /// The health of the integrations that have been used with their current settings.
-    pub fn health(&self) -> BTreeMap<AccountName, Health> {
+    pub fn health(&self) -> BTreeMap<IntegrationName, Health> {
         let (state, mut used) = (self.log.view().state, self.used.lock());
         used.retain(|name, (version, at)| {
             let is_recent = |row: &Integration| row.kind != Integration::SITE || at.elapsed() < SITE_FAILURE_LIFE;
@@ -48,7 +48,7 @@ impl Services {
         let mut all = self.health.all();
         if state.formats().has(Feature::SiteStates) {
             let is_site =
-                |name: &AccountName| state.integrations.get(name).is_some_and(|row| row.kind == Integration::SITE);
+                |name: &IntegrationName| state.integrations.get(name).is_some_and(|row| row.kind == Integration::SITE);
             all.iter_mut().filter(|(name, _)| is_site(name)).for_each(|(_, health)| health.failure = None);
             for (name, row) in state.site_states.iter() {
                 all.entry(name.clone()).or_default().failure = trouble(name, row);
@@ -61,7 +61,7 @@ impl Services {
     pub async fn probe(&self) {
         self.drop_removed();
         let state = self.log.view().state;
-        let is_due = |(name, row): &(&AccountName, &Integration)| {
+        let is_due = |(name, row): &(&IntegrationName, &Integration)| {
             let every = match row.kind.as_str() {
                 Integration::SCANNER | Integration::MAIL | Integration::TRACKING | Integration::STORE => PROBE_EVERY,
                 Integration::PGP_KEY => KEYS_EVERY,
@@ -79,7 +79,7 @@ impl Services {
         join_all(due).await;
     }
 
-    async fn probe_one(&self, name: &AccountName, row: &Integration) {
+    async fn probe_one(&self, name: &IntegrationName, row: &Integration) {
         match self.scanner(name.as_str()) {
             Ok(scanner) => self.note(name.as_str(), &scanner.probe().await),
             Err(_) => drop(self.test(name, row).await),
@@ -87,7 +87,7 @@ impl Services {
     }
 
     /// Tests each server of an integration with a real operation.
-    pub async fn test(&self, name: &AccountName, row: &Integration) -> Vec<Check> {
+    pub async fn test(&self, name: &IntegrationName, row: &Integration) -> Vec<Check> {
         let servers = if row.urls.is_empty() { vec![String::new()] } else { row.urls.clone() };
         let check = |server: String| async move {
             let started = Instant::now();
@@ -101,7 +101,7 @@ impl Services {
         checks
     }
 
-    async fn test_server(&self, key: &AccountName, row: &Integration, url: &str) -> Tested {
+    async fn test_server(&self, key: &IntegrationName, row: &Integration, url: &str) -> Tested {
         let name = key.as_str();
         match Service::of(row).ok_or("its settings cannot be read")? {
             Service::Site(_) => {

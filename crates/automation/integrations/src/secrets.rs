@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use flotilla_api::settings::SettingError;
 use flotilla_api::{Password, SecretChanges, SecretPart, Service, from_ms};
 use flotilla_ldap::secret_context;
-use flotilla_model::{AccountName, Integration};
+use flotilla_model::{Integration, IntegrationName};
 use flotilla_pki::{ClientIdentity, ClientIdentityError, Purpose, SecretSet};
 use flotilla_ssh_keys::{is_private_key, unlock_private_key};
 use zeroize::Zeroizing;
@@ -35,7 +35,7 @@ fn part_of(kind: &str, unnamed: &str) -> SecretPart {
 
 impl SecretParts {
     /// Returns `None` if no cluster secret can decrypt the sealed value.
-    pub fn open(secrets: &SecretSet, name: &AccountName, row: &Integration) -> Option<Self> {
+    pub fn open(secrets: &SecretSet, name: &IntegrationName, row: &Integration) -> Option<Self> {
         let Some(sealed) = &row.secret else { return Some(Self::default()) };
         let keys = secrets.keys(Purpose::SealedValues);
         Self::decode(&row.kind, &keys.iter().find_map(|key| key.open(&secret_context(name), &sealed.0).ok())?)

@@ -4,7 +4,7 @@ use flotilla_api::settings::SettingError;
 use flotilla_api::stored_times::check_months;
 use flotilla_api::{Action, Service, from_ms};
 use flotilla_clock::now_ms;
-use flotilla_model::{AccountName, Feature, Integration, State};
+use flotilla_model::{Feature, Integration, IntegrationName, State};
 use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};
 use flotilla_timetable::Holidays;
 
@@ -48,7 +48,7 @@ pub fn check_service(
             Err(("older_than", "specify an age, a size, or both".to_owned()))
         }
         Service::Store(settings) => {
-            let site = AccountName::parse(&settings.site).ok().and_then(|name| state.integrations.get(&name));
+            let site = IntegrationName::parse(&settings.site).ok().and_then(|name| state.integrations.get(&name));
             let is_bucket = |row: &&Integration| {
                 row.kind == Integration::SITE && matches!(&row.urls[..], [url] if url.starts_with("s3://"))
             };
@@ -118,7 +118,7 @@ fn why_unusable(key: &PublicKey, error: &PgpError) -> String {
 
 /// Checks that the keys with which a step encrypts or signs are currently usable.
 pub fn check_keys(state: &State, action: &Action) -> Result<(), SettingError> {
-    let key = |name: &String| public_key(state.integrations.get(&AccountName::parse(name).ok()?)?);
+    let key = |name: &String| public_key(state.integrations.get(&IntegrationName::parse(name).ok()?)?);
     let (recipients, field, signer) = match action {
         Action::Encrypt(step) => (step.to.as_slice(), "sign_with", step.sign_with.as_ref()),
         Action::Sign(step) => (&[][..], "key", Some(&step.key)),
@@ -132,7 +132,7 @@ pub fn check_keys(state: &State, action: &Action) -> Result<(), SettingError> {
 }
 
 /// Facts about a service that its settings do not show.
-pub fn detail(state: &State, name: &AccountName, row: &Integration) -> Option<String> {
+pub fn detail(state: &State, name: &IntegrationName, row: &Integration) -> Option<String> {
     match Service::of(row)? {
         Service::PgpKey(_) => {
             let (key, kind) = (public_key(row)?, if row.secret.is_some() { "private" } else { "public" });

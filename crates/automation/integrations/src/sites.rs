@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use flotilla_api::{Service, SiteHabits, from_ms};
 use flotilla_clock::now_ms;
-use flotilla_model::{AccountName, Command, Feature, Integration, Rejection, SiteNews, SiteState};
+use flotilla_model::{Command, Feature, Integration, IntegrationName, Rejection, SiteNews, SiteState};
 use flotilla_replicated_log::ProposalError;
 use flotilla_sites::{Session, SiteError};
 
@@ -39,7 +39,7 @@ pub(crate) enum Caller {
 }
 
 /// A human-readable description of a site's last failure.
-pub(crate) fn trouble(name: &AccountName, row: &SiteState) -> Option<String> {
+pub(crate) fn trouble(name: &IntegrationName, row: &SiteState) -> Option<String> {
     let (failure, time) =
         (row.failure.as_ref()?, |time_ms| from_ms(time_ms).strftime("%Y-%m-%d %H:%M UTC").to_string());
     Some(match row.held_until_ms().filter(|until_ms| *until_ms > now_ms()) {
@@ -55,7 +55,7 @@ pub(crate) fn trouble(name: &AccountName, row: &SiteState) -> Option<String> {
 /// The login of one step or test, with the version of the settings that it uses.
 pub(crate) struct Login<'a> {
     services: &'a Services,
-    name: AccountName,
+    name: IntegrationName,
     version: u64,
     has_turn: bool,
 }
@@ -115,7 +115,7 @@ impl Services {
 
     pub(crate) async fn begin_login(
         &self,
-        name: AccountName,
+        name: IntegrationName,
         site: &Integration,
         caller: Caller,
     ) -> Result<Login<'_>, ConnectError> {

@@ -1,11 +1,13 @@
 //! Validates steps when a route is set, so that mistakes surface before the first file arrives.
 
+use std::str::FromStr;
+
 use flotilla_api::settings::{SettingError, without_defaults};
 use flotilla_api::stored_times::{check_months, read_stored};
 use flotilla_api::{Action, OnFailureStep, ScanStep, Service, WhenStep};
 use flotilla_model::{
-    AccountName, ActionKind, BlobId, Feature, FilePath, FileSubject, Integration, KindPattern, RUN_FILES_MAX, Release,
-    Selector, Sha256, State, Step, TimeWindow, TransferId, WorkFile,
+    AccountName, ActionKind, BlobId, Feature, FilePath, FileSubject, Integration, IntegrationName, KindPattern,
+    NameError, RUN_FILES_MAX, Release, Selector, Sha256, State, Step, TimeWindow, TransferId, WorkFile,
 };
 
 use crate::schedule::zone;
@@ -40,7 +42,7 @@ pub fn step_of(action: &Action) -> Result<Step, SettingError> {
     check_values(action)?;
     check_patterns(action)?;
     for Reference { field, name, .. } in references(action) {
-        name_at(field, name)?;
+        name_at::<IntegrationName>(field, name)?;
     }
     let kind = match action {
         Action::When(step) => return Ok(Step::When { selector: Box::new(selector(step)?), settings }),
@@ -66,8 +68,8 @@ pub fn step_of(action: &Action) -> Result<Step, SettingError> {
     Ok(Step::Action { kind, settings })
 }
 
-fn name_at(field: &str, name: &str) -> Result<AccountName, SettingError> {
-    AccountName::parse(name).map_err(|error| SettingError::new(field, error))
+fn name_at<N: FromStr<Err = NameError>>(field: &str, name: &str) -> Result<N, SettingError> {
+    name.parse().map_err(|error: NameError| SettingError::new(field, error))
 }
 
 fn check_values(action: &Action) -> Result<(), SettingError> {
@@ -202,8 +204,10 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, Str
             }
             "on-failure" | "select" | "wait-for" | "command" | "fetch" | "notify" | "webhook" | "log" => {
                 has_branch |= *step == Step::OnFailure;
-                has_files |=
-                    matches!(step, Step::CommandWithFiles { .. } | Step::Action { kind: ActionKind::Select, .. });
+                has_files |= matches!(
+                    step,
+                    Step::Command { returns_files: true, .. } | Step::Action { kind: ActionKind::Select, .. }
+                );
                 has_files |= matches!(action_of(step), Some(Action::WaitFor(step)) if step.include);
                 continue;
             }
@@ -223,7 +227,7 @@ fn changes_the_set_of_files(step: &Step) -> bool {
         Some(Action::WaitFor(step)) => step.include,
         Some(Action::Verify(step)) => step.signature.is_none(),
         _ => {
-            matches!(step, Step::CommandWithFiles { .. })
+            matches!(step, Step::Command { returns_files: true, .. })
                 || ["select", "fetch", "compress", "decompress", "encrypt", "decrypt", "sign"].contains(&step.kind())
         }
     }
@@ -260,13 +264,15 @@ pub fn references(action: &Action) -> Vec<Reference<'_>> {
 
 impl Reference<'_> {
     pub fn check(&self, state: &State) -> Result<(), SettingError> {
-        let name = name_at(self.field, self.name)?;
+        let name: IntegrationName = name_at(self.field, self.name)?;
         let row = state
             .integrations
             .get(&name)
             .filter(|row| Service::of(row).is_some_and(|service| Some(service.kind()) == self.kind));
         let message = match (self.kind, row) {
-            (None, _) if !state.accounts.contains(&name) => format!("there is no account {name}"),
+            (None, _) if !state.accounts.contains(&name_at(self.field, self.name)?) => {
+                format!("there is no account {name}")
+            }
             (Some(kind), None) => format!("there is no {kind} {name}: add it under integrations first"),
             (_, Some(row)) if matches!(self.field, "sign_with" | "keys" | "key") && row.secret.is_none() => {
                 format!("{name} is a public key, but a private key is needed")

@@ -34,7 +34,7 @@ pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u
     let (mut taken, mut deleted, mut later) = (None::<Vec<_>>, None::<BTreeSet<_>>, 0);
     for step in steps {
         let Some(action) = action_of(step) else {
-            taken.take_if(|_| matches!(step, Step::CommandWithFiles { .. }));
+            taken.take_if(|_| matches!(step, Step::Command { returns_files: true, .. }));
             continue;
         };
         if matches!(action, Action::Select(_)) {

@@ -2,7 +2,7 @@
 
 use flotilla_api::settings::SettingError;
 use flotilla_api::{Action, MissedRuns, ScheduleStep, Service};
-use flotilla_model::{AccountName, Firing, Route, State, Step};
+use flotilla_model::{Firing, IntegrationName, Route, State, Step};
 use flotilla_timetable::{Holidays, Timetable, Zone};
 
 use crate::action_of;
@@ -41,7 +41,7 @@ impl Times {
             return Err(SettingError::new("steps", "the first step is not schedule"));
         };
         let Some(name) = &step.calendar else { return Self::new(&step, Holidays::default()) };
-        let row = AccountName::parse(name).ok().and_then(|name| state.integrations.get(&name));
+        let row = IntegrationName::parse(name).ok().and_then(|name| state.integrations.get(&name));
         let Some(Service::Calendar(calendar)) = row.and_then(Service::of) else {
             return Err(SettingError::new("calendar", format!("there is no calendar {name}")));
         };
@@ -89,7 +89,7 @@ pub fn repeats_files(route: &Route) -> bool {
                 | Action::Sign(_)
                 | Action::Verify(_),
             ) if are_left => return true,
-            None if are_left && matches!(step, Step::CommandWithFiles { .. }) => return true,
+            None if are_left && matches!(step, Step::Command { returns_files: true, .. }) => return true,
             _ => {}
         }
     }

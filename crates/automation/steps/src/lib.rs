@@ -33,7 +33,9 @@ use flotilla_actors::ports::{Progress, ReplicatedLog, StepRunner, WorkOutcome};
 use flotilla_clock::now_ms;
 use flotilla_files::Files;
 use flotilla_integrations::Services;
-use flotilla_model::{Command, Feature, NodeId, Outcome, Step, StepReport, StepResult, WorkEnd, WorkItem, WorkerId};
+use flotilla_model::{
+    Command, Feature, NodeId, Outcome, Step, StepReport, StepResult, Webhook, WorkEnd, WorkItem, WorkerId,
+};
 use flotilla_pki::SecretHandle;
 
 use actions::StepRun;
@@ -175,10 +177,9 @@ impl Steps {
 
 fn timeout_of(step: &Step) -> Duration {
     match step {
-        Step::Webhook { timeout_ms, .. }
-        | Step::WebhookWith { timeout_ms, .. }
-        | Step::Command { timeout_ms, .. }
-        | Step::CommandWithFiles { timeout_ms, .. } => Duration::from_millis(*timeout_ms) + SPARE_TIMEOUT,
+        Step::Webhook(Webhook { timeout_ms, .. }) | Step::Command { timeout_ms, .. } => {
+            Duration::from_millis(*timeout_ms) + SPARE_TIMEOUT
+        }
         _ => STEP_TIMEOUT,
     }
 }
@@ -193,22 +194,18 @@ impl Steps {
         seen: &StepWatch<'_>,
     ) -> Result<String, StepFailure> {
         // Steps that wait are boxed. Otherwise every run's future would be as large as the largest step, and costly to allocate and copy.
-        if let Some(call) = step.webhook() {
-            return Box::pin(self.webhook(&work.event, index, &call, seen.traceparent())).await;
-        }
         match step {
-            Step::Checksum => self.known_checksum(&work.event),
-            Step::ChecksumOfFile => Box::pin(self.checksum_of_file(&work.event, progress)).await,
-            Step::Publish { account, folder } | Step::PublishWith { account, folder, .. } => {
-                Box::pin(self.publish(work, account, folder)).await
-            }
-            Step::Command { program, arguments, timeout_ms, idempotent } => {
+            Step::Webhook(call) => Box::pin(self.webhook(&work.event, index, call, seen.traceparent())).await,
+            Step::Checksum { reads_file: false } => self.known_checksum(&work.event),
+            Step::Checksum { reads_file: true } => Box::pin(self.checksum_of_file(&work.event, progress)).await,
+            Step::Publish { account, folder, .. } => Box::pin(self.publish(work, account, folder)).await,
+            Step::Command { program, arguments, timeout_ms, idempotent, returns_files: false } => {
                 let timeout = Duration::from_millis(*timeout_ms);
                 let order = command::Order { program, arguments, timeout, idempotent: *idempotent, output: None };
                 Box::pin(self.command(&work.event, index, &order, progress)).await
             }
             Step::Log { message } => Ok(log_line::write(&work.event, message)),
-            _ => unreachable!("webhooks are called above, and actions by `StepRun`"),
+            _ => unreachable!("`StepRun` runs the other steps"),
         }
     }
 

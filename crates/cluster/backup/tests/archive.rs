@@ -59,13 +59,8 @@ fn state() -> State {
             now_ms: 1,
         }),
         Command::PutAccount(PutAccount {
-            name: alice.clone(),
-            password_hash: Some("$argon2id$".to_owned()),
-            enabled: None,
-            quota_bytes: None,
-            quota_files: None,
-            expected_version: None,
-            now_ms: 1,
+            password: Some(flotilla_model::Password::Hash("$argon2id$".to_owned())),
+            ..PutAccount::new(alice.clone(), 1)
         }),
     ];
     commands.extend(files().into_iter().map(|(name, bytes)| {

@@ -1,10 +1,10 @@
 //! Batches: commands that share one log entry.
 //!
-//! Format: a version, then the postcard encoding of a `Vec<Command>` (the count as a varint, followed by the commands). Each command is
+//! Format: a version, then the count as a varint, then the encoded commands. Each command is
 //! therefore encoded only once, by the task that proposes it, and a batch is assembled from those pieces.
 
 use bytes::Bytes;
-use flotilla_model::{Command, Payload as EventData};
+use flotilla_model::{Command, EncodingError, Payload as EventData};
 
 use crate::pieces::Gathering;
 use crate::types::Payload;
@@ -29,7 +29,7 @@ pub enum BatchError {
     TooLarge,
     /// The encoding is invalid.
     #[error("malformed batch")]
-    Malformed(#[from] postcard::Error),
+    Malformed(#[from] EncodingError),
     /// A command nested in a user's command comes from a later version.
     #[error("the batch contains a nested command unknown to this version: update this node")]
     Unreadable,
@@ -46,9 +46,9 @@ pub(crate) struct Commands {
 }
 
 impl Commands {
-    pub(crate) fn encode(commands: &[Command]) -> Result<Self, postcard::Error> {
+    pub(crate) fn encode(commands: &[Command]) -> Result<Self, EncodingError> {
         let room = Vec::with_capacity(commands.iter().map(Command::bulk_bytes).sum::<usize>() + 256 * commands.len());
-        let bytes = commands.iter().try_fold(room, |bytes, command| postcard::to_extend(command, bytes))?;
+        let bytes = commands.iter().try_fold(room, |bytes, command| command.encode(bytes))?;
         Ok(Self { count: commands.len(), bytes: bytes.into() })
     }
 
@@ -94,7 +94,7 @@ pub(crate) fn head(payload: &Payload) -> Result<(usize, &[u8]), BatchError> {
     if *version != VERSION {
         return Err(BatchError::UnknownVersion { found: *version });
     }
-    let (count, rest) = postcard::take_from_bytes::<usize>(rest)?;
+    let (count, rest) = postcard::take_from_bytes::<usize>(rest).map_err(EncodingError::from)?;
     if count > BATCH_COMMANDS_MAX || payload.0.len() > BATCH_BYTES_MAX + 8 {
         return Err(BatchError::TooLarge);
     }
@@ -125,7 +125,7 @@ pub(crate) fn decode(payload: &Payload) -> Result<Vec<Command>, BatchError> {
 
 /// Decodes the first command in `rest`, a slice of `piece`, and returns it with the remaining bytes.
 fn take_command<'a>(piece: &Bytes, rest: &'a [u8]) -> Result<(Command, &'a [u8]), BatchError> {
-    let (command, behind) = EventData::sharing(piece, || postcard::take_from_bytes::<Command>(rest))?;
+    let (command, behind) = EventData::sharing(piece, || Command::decode(rest))?;
     if command.is_readable() { Ok((command, behind)) } else { Err(BatchError::Unreadable) }
 }
 

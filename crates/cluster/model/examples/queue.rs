@@ -29,9 +29,9 @@ fn main() {
     for run in 1..=3 {
         let mut took = [Duration::ZERO; 5];
         for _ in 0..BATCHES {
-            let encoded = postcard::to_stdvec(&publish("work", DATA_BYTES)).unwrap();
+            let encoded = publish("work", DATA_BYTES).encode(Vec::new()).unwrap();
             let begun = Instant::now();
-            let command: Command = postcard::from_bytes(&encoded).unwrap();
+            let (command, _) = Command::decode(&encoded).unwrap();
             took[0] += begun.elapsed();
             took[1] += apply(&mut state, &command);
             let begun = Instant::now();
@@ -46,9 +46,9 @@ fn main() {
             took[2] += begun.elapsed();
             let results = leases.into_iter().map(|(event, attempt)| done(event, attempt)).collect();
             let complete = Command::Complete { node: NodeId(1), session: SessionId(1), results, now_ms: 1 };
-            let encoded = postcard::to_stdvec(&complete).unwrap();
+            let encoded = complete.encode(Vec::new()).unwrap();
             let begun = Instant::now();
-            let command: Command = postcard::from_bytes(&encoded).unwrap();
+            let (command, _) = Command::decode(&encoded).unwrap();
             took[3] += begun.elapsed();
             took[4] += apply(&mut state, &command);
         }
@@ -64,7 +64,7 @@ fn main() {
 
 fn cluster() -> State {
     let mut state = State::default();
-    let steps = vec![Step::Checksum];
+    let steps = vec![Step::CHECKSUM];
     let account = AccountName::parse("bank").unwrap();
     let later = KindPattern::parse("later").unwrap();
     let kind = KindPattern::parse("work").unwrap();
@@ -111,13 +111,8 @@ fn cluster() -> State {
             now_ms: 1,
         }),
         Command::PutAccount(PutAccount {
-            name: account.clone(),
-            password_hash: Some(String::new()),
-            enabled: None,
-            quota_bytes: None,
-            quota_files: None,
-            expected_version: None,
-            now_ms: 1,
+            password: Some(Password::Hash(String::new())),
+            ..PutAccount::new(account.clone(), 1)
         }),
         route(later, Some(LaneName::parse("later").unwrap())),
         route(kind, None),

@@ -1,23 +1,31 @@
 //! The accounts of partners.
 
-use std::fmt;
+use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
+use crate::account_option::AccountOption;
 use crate::names::AccountName;
+use crate::password::Password;
 use crate::state::State;
+use crate::table::{Table, row_digest};
 
 /// A partner who sends and fetches files.
-#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Account {
     pub name: AccountName,
-    /// PHC string (Argon2id).
-    pub password_hash: String,
+    pub password: Password,
     pub enabled: bool,
     /// The limit on the total size of the account's files.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
     pub quota_bytes: Option<u64>,
     /// The limit on the number of the account's files.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
     pub quota_files: Option<u64>,
+    /// In the order in which they were set. [`State::options_of`] also finds those of the account's groups.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub(crate) options: Vec<AccountOption>,
     /// In the log's time.
     pub created_ms: u64,
     /// Incremented by every change, which invalidates logins cached for older versions.
@@ -25,15 +33,52 @@ pub struct Account {
 }
 
 impl Account {
-    /// The hash for an account that has never had a password. It matches no known password, but is well-formed, so that a refusal takes as
-    /// long as for other accounts.
-    pub const NO_PASSWORD: &str =
-        "$argon2id$v=19$m=19456,t=2,p=1$AAAAAAAAAAAAAAAAAAAAAA$AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
-
     /// Whether an event that was published under this name at `published_ms` belongs to this account rather than to an earlier account with
     /// the same name.
     pub fn has_published(&self, published_ms: u64) -> bool {
         self.created_ms <= published_ms
+    }
+
+    fn options_digest(&self) -> u64 {
+        if self.options.is_empty() { 0 } else { row_digest(&self.name, &self.options) }
+    }
+}
+
+/// The table of accounts. It keeps a second digest for their options, because earlier releases hold those in a table of their own.
+#[derive(Clone, Default)]
+pub struct Accounts {
+    rows: Table<AccountName, Account>,
+    options_digest: u64,
+}
+
+impl Accounts {
+    /// Inserts an account, replacing any account with the same name.
+    pub(crate) fn insert(&mut self, account: Account) {
+        let former = self.rows.get(&account.name).map_or(0, Account::options_digest);
+        self.options_digest = self.options_digest.wrapping_sub(former).wrapping_add(account.options_digest());
+        self.rows.insert(account.name.clone(), account);
+    }
+
+    pub(crate) fn remove(&mut self, name: &AccountName) {
+        let former = self.rows.remove(name).map_or(0, |account| account.options_digest());
+        self.options_digest = self.options_digest.wrapping_sub(former);
+    }
+
+    pub(crate) fn options_digest(&self) -> u64 {
+        self.options_digest
+    }
+
+    /// Computes from scratch the value that [`Accounts::options_digest`] must have.
+    pub(crate) fn recomputed_options_digest(&self) -> u64 {
+        self.rows.values().map(Account::options_digest).fold(0, u64::wrapping_add)
+    }
+}
+
+impl Deref for Accounts {
+    type Target = Table<AccountName, Account>;
+
+    fn deref(&self) -> &Self::Target {
+        &self.rows
     }
 }
 
@@ -45,15 +90,5 @@ impl State {
             let mut similar = self.accounts.values().filter(is_same);
             similar.next().filter(|_| similar.next().is_none())
         })
-    }
-}
-
-impl fmt::Debug for Account {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter
-            .debug_struct("Account")
-            .field("name", &self.name)
-            .field("version", &self.version)
-            .finish_non_exhaustive()
     }
 }

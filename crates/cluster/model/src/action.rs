@@ -7,6 +7,7 @@ use crate::names::KindPattern;
 
 /// The kind of a [`crate::Step::Action`]. Persisted: variants are only added, at the end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
 pub enum ActionKind {
     Schedule,
     Select,

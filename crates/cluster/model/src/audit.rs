@@ -3,7 +3,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::command::{ChangeRun, Command};
 use crate::ids::Sha256;
 use crate::ordered_map::OrderedSet;
 
@@ -19,52 +18,6 @@ pub struct Origin {
     pub who: String,
     /// The address that the request came from.
     pub remote: String,
-}
-
-/// A nested command. It is kept as bytes, so that even untrusted input is decoded only one level at a time.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct EncodedCommand(Vec<u8>);
-
-impl EncodedCommand {
-    pub fn new(command: &Command) -> Self {
-        // Encoding cannot fail: every command can be written to the log.
-        Self(postcard::to_stdvec(command).unwrap_or_default())
-    }
-
-    pub fn decode(&self) -> Option<Command> {
-        postcard::from_bytes(&self.0).ok()
-    }
-}
-
-impl Command {
-    /// The maximum size of a command in one log entry, as measured by [`Command::encoded_bytes`].
-    pub const BYTES_MAX: usize = 512 << 10;
-
-    /// The size of the command in the log.
-    pub fn encoded_bytes(&self) -> usize {
-        EncodedCommand::new(self).0.len()
-    }
-
-    fn inner(&self) -> Option<&EncodedCommand> {
-        match self {
-            Self::Attributed { command, .. }
-            | Self::IfVersion { command, .. }
-            | Self::Once { command, .. }
-            | Self::FinishUpload { file: command, .. }
-            | Self::FileStoredFor { file: command, .. }
-            | Self::StoreFile { file: command, .. }
-            | Self::ChangeRun(ChangeRun { change: crate::RunChange::Fetched { file: command, .. }, .. })
-            | Self::WithContents { command, .. } => Some(command),
-            _ => None,
-        }
-    }
-
-    /// Whether this version can also decode the nested commands. A node that skipped a partly unreadable command would diverge from the
-    /// others. Every version rejects deeper nesting.
-    pub fn is_readable(&self) -> bool {
-        let Some(inner) = self.inner() else { return true };
-        inner.decode().is_some_and(|inner| inner.inner().is_none_or(|innermost| innermost.decode().is_some()))
-    }
 }
 
 /// The number of an audit log row, in chronological order.
@@ -162,7 +115,6 @@ pub(crate) fn shortened_to(mut text: String, max_bytes: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::command::VersionedRow;
 
     #[test]
     fn long_texts_are_truncated_at_a_character_boundary() {
@@ -172,30 +124,6 @@ mod tests {
                 assert!(text.len() <= TEXT_MAX_BYTES);
                 assert_eq!(text.ends_with('…'), unit.len() * length > TEXT_MAX_BYTES);
             }
-        }
-    }
-
-    #[test]
-    fn invalid_bytes_do_not_decode_as_a_command() {
-        assert_eq!(EncodedCommand(vec![255; 9]).decode(), None);
-        assert_eq!(EncodedCommand(Vec::new()).decode(), None);
-        let tick = Command::Tick { now_ms: 7 };
-        assert_eq!(EncodedCommand::new(&tick).decode(), Some(tick));
-    }
-
-    #[test]
-    fn a_command_is_readable_only_if_its_nested_commands_are() {
-        let within = |command| Command::IfVersion { row: VersionedRow::Servers, expected_version: 1, command };
-        let of_a_person = |command| {
-            let origin = Origin { who: "ann".to_owned(), remote: String::new() };
-            Command::Attributed { origin, credential: String::new(), command: EncodedCommand::new(&command), now_ms: 7 }
-        };
-        let (tick, unknown) = (Command::Tick { now_ms: 7 }, EncodedCommand(vec![255, 3]));
-        for command in [tick.clone(), of_a_person(tick.clone()), of_a_person(within(EncodedCommand::new(&tick)))] {
-            assert!(command.is_readable(), "{command:?}");
-        }
-        for command in [within(unknown.clone()), of_a_person(within(unknown))] {
-            assert!(!command.is_readable(), "{command:?}");
         }
     }
 }

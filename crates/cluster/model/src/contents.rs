@@ -27,7 +27,7 @@ pub struct Contents {
     carried: Table<BlobId, CarriedContent>,
     carried_bytes: u64,
     /// Blobs that are withheld from partners, each with the scanner that must release it.
-    pub(crate) held: Table<BlobId, crate::AccountName>,
+    pub(crate) held: Table<BlobId, crate::IntegrationName>,
 }
 
 /// Small contents that do not have enough copies on disk yet.

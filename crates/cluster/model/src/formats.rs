@@ -11,8 +11,11 @@ use std::fmt;
 
 use crate::account_option::AccountOption;
 use crate::activity::ActivityKind;
-use crate::command::{ChangeRun, Command, EventAction, OpenUpload, PutCondition, PutPartnerGroup};
+use crate::command::{
+    ChangeRun, Command, EventAction, OpenUpload, PutAccount, PutCondition, PutPartnerGroup, StoreFile,
+};
 use crate::integration::Integration;
+use crate::legacy::CommandForm;
 use crate::member::Member;
 use crate::outcome::Rejection;
 use crate::route::Step;
@@ -33,7 +36,7 @@ pub struct Release {
 pub enum Feature {
     /// [`Command::ChangeAcmeCertificate`], and its table.
     AcmeCertificates,
-    /// [`Step::WebhookWith`].
+    /// [`Webhook::authorities_pem`](crate::Webhook::authorities_pem).
     WebhookOptions,
     /// [`WorkEnd::Postponed`].
     PostponedEvents,
@@ -45,9 +48,9 @@ pub enum Feature {
     Ssh,
     /// [`Command::WithContents`], [`Command::ContentsWritten`], and carried contents in the state.
     CarriedContents,
-    /// [`Step::ChecksumOfFile`].
+    /// A [`Step::Checksum`] that reads the file.
     ChecksumOfFile,
-    /// [`Command::PutAccountWith`], [`Command::PutPartnerGroup`], and their tables.
+    /// Options of accounts, and groups.
     AccountOptions,
     /// [`Command::PutIntegration`], [`Command::DirectoryAnswered`], and their tables.
     Integrations,
@@ -76,6 +79,8 @@ pub enum Feature {
     SiteStates,
     /// [`Transfer::notes`](crate::Transfer::notes), [`RunChange::NameAtSite`] and [`EventAction::RetryWithCurrentRoute`].
     TransferNotes,
+    /// Fields of edited rows that only the [named encoding](crate::named) can hold, and options that were added with it.
+    NamedFields,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -106,6 +111,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
         Release::new(0, 9),
         "failed runs and additional names in the transfer log, and retries with the current route",
     ),
+    (Feature::NamedFields, Release::new(0, 9), "additional settings for accounts, groups and routes"),
 ];
 
 /// The snapshot version used from each release onwards.
@@ -118,7 +124,7 @@ const SNAPSHOTS: &[(Release, u32)] = &[
     (Release::new(0, 6), 14),
     (Release::new(0, 7), 15),
     (Release::new(0, 8), 16),
-    (Release::new(0, 9), 18),
+    (Release::new(0, 9), 19),
 ];
 
 impl Release {
@@ -199,7 +205,7 @@ impl Command {
     pub(crate) fn needs_folders(&self) -> bool {
         matches!(
             self,
-            Self::StoreFile { .. }
+            Self::StoreFile(StoreFile { account_created_ms: None, .. } | StoreFile { client_modified_ms: Some(_), .. })
                 | Self::MakeFolder { .. }
                 | Self::RemoveFolder { .. }
                 | Self::MoveEntry(_)
@@ -220,7 +226,7 @@ impl Command {
         let condition = match self {
             Self::OpenUpload(command) => command.condition,
             Self::JoinUploads(command) => command.condition,
-            Self::FileStored(command) => command.condition,
+            Self::FileStored(file) | Self::StoreFile(StoreFile { file, .. }) => file.condition,
             _ => return false,
         };
         matches!(condition, Attempt(_) | Lapsed(_) | Extends(_) | Continues(_))
@@ -242,42 +248,34 @@ impl Command {
             | Self::FeedRead { .. }
             | Self::ChangeObject { .. } => true,
             Self::PutKindRoute { kind, .. } if kind.route_name().or(kind.schedule_name()).is_some() => true,
-            Self::PutRoute { steps, .. }
-            | Self::PutKindRoute { steps, .. }
-            | Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } => {
-                steps.iter().any(Step::is_automation)
-            }
             Self::PutIntegration { integration, .. } => Integration::SERVICES.contains(&integration.kind.as_str()),
-            Self::PutAccountWith { options, .. } | Self::PutPartnerGroup(PutPartnerGroup { options, .. }) => {
-                options.iter().any(|option| option.feature() == Feature::Automation)
-            }
-            _ => false,
+            _ => self.steps().iter().any(Step::is_automation),
         }
     }
 
-    /// The cluster feature that the command requires.
+    fn steps(&self) -> &[Step] {
+        match self {
+            Self::PutRoute { steps, .. }
+            | Self::PutKindRoute { steps, .. }
+            | Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } => steps,
+            _ => &[],
+        }
+    }
+
+    /// The cluster feature that the command requires. If it requires several, this is one of the latest release.
     ///
     /// One match, however long, so that the order of its arms is visible in one place.
     pub fn feature(&self) -> Option<Feature> {
-        let has_options = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::WebhookWith { .. }));
-        let replaces = |steps: &[Step]| steps.iter().any(|step| matches!(step, Step::PublishWith { .. }));
-        let reads_again = |steps: &[Step]| steps.contains(&Step::ChecksumOfFile);
         match self {
+            command if matches!(CommandForm::of(command), CommandForm::Named) => Some(Feature::NamedFields),
             Self::NoteSite { .. } | Self::ChangeRun(ChangeRun { change: RunChange::Downloading { .. }, .. }) => {
                 Some(Feature::SiteStates)
             }
             Self::StageAccounts { .. } | Self::ImportAccounts { .. } => Some(Feature::AccountImports),
-            Self::PutAccountWith { options, .. } | Self::PutPartnerGroup(PutPartnerGroup { options, .. })
-                if options.iter().any(|option| option.feature() == Feature::KeysOnly) =>
-            {
-                Some(Feature::KeysOnly)
-            }
             command if command.needs_transfer_notes() => Some(Feature::TransferNotes),
             command if command.needs_automation() => Some(Feature::Automation),
             command if command.needs_attempts() => Some(Feature::Attempts),
-            Self::StoreFile { file: command, .. } | Self::WithContents { command, .. }
-                if command.decode().is_some_and(|inner| inner.feature() == Some(Feature::Attempts)) =>
-            {
+            Self::WithContents { command, .. } if command.decode().is_some_and(|inner| inner.needs_attempts()) => {
                 Some(Feature::Attempts)
             }
             Self::ChangeAcmeCertificate { .. } => Some(Feature::AcmeCertificates),
@@ -287,10 +285,9 @@ impl Command {
             | Self::RemoveIntegration { .. }
             | Self::SealIntegration { .. }
             | Self::DirectoryAnswered { .. } => Some(Feature::Integrations),
-            Self::PutAccountWith { options, .. } | Self::PutPartnerGroup(PutPartnerGroup { options, .. }) => {
-                let newer =
-                    options.iter().map(AccountOption::feature).find(|feature| *feature != Feature::AccountOptions);
-                newer.or(Some(Feature::AccountOptions))
+            Self::PutAccount(PutAccount { options, .. }) => latest(options.iter().map(AccountOption::feature)),
+            Self::PutPartnerGroup(PutPartnerGroup { options, .. }) => {
+                latest(options.iter().map(AccountOption::feature).chain([Feature::AccountOptions]))
             }
             Self::RemovePartnerGroup { .. } => Some(Feature::AccountOptions),
             Self::RecordActivity { rows, .. } if rows.iter().any(|row| row.owner().is_none()) => {
@@ -300,25 +297,6 @@ impl Command {
                 Some(Feature::Ssh)
             }
             command if command.needs_folders() => Some(Feature::Folders),
-            Self::PutRoute { steps, .. }
-            | Self::PutKindRoute { steps, .. }
-            | Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. }
-                if reads_again(steps) =>
-            {
-                Some(Feature::ChecksumOfFile)
-            }
-            Self::PutRoute { steps, .. } | Self::PutKindRoute { steps, .. } if has_options(steps) => {
-                Some(Feature::WebhookOptions)
-            }
-            Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } if has_options(steps) => {
-                Some(Feature::WebhookOptions)
-            }
-            Self::PutRoute { steps, .. } | Self::PutKindRoute { steps, .. } if replaces(steps) => {
-                Some(Feature::Folders)
-            }
-            Self::ChangeEvents { action: EventAction::Retry { steps: Some(steps) }, .. } if replaces(steps) => {
-                Some(Feature::Folders)
-            }
             Self::Complete { results, .. } => {
                 let is_postponed = results.iter().any(|result| matches!(result.end, WorkEnd::Postponed { .. }));
                 is_postponed.then_some(Feature::PostponedEvents)
@@ -327,9 +305,13 @@ impl Command {
             Self::Attributed { command, .. } | Self::IfVersion { command, .. } | Self::Once { command, .. } => {
                 command.decode()?.feature()
             }
-            _ => None,
+            command => latest(command.steps().iter().filter_map(Step::feature)),
         }
     }
+}
+
+fn latest(features: impl Iterator<Item = Feature>) -> Option<Feature> {
+    features.max_by_key(|feature| feature.line().1)
 }
 
 impl State {

@@ -14,15 +14,19 @@ pub(crate) const INTEGRATIONS_MAX: usize = 50;
 pub(crate) const OF_PARTNERS_MAX: usize = 10_000;
 
 /// The settings that all nodes use to connect to a service.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Integration {
     /// The kind of service, such as `directory`.
     pub kind: String,
     /// The service's addresses, in the order they are tried.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
     pub urls: Vec<String>,
     /// CAs for the service's certificates in PEM format, in addition to those that the nodes already trust.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
     pub authorities_pem: String,
     /// A password, encrypted under a key derived from the cluster secret.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
     pub secret: Option<Sealed>,
     /// JSON whose schema depends on the kind. This crate does not read it.
     pub settings: String,
@@ -64,59 +68,11 @@ impl DirectoryRefusals {
     pub const WINDOW_MS: u64 = 15 * 60_000;
 }
 
-/// A user whose password is checked by a directory. Stored in place of a password hash, and matches no password.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct DirectoryPerson {
-    /// The name of the integration.
-    pub directory: String,
-    /// An id that the directory never changes.
-    pub id: String,
-    /// The user no longer exists in the directory, or may not log in.
-    pub is_gone: bool,
-}
-
-const PRESENT: &str = "$directory$";
-const GONE: &str = "$directory-gone$";
-
-impl DirectoryPerson {
-    pub fn read(password_hash: &str) -> Option<Self> {
-        // A disabled administrator's hash has a prefix; see `Administrator::is_enabled`.
-        let text = password_hash.trim_start_matches('!');
-        let (rest, is_gone) = match text.strip_prefix(PRESENT) {
-            Some(rest) => (rest, false),
-            None => (text.strip_prefix(GONE)?, true),
-        };
-        let (directory, id) = rest.split_once('$')?;
-        Some(Self { directory: directory.to_owned(), id: id.to_owned(), is_gone })
-    }
-
-    pub fn to_hash(&self) -> String {
-        let mark = if self.is_gone { GONE } else { PRESENT };
-        format!("{mark}{}${}", self.directory, self.id)
-    }
-}
-
 impl State {
     /// The number of failed password attempts for this user in the last 15 minutes.
     pub fn directory_refusals(&self, name: &AccountName, now_ms: u64) -> u32 {
         let row = self.directory_refusals.get(name);
         let recent = row.filter(|row| now_ms < row.first_ms.saturating_add(DirectoryRefusals::WINDOW_MS));
         recent.map_or(0, |row| row.count)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_directory_user_is_recognized_from_the_password_hash_field() {
-        let ann = DirectoryPerson { directory: "corp".to_owned(), id: "a$b".to_owned(), is_gone: false };
-        assert_eq!(DirectoryPerson::read(&ann.to_hash()), Some(ann.clone()));
-        let gone = DirectoryPerson { is_gone: true, ..ann };
-        assert_eq!(DirectoryPerson::read(&format!("!{}", gone.to_hash())), Some(gone));
-        for other in ["$argon2id$v=19$m=1", "", "!", "$directory$corp"] {
-            assert_eq!(DirectoryPerson::read(other), None);
-        }
     }
 }

@@ -138,7 +138,6 @@ impl State {
             ssh_keys,
             partner_factors,
             ssh_host_keys,
-            account_options,
             partner_groups,
             integrations,
             directory_refusals,
@@ -156,6 +155,9 @@ impl State {
             site_states,
             downloads
         );
+        ensure(self.accounts.options_digest() == self.accounts.recomputed_options_digest(), || {
+            "the running digest of the accounts' options differs from their rows".to_owned()
+        })?;
         let passes = self.queue.lines.passes();
         ensure(passes.digest() == passes.recomputed_digest(), || {
             "the running digest of the lanes' turns differs from its rows".to_owned()
@@ -208,12 +210,7 @@ impl State {
         ensure(of_partners.all(|owner| self.accounts.contains(owner)), || "an SSH key has no account".to_owned())?;
         let mut with_factor = self.partner_factors.iter().map(|(owner, _)| owner);
         ensure(with_factor.all(|owner| self.accounts.contains(owner)), || "a second factor has no account".to_owned())?;
-        let mut with_options = self.account_options.iter().map(|(owner, _)| owner);
-        ensure(with_options.all(|owner| self.accounts.contains(owner)), || {
-            "account options have no account".to_owned()
-        })?;
-        let groups = |owner| self.options_of(owner).groups();
-        let mut grouped = self.account_options.iter().flat_map(|(owner, _)| groups(owner));
+        let mut grouped = self.accounts.values().flat_map(|row| self.options_of(&row.name).groups());
         ensure(grouped.all(|group| self.partner_groups.contains(group)), || {
             "an account is in a group that does not exist".to_owned()
         })?;

@@ -6,15 +6,15 @@
 //! | file | subject |
 //! |---|---|
 //! | `command`, `outcome`, `apply` | commands, their results, and their effects |
-//! | `state`, `table`, `ordered_map`, `shared`, `added`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
+//! | `state`, `table`, `ordered_map`, `shared`, `added`, `named`, `legacy`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
 //! | `member`, `trust`, `acme` | members and their certificates |
 //! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |
-//! | `account`, `administrator`, `route`, `parameter`, `sealed`, `account_option`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
+//! | `account`, `account_option`, `folder_rights`, `partner_group`, `administrator`, `password`, `route`, `parameter`, `sealed`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
 //! | `login`, `access`, `request` | administrators' logins and requests |
 //! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the namespace |
 //! | `contents`, `recount` | contents and their copies |
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
-//! | `work`, `route_run`, `action`, `selector`, `webhook` | steps and their runs |
+//! | `work`, `route_run`, `action`, `selector` | steps and their runs |
 //! | `transfer`, `standing`, `file_names`, `activity`, `audit`, `audit_chain`, `feed` | logs |
 //! | `ids`, `names`, `mix`, `planted` | identifiers, validated names, hash mixing, planted bugs for the simulation |
 
@@ -39,6 +39,7 @@ mod file;
 mod file_names;
 mod file_tree;
 mod folder;
+mod folder_rights;
 mod formats;
 mod former_cluster;
 mod ids;
@@ -47,17 +48,21 @@ mod invariants;
 mod isolation;
 mod journal;
 mod lane;
+mod legacy;
 mod limits;
 mod lock;
 mod login;
 mod member;
 mod mix;
+mod named;
 mod names;
 mod new_event;
 mod ordered_map;
 mod outcome;
 mod parameter;
+mod partner_group;
 mod partner_session;
+mod password;
 mod payload;
 #[cfg(feature = "planted-bugs")]
 mod planted;
@@ -81,14 +86,13 @@ mod temporary_names;
 mod transfer;
 mod trust;
 mod upload;
-mod webhook;
 mod work;
 
 pub use access::AdministratorCertificate;
 pub use access::ApiToken;
 pub use access::Delegation;
-pub use account::Account;
-pub use account_option::{AccountOption, AccountOptions, FolderRights, PartnerGroup, Right};
+pub use account::{Account, Accounts};
+pub use account_option::{AccountOption, AccountOptions};
 pub use acme::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeExternalAccount, AcmeFailure, AcmeIssue, AcmeSettings,
 };
@@ -99,13 +103,13 @@ pub use administrator::{Administrator, AdministratorRole};
 pub use apply::{
     CLOCK_TOLERANCE_MS, Firing, NewHome, ObjectChange, QuarantinedFile, REST_MS, Schedule, ScheduleRun, StoredObject,
 };
-pub use audit::{AuditId, AuditRecord, EncodedCommand, Origin};
+pub use audit::{AuditId, AuditRecord, Origin};
 pub use audit_chain::{ChainCheck, ChainError};
 pub use command::{
     AddAdministratorCertificate, AdmitMember, AppendToUpload, ChangeProperties, ChangeRun, Command, CopyEntry,
-    CreateApiToken, EventAction, FileStored, JoinUploads, MoveEntry, NewAccount, NodeStarted, OpenLoginSession,
-    OpenPartnerSession, OpenUpload, ParameterChange, PublishFile, PutAccount, PutCondition, PutPartnerGroup, Replaces,
-    ResolveAnswer, VersionedRow, Withdrawn,
+    CreateApiToken, EncodedCommand, EncodingError, EventAction, FileStored, JoinUploads, MoveEntry, NewAccount,
+    NodeStarted, OpenLoginSession, OpenPartnerSession, OpenUpload, ParameterChange, PublishFile, PutAccount,
+    PutCondition, PutPartnerGroup, Replaces, ResolveAnswer, StoreFile, VersionedRow, Withdrawn,
 };
 pub use contents::{CarriedContent, Contents};
 pub use deduplication::RememberedKey;
@@ -117,10 +121,11 @@ pub use file::{BlobRecord, FileRecord, Properties, TIME_MAX_MS, Usage};
 pub use file_names::{DeliveryId, KnownName, NamePlace};
 pub use file_tree::FileTree;
 pub use folder::{Entry, Folder, FolderRecord};
+pub use folder_rights::{FolderRights, Right};
 pub use formats::{Feature, Release};
 pub use former_cluster::FormerCluster;
 pub use ids::{BlobId, EventId, LaneId, NodeId, SessionId, Sha256, TransferId, WorkerId};
-pub use integration::{DirectoryPerson, DirectoryRefusals, Integration};
+pub use integration::{DirectoryRefusals, Integration};
 pub use invariants::Violation;
 pub use isolation::Isolated;
 pub use journal::{EventEnd, Journal, JournalEntry, JournalHeader};
@@ -129,18 +134,23 @@ pub use limits::Limits;
 pub use lock::{Lock, LockToken, Locks};
 pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};
 pub use member::{Authority, Cluster, JoinToken, Leaving, Member, MemberRole};
-pub use names::{AccountName, EventKey, FilePath, KindName, KindPattern, LaneName, NameError, PathError};
+pub use named::NamedError;
+pub use names::{
+    AccountName, EventKey, FilePath, GroupName, IntegrationName, KindName, KindPattern, LaneName, NameError, PathError,
+};
 pub use new_event::NewEvent;
 pub use outcome::{Outcome, Publication, Rejection};
 pub use parameter::{Parameter, ParameterVersion};
+pub use partner_group::PartnerGroup;
 pub use partner_session::{PartnerSession, PartnerSessions};
+pub use password::{DirectoryPerson, Password};
 pub use payload::{Payload, PayloadFile, WeakPayload};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;
 pub use queue::{QueueBounds, QueueStatistics, Room};
 pub use request::RememberedRequest;
 pub use restore_point::RestorePoint;
-pub use route::{Route, Step};
+pub use route::{Route, Step, Webhook};
 pub use route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
 pub use sealed::Sealed;
 pub use selector::{Arrival, Selector, TimeWindow, matches_pattern};
@@ -155,5 +165,4 @@ pub use temporary_names::TemporaryNames;
 pub use transfer::{Protocol, Transfer, TransferState};
 pub use trust::{CertificateRecord, Revocation, SecretRotation, StoppedTm};
 pub use upload::{LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart};
-pub use webhook::{Webhook, WebhookOption};
 pub use work::{StepReport, StepResult, WorkEnd, WorkItem, WorkResult};

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::fmt;
+use std::str::FromStr;
 use std::sync::Arc;
 
 use serde::{Deserialize, Deserializer, Serialize, de};
@@ -50,28 +51,58 @@ fn check_name(text: &str, limit: usize, is_mark: impl Fn(char) -> bool) -> Resul
     if first.is_ascii_alphanumeric() { Ok(()) } else { Err(NameError::Start) }
 }
 
-/// The name of an account or an administrator: 1-64 letters, digits, `.`, `_`, `-` or `@`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
-#[serde(transparent)]
-pub struct AccountName(Arc<str>);
+/// Declares a name of 1-64 letters, digits, `.`, `_`, `-` or `@`. Separate types keep the compiler from accepting one for another.
+macro_rules! row_name {
+    ($(#[$comment:meta])* $name:ident) => {
+        $(#[$comment])*
+        #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+        #[serde(transparent)]
+        pub struct $name(Arc<str>);
+
+        impl $name {
+            /// The maximum length in bytes.
+            pub const MAX_LENGTH: usize = 64;
+
+            /// Validates `text` as a name.
+            pub fn parse(text: &str) -> Result<Self, NameError> {
+                check_name(text, Self::MAX_LENGTH, |c| matches!(c, '.' | '_' | '-' | '@'))?;
+                Ok(Self(text.into()))
+            }
+
+            pub fn as_str(&self) -> &str {
+                &self.0
+            }
+        }
+
+        impl FromStr for $name {
+            type Err = NameError;
+
+            fn from_str(text: &str) -> Result<Self, NameError> {
+                Self::parse(text)
+            }
+        }
+    };
+}
+
+row_name! {
+    /// The name of an account or an administrator.
+    AccountName
+}
+
+row_name! {
+    /// The name of a group of partners.
+    GroupName
+}
+
+row_name! {
+    /// The name of a site, a scanner, a directory, an Edge or any other integration. All kinds share one namespace.
+    IntegrationName
+}
 
 impl AccountName {
-    /// The maximum length in bytes.
-    pub const MAX_LENGTH: usize = 64;
-
-    /// Validates `text` as a name.
-    pub fn parse(text: &str) -> Result<Self, NameError> {
-        check_name(text, Self::MAX_LENGTH, |c| matches!(c, '.' | '_' | '-' | '@'))?;
-        Ok(Self(text.into()))
-    }
-
     /// Sorts before every name; used as the start of a range search.
     pub(crate) fn lowest() -> Self {
         Self("".into())
-    }
-
-    pub fn as_str(&self) -> &str {
-        &self.0
     }
 }
 
@@ -302,6 +333,8 @@ macro_rules! text_newtype {
     };
 }
 text_newtype!(AccountName);
+text_newtype!(GroupName);
+text_newtype!(IntegrationName);
 text_newtype!(FilePath);
 text_newtype!(LaneName);
 text_newtype!(KindName);

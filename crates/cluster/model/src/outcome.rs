@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::login::LoginSessionId;
-use crate::names::{AccountName, FilePath, PathError};
+use crate::names::{AccountName, FilePath, GroupName, IntegrationName, PathError};
 use crate::upload::UploadId;
 
 /// The result of a command that took effect.
@@ -284,25 +284,25 @@ pub enum Rejection {
     #[error("an account named {name} already exists: names must differ by more than case")]
     SimilarAccount { name: AccountName },
     #[error("there is no integration {name}")]
-    NoSuchIntegration { name: AccountName },
+    NoSuchIntegration { name: IntegrationName },
     #[error("the settings, addresses and CAs exceed {limit} bytes in total")]
     IntegrationTooLong { limit: u64 },
     #[error("the limit of {limit} integrations has been reached: remove those that are not needed")]
     TooManyIntegrations { limit: u64 },
     #[error("there is no group {name}")]
-    NoSuchGroup { name: AccountName },
+    NoSuchGroup { name: GroupName },
     #[error("the group {name} still has accounts, including {account}: remove them from it first")]
-    GroupInUse { name: AccountName, account: AccountName },
+    GroupInUse { name: GroupName, account: AccountName },
     #[error("the group {group} shares the folder {folder:?}: it cannot be moved or removed")]
-    FolderShared { folder: FilePath, group: AccountName },
+    FolderShared { folder: FilePath, group: GroupName },
     #[error("a route run can work on at most {limit} files")]
     TooManyFiles { limit: u64 },
     #[error("{path:?} is waiting for the virus scanner")]
     FileHeld { path: FilePath },
     #[error("{name} is in use: {by}")]
-    IntegrationInUse { name: AccountName, by: String },
+    IntegrationInUse { name: IntegrationName, by: String },
     #[error("there is no scanner {name}: add it under integrations first")]
-    NoSuchScanner { name: AccountName },
+    NoSuchScanner { name: IntegrationName },
     #[error("a path would be longer than {limit} bytes: use shorter names, or a higher-level folder")]
     PathTooLong { limit: u64 },
     #[error("a path would be more than {limit} levels deep: use a higher-level folder")]

@@ -3,59 +3,103 @@
 use serde::{Deserialize, Serialize};
 
 use crate::action::ActionKind;
+use crate::formats::Feature;
 use crate::lane::Priority;
-use crate::names::{AccountName, LaneName};
+use crate::names::{AccountName, IntegrationName, LaneName};
 use crate::sealed::Sealed;
 use crate::selector::Selector;
-use crate::webhook::WebhookOption;
+
+/// The steps that run, in order, for each file that an account sends, or for its events of one kind.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Route {
+    pub steps: Vec<Step>,
+    /// Incremented by every change. 0 for a route that was given to a single event.
+    pub version: u64,
+    /// The lane for the route's events; `None` for the account's lane.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub lane: Option<LaneName>,
+    /// The priority of events that do not specify their own.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub priority: Option<Priority>,
+}
 
 /// One step of a route.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Step {
     /// Reports the SHA-256 that was computed during the upload.
-    Checksum,
-    /// Publishes the file to a folder in another account. No bytes are copied.
-    Publish { account: AccountName, folder: String },
-    /// Sends a signed HTTP POST that describes the file.
-    Webhook {
-        url: String,
-        /// The key for the HMAC signature.
-        key: Option<Sealed>,
-        timeout_ms: u64,
-        /// The receiver honours the idempotency key, so a delivery with an unknown outcome may be repeated.
-        idempotent: bool,
+    Checksum {
+        /// The whole file is read again, and its SHA-256 is compared with that of the upload.
+        #[serde(default, skip_serializing_if = "crate::named::is_default")]
+        reads_file: bool,
     },
+    /// Publishes the file to a folder in another account. No bytes are copied.
+    Publish {
+        account: AccountName,
+        folder: String,
+        /// A file with the same name that the receiver has not fetched is replaced.
+        #[serde(default, skip_serializing_if = "crate::named::is_default")]
+        replaces: bool,
+    },
+    Webhook(Webhook),
     /// Runs a program from the command folder, which each node configures locally, with the contents as its standard input.
     Command {
         /// The name of a file in that folder.
         program: String,
+        #[serde(default, skip_serializing_if = "crate::named::is_default")]
         arguments: Vec<String>,
         timeout_ms: u64,
         /// A second run does no harm, so a run with an unknown outcome may be repeated.
+        #[serde(default, skip_serializing_if = "crate::named::is_default")]
         idempotent: bool,
+        /// The files that the program writes are the step's results. Requires `idempotent`.
+        #[serde(default, skip_serializing_if = "crate::named::is_default")]
+        returns_files: bool,
     },
     /// Writes a line to the node's log.
-    Log { message: String },
-    /// A webhook with options. Only used if there is at least one option, so that routes from earlier versions keep their format; see
-    /// [`Step::webhook`].
-    WebhookWith { url: String, key: Option<Sealed>, timeout_ms: u64, idempotent: bool, options: Vec<WebhookOption> },
-    /// Like `Publish`, but if `replaces` is set, it replaces a file with the same name that the receiver has not fetched.
-    PublishWith { account: AccountName, folder: String, replaces: bool },
-    /// Reads the whole file and compares its SHA-256 with that of the upload.
-    ChecksumOfFile,
+    Log {
+        message: String,
+    },
     /// A step for which the state only needs the kind. `settings` is the step's JSON from the REST API.
-    Action { kind: ActionKind, settings: String },
+    Action {
+        kind: ActionKind,
+        settings: String,
+    },
     /// As the first step, selects the files that take this route. `settings` is the step as the user wrote it.
-    When { selector: Box<Selector>, settings: String },
+    When {
+        selector: Box<Selector>,
+        settings: String,
+    },
     /// Passes the files to a virus scanner.
-    Scan { scanner: AccountName },
+    Scan {
+        scanner: IntegrationName,
+    },
     /// Marks the end of the normal steps. The steps after it run only when an earlier step has failed permanently.
     OnFailure,
-    /// Like `Command`, but the files that the program writes are the step's results. A run with an unknown outcome is repeated.
-    CommandWithFiles { program: String, arguments: Vec<String>, timeout_ms: u64 },
+}
+
+/// A step that sends a signed HTTP POST, which describes the file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Webhook {
+    pub url: String,
+    /// The key for the HMAC signature.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub key: Option<Sealed>,
+    pub timeout_ms: u64,
+    /// The receiver honours the idempotency key, so a delivery with an unknown outcome may be repeated.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub idempotent: bool,
+    /// PEM certificates that may sign the receiver's certificate, in addition to those that every webhook trusts.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub authorities_pem: Option<String>,
 }
 
 impl Step {
+    /// The checksum step that does not read the file again.
+    pub const CHECKSUM: Self = Self::Checksum { reads_file: false };
+
     /// Whether a name refers to a file in the command folder and cannot point outside it.
     pub fn is_program_name(name: &str) -> bool {
         (1..=255).contains(&name.len()) && !name.contains(['/', '\0']) && !matches!(name, "." | "..")
@@ -64,10 +108,10 @@ impl Step {
     /// The user-facing name of the step's kind.
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Checksum | Self::ChecksumOfFile => "checksum",
-            Self::Publish { .. } | Self::PublishWith { .. } => "publish",
-            Self::Webhook { .. } | Self::WebhookWith { .. } => "webhook",
-            Self::Command { .. } | Self::CommandWithFiles { .. } => "command",
+            Self::Checksum { .. } => "checksum",
+            Self::Publish { .. } => "publish",
+            Self::Webhook(_) => "webhook",
+            Self::Command { .. } => "command",
             Self::Action { kind, .. } => kind.name(),
             Self::When { .. } => "when",
             Self::Scan { .. } => "scan",
@@ -76,50 +120,45 @@ impl Step {
         }
     }
 
-    pub(crate) fn scanner(&self) -> Option<&AccountName> {
+    pub fn webhook(&self) -> Option<&Webhook> {
+        if let Self::Webhook(webhook) = self { Some(webhook) } else { None }
+    }
+
+    pub(crate) fn scanner(&self) -> Option<&IntegrationName> {
         if let Self::Scan { scanner } = self { Some(scanner) } else { None }
     }
 
-    /// Whether the step was introduced with [`crate::Feature::Automation`].
-    pub fn is_automation(&self) -> bool {
-        matches!(
-            self,
+    /// The cluster feature that the step requires.
+    pub(crate) fn feature(&self) -> Option<Feature> {
+        match self {
             Self::Action { .. }
-                | Self::When { .. }
-                | Self::Scan { .. }
-                | Self::OnFailure
-                | Self::CommandWithFiles { .. }
-        )
+            | Self::When { .. }
+            | Self::Scan { .. }
+            | Self::OnFailure
+            | Self::Command { returns_files: true, .. } => Some(Feature::Automation),
+            Self::Checksum { reads_file } => reads_file.then_some(Feature::ChecksumOfFile),
+            Self::Publish { replaces, .. } => replaces.then_some(Feature::Folders),
+            Self::Webhook(webhook) => webhook.authorities_pem.is_some().then_some(Feature::WebhookOptions),
+            Self::Command { .. } | Self::Log { .. } => None,
+        }
+    }
+
+    /// Whether the step was introduced with [`Feature::Automation`].
+    pub fn is_automation(&self) -> bool {
+        self.feature() == Some(Feature::Automation)
     }
 
     /// Whether a second run does no harm. `send` qualifies, because it records each delivery and checks uncertain ones itself.
     pub fn is_idempotent(&self) -> bool {
         match self {
-            Self::Checksum
-            | Self::ChecksumOfFile
+            Self::Checksum { .. }
             | Self::Publish { .. }
-            | Self::PublishWith { .. }
             | Self::Action { .. }
             | Self::When { .. }
             | Self::Scan { .. }
             | Self::OnFailure
-            | Self::CommandWithFiles { .. }
             | Self::Log { .. } => true,
-            Self::Webhook { idempotent, .. }
-            | Self::WebhookWith { idempotent, .. }
-            | Self::Command { idempotent, .. } => *idempotent,
+            Self::Webhook(Webhook { idempotent, .. }) | Self::Command { idempotent, .. } => *idempotent,
         }
     }
-}
-
-/// The steps that run, in order, for each file that an account sends, or for its events of one kind.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub struct Route {
-    pub steps: Vec<Step>,
-    /// Incremented by every change. 0 for a route that was given to a single event.
-    pub version: u64,
-    /// The lane for the route's events; `None` for the account's lane.
-    pub lane: Option<LaneName>,
-    /// The priority of events that do not specify their own.
-    pub priority: Option<Priority>,
 }

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use crate::added::{Added, OptionWith};
-use crate::audit::EncodedCommand;
+use crate::command::EncodedCommand;
 use crate::event::{EventRecord, FileSubject};
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};

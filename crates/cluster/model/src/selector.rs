@@ -7,13 +7,14 @@ use jiff::tz::TimeZone;
 use serde::{Deserialize, Serialize};
 
 use crate::file::Properties;
-use crate::names::{AccountName, FilePath, KindPattern};
+use crate::names::{AccountName, FilePath, IntegrationName, KindPattern};
 use crate::route::{Route, Step};
 use crate::state::State;
 use crate::transfer::Protocol;
 
 /// Conditions on a file. All must be met; an empty condition always matches.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct Selector {
     /// The file is in this folder or below it. No leading or trailing slashes.
     pub folder: String,
@@ -28,6 +29,7 @@ pub struct Selector {
 
 /// Days and hours of arrival.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct TimeWindow {
     /// A POSIX rule such as `CET-1CEST,M3.5.0,M10.5.0/3`, so that nodes with different time zone databases reach the same decision.
     pub zone_rule: String,
@@ -141,7 +143,7 @@ impl State {
         &self,
         account: &AccountName,
         file: &Arrival<'_>,
-        scanner: Option<&AccountName>,
+        scanner: Option<&IntegrationName>,
     ) -> Option<Arc<Route>> {
         let route = self.matching_route(account, file).map(|(_, route)| route);
         let Some(scanner) = scanner else { return route.cloned() };

@@ -8,14 +8,15 @@ use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 
-use crate::account_option::Right;
 use crate::folder::Entry;
+use crate::folder_rights::Right;
 use crate::lock::{Lock, LockToken, is_within};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
 use crate::state::State;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct SharedFolder {
     /// The share's name in each member's top folder.
     pub name: FilePath,

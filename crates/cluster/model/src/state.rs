@@ -3,8 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::access::{AdministratorCertificate, ApiToken, Delegation};
-use crate::account::Account;
-use crate::account_option::{AccountOption, PartnerGroup};
+use crate::account::Accounts;
 use crate::acme::AcmeCertificate;
 use crate::activity::{Activity, ActivityIndex};
 use crate::administrator::Administrator;
@@ -23,9 +22,10 @@ use crate::limits::Limits;
 use crate::lock::Locks;
 use crate::login::{LoginFailures, LoginSession, LoginSessionId, SecondFactor};
 use crate::member::{Authority, Cluster, JoinToken, Leaving, Member};
-use crate::names::{AccountName, EventKey, KindPattern, LaneName};
+use crate::names::{AccountName, EventKey, GroupName, IntegrationName, KindPattern, LaneName};
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::parameter::{Parameter, ParameterVersion};
+use crate::partner_group::PartnerGroup;
 use crate::partner_session::PartnerSessions;
 use crate::queue::Queue;
 use crate::recount::Recount;
@@ -163,7 +163,7 @@ pub struct State {
     pub join_tokens: Table<Sha256, JoinToken>,
     /// Keyed by name and, for a node-specific value, the node's id.
     pub parameters: Table<(String, Option<NodeId>), Parameter>,
-    pub accounts: Table<AccountName, Account>,
+    pub accounts: Accounts,
     pub administrators: Table<AccountName, Administrator>,
     pub routes: Table<AccountName, std::sync::Arc<Route>>,
     pub files: FileTree,
@@ -211,10 +211,8 @@ pub struct State {
     pub partner_factors: Table<AccountName, PartnerFactor>,
     /// By algorithm.
     pub ssh_host_keys: Table<String, SshHostKey>,
-    /// Accounts without options have no row.
-    pub(crate) account_options: Table<AccountName, Vec<AccountOption>>,
-    pub partner_groups: Table<AccountName, PartnerGroup>,
-    pub integrations: Table<AccountName, Integration>,
+    pub partner_groups: Table<GroupName, PartnerGroup>,
+    pub integrations: Table<IntegrationName, Integration>,
     pub(crate) directory_refusals: Table<AccountName, DirectoryRefusals>,
     pub(crate) runs: Table<EventId, RouteRun>,
     /// The files of runs that work on something other than the received file.
@@ -229,13 +227,13 @@ pub struct State {
     pub quarantine: Table<BlobId, QuarantinedFile>,
     pub feed: Table<u64, FeedEntry>,
     /// The position up to which each integration has read the feed.
-    pub feed_readers: Table<AccountName, u64>,
+    pub feed_readers: Table<IntegrationName, u64>,
     pub objects: Table<BlobId, StoredObject>,
     /// Blob references that have not been counted yet.
     pub(crate) recounts: Table<u64, Recount>,
     /// Other work that later commands finish.
     pub(crate) jobs: Table<u64, Job>,
-    pub site_states: Table<AccountName, crate::SiteState>,
+    pub site_states: Table<IntegrationName, crate::SiteState>,
     /// The remote path of the file that a `fetch` step is reading.
     pub downloads: Table<EventId, String>,
     /// Lane counts accumulated during a command; empty between commands.
@@ -368,7 +366,7 @@ impl State {
             self.partner_factors.digest(),
             self.ssh_host_keys.digest(),
             self.blobs.carried().digest(),
-            self.account_options.digest(),
+            self.accounts.options_digest(),
             self.partner_groups.digest(),
             self.integrations.digest(),
             self.directory_refusals.digest(),

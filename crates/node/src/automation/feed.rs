@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use flotilla_model::{AccountName, Command, FeedEntry, State};
+use flotilla_model::{Command, FeedEntry, IntegrationName, State};
 use flotilla_tracking::Feed;
 use futures::StreamExt;
 use futures::stream::FuturesUnordered;
@@ -49,7 +49,7 @@ impl Automation {
     }
 
     /// Ends when the reader is removed or this node is no longer the primary.
-    async fn send_to(&self, name: AccountName, mut position: u64) -> AccountName {
+    async fn send_to(&self, name: IntegrationName, mut position: u64) -> IntegrationName {
         let (mut pause, mut recorded_at) = (PAUSE_MIN, Instant::now());
         while let Some(recorded) = self.recorded_position(&name) {
             if position > recorded && recorded_at.elapsed() >= LOOK_EVERY {
@@ -70,11 +70,11 @@ impl Automation {
         name
     }
 
-    fn recorded_position(&self, name: &AccountName) -> Option<u64> {
+    fn recorded_position(&self, name: &IntegrationName) -> Option<u64> {
         self.log.view().state.feed_readers.get(name).copied().filter(|_| self.is_primary())
     }
 
-    async fn advance(&self, name: &AccountName, position: u64) -> Result<u64, String> {
+    async fn advance(&self, name: &IntegrationName, position: u64) -> Result<u64, String> {
         let tracker = self.services.tracker(name.as_str()).map_err(|error| error.to_string())?;
         tracker.advance(position, &FeedView(self.log.view().state)).await.map_err(|error| error.to_string())
     }

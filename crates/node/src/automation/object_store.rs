@@ -15,7 +15,7 @@ use flotilla_clock::now_ms;
 use flotilla_config::StoreSettings;
 use flotilla_files::{ChunkStream, ObjectSource, StreamError};
 use flotilla_integrations::Services;
-use flotilla_model::{AccountName, BlobId, Command, Entry, FileRecord, Integration, ObjectChange, State};
+use flotilla_model::{BlobId, Command, Entry, FileRecord, Integration, IntegrationName, ObjectChange, State};
 use flotilla_sites::{CommitError, Delivery, Session};
 use futures::TryStreamExt;
 use ring::digest;
@@ -85,7 +85,7 @@ struct Rounds {
     /// When each object became unreferenced.
     orphans: BTreeMap<BlobId, u64>,
     /// The contents whose task failed, by store. They are retried after the others have had their turn.
-    failed: BTreeMap<AccountName, BTreeSet<BlobId>>,
+    failed: BTreeMap<IntegrationName, BTreeSet<BlobId>>,
 }
 
 /// Iterates over all files without building their paths, because an earlier release may have left folders of any depth.
@@ -105,7 +105,7 @@ fn all_files(state: &State) -> impl Iterator<Item = &FileRecord> {
 
 fn tasks(
     state: &State,
-    (name, rule): &(AccountName, StoreSettings),
+    (name, rule): &(IntegrationName, StoreSettings),
     Rounds { orphans, failed }: &mut Rounds,
     now_ms: u64,
 ) -> BTreeSet<(Task, BlobId)> {
@@ -161,7 +161,7 @@ impl Automation {
         }
     }
 
-    fn store_rules(&self) -> Vec<(AccountName, StoreSettings)> {
+    fn store_rules(&self) -> Vec<(IntegrationName, StoreSettings)> {
         let state = self.log.view().state;
         let is_in_charge = self.is_primary() && !self.is_isolated();
         let rows = state.integrations.iter().filter(|(_, row)| row.kind == Integration::STORE && is_in_charge);
@@ -218,7 +218,7 @@ impl Automation {
                     Delivery { path, id: blob.to_string(), length: row.length, sha256: row.sha256.0, replaces: true };
                 let committed = session.commit(session.stage(&delivery, &source).await?, &source).await;
                 committed.map_err(|(CommitError::NotDone(error) | CommitError::Unknown(error))| error)?;
-                ObjectChange::Copied { site: AccountName::parse(site)? }
+                ObjectChange::Copied { site: IntegrationName::parse(site)? }
             }
             (Task::Evict, Some(row)) => match intact_version(session, &path, row.sha256.0).await? {
                 Some(version) => ObjectChange::Evicted { version },

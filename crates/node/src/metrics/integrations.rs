@@ -6,7 +6,7 @@ use flotilla_api::IntegrationProblem;
 use flotilla_edge::Edges;
 use flotilla_integrations::Services;
 use flotilla_ldap::{Directories, Health};
-use flotilla_model::AccountName;
+use flotilla_model::IntegrationName;
 use flotilla_oidc::SignOns;
 use flotilla_replicated_log::ReplicatedLog;
 use prometheus_client::encoding::EncodeLabelSet;
@@ -36,7 +36,7 @@ pub(crate) struct IntegrationMetrics {
 }
 
 impl IntegrationMetrics {
-    fn health(&self) -> impl Iterator<Item = (AccountName, Health)> {
+    fn health(&self) -> impl Iterator<Item = (IntegrationName, Health)> {
         [self.directories.health(), self.sign_ons.health(), self.edges.health(), self.services.health()]
             .into_iter()
             .flatten()
@@ -44,11 +44,11 @@ impl IntegrationMetrics {
 
     pub(crate) fn problems(&self) -> Vec<IntegrationProblem> {
         let state = self.log.view().state;
-        let problem = |(name, health): (AccountName, Health)| {
+        let problem = |(name, health): (IntegrationName, Health)| {
             let kind = state.integrations.get(&name)?.kind.clone();
             Some(IntegrationProblem { name: name.to_string(), kind, problem: health.failure? })
         };
-        let of_edge = |(name, problem): (AccountName, String)| IntegrationProblem {
+        let of_edge = |(name, problem): (IntegrationName, String)| IntegrationProblem {
             name: name.to_string(),
             kind: flotilla_edge::KIND.to_owned(),
             problem,

@@ -20,7 +20,7 @@ use flotilla_edge::Edges;
 use flotilla_files::DiskProbe;
 use flotilla_ldap::Directories;
 use flotilla_mesh::Mesh;
-use flotilla_model::{AccountName, NodeId};
+use flotilla_model::{IntegrationName, NodeId};
 use flotilla_oidc::SignOns;
 use flotilla_pki::SecretHandle;
 use flotilla_rest::NodeFacts;
@@ -90,7 +90,7 @@ impl Operations {
     }
 
     /// Logs in at every server of an integration.
-    async fn test_integration(&self, name: &AccountName) -> NodeAnswer {
+    async fn test_integration(&self, name: &IntegrationName) -> NodeAnswer {
         let check = |server: String, result: Result<String, String>, took_ms: u64| IntegrationCheck {
             node: self.node,
             server,

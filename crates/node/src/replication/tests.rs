@@ -151,13 +151,8 @@ impl Scene {
             now_ms: LONG_AGO_MS,
         };
         let account = Command::PutAccount(PutAccount {
-            name: AccountName::parse("ann").unwrap(),
-            password_hash: Some("$argon2id$".to_owned()),
-            enabled: None,
-            quota_bytes: None,
-            quota_files: None,
-            expected_version: None,
-            now_ms: LONG_AGO_MS,
+            password: Some(Password::Hash("$argon2id$".to_owned())),
+            ..PutAccount::new(AccountName::parse("ann").unwrap(), LONG_AGO_MS)
         });
         let members = [admitted(HERE, None), join, admitted(OTHER, Some(token)), started(HERE), started(OTHER)];
         scene.propose(&[&[create][..], &members, &[account]].concat()).await;
@@ -298,8 +293,8 @@ fn carried(blob: BlobId, holders: Vec<NodeId>) -> Command {
     if let Command::FileStored(FileStored { holders: of_file, .. }) = &mut file {
         *of_file = holders;
     }
-    let file = EncodedCommand::new(&file);
-    let command = Command::StoreFile { account_created_ms: None, client_modified_ms: None, file };
+    let Command::FileStored(file) = file else { unreachable!() };
+    let command = Command::StoreFile(StoreFile { account_created_ms: None, client_modified_ms: None, file });
     Command::WithContents { contents: Payload::new(bytes), command: EncodedCommand::new(&command) }
 }
 

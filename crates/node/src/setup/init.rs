@@ -91,7 +91,7 @@ pub async fn init(options: &InitOptions) -> Result<InitReport, InitError> {
     let mut commands = first_commands(options, cluster_id, &authority);
     commands.push(Command::PutAdministrator {
         name: administrator,
-        password_hash: Some(password_hash),
+        password: Some(Password::Hash(password_hash)),
         role: Some(AdministratorRole::Administrator),
         must_change_password: true,
         now_ms: now_ms(),

@@ -176,7 +176,7 @@ fn steps_anew(route: &Route, set: &SecretSet) -> Result<Option<Vec<Step>>, Strin
     let mut steps = route.steps.clone();
     let mut is_changed = false;
     for step in &mut steps {
-        let Some((url, sealed)) = step.webhook_key_mut() else { continue };
+        let Step::Webhook(Webhook { url, key: Some(sealed), .. }) = step else { continue };
         if current.open(WEBHOOK_KEY_CONTEXT, &sealed.0).is_ok() {
             continue;
         }
@@ -200,8 +200,14 @@ mod tests {
 
     fn webhook(sealed: Vec<u8>) -> Route {
         let key = Some(Sealed(sealed));
-        let step = Step::Webhook { url: "https://x/".to_owned(), key, timeout_ms: 1, idempotent: false };
-        Route { steps: vec![Step::Checksum, step], ..Route::default() }
+        let step = Step::Webhook(Webhook {
+            url: "https://x/".to_owned(),
+            key,
+            timeout_ms: 1,
+            idempotent: false,
+            authorities_pem: None,
+        });
+        Route { steps: vec![Step::CHECKSUM, step], ..Route::default() }
     }
 
     #[test]
@@ -217,7 +223,7 @@ mod tests {
                 Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 },
                 Command::PutAdministrator {
                     name: ada.clone(),
-                    password_hash: Some("x".to_owned()),
+                    password: Some(Password::Hash("x".to_owned())),
                     role: None,
                     must_change_password: false,
                     now_ms: 1,
@@ -279,7 +285,7 @@ mod tests {
             |secret: &ClusterSecret| secret.derive(Purpose::SealedValues).seal(WEBHOOK_KEY_CONTEXT, b"hush").unwrap();
         let set = SecretSet::new(new.clone()).accepting(old.clone());
         let steps = steps_anew(&webhook(seal(&old)), &set).unwrap().unwrap();
-        let Step::Webhook { key: Some(sealed), .. } = &steps[1] else { panic!("{steps:?}") };
+        let Step::Webhook(Webhook { key: Some(sealed), .. }) = &steps[1] else { panic!("{steps:?}") };
         let opened = new.derive(Purpose::SealedValues).open(WEBHOOK_KEY_CONTEXT, &sealed.0).unwrap();
         assert_eq!(opened.as_slice(), b"hush");
         assert_eq!(steps_anew(&webhook(seal(&new)), &set), Ok(None));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use flotilla_clock::now_ms;
 use flotilla_config::{EdgeSettings, HostPort};
 use flotilla_ldap::secret_context;
-use flotilla_model::{AccountName, Command, Integration, Sealed};
+use flotilla_model::{Command, Integration, IntegrationName, Sealed};
 use flotilla_pki::{Fingerprint, Purpose};
 use flotilla_replicated_log::ProposalError;
 use tokio::time::{sleep, timeout};
@@ -34,7 +34,7 @@ impl Edges {
     }
 
     /// Connects once, and returns what the Edge reports.
-    pub async fn test(&self, name: &AccountName) -> Result<String, String> {
+    pub async fn test(&self, name: &IntegrationName) -> Result<String, String> {
         let testing = async {
             let state = self.log.view().state;
             let row = state.integrations.get(name).filter(|row| row.kind == KIND).ok_or(EdgeError::Unknown)?;
@@ -102,7 +102,7 @@ impl Edges {
     }
 
     /// Asks an Edge to serve this cluster instead of the one it was restored from. The returned command completes the takeover.
-    pub async fn take_over(&self, name: &AccountName) -> Result<Command, EdgeError> {
+    pub async fn take_over(&self, name: &IntegrationName) -> Result<Command, EdgeError> {
         let state = self.log.latest().await.map_err(unusable)?.state;
         let row = state.integrations.get(name).filter(|row| row.kind == KIND).ok_or(EdgeError::Unknown)?;
         self.new_keys(&self.edge(name, row)?, row, true).await

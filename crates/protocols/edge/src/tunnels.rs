@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use flotilla_config::{EdgeService, EdgeSettings, HostPort};
 use flotilla_ldap::{Health, HealthOfAll, secret_context};
-use flotilla_model::{AccountName, Feature, Integration, Isolated};
+use flotilla_model::{Feature, Integration, IntegrationName, Isolated};
 use flotilla_pki::{Fingerprint, Purpose, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;
 use flotilla_tcp::{Dialler, dial_own_port};
@@ -102,7 +102,7 @@ impl Endpoint {
 
 /// This node's view of an Edge.
 pub(crate) struct Edge {
-    pub(crate) name: AccountName,
+    pub(crate) name: IntegrationName,
     pub(crate) endpoint: Endpoint,
     pub(crate) settings: EdgeSettings,
     pub(crate) version: u64,
@@ -124,9 +124,9 @@ pub struct Edges {
     ports: OwnPorts,
     /// Whether this node serves partners now.
     is_serving: Arc<dyn Fn() -> bool + Send + Sync>,
-    running: Mutex<BTreeMap<AccountName, Running>>,
+    running: Mutex<BTreeMap<IntegrationName, Running>>,
     pub(crate) health: HealthOfAll,
-    pub(crate) reports: Mutex<BTreeMap<AccountName, EdgeReport>>,
+    pub(crate) reports: Mutex<BTreeMap<IntegrationName, EdgeReport>>,
 }
 
 impl Edges {
@@ -143,17 +143,17 @@ impl Edges {
     }
 
     /// The health of each Edge, as seen from this node.
-    pub fn health(&self) -> BTreeMap<AccountName, Health> {
+    pub fn health(&self) -> BTreeMap<IntegrationName, Health> {
         self.health.all()
     }
 
     /// The last report of each connected Edge.
-    pub fn counts(&self) -> BTreeMap<AccountName, EdgeCounts> {
+    pub fn counts(&self) -> BTreeMap<IntegrationName, EdgeCounts> {
         self.reports.lock().iter().map(|(name, report)| (name.clone(), report.counts)).collect()
     }
 
     /// A warning for each Edge that serves this cluster and refuses another one.
-    pub fn warnings(&self) -> Vec<(AccountName, String)> {
+    pub fn warnings(&self) -> Vec<(IntegrationName, String)> {
         self.reports.lock().iter().filter_map(|(name, report)| Some((name.clone(), report.warning()?))).collect()
     }
 
@@ -162,7 +162,7 @@ impl Edges {
         self.log.view().state.restore_points().last().map(|point| point.restored_ms)
     }
 
-    pub(crate) fn edge(&self, name: &AccountName, row: &Integration) -> Result<Edge, EdgeError> {
+    pub(crate) fn edge(&self, name: &IntegrationName, row: &Integration) -> Result<Edge, EdgeError> {
         let settings: EdgeSettings = serde_json::from_str(&row.settings).map_err(unusable)?;
         let address = row.urls.first().ok_or_else(|| unusable("it has no address"))?;
         let address = address.trim_start_matches("edge://").parse::<HostPort>().map_err(unusable)?;
@@ -224,7 +224,7 @@ impl Edges {
         let state = self.log.view().state;
         let is_serving = (self.is_serving)() && !state.is_isolated();
         let rows = state.integrations.iter().filter(|(_, row)| row.kind == KIND && is_serving);
-        let rows: BTreeMap<&AccountName, &Integration> = rows.collect();
+        let rows: BTreeMap<&IntegrationName, &Integration> = rows.collect();
         self.health.keep(|name| rows.contains_key(name));
         self.reports.lock().retain(|name, _| rows.contains_key(name));
         let mut running = self.running.lock();

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flotilla_credentials::{BasicCredentials, CredentialError, is_of_other_kind};
 use flotilla_ldap::{Answer, local_name};
-use flotilla_model::{AccountName, Command, DirectoryPerson, Protocol, PutAccount, State};
+use flotilla_model::{AccountName, Command, Password, Protocol, PutAccount, State};
 use http::header;
 use tokio::time::timeout;
 
@@ -46,11 +46,11 @@ impl Partners {
             return false;
         };
         let row = state.accounts.get(name);
-        let person = row.and_then(|row| DirectoryPerson::read(&row.password_hash));
+        let person = row.and_then(|row| row.password.directory_person());
         if row.is_some() && person.is_none() {
             return false;
         }
-        directories.refresh_partner(name, person.as_ref()).await;
+        directories.refresh_partner(name, person).await;
         true
     }
 
@@ -176,11 +176,11 @@ async fn by_directory(
         state = partners.latest_or_refuse().await?;
     }
     let row = state.accounts.get(name);
-    let person = row.and_then(|row| DirectoryPerson::read(&row.password_hash));
+    let person = row.and_then(|row| row.password.directory_person());
     if row.is_some() && person.is_none() {
         return Ok(None);
     }
-    let account = match directories.partner(name, &credentials.name, person.as_ref(), &credentials.password).await {
+    let account = match directories.partner(name, &credentials.name, person, &credentials.password).await {
         Answer::Right(account) => account,
         Answer::NotAsked => return Ok(None),
         Answer::Limited => {
@@ -217,19 +217,15 @@ async fn renew_hash(
     name: &AccountName,
     state: Arc<State>,
 ) -> Arc<State> {
-    let Some(account) = state.accounts.get(name).filter(|row| is_of_other_kind(&row.password_hash)) else {
+    let Some(account) = state.accounts.get(name).filter(|row| row.password.hash().is_some_and(is_of_other_kind)) else {
         return state;
     };
     // A password that is too short for a new account stays valid and keeps its hash.
     let Ok(hash) = partners.passwords.hash(&credentials.password).await else { return state };
     let command = Command::PutAccount(PutAccount {
-        name: name.clone(),
-        password_hash: Some(hash),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
+        password: Some(Password::Hash(hash)),
         expected_version: Some(account.version),
-        now_ms: now_ms(),
+        ..PutAccount::new(name.clone(), now_ms())
     });
     if let Err(error) = timeout(RENEWAL_TIMEOUT, partners.log.propose(command)).await {
         tracing::debug!(account = %name, %error, "keeping the imported password hash for now");
@@ -264,9 +260,7 @@ async fn matching(
 
 fn stored_hash(state: &State, account: Option<&AccountName>, client: Client) -> Option<String> {
     let account = state.accounts.get(account?)?;
-    // A directory or provider decides whether this user may log in.
-    let is_elsewhere = DirectoryPerson::read(&account.password_hash).is_some();
-    (!is_elsewhere && shut_out_with_password(state, account, client).is_none()).then(|| account.password_hash.clone())
+    account.password.hash().filter(|_| shut_out_with_password(state, account, client).is_none()).map(str::to_owned)
 }
 
 async fn verify(partners: &Partners, credentials: &BasicCredentials, stored: Option<&str>) -> Result<bool, Problem> {

@@ -164,13 +164,9 @@ fn cluster(password_hash: String) -> Result<State> {
     let mut state = State::default();
     state.apply(&Command::CreateCluster { id: 1, name: "cost".to_owned(), parameters: Vec::new(), now_ms: 1 })?;
     state.apply(&Command::PutAccount(PutAccount {
-        name: AccountName::parse("ann")?,
-        password_hash: Some(password_hash),
+        password: Some(Password::Hash(password_hash)),
         enabled: Some(true),
-        quota_bytes: None,
-        quota_files: None,
-        expected_version: None,
-        now_ms: 1,
+        ..PutAccount::new(AccountName::parse("ann")?, 1)
     }))?;
     Ok(state)
 }

@@ -6,7 +6,7 @@ use flotilla_clock::now_ms;
 use flotilla_config::{PartnerMapping, RoleMapping};
 use flotilla_model::{
     Account, AccountName, AccountOption, Administrator, AdministratorRole, Command, DirectoryPerson, EncodedCommand,
-    Origin, PutAccount, Rejection, SshAccessChange, SshKey, State, VersionedRow,
+    GroupName, IntegrationName, Origin, Password, PutAccount, Rejection, SshAccessChange, SshKey, State, VersionedRow,
 };
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
 use flotilla_ssh_keys::NewKeys;
@@ -53,7 +53,7 @@ pub enum AdmissionError {
 /// A directory, as the author of changes in the audit log.
 pub struct Source<'a> {
     /// The name of the integration.
-    pub name: &'a AccountName,
+    pub name: &'a IntegrationName,
     /// Such as `directory corp`.
     pub author: String,
     pub partners: &'a [PartnerMapping],
@@ -76,7 +76,7 @@ impl Source<'_> {
                     // An earlier release may have created the account without the group's limits, and SSH keys and sessions would still
                     // give access to it.
                     Err(refusal @ Refusal::MissingGroup(_)) => {
-                        let row = state.accounts.values().find(|row| self.is_of(&row.password_hash, &person.id));
+                        let row = state.accounts.values().find(|row| self.is_of(&row.password, &person.id));
                         record(log, row.and_then(|row| self.without_partner(row)).into_iter().collect()).await?;
                         return Err(refusal.into());
                     }
@@ -99,22 +99,21 @@ impl Source<'_> {
         Command::Attributed { origin, credential: "directory".to_owned(), command, now_ms: now_ms() }
     }
 
-    fn marker(&self, person: &Person) -> DirectoryPerson {
-        DirectoryPerson { directory: self.name.to_string(), id: person.id.clone(), is_gone: false }
+    fn password(&self, person: &Person) -> Password {
+        Password::Directory(DirectoryPerson { directory: self.name.clone(), id: person.id.clone(), is_gone: false })
     }
 
-    fn is_of(&self, password_hash: &str, id: &str) -> bool {
-        let of = DirectoryPerson::read(password_hash);
-        of.is_some_and(|of| of.directory == self.name.as_str() && of.id == id)
+    fn is_of(&self, password: &Password, id: &str) -> bool {
+        password.directory_person().is_some_and(|of| of.directory == *self.name && of.id == id)
     }
 
     /// The person's partner groups. If one does not exist, the person is refused, because its limits would not apply.
-    fn groups(&self, state: &State, person: &Person) -> Result<Vec<AccountName>, Refusal> {
+    fn groups(&self, state: &State, person: &Person) -> Result<Vec<GroupName>, Refusal> {
         let is_in = |dn: &str| person.groups.iter().any(|group| is_same_dn(group, dn));
         let mappings: Vec<_> = self.partners.iter().filter(|mapping| is_in(&mapping.members_of)).collect();
         let mut groups = Vec::new();
         for text in mappings.iter().filter_map(|mapping| mapping.group.as_deref()) {
-            let group = AccountName::parse(text).ok().filter(|group| state.partner_groups.contains(group));
+            let group = GroupName::parse(text).ok().filter(|group| state.partner_groups.contains(group));
             let group = group.ok_or_else(|| Refusal::MissingGroup(text.to_owned()))?;
             if !groups.contains(&group) {
                 groups.push(group);
@@ -137,19 +136,17 @@ impl Source<'_> {
             return Err(Refusal::ShutOut(reason));
         }
         let groups = self.groups(state, person)?;
-        let row = state.accounts.values().find(|row| self.is_of(&row.password_hash, &person.id));
+        let row = state.accounts.values().find(|row| self.is_of(&row.password, &person.id));
         let name = match row {
             // A renamed person keeps the account.
             Some(row) => row.name.clone(),
             None => self.free_name(person, |name| state.account_named(name).map(|row| row.name.clone()))?,
         };
         let mut commands = Vec::new();
-        let hash = self.marker(person).to_hash();
+        let password = self.password(person);
         let has_groups = state.options_of(&name).groups() == groups;
-        if row.is_none_or(|row| row.password_hash != hash) || !has_groups {
-            let account = put_account(&name, row, hash);
-            let options = vec![AccountOption::Groups(groups)];
-            let command = Command::PutAccountWith { account: EncodedCommand::new(&account), options };
+        if row.is_none_or(|row| row.password != password) || !has_groups {
+            let command = put_account(&name, row, password, vec![AccountOption::Groups(groups)]);
             commands.push(self.attributed(&command));
         }
         commands.extend(self.keys(state, &name, person));
@@ -193,16 +190,16 @@ impl Source<'_> {
             return Err(Refusal::ShutOut(reason));
         }
         let role = self.role(person).ok_or(Refusal::NoGroup)?;
-        let row = state.administrators.values().find(|row| self.is_of(&row.password_hash, &person.id));
+        let row = state.administrators.values().find(|row| self.is_of(&row.password, &person.id));
         let name = match row {
             Some(row) => row.name.clone(),
             None => self.free_name(person, |name| state.administrators.get(name).map(|row| row.name.clone()))?,
         };
-        let hash = self.marker(person).to_hash();
-        let was_gone = row.is_some_and(is_gone);
+        let password = self.password(person);
+        let was_gone = row.is_some_and(|row| row.password.is_gone());
         let mut commands = Vec::new();
         if row.is_none_or(|row| row.role != role) || was_gone {
-            commands.push(self.attributed(&unchanged(&name, row, &put_administrator(&name, hash, Some(role)))));
+            commands.push(self.attributed(&unchanged(&name, row, &put_administrator(&name, password, Some(role)))));
         }
         if was_gone {
             let command = Command::SetAdministratorEnabled { name: name.clone(), is_enabled: true, now_ms: now_ms() };
@@ -223,14 +220,13 @@ impl Source<'_> {
 
     /// Handles a partner who was removed from the directory or is no longer admitted by it.
     pub(crate) fn without_partner(&self, row: &Account) -> Option<Command> {
-        let mut person = DirectoryPerson::read(&row.password_hash).filter(|person| !person.is_gone)?;
-        person.is_gone = true;
-        Some(self.attributed(&put_account(&row.name, Some(row), person.to_hash())))
+        let person = row.password.directory_person().filter(|person| !person.is_gone)?;
+        Some(self.attributed(&put_account(&row.name, Some(row), gone(person), Vec::new())))
     }
 
     /// Disables an administrator, which ends their sessions and API tokens.
     pub(crate) fn without_administrator(&self, row: &Administrator) -> Vec<Command> {
-        let Some(mut person) = DirectoryPerson::read(&row.password_hash).filter(|_| row.is_enabled()) else {
+        let Some(person) = row.password.directory_person().filter(|_| row.enabled) else {
             return Vec::new();
         };
         let name = row.name.clone();
@@ -239,8 +235,7 @@ impl Source<'_> {
             return vec![self.attributed(&unchanged(&name, Some(row), &disable))];
         }
         // The flag records that the directory disabled the administrator, and may therefore enable them again.
-        person.is_gone = true;
-        let mark = put_administrator(&name, person.to_hash(), None);
+        let mark = put_administrator(&name, gone(person), None);
         vec![self.attributed(&unchanged(&name, Some(row), &mark)), self.attributed(&disable)]
     }
 }
@@ -277,31 +272,22 @@ pub(crate) async fn record(log: &dyn ReplicatedLog, commands: Vec<Command>) -> R
     Ok(true)
 }
 
-fn is_gone(row: &Administrator) -> bool {
-    DirectoryPerson::read(&row.password_hash).is_some_and(|person| person.is_gone)
+fn gone(person: &DirectoryPerson) -> Password {
+    Password::Directory(DirectoryPerson { is_gone: true, ..person.clone() })
 }
 
-fn put_account(name: &AccountName, row: Option<&Account>, password_hash: String) -> Command {
+fn put_account(name: &AccountName, row: Option<&Account>, password: Password, options: Vec<AccountOption>) -> Command {
     Command::PutAccount(PutAccount {
-        name: name.clone(),
-        password_hash: Some(password_hash),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
+        password: Some(password),
+        options,
         expected_version: Some(row.map_or(0, |row| row.version)),
-        now_ms: now_ms(),
+        ..PutAccount::new(name.clone(), now_ms())
     })
 }
 
-fn put_administrator(name: &AccountName, password_hash: String, role: Option<AdministratorRole>) -> Command {
+fn put_administrator(name: &AccountName, password: Password, role: Option<AdministratorRole>) -> Command {
     let name = name.clone();
-    Command::PutAdministrator {
-        name,
-        password_hash: Some(password_hash),
-        role,
-        must_change_password: false,
-        now_ms: now_ms(),
-    }
+    Command::PutAdministrator { name, password: Some(password), role, must_change_password: false, now_ms: now_ms() }
 }
 
 #[cfg(test)]
@@ -313,7 +299,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_name_that_was_taken_concurrently_is_refused() {
-        let name = AccountName::parse("corp").unwrap();
+        let name = IntegrationName::parse("corp").unwrap();
         let roles = [RoleMapping { members_of: "cn=ops".to_owned(), role: "operator".to_owned() }];
         let partners = [PartnerMapping { members_of: "cn=ops".to_owned(), group: None }];
         let source = Source { name: &name, author: "directory corp".to_owned(), partners: &partners, roles: &roles };
@@ -330,18 +316,19 @@ mod tests {
         let log = MemoryLog::new(View::default());
         log.apply(Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 });
         log.apply(log.state().use_formats(Release::newest(), "", 1));
-        log.overtake(put_administrator(&ann, "local".to_owned(), Some(AdministratorRole::Auditor)));
+        log.overtake(put_administrator(&ann, Password::Hash("local".to_owned()), Some(AdministratorRole::Auditor)));
         assert_eq!(source.admit(&log, Side::Administrators, &person).await, refused);
-        assert_eq!(log.state().administrators.get(&ann).unwrap().password_hash, "local");
-        log.overtake(put_account(&ann, None, "local".to_owned()));
+        assert_eq!(log.state().administrators.get(&ann).unwrap().password.hash(), Some("local"));
+        log.overtake(put_account(&ann, None, Password::Hash("local".to_owned()), Vec::new()));
         assert_eq!(source.admit(&log, Side::Partners, &person).await, refused);
-        assert_eq!(log.state().accounts.get(&ann).unwrap().password_hash, "local");
+        assert_eq!(log.state().accounts.get(&ann).unwrap().password.hash(), Some("local"));
     }
 
     #[tokio::test]
     async fn a_partner_gets_the_limits_of_the_mapped_group_and_key_or_no_access() {
         const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
-        let [corp, ann, banks] = ["corp", "ann", "banks"].map(|name| AccountName::parse(name).unwrap());
+        let (corp, banks) = (IntegrationName::parse("corp").unwrap(), GroupName::parse("banks").unwrap());
+        let ann = AccountName::parse("ann").unwrap();
         let log = MemoryLog::new(View::default());
         log.apply(Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: vec![], now_ms: 1 });
         log.apply(log.state().use_formats(Release::newest(), "", 1));
@@ -353,7 +340,7 @@ mod tests {
             let person = Person { dn: String::new(), id, name, groups, public_keys, refusal: None };
             source.admit(&log, Side::Partners, &person).await
         };
-        let is_gone = || DirectoryPerson::read(&log.state().accounts.get(&ann).unwrap().password_hash).unwrap().is_gone;
+        let is_gone = || log.state().accounts.get(&ann).unwrap().password.is_gone();
         let missing = Err(Refusal::MissingGroup("banks".to_owned()).into());
         assert_eq!(admit(Some("banks"), KEY).await, missing);
         assert!(log.state().accounts.is_empty());

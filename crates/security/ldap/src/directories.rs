@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_clock::now_ms;
 use flotilla_config::{DirectoryServer, DirectorySettings};
-use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, State};
+use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, IntegrationName, State};
 use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;
 use flotilla_tcp::Dialler;
@@ -55,7 +55,7 @@ pub struct Directories {
     trust: ReceiverTrust,
     dialler: Dialler,
     /// The client for each directory, with the version of its settings.
-    known: Mutex<BTreeMap<AccountName, (u64, Arc<Directory>)>>,
+    known: Mutex<BTreeMap<IntegrationName, (u64, Arc<Directory>)>>,
     key: hmac::Key,
     remembered: Mutex<HashMap<Fingerprint, Instant>>,
     turns: Vec<tokio::sync::Mutex<()>>,
@@ -64,7 +64,7 @@ pub struct Directories {
 }
 
 /// The context for sealing an integration's password.
-pub fn secret_context(name: &AccountName) -> Vec<u8> {
+pub fn secret_context(name: &IntegrationName) -> Vec<u8> {
     format!("flotilla v1 integration {name}").into_bytes()
 }
 
@@ -90,12 +90,12 @@ impl Directories {
     }
 
     /// The health of each directory, as seen from this node.
-    pub fn health(&self) -> BTreeMap<AccountName, Health> {
+    pub fn health(&self) -> BTreeMap<IntegrationName, Health> {
         self.health.all()
     }
 
     /// The directories that can be used.
-    fn all(&self, state: &State) -> Vec<(AccountName, Arc<Directory>)> {
+    fn all(&self, state: &State) -> Vec<(IntegrationName, Arc<Directory>)> {
         let rows = state.integrations.iter().filter(|(_, row)| row.kind == KIND);
         rows.filter_map(|(name, row)| match self.directory(name, row) {
             Ok(directory) => Some((name.clone(), directory)),
@@ -107,7 +107,7 @@ impl Directories {
         .collect()
     }
 
-    fn directory(&self, name: &AccountName, row: &Integration) -> Result<Arc<Directory>, String> {
+    fn directory(&self, name: &IntegrationName, row: &Integration) -> Result<Arc<Directory>, String> {
         self.log.view().state.check_contact().map_err(|error| error.to_string())?;
         if let Some((version, directory)) = self.known.lock().get(name)
             && *version == row.version
@@ -119,7 +119,7 @@ impl Directories {
         Ok(directory)
     }
 
-    fn build(&self, name: &AccountName, row: &Integration) -> Result<Directory, String> {
+    fn build(&self, name: &IntegrationName, row: &Integration) -> Result<Directory, String> {
         let settings: DirectorySettings = serde_json::from_str(&row.settings).map_err(|error| error.to_string())?;
         let servers = row.urls.iter().map(|url| url.parse::<DirectoryServer>());
         let servers = servers.collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
@@ -139,7 +139,7 @@ impl Directories {
     }
 
     /// Returns one directory by name, for testing it.
-    pub fn named(&self, name: &AccountName) -> Result<Arc<Directory>, String> {
+    pub fn named(&self, name: &IntegrationName) -> Result<Arc<Directory>, String> {
         let state = self.log.view().state;
         let row = state.integrations.get(name).ok_or_else(|| format!("there is no integration {name}"))?;
         self.directory(name, row)
@@ -180,8 +180,8 @@ impl Directories {
             // An unavailable directory must not count as a wrong password, which could lead to a lockout.
             return known.map_or(Answer::NotAsked, |_| Answer::Unavailable(error.to_string()));
         }
-        let is_meant = |(directory, row): &(AccountName, Arc<Directory>)| match known {
-            Some(person) => person.directory == directory.as_str(),
+        let is_meant = |(directory, row): &(IntegrationName, Arc<Directory>)| match known {
+            Some(person) => person.directory == *directory,
             None if side == Side::Partners => !row.settings().partners.is_empty(),
             None => !row.settings().roles.is_empty(),
         };
@@ -278,7 +278,7 @@ impl Directories {
         self.remember(fingerprint);
         for (directory_name, directory) in self.all(&state) {
             let is_meant = match known {
-                Some(person) => person.directory == directory_name.as_str(),
+                Some(person) => person.directory == directory_name,
                 None => !directory.settings().partners.is_empty(),
             };
             if !is_meant {
@@ -308,11 +308,14 @@ impl Directories {
     }
 
     /// Synchronises all users of a directory. The next run retries changes that could not be recorded.
-    async fn refresh(&self, state: &State, name: &AccountName, directory: &Directory) -> Result<(), DirectoryError> {
+    async fn refresh(
+        &self,
+        state: &State,
+        name: &IntegrationName,
+        directory: &Directory,
+    ) -> Result<(), DirectoryError> {
         let source = source(name, directory);
-        let of_this = |password_hash: &str| {
-            DirectoryPerson::read(password_hash).filter(|person| person.directory == name.as_str())
-        };
+        let is_of_this = |person: &&DirectoryPerson| person.directory == *name;
         let is_shut_out =
             |refusal: &Refusal| matches!(refusal, Refusal::ShutOut(_) | Refusal::NoGroup | Refusal::MissingGroup(_));
         let find = async |person: &DirectoryPerson| {
@@ -321,8 +324,8 @@ impl Directories {
             found
         };
         for row in state.accounts.values() {
-            let Some(person) = of_this(&row.password_hash) else { continue };
-            let commands = match find(&person).await?.map(|person| source.partner(state, &person)) {
+            let Some(person) = row.password.directory_person().filter(is_of_this) else { continue };
+            let commands = match find(person).await?.map(|person| source.partner(state, &person)) {
                 Some(Ok((_, commands))) => commands,
                 Some(Err(refusal)) if !is_shut_out(&refusal) => Vec::new(),
                 _ => source.without_partner(row).into_iter().collect(),
@@ -330,8 +333,8 @@ impl Directories {
             let _ = record(self.log.as_ref(), commands).await;
         }
         for row in state.administrators.values() {
-            let Some(person) = of_this(&row.password_hash) else { continue };
-            let commands = match find(&person).await?.map(|person| source.administrator(state, &person)) {
+            let Some(person) = row.password.directory_person().filter(is_of_this) else { continue };
+            let commands = match find(person).await?.map(|person| source.administrator(state, &person)) {
                 Some(Ok((_, commands))) => commands,
                 Some(Err(refusal)) if !is_shut_out(&refusal) => Vec::new(),
                 _ => source.without_administrator(row),
@@ -382,7 +385,7 @@ impl Directories {
     }
 }
 
-fn source<'a>(name: &'a AccountName, directory: &'a Directory) -> Source<'a> {
+fn source<'a>(name: &'a IntegrationName, directory: &'a Directory) -> Source<'a> {
     let DirectorySettings { partners, roles, .. } = directory.settings();
     Source { name, author: format!("directory {name}"), partners, roles }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::AccountName;
+use flotilla_model::IntegrationName;
 use parking_lot::Mutex;
 
 /// The health of one integration, as seen from this node.
@@ -16,10 +16,10 @@ pub struct Health {
 
 /// The health of integrations by name.
 #[derive(Default)]
-pub struct HealthOfAll(Mutex<BTreeMap<AccountName, Health>>);
+pub struct HealthOfAll(Mutex<BTreeMap<IntegrationName, Health>>);
 
 impl HealthOfAll {
-    pub fn note<T, E: std::fmt::Display>(&self, name: &AccountName, result: &Result<T, E>) {
+    pub fn note<T, E: std::fmt::Display>(&self, name: &IntegrationName, result: &Result<T, E>) {
         let mut all = self.0.lock();
         let health = all.entry(name.clone()).or_default();
         match result {
@@ -34,11 +34,11 @@ impl HealthOfAll {
         }
     }
 
-    pub fn keep(&self, is_there: impl Fn(&AccountName) -> bool) {
+    pub fn keep(&self, is_there: impl Fn(&IntegrationName) -> bool) {
         self.0.lock().retain(|name, _| is_there(name));
     }
 
-    pub fn all(&self) -> BTreeMap<AccountName, Health> {
+    pub fn all(&self) -> BTreeMap<IntegrationName, Health> {
         self.0.lock().clone()
     }
 }

@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use flotilla_model::AccountName;
+use flotilla_model::IntegrationName;
 use flotilla_pki::{Purpose, SecretSet};
 use ring::digest::{SHA256, digest};
 use ring::rand::{SecureRandom, SystemRandom};
@@ -19,7 +19,7 @@ const LIFETIME_S: u64 = 900;
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Journey {
     /// The name of the integration.
-    pub(crate) provider: AccountName,
+    pub(crate) provider: IntegrationName,
     pub(crate) is_of_partner: bool,
     pub(crate) state: String,
     pub(crate) nonce: String,
@@ -82,7 +82,7 @@ mod tests {
     fn another_node_can_read_the_cookie_for_15_minutes() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let journey = Journey {
-            provider: AccountName::parse("corp").unwrap(),
+            provider: IntegrationName::parse("corp").unwrap(),
             is_of_partner: false,
             state: draw().unwrap(),
             nonce: draw().unwrap(),

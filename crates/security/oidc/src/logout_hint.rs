@@ -57,7 +57,8 @@ mod tests {
     #[test]
     fn a_token_is_returned_only_for_the_user_it_belongs_to() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
-        let person = |id: &str| DirectoryPerson { directory: "corp".to_owned(), id: id.to_owned(), is_gone: false };
+        let person =
+            |id: &str| DirectoryPerson { directory: "corp".parse().unwrap(), id: id.to_owned(), is_gone: false };
         for token in ["a.b.c".to_owned(), "x".repeat(5400)] {
             let set = cookies(Side::Partners, &person("1"), &token, &secrets).unwrap();
             assert!(set.iter().all(|cookie| cookie.len() < 4096));

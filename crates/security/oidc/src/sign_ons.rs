@@ -7,7 +7,7 @@ use std::time::Duration;
 use flotilla_clock::now_ms;
 use flotilla_config::SignOnSettings;
 use flotilla_ldap::{AdmissionError, Health, HealthOfAll, Person, Refusal, Side, Source, secret_context};
-use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, Rejection, State};
+use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, IntegrationName, Password, Rejection, State};
 use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
 use parking_lot::Mutex;
@@ -86,7 +86,7 @@ pub struct SignOns {
     secrets: SecretHandle,
     trust: ReceiverTrust,
     /// The client for each provider, with the version of its settings.
-    known: Mutex<BTreeMap<AccountName, (u64, Arc<Provider>)>>,
+    known: Mutex<BTreeMap<IntegrationName, (u64, Arc<Provider>)>>,
     health: HealthOfAll,
 }
 
@@ -100,7 +100,7 @@ impl SignOns {
     }
 
     /// The providers to offer on the login page. None of them is contacted.
-    pub fn offered(&self, side: Side) -> Vec<AccountName> {
+    pub fn offered(&self, side: Side) -> Vec<IntegrationName> {
         let state = self.log.view().state;
         let is_for = |row: &Integration| {
             settings_of(row).is_some_and(|settings| match side {
@@ -111,7 +111,7 @@ impl SignOns {
         state.integrations.iter().filter(|(_, row)| is_for(row)).map(|(name, _)| name.clone()).collect()
     }
 
-    fn provider(&self, name: &AccountName) -> Result<Arc<Provider>, SignOnError> {
+    fn provider(&self, name: &IntegrationName) -> Result<Arc<Provider>, SignOnError> {
         let state = self.log.view().state;
         let row = state.integrations.get(name).ok_or(SignOnError::Unknown)?;
         state.check_contact().map_err(|error| SignOnError::Settings(error.to_string()))?;
@@ -125,7 +125,7 @@ impl SignOns {
         Ok(provider)
     }
 
-    fn build(&self, name: &AccountName, row: &Integration) -> Result<Provider, SignOnError> {
+    fn build(&self, name: &IntegrationName, row: &Integration) -> Result<Provider, SignOnError> {
         let wrong = |reason: String| SignOnError::Settings(reason);
         let settings = settings_of(row).ok_or(SignOnError::Unknown)?;
         let issuer = row.urls.first().cloned().ok_or_else(|| wrong("it has no issuer".to_owned()))?;
@@ -148,7 +148,7 @@ impl SignOns {
     pub async fn begin(
         &self,
         side: Side,
-        name: &AccountName,
+        name: &IntegrationName,
         redirect_uri: String,
         next: &str,
     ) -> Result<Departure, SignOnError> {
@@ -218,7 +218,7 @@ impl SignOns {
             "a provider has identified a person"
         );
         let name = admitted?;
-        let owner = DirectoryPerson { directory: journey.provider.to_string(), id: person.id, is_gone: false };
+        let owner = DirectoryPerson { directory: journey.provider.clone(), id: person.id, is_gone: false };
         let mut cookies = logout_hint::cookies(side, &owner, &token, &self.secrets.current()).unwrap_or_else(|| {
             tracing::warn!(%name, "the ID token is too large to keep for the logout: configure the provider to send fewer groups");
             logout_hint::cleared(side)
@@ -230,7 +230,7 @@ impl SignOns {
     async fn admit(
         &self,
         side: Side,
-        provider: &AccountName,
+        provider: &IntegrationName,
         settings: &SignOnSettings,
         person: &Person,
     ) -> Result<AccountName, SignOnError> {
@@ -253,11 +253,10 @@ impl SignOns {
     }
 
     /// The redirect to the provider's own logout, for a user who logs out here. `cookies` are that request's `Cookie` headers.
-    pub async fn logout(&self, side: Side, password_hash: &str, cookies: &[&str]) -> Option<Departure> {
-        let person = DirectoryPerson::read(password_hash)?;
-        let provider = self.provider(&AccountName::parse(&person.directory).ok()?).ok()?;
+    pub async fn logout(&self, side: Side, person: &DirectoryPerson, cookies: &[&str]) -> Option<Departure> {
+        let provider = self.provider(&person.directory).ok()?;
         let url = provider.metadata().await.ok()?.end_session_endpoint?;
-        let hint = logout_hint::read(cookies, &person, &self.secrets.current());
+        let hint = logout_hint::read(cookies, person, &self.secrets.current());
         let pairs = [("client_id", Some(&provider.settings.client_id)), ("id_token_hint", hint.as_ref())];
         let query = serde_urlencoded::to_string(pairs).ok()?;
         let location = format!("{url}{}{query}", if url.contains('?') { '&' } else { '?' });
@@ -265,7 +264,7 @@ impl SignOns {
     }
 
     /// Handles a logout that the provider reports (OpenID Connect Back-Channel Logout), by ending all of that user's sessions on all nodes.
-    pub async fn logged_out(&self, name: &AccountName, token: &str) -> Result<(), SignOnError> {
+    pub async fn logged_out(&self, name: &IntegrationName, token: &str) -> Result<(), SignOnError> {
         let claims = self.provider(name)?.open(token).await?;
         let is_logout = claims.get("events").is_some_and(|events| events.get(BACK_CHANNEL).is_some());
         let subject = text(&claims, "sub").filter(|_| is_logout && !claims.contains_key("nonce"));
@@ -279,7 +278,7 @@ impl SignOns {
     }
 
     /// The health of each provider, as seen from this node.
-    pub fn health(&self) -> BTreeMap<AccountName, Health> {
+    pub fn health(&self) -> BTreeMap<IntegrationName, Health> {
         self.health.all()
     }
 
@@ -297,7 +296,7 @@ impl SignOns {
     }
 
     /// Tests a provider by fetching its endpoints.
-    pub async fn test(&self, name: &AccountName) -> Result<String, String> {
+    pub async fn test(&self, name: &IntegrationName) -> Result<String, String> {
         let provider = self.provider(name).map_err(|error| error.to_string())?;
         let metadata = provider.ask_anew().await;
         self.health.note(name, &metadata);
@@ -307,13 +306,12 @@ impl SignOns {
 }
 
 /// Commands that end all sessions of a person.
-fn ends_of(state: &State, provider: &AccountName, subject: &str) -> Vec<Command> {
-    let is_theirs = |hash: &str| {
-        let person = DirectoryPerson::read(hash);
-        person.is_some_and(|person| person.directory == provider.as_str() && person.id == subject)
+fn ends_of(state: &State, provider: &IntegrationName, subject: &str) -> Vec<Command> {
+    let is_theirs = |password: &Password| {
+        password.directory_person().is_some_and(|person| person.directory == *provider && person.id == subject)
     };
-    let is_administrator = |name| state.administrators.get(name).is_some_and(|row| is_theirs(&row.password_hash));
-    let is_partner = |name| state.accounts.get(name).is_some_and(|row| is_theirs(&row.password_hash));
+    let is_administrator = |name| state.administrators.get(name).is_some_and(|row| is_theirs(&row.password));
+    let is_partner = |name| state.accounts.get(name).is_some_and(|row| is_theirs(&row.password));
     let own = state.login_sessions.iter().filter(|(_, row)| is_administrator(&row.administrator));
     let of_partners = state.partner_sessions.iter().filter(|(_, row)| is_partner(&row.account));
     let ends = own.map(|(id, _)| Command::EndLoginSession { id: *id });

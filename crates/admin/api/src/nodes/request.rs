@@ -1,7 +1,7 @@
 //! The requests and their responses. Both types may only be extended, never changed.
 
 use crate::{IntegrationCheck, NodeStatus, Sample, SiteHabits};
-use flotilla_model::{AccountName, NodeId};
+use flotilla_model::{IntegrationName, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::examination::Examination;
@@ -33,9 +33,9 @@ pub enum NodeRequest {
     /// Asks for the node's full status.
     Status,
     /// Asks the node to log in to every server of an integration.
-    TestIntegration { name: AccountName },
+    TestIntegration { name: IntegrationName },
     /// Asks the node to send a probe file to a folder on a site.
-    ProbeSite { name: AccountName, folder: String },
+    ProbeSite { name: IntegrationName, folder: String },
 }
 
 /// A node's response.

@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use flotilla_model::{ApiToken, Sha256, Table};
+use flotilla_model::{ApiToken, Password, Sha256, Table};
 use parking_lot::Mutex;
 
 /// Holds at most twice as many entries as there are tokens.
@@ -40,7 +40,7 @@ mod tests {
             Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 },
             Command::PutAdministrator {
                 name: name("ada"),
-                password_hash: Some("x".to_owned()),
+                password: Some(Password::Hash("x".to_owned())),
                 role: Some(role),
                 must_change_password: false,
                 now_ms: 1,

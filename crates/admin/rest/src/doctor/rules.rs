@@ -6,8 +6,9 @@ use flotilla_model::{NodeId, State};
 use super::warning;
 
 pub(crate) fn misread_rules(state: &State, node: NodeId) -> Vec<Finding> {
-    let accounts = state.accounts.iter().map(|(name, _)| ("account", name, state.options_of(name).without_groups()));
-    let groups = state.partner_groups.iter().map(|(name, row)| ("group", name, state.options_of_group(row)));
+    let accounts =
+        state.accounts.iter().map(|(name, _)| ("account", name.as_str(), state.options_of(name).without_groups()));
+    let groups = state.partner_groups.iter().map(|(name, row)| ("group", name.as_str(), state.options_of_group(row)));
     let mut findings = Vec::new();
     for (kind, name, options) in accounts.chain(groups) {
         let remedy = format!("set the rules again with 'flotilla {kind} set {name} --rights'");

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use actix_web::web;
 use flotilla_api::{AccountImport, AccountToImport, ImportResult, ImportedAccount, Page};
 use flotilla_credentials::{PasswordRules, random_bytes};
-use flotilla_model::{Account, AccountName, Command, EncodedCommand, NewAccount, Protocol, PutAccount, State};
+use flotilla_model::{Account, AccountName, Command, NewAccount, Protocol, PutAccount, State};
 use flotilla_replicated_log::ProposalError;
 use flotilla_ssh_keys::NewKeys;
 
@@ -127,7 +127,8 @@ fn read(given: &AccountToImport, added_by: &str, now_ms: u64) -> Result<NewAccou
     let text = &public_keys.join("\n");
     let keys =
         if text.is_empty() { Ok(Vec::new()) } else { NewKeys { text, added_by, now_ms, ..NewKeys::default() }.read() };
-    let placeholder = || settings.password.as_ref().map(|_| Account::NO_PASSWORD.to_owned());
+    // The password is hashed only after all accounts have passed the checks.
+    let placeholder = || settings.password.as_ref().map(|_| String::new());
     Ok(NewAccount {
         name: name_in_path(name)?,
         password_hash: settings.password_hash.clone().or_else(placeholder),
@@ -147,16 +148,14 @@ fn existing(
     given: &AccountToImport,
 ) -> Result<ImportedAccount, ApiError> {
     let put = Command::PutAccount(PutAccount {
-        name: row.name.clone(),
-        password_hash: None,
         enabled: given.settings.is_enabled,
         quota_bytes: given.settings.quota_bytes,
         quota_files: given.settings.quota_files,
-        expected_version: None,
-        now_ms: now_ms(),
+        options: account.options.clone(),
+        ..PutAccount::new(row.name.clone(), now_ms())
     });
     let mut trial = state.clone();
-    trial.apply(&Command::PutAccountWith { account: EncodedCommand::new(&put), options: account.options.clone() })?;
+    trial.apply(&put)?;
     let mut shown = describe(state, row, ImportResult::Exists);
     let wanted = describe(&trial, super::accounts::find(&trial, &row.name)?, ImportResult::Exists);
     if (wanted.state, &wanted.groups, &wanted.in_force) != (shown.state, &shown.groups, &shown.in_force) {
@@ -178,7 +177,7 @@ fn describe(state: &State, row: &Account, result: ImportResult) -> ImportedAccou
         name: row.name.to_string(),
         result,
         state: login_state::of_account(state, row, now_ms()),
-        groups: state.options_of(&row.name).groups().iter().map(AccountName::to_string).collect(),
+        groups: state.options_of(&row.name).groups().iter().map(ToString::to_string).collect(),
         remarks: obstacles.map(|(_, what)| format!("cannot log in: it is limited to keys and {what}")).collect(),
         in_force,
         ssh_keys,

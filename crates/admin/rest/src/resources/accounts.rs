@@ -3,7 +3,9 @@
 use actix_web::web;
 use flotilla_api::{AccountChange, AccountView, AccountsQuery, Done, Page, from_ms};
 use flotilla_credentials::check_hash;
-use flotilla_model::{Account, AccountName, AccountOption, Command, EncodedCommand, PutAccount, State, VersionedRow};
+use flotilla_model::{
+    Account, AccountName, AccountOption, Command, GroupName, Password, PutAccount, State, VersionedRow,
+};
 
 use super::new_password::hash_chosen;
 use super::partner_access::{AccessChange, in_force, show_rights};
@@ -170,7 +172,7 @@ pub(super) fn read_options(change: &AccountChange) -> Result<Vec<AccountOption>,
     options.extend(change.contact.clone().map(AccountOption::Contact));
     options.extend(change.notes.clone().map(AccountOption::Notes));
     if let Some(groups) = &change.groups {
-        let name = |text: &String| AccountName::parse(text.trim()).map_err(|error| format!("{text:?}: {error}"));
+        let name = |text: &String| GroupName::parse(text.trim()).map_err(|error| format!("{text:?}: {error}"));
         let groups: Result<Vec<_>, _> = groups.iter().map(name).collect();
         options.push(AccountOption::Groups(groups.map_err(|error| ApiError::invalid("groups", error))?));
     }
@@ -184,21 +186,16 @@ fn command(
     options: Vec<AccountOption>,
     expected_version: Option<u64>,
 ) -> Command {
-    let account = Command::PutAccount(PutAccount {
+    Command::PutAccount(PutAccount {
         name,
-        password_hash,
+        password: password_hash.map(Password::Hash),
         enabled: change.is_enabled,
         quota_bytes: change.quota_bytes,
         quota_files: change.quota_files,
+        options,
         expected_version,
         now_ms: now_ms(),
-    });
-    // During an upgrade, the previous release must be able to read the command.
-    if options.is_empty() {
-        account
-    } else {
-        Command::PutAccountWith { account: EncodedCommand::new(&account), options }
-    }
+    })
 }
 
 pub(crate) async fn remove(
@@ -230,7 +227,7 @@ fn describe(account: &Account, state: &State) -> AccountView {
         version: account.version,
         contact: options.contact().unwrap_or_default().to_owned(),
         notes: options.notes().unwrap_or_default().to_owned(),
-        groups: options.groups().iter().map(AccountName::to_string).collect(),
+        groups: options.groups().iter().map(ToString::to_string).collect(),
         expires_at: options.expires_ms().map(from_ms),
         networks: options.networks().to_vec(),
         protocols: options.protocols().to_vec(),
@@ -240,7 +237,7 @@ fn describe(account: &Account, state: &State) -> AccountView {
         bytes_per_second: options.bytes_per_second(),
         code_protocols: options.code_protocols().to_vec(),
         is_keys_only: options.is_keys_only(),
-        source: Some(login_state::source(state, &account.password_hash)),
+        source: Some(login_state::source(state, &account.password)),
         state: Some(login_state::of_account(state, account, now_ms())),
         in_force: in_force(state, &account.name),
     }

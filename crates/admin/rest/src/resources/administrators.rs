@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{AdministratorChange, AdministratorView, Done, Page, from_ms};
-use flotilla_model::{AccountName, Administrator, AdministratorRole, Command, DirectoryPerson, State, VersionedRow};
+use flotilla_model::{AccountName, Administrator, AdministratorRole, Command, Password, State, VersionedRow};
 
 use super::new_password::hash_chosen;
 use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_path};
@@ -144,7 +144,7 @@ fn require(state: &State, caller: &Caller, name: &AccountName, change: &Administ
     if is_own && password.is_some() {
         caller.require_person()?;
     }
-    let in_directory = |row: &Administrator| DirectoryPerson::read(&row.password_hash).is_some();
+    let in_directory = |row: &Administrator| row.password.directory_person().is_some();
     if is_own && password.is_some() && state.administrators.get(name).is_some_and(in_directory) {
         let detail = "your password is managed by the company's directory";
         return Err(ApiError::invalid("password", detail).mend("change it there"));
@@ -183,13 +183,25 @@ fn command(
             Some(accounts) => accounts.iter().map(|account| account_of(account)).collect::<Result<_, _>>()?,
             None => state.delegated_accounts(&name).into_iter().collect(),
         };
-        return Ok(Command::PutDelegate { name, password_hash, must_change_password, accounts, now_ms });
+        return Ok(Command::PutDelegate {
+            name,
+            password: password_hash.map(Password::Hash),
+            must_change_password,
+            accounts,
+            now_ms,
+        });
     }
     if change.accounts.is_some() {
         let error = ApiError::invalid("accounts", "only a delegate can be assigned accounts");
         return Err(error.mend("set the role to delegate, or omit the accounts"));
     }
-    Ok(Command::PutAdministrator { name, must_change_password, password_hash, role: change.role, now_ms })
+    Ok(Command::PutAdministrator {
+        name,
+        must_change_password,
+        password: password_hash.map(Password::Hash),
+        role: change.role,
+        now_ms,
+    })
 }
 
 fn account_of(text: &str) -> Result<AccountName, ApiError> {
@@ -253,11 +265,11 @@ fn describe(row: &Administrator, state: &State, now_ms: u64) -> AdministratorVie
         name: row.name.to_string(),
         role: row.role,
         must_change_password: row.must_change_password,
-        is_enabled: row.is_enabled(),
+        is_enabled: row.enabled,
         created_at: from_ms(row.created_ms),
         version: row.version,
         locked_until: state.locked_until(&row.name, now_ms).map(from_ms),
-        source: Some(login_state::source(state, &row.password_hash)),
+        source: Some(login_state::source(state, &row.password)),
         state: Some(login_state::of_administrator(state, row, now_ms)),
         has_second_factor: state.second_factor(&row.name).is_some(),
         accounts: (row.role == AdministratorRole::Delegate)

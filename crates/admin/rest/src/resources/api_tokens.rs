@@ -54,7 +54,7 @@ pub(crate) async fn create(
     caller.require_person()?;
     let name = AccountName::parse(&request.name).map_err(|error| ApiError::invalid("name", error.to_string()))?;
     let owner = owner(&caller, request.owner.as_deref())?;
-    if admin.view().state.administrators.get(&owner).is_some_and(|row| !row.is_enabled()) {
+    if admin.view().state.administrators.get(&owner).is_some_and(|row| !row.enabled) {
         let error = ApiError::new(Code::WrongState, format!("{owner} is disabled")).at("owner");
         return Err(error.mend(format!("enable the owner first: flotilla admin enable {owner}")));
     }

@@ -8,7 +8,7 @@ use flotilla_api::webhook_notice;
 use flotilla_api::{DryRun, DryRunRequest, DryStep};
 use flotilla_model::{
     AccountName, Arrival, BlobId, EventId, EventKind, FilePath, FileSubject, KindPattern, LaneName, Payload, Protocol,
-    Route, Sha256, State, Step, TransferId,
+    Route, Sha256, State, Step, TransferId, Webhook,
 };
 use flotilla_routes::{Plan, action_of, deletions};
 
@@ -185,17 +185,14 @@ impl Subject {
 
     fn rehearse(&self, state: &State, step: &Step) -> Rehearsed {
         match step {
-            Step::Checksum => self.known_checksum(),
-            Step::ChecksumOfFile => self.checksum_of_file(state),
-            Step::Publish { account, folder } | Step::PublishWith { account, folder, .. } => {
-                self.publish(state, account, folder)
-            }
-            Step::Webhook { url, key, timeout_ms, .. } | Step::WebhookWith { url, key, timeout_ms, .. } => {
+            Step::Checksum { reads_file: false } => self.known_checksum(),
+            Step::Checksum { reads_file: true } => self.checksum_of_file(state),
+            Step::Publish { account, folder, .. } => self.publish(state, account, folder),
+            Step::Webhook(Webhook { url, key, timeout_ms, .. }) => {
                 let signed = if key.is_some() { "signed" } else { "not signed" };
                 (format!("POST {url}, {signed}, with a timeout of {timeout_ms} ms"), self.body(), None)
             }
-            Step::Command { program, arguments, timeout_ms, .. }
-            | Step::CommandWithFiles { program, arguments, timeout_ms } => {
+            Step::Command { program, arguments, timeout_ms, .. } => {
                 let words = arguments.iter().fold(program.clone(), |words, argument| format!("{words} {argument:?}"));
                 let what = if self.file.is_some() { "the file" } else { "the event's data" };
                 let does = format!(

@@ -4,7 +4,7 @@ use actix_web::web;
 use flotilla_api::Done;
 use flotilla_edge::EdgeError;
 
-use super::{done, name_in_path};
+use super::{done, typed_name};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -25,7 +25,7 @@ async fn take_over(
     Administer(caller): Administer,
     name: web::Path<String>,
 ) -> Result<web::Json<Done>, ApiError> {
-    let name = name_in_path(&name)?;
+    let name = typed_name(&name)?;
     let unknown = || ApiError::not_found(format!("there is no Edge {name}"));
     let edges = admin.parts().edges.as_ref().ok_or_else(unknown)?;
     let command = edges.take_over(&name).await.map_err(|error| match error {

@@ -2,10 +2,10 @@
 
 use actix_web::web;
 use flotilla_api::{Done, GroupChange, GroupView, Page, from_ms};
-use flotilla_model::{AccountName, AccountOption, Command, PartnerGroup, PutPartnerGroup, State};
+use flotilla_model::{AccountName, AccountOption, Command, GroupName, PartnerGroup, PutPartnerGroup, State};
 
 use super::partner_access::{AccessChange, read_shared_folders, show_rights, show_shared_folder};
-use super::{changed, done, mappings, name_in_path};
+use super::{changed, done, mappings, typed_name};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -41,7 +41,7 @@ pub(crate) async fn show(
     _: Read,
     name: web::Path<String>,
 ) -> Result<Tagged<GroupView>, ApiError> {
-    let (name, state) = (name_in_path(&name)?, admin.view().state);
+    let (name, state) = (typed_name(&name)?, admin.view().state);
     let group = state.partner_groups.get(&name);
     let group = group.ok_or_else(|| ApiError::not_found(format!("there is no group {name}")))?;
     Ok(Tagged { version: group.version, document: describe(&state, &name, group) })
@@ -54,7 +54,7 @@ pub(crate) async fn change(
     Precondition(expected_version): Precondition,
     Body(change): Body<GroupChange>,
 ) -> Result<Versioned<Done>, ApiError> {
-    let name = name_in_path(&name)?;
+    let name = typed_name(&name)?;
     let GroupChange { notes, quota_bytes, quota_files, shared_folders, .. } = change;
     let access = AccessChange {
         expires_at: change.expires_at,
@@ -89,7 +89,7 @@ pub(crate) async fn remove(
     name: web::Path<String>,
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
-    let (name, state) = (name_in_path(&name)?, admin.fresh_view().await?.state);
+    let (name, state) = (typed_name(&name)?, admin.fresh_view().await?.state);
     // The model cannot parse mappings, so this check is not atomic. If a mapping is stored concurrently, its users are refused at login.
     let is_empty = state.partner_groups.contains(&name) && state.accounts_in(&name).next().is_none();
     if let Some(integration) = mappings::integration_naming(&state, &name).filter(|_| is_empty) {
@@ -100,7 +100,7 @@ pub(crate) async fn remove(
     Ok(done(&admin.change(&caller, command).await?))
 }
 
-fn describe(state: &State, name: &AccountName, group: &PartnerGroup) -> GroupView {
+fn describe(state: &State, name: &GroupName, group: &PartnerGroup) -> GroupView {
     let options = state.options_of_group(group);
     GroupView {
         name: name.to_string(),

@@ -4,7 +4,7 @@ use actix_web::web;
 use flotilla_api::{Done, IntegrationPatch, IntegrationRequest, SecretPart, Service};
 use flotilla_integrations::{NewSecrets, SecretParts};
 use flotilla_ldap::secret_context;
-use flotilla_model::{AccountName, Feature, Integration, Sealed, State};
+use flotilla_model::{Feature, Integration, IntegrationName, Sealed, State};
 use flotilla_pki::Purpose;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -27,7 +27,7 @@ pub(super) async fn patch(
     IfMatch(expected_version): IfMatch,
     MergePatch(patch): MergePatch<IntegrationPatch>,
 ) -> Result<Versioned<Done>, ApiError> {
-    let name = super::name_in_path(&name)?;
+    let name = super::typed_name(&name)?;
     for _ in 0..AMENDS_MAX {
         let state = admin.fresh_view().await?.state;
         let row = integrations::find(&state, &name)?;
@@ -103,7 +103,7 @@ pub(super) fn take_secrets(request: &mut IntegrationRequest) -> NewSecrets {
 pub(super) async fn sealed_secret(
     admin: &Admin,
     state: &State,
-    (name, row): (&AccountName, &Integration),
+    (name, row): (&IntegrationName, &Integration),
     new: NewSecrets,
     expected_version: &mut Option<u64>,
 ) -> Result<Option<Sealed>, ApiError> {

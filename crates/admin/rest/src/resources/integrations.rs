@@ -10,12 +10,12 @@ use flotilla_api::{
 use flotilla_config::{DirectoryServer, DirectorySettings, EdgeSettings, HostPort, Mismatch, SignOnSettings, check_dn};
 use flotilla_edge::{Code as EdgeCode, IdentityError, KIND as EDGE};
 use flotilla_integrations::SecretParts;
-use flotilla_model::{AccountName, Command, Integration, NodeId, State};
+use flotilla_model::{Command, Integration, IntegrationName, NodeId, State};
 use flotilla_oidc::KIND as SIGN_ON;
 use flotilla_pki::{Fingerprint, ReceiverAuthorities, SecretSet};
 use futures::future::join_all;
 
-use super::{changed, done, integration_changes, mappings, name_in_path};
+use super::{changed, done, integration_changes, mappings, typed_name};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -62,7 +62,7 @@ pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<P
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-pub(super) fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Integration, ApiError> {
+pub(super) fn find<'a>(state: &'a State, name: &IntegrationName) -> Result<&'a Integration, ApiError> {
     state.integrations.get(name).ok_or_else(|| ApiError::not_found(format!("there is no integration {name}")))
 }
 
@@ -71,7 +71,7 @@ pub(crate) async fn show(
     _: Read,
     name: web::Path<String>,
 ) -> Result<Tagged<IntegrationView>, ApiError> {
-    let (name, state) = (name_in_path(&name)?, admin.view().state);
+    let (name, state) = (typed_name(&name)?, admin.view().state);
     let row = find(&state, &name)?.clone();
     let problems = admin.parts().facts.status().integration_problems;
     let secrets = admin.parts().secrets.current();
@@ -87,7 +87,7 @@ pub(crate) async fn change(
     Precondition(mut expected_version): Precondition,
     Body(mut request): Body<IntegrationRequest>,
 ) -> Result<Versioned<Done>, ApiError> {
-    let name = name_in_path(&name)?;
+    let name = typed_name(&name)?;
     let mut new = integration_changes::take_secrets(&mut request);
     let IntegrationRequest { urls, authorities_pem, directory, sign_on, edge, service, .. } = request;
     let state = admin.fresh_view().await?.state;
@@ -230,7 +230,7 @@ pub(crate) async fn remove(
     name: web::Path<String>,
     IfMatch(expected_version): IfMatch,
 ) -> Result<web::Json<Done>, ApiError> {
-    let name = name_in_path(&name)?;
+    let name = typed_name(&name)?;
     if let Some(by) = user_of(&admin.fresh_view().await?.state, &name) {
         return Err(flotilla_model::Rejection::IntegrationInUse { name, by }.into());
     }
@@ -238,7 +238,7 @@ pub(crate) async fn remove(
 }
 
 /// The endpoint is part of a bucket's address, and the state forbids changing that address while the bucket has the only copy of a file.
-async fn check_endpoint(state: &Arc<State>, name: &AccountName, new: &Service) -> Result<(), ApiError> {
+async fn check_endpoint(state: &Arc<State>, name: &IntegrationName, new: &Service) -> Result<(), ApiError> {
     let (Some(Service::Site(former)), Service::Site(new)) = (state.integrations.get(name).and_then(Service::of), new)
     else {
         return Ok(());
@@ -259,7 +259,7 @@ async fn check_endpoint(state: &Arc<State>, name: &AccountName, new: &Service) -
 }
 
 /// A route, an account or a store that would stop working without the integration.
-fn user_of(state: &State, name: &AccountName) -> Option<String> {
+fn user_of(state: &State, name: &IntegrationName) -> Option<String> {
     let mut routes = state.routes.iter().chain(state.kind_routes.iter().map(|((account, _), route)| (account, route)));
     let is_meant =
         |reference: &flotilla_routes::Reference<'_>| reference.kind.is_some() && reference.name == name.as_str();
@@ -269,8 +269,9 @@ fn user_of(state: &State, name: &AccountName) -> Option<String> {
     {
         return Some(format!("a route or schedule of {account} uses it"));
     }
-    let groups = state.partner_groups.iter().map(|(group, row)| (group, state.options_of_group(row)));
-    let mut holders = groups.chain(state.accounts.iter().map(|(account, _)| (account, state.options_of(account))));
+    let groups = state.partner_groups.iter().map(|(group, row)| (group.as_str(), state.options_of_group(row)));
+    let mut holders =
+        groups.chain(state.accounts.iter().map(|(account, _)| (account.as_str(), state.options_of(account))));
     if let Some((holder, _)) = holders.find(|(_, options)| options.hold_until_scanned() == Some(name)) {
         return Some(format!("uploads of {holder} are held for it"));
     }
@@ -284,7 +285,7 @@ pub(crate) async fn test(
     _: Operate,
     name: web::Path<String>,
 ) -> Result<web::Json<Page<IntegrationCheck>>, ApiError> {
-    let (name, state) = (name_in_path(&name)?, admin.fresh_view().await?.state);
+    let (name, state) = (typed_name(&name)?, admin.fresh_view().await?.state);
     let problem = mappings::problem(&state, find(&state, &name)?);
     let ask = async |node: NodeId| {
         let failed = |detail: String| {
@@ -322,7 +323,7 @@ fn describe(
     state: &State,
     secrets: &SecretSet,
     problems: &[IntegrationProblem],
-    name: &AccountName,
+    name: &IntegrationName,
     row: &Integration,
 ) -> IntegrationView {
     let parts = SecretParts::open(secrets, name, row).unwrap_or_default();

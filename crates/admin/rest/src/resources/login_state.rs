@@ -2,24 +2,24 @@
 
 use flotilla_api::{LoginSource, LoginState, SourceKind};
 use flotilla_ldap::REFUSALS_MAX;
-use flotilla_model::{Account, AccountName, Administrator, DirectoryPerson, State};
+use flotilla_model::{Account, AccountName, Administrator, Password, State};
 
-pub(super) fn source(state: &State, password_hash: &str) -> LoginSource {
-    let Some(person) = DirectoryPerson::read(password_hash) else { return LoginSource::default() };
-    let row = AccountName::parse(&person.directory).ok().and_then(|name| state.integrations.get(&name));
+pub(super) fn source(state: &State, password: &Password) -> LoginSource {
+    let Some(person) = password.directory_person() else { return LoginSource::default() };
+    let row = state.integrations.get(&person.directory);
     let kind = match row.map(|row| row.kind.as_str()) {
         Some(super::integrations::DIRECTORY) => SourceKind::Directory,
         Some(flotilla_oidc::KIND) => SourceKind::SignOn,
         _ => SourceKind::Removed,
     };
-    LoginSource { kind, integration: Some(person.directory) }
+    LoginSource { kind, integration: Some(person.directory.to_string()) }
 }
 
 pub(super) fn of_account(state: &State, row: &Account, now_ms: u64) -> LoginState {
-    let person = DirectoryPerson::read(&row.password_hash);
+    let person = row.password.directory_person();
     if !row.enabled {
         LoginState::Disabled
-    } else if person.as_ref().is_some_and(|person| person.is_gone) {
+    } else if row.password.is_gone() {
         LoginState::Gone
     } else if state.options_of(&row.name).expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms) {
         LoginState::Expired
@@ -31,11 +31,11 @@ pub(super) fn of_account(state: &State, row: &Account, now_ms: u64) -> LoginStat
 }
 
 pub(super) fn of_administrator(state: &State, row: &Administrator, now_ms: u64) -> LoginState {
-    let person = DirectoryPerson::read(&row.password_hash);
+    let person = row.password.directory_person();
     // A directory also disables the administrators that it no longer admits, so check this reason first.
-    if person.as_ref().is_some_and(|person| person.is_gone) {
+    if row.password.is_gone() {
         LoginState::Gone
-    } else if !row.is_enabled() {
+    } else if !row.enabled {
         LoginState::Disabled
     } else if state.locked_until(&row.name, now_ms).is_some()
         || (person.is_some() && is_paused(state, &row.name, now_ms))

@@ -1,7 +1,7 @@
 //! Mappings from the groups of a directory or provider to local groups and roles.
 
 use flotilla_config::{DirectorySettings, PartnerMapping, RoleMapping, SignOnSettings};
-use flotilla_model::{AccountName, AdministratorRole, Integration, State};
+use flotilla_model::{AdministratorRole, GroupName, Integration, IntegrationName, State};
 
 use super::integrations::DIRECTORY;
 use crate::error::ApiError;
@@ -33,7 +33,7 @@ pub(super) fn check(state: &State, partners: &[PartnerMapping], roles: &[RoleMap
 }
 
 fn missing_group<'a>(state: &State, partners: &'a [PartnerMapping]) -> Option<&'a str> {
-    let exists = |group: &str| AccountName::parse(group).is_ok_and(|group| state.partner_groups.contains(&group));
+    let exists = |group: &str| GroupName::parse(group).is_ok_and(|group| state.partner_groups.contains(&group));
     partners.iter().filter_map(|mapping| mapping.group.as_deref()).find(|group| !exists(group))
 }
 
@@ -54,7 +54,7 @@ pub(super) fn problem(state: &State, row: &Integration) -> Option<String> {
 }
 
 /// Finds an integration that maps partners to the group.
-pub(super) fn integration_naming<'a>(state: &'a State, group: &AccountName) -> Option<&'a AccountName> {
+pub(super) fn integration_naming<'a>(state: &'a State, group: &GroupName) -> Option<&'a IntegrationName> {
     let names_it = |mapping: &PartnerMapping| mapping.group.as_deref() == Some(group.as_str());
     state.integrations.iter().find(|(_, row)| partners_of(row).iter().any(names_it)).map(|(name, _)| name)
 }

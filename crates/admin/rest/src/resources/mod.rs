@@ -79,9 +79,11 @@ mod transfer_filter;
 pub(crate) mod transfers;
 mod upgrade;
 
+use std::str::FromStr;
+
 use actix_web::{HttpRequest, web};
 use flotilla_api::Done;
-use flotilla_model::{AccountName, Command, EncodedCommand, Outcome, Rejection, State, VersionedRow};
+use flotilla_model::{AccountName, Command, EncodedCommand, NameError, Outcome, Rejection, State, VersionedRow};
 use flotilla_replicated_log::{Committed, ProposalError};
 
 use crate::Admin;
@@ -152,7 +154,12 @@ pub(crate) async fn not_found(request: HttpRequest) -> Result<&'static str, ApiE
 
 /// Parses a name from the path.
 fn name_in_path(text: &str) -> Result<AccountName, ApiError> {
-    AccountName::parse(text).map_err(|error| ApiError::invalid("name", error.to_string()))
+    typed_name(text)
+}
+
+/// Parses the name of a group or an integration in a path.
+fn typed_name<N: FromStr<Err = NameError>>(text: &str) -> Result<N, ApiError> {
+    text.parse().map_err(|error: NameError| ApiError::invalid("name", error.to_string()))
 }
 
 /// The response to a change.

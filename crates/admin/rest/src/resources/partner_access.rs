@@ -2,7 +2,7 @@
 
 use flotilla_api::{AccessView, FolderRightsView, SharedFolderView, check_rule_folder, from_ms, to_ms};
 use flotilla_model::{
-    AccountName, AccountOption, AccountOptions, FilePath, FolderRights, Protocol, SharedFolder, State,
+    AccountName, AccountOption, AccountOptions, FilePath, FolderRights, IntegrationName, Protocol, SharedFolder, State,
 };
 use flotilla_ssh_keys::network;
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
@@ -53,7 +53,7 @@ impl AccessChange {
         let code = self.code_protocols.map(|protocols| read_protocols("code_protocols", protocols)).transpose()?;
         let code = code.map(AccountOption::CodeProtocols);
         let scanner =
-            self.hold_until_scanned.map(|name| name.as_deref().map(AccountName::parse).transpose()).transpose();
+            self.hold_until_scanned.map(|name| name.as_deref().map(IntegrationName::parse).transpose()).transpose();
         let scanner = scanner.map_err(|error| ApiError::invalid("hold_until_scanned", error.to_string()))?;
         let hold = scanner.map(AccountOption::HoldUntilScanned);
         let keys = self.is_keys_only.map(AccountOption::KeysOnly);

@@ -4,7 +4,7 @@ use actix_web::web;
 use flotilla_api::{SiteHabits, SiteProbe};
 use flotilla_model::{Command, Integration};
 
-use super::name_in_path;
+use super::typed_name;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::Routes;
@@ -26,7 +26,7 @@ pub(crate) async fn probe(
     name: web::Path<String>,
     Body(request): Body<SiteProbe>,
 ) -> Result<web::Json<SiteHabits>, ApiError> {
-    let (name, state) = (name_in_path(&name)?, admin.fresh_view().await?.state);
+    let (name, state) = (typed_name(&name)?, admin.fresh_view().await?.state);
     if state.integrations.get(&name).is_none_or(|row| row.kind != Integration::SITE) {
         return Err(ApiError::not_found(format!("there is no site {name}")));
     }

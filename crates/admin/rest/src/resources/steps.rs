@@ -42,16 +42,11 @@ pub(crate) fn check(change: StepChange, position: usize, secrets: &SecretHandle)
 fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHandle) -> Result<Step, ApiError> {
     let field = |name: &str| format!("steps[{position}].{name}");
     match change {
-        StepChange::Checksum { reads_file } => Ok(if reads_file { Step::ChecksumOfFile } else { Step::Checksum }),
+        StepChange::Checksum { reads_file } => Ok(Step::Checksum { reads_file }),
         StepChange::Publish { account, folder, replaces } => {
             let account =
                 AccountName::parse(&account).map_err(|error| ApiError::invalid(field("account"), error.to_string()))?;
-            // Use the form that earlier releases understand where possible.
-            Ok(if replaces {
-                Step::PublishWith { account, folder, replaces }
-            } else {
-                Step::Publish { account, folder }
-            })
+            Ok(Step::Publish { account, folder, replaces })
         }
         StepChange::Webhook { url, key, keep_key, timeout_ms, idempotent, ca_pem } => {
             check_url(&url).map_err(|detail| {
@@ -76,17 +71,11 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
                 let mend = "send the certificate of the CA that signed the receiver's certificate, in PEM";
                 ApiError::invalid(field("ca_pem"), detail).mend(mend)
             })?;
-            let webhook =
-                Webhook { url: &url, key: key.as_ref(), timeout_ms, idempotent, authorities_pem: ca_pem.as_deref() };
-            Ok(webhook.into())
+            Ok(Step::Webhook(Webhook { url, key, timeout_ms, idempotent, authorities_pem: ca_pem }))
         }
         StepChange::Command { program, arguments, timeout_ms, idempotent, returns_files } => {
             check_command(&program, &arguments, timeout_ms, position)?;
-            Ok(if returns_files {
-                Step::CommandWithFiles { program, arguments, timeout_ms }
-            } else {
-                Step::Command { program, arguments, timeout_ms, idempotent }
-            })
+            Ok(Step::Command { program, arguments, timeout_ms, idempotent: idempotent || returns_files, returns_files })
         }
         StepChange::Action(action) => read_action(&action).map_err(|error| at_step(position, error)),
         StepChange::Log { message } => {
@@ -144,46 +133,24 @@ pub(super) fn check_new(state: &State, step: &Step) -> Result<(), SettingError> 
 }
 
 pub(super) fn describe(step: &Step) -> StepView {
-    if let Some(webhook) = step.webhook() {
-        return StepView::Webhook {
-            url: webhook.url.to_owned(),
-            has_key: webhook.key.is_some(),
-            timeout_ms: webhook.timeout_ms,
-            idempotent: webhook.idempotent,
-            ca_pem: webhook.authorities_pem.map(str::to_owned),
-        };
-    }
-    match step {
-        Step::Checksum => StepView::Checksum { reads_file: false },
-        Step::ChecksumOfFile => StepView::Checksum { reads_file: true },
-        Step::Publish { account, folder } => {
-            StepView::Publish { account: account.to_string(), folder: folder.clone(), replaces: false }
+    match step.clone() {
+        Step::Checksum { reads_file } => StepView::Checksum { reads_file },
+        Step::Publish { account, folder, replaces } => {
+            StepView::Publish { account: account.to_string(), folder, replaces }
         }
-        Step::PublishWith { account, folder, replaces } => {
-            StepView::Publish { account: account.to_string(), folder: folder.clone(), replaces: *replaces }
+        Step::Webhook(Webhook { url, key, timeout_ms, idempotent, authorities_pem }) => {
+            StepView::Webhook { url, has_key: key.is_some(), timeout_ms, idempotent, ca_pem: authorities_pem }
         }
-        Step::Command { program, arguments, timeout_ms, idempotent } => StepView::Command {
-            program: program.clone(),
-            arguments: arguments.clone(),
-            timeout_ms: *timeout_ms,
-            idempotent: *idempotent,
-            returns_files: false,
-        },
-        Step::CommandWithFiles { program, arguments, timeout_ms } => StepView::Command {
-            program: program.clone(),
-            arguments: arguments.clone(),
-            timeout_ms: *timeout_ms,
-            idempotent: true,
-            returns_files: true,
-        },
+        Step::Command { program, arguments, timeout_ms, idempotent, returns_files } => {
+            StepView::Command { program, arguments, timeout_ms, idempotent, returns_files }
+        }
         Step::Action { .. } | Step::When { .. } | Step::Scan { .. } | Step::OnFailure => match action_of(step) {
             Some(action) => StepView::Action(Box::new(action)),
             None => {
                 StepView::Log { message: format!("this node cannot read the settings of the step {}", step.kind()) }
             }
         },
-        Step::Log { message } => StepView::Log { message: message.clone() },
-        Step::Webhook { .. } | Step::WebhookWith { .. } => unreachable!("described above"),
+        Step::Log { message } => StepView::Log { message },
     }
 }
 
@@ -201,7 +168,11 @@ fn read_authorities(pem: &str, url: &str) -> Result<String, String> {
 
 /// Finds the existing key for a URL. A key is never kept for a different URL.
 fn key_of(former: &[Step], wanted: &str) -> Option<Sealed> {
-    former.iter().filter_map(Step::webhook).find_map(|webhook| webhook.key.filter(|_| webhook.url == wanted)).cloned()
+    former
+        .iter()
+        .filter_map(Step::webhook)
+        .filter(|webhook| webhook.url == wanted)
+        .find_map(|webhook| webhook.key.clone())
 }
 
 fn check_timeout(timeout_ms: u64, max_ms: u64) -> Result<(), String> {
@@ -252,7 +223,7 @@ mod tests {
     fn keys_are_sealed_and_never_shown() {
         let secrets = secrets();
         let step = read(webhook("https://example.org/x", Some("hush hush"), 5), 0, &[], &secrets).unwrap();
-        let Step::Webhook { key: Some(Sealed(sealed)), .. } = &step else { panic!("{step:?}") };
+        let Step::Webhook(Webhook { key: Some(Sealed(sealed)), .. }) = &step else { panic!("{step:?}") };
         assert!(!sealed.windows(4).any(|window| window == b"hush"));
         let key = secrets.current().current().derive(Purpose::SealedValues);
         assert_eq!(key.open(WEBHOOK_KEY_CONTEXT, sealed).unwrap().as_slice(), b"hush hush");
@@ -303,7 +274,7 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
         };
         let key = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
         let step = read(change("https://a.example/", &format!("{key}{COMPANY_CA}")), 0, &[], &secrets).unwrap();
-        assert_eq!(step.webhook().unwrap().authorities_pem, Some(COMPANY_CA));
+        assert_eq!(step.webhook().unwrap().authorities_pem.as_deref(), Some(COMPANY_CA));
         assert!(matches!(describe(&step), StepView::Webhook { ca_pem: Some(pem), .. } if pem == COMPANY_CA));
         for (url, pem) in [
             ("http://a.example/", COMPANY_CA),
@@ -337,7 +308,13 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
         let text = r#"{"type": "command", "program": "scan.sh", "arguments": ["--deep", "/ 'a'"], "idempotent": true}"#;
         let step = read(serde_json::from_str(text).unwrap(), 0, &[], &secrets()).unwrap();
         let arguments = vec!["--deep".to_owned(), "/ 'a'".to_owned()];
-        let expected = Step::Command { program: "scan.sh".to_owned(), arguments, timeout_ms: 60_000, idempotent: true };
+        let expected = Step::Command {
+            program: "scan.sh".to_owned(),
+            arguments,
+            timeout_ms: 60_000,
+            idempotent: true,
+            returns_files: false,
+        };
         assert_eq!(step, expected);
         let shown = serde_json::to_value(describe(&step)).unwrap();
         assert_eq!((&shown["type"], &shown["timeout_ms"]), (&"command".into(), &60_000.into()));

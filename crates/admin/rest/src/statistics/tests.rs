@@ -1,6 +1,6 @@
 use flotilla_model::{
     AdmitMember, Authority, BlobId, Command, EventAction, FilePath, FileStored, KindName, KindPattern, MemberRole,
-    NewEvent, NodeId, Payload, Protocol, PutAccount, PutCondition, Sha256, Step,
+    NewEvent, NodeId, Password, Payload, Protocol, PutAccount, PutCondition, Sha256, Step,
 };
 
 use super::*;
@@ -42,13 +42,8 @@ fn state() -> State {
     parameters.retain(|(name, _)| name != "Files.replicas");
     let account = |text: &str| {
         Command::PutAccount(PutAccount {
-            name: name(text),
-            password_hash: Some(String::new()),
-            enabled: None,
-            quota_bytes: None,
-            quota_files: None,
-            expected_version: None,
-            now_ms: DAY_MS,
+            password: Some(Password::Hash(String::new())),
+            ..PutAccount::new(name(text), DAY_MS)
         })
     };
     for command in [
@@ -70,7 +65,7 @@ fn state() -> State {
         }),
         account("alice"),
         account("bob"),
-        Command::PutRoute { account: name("alice"), steps: vec![Step::Checksum], expected_version: None },
+        Command::PutRoute { account: name("alice"), steps: vec![Step::CHECKSUM], expected_version: None },
         Command::PutKindRoute {
             account: name("alice"),
             kind: KindPattern::parse("*").unwrap(),

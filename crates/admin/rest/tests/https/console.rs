@@ -134,13 +134,9 @@ async fn the_account_form_changes_only_the_edited_fields() {
     let (harness, _) = scene().await;
     let page = "/console/accounts/ann";
     harness.log.apply(Command::PutAccount(PutAccount {
-        name: AccountName::parse("ann").unwrap(),
-        password_hash: None,
-        enabled: None,
         quota_bytes: Some(Some(1_234_567)),
         quota_files: Some(Some(5)),
-        expected_version: None,
-        now_ms: NOW_MS,
+        ..PutAccount::new(AccountName::parse("ann").unwrap(), NOW_MS)
     }));
     let before = account(&harness, "ann");
     let root = Console::of(&harness, "root").await;

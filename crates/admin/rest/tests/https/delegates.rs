@@ -169,7 +169,7 @@ async fn a_password_change_by_a_delegate_leaves_their_account_list_unchanged() {
     // An administrator removes the account concurrently, so the node's view is stale.
     harness.log.overtake(Command::PutDelegate {
         name: AccountName::parse("dora").unwrap(),
-        password_hash: None,
+        password: None,
         must_change_password: false,
         accounts: Vec::new(),
         now_ms: NOW_MS,

@@ -162,7 +162,7 @@ async fn the_described_roles_match_the_enforced_ones() {
     let client = harness.local();
     harness.log.apply(flotilla_model::Command::PutDelegate {
         name: flotilla_model::AccountName::parse("dora").unwrap(),
-        password_hash: Some(String::new()),
+        password: Some(Password::Hash(String::new())),
         must_change_password: false,
         accounts: Vec::new(),
         now_ms: NOW_MS,

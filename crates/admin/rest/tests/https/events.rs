@@ -15,13 +15,8 @@ fn account(name: &str) -> AccountName {
 
 fn add_account(log: &MemoryLog, name: &str, steps: Vec<Step>) {
     log.apply(Command::PutAccount(PutAccount {
-        name: account(name),
-        password_hash: Some("$argon2id$".to_owned()),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
-        expected_version: None,
-        now_ms: NOW_MS,
+        password: Some(Password::Hash("$argon2id$".to_owned())),
+        ..PutAccount::new(account(name), NOW_MS)
     }));
     log.apply(Command::PutRoute { account: account(name), steps, expected_version: None });
 }
@@ -55,7 +50,7 @@ fn work(log: &MemoryLog, end: WorkEnd) {
 #[actix_web::test]
 async fn transfers_are_listed_newest_first_in_pages() {
     let harness = Harness::start().await;
-    add_account(&harness.log, "ann", vec![Step::Checksum]);
+    add_account(&harness.log, "ann", vec![Step::CHECKSUM]);
     add_account(&harness.log, "bob", vec![]);
     for number in 0..7 {
         store(&harness.log, if number % 2 == 0 { "ann" } else { "bob" }, number);
@@ -90,7 +85,7 @@ async fn transfers_are_listed_newest_first_in_pages() {
 #[actix_web::test]
 async fn a_transfer_is_found_by_any_of_its_attributes() {
     let harness = Harness::start().await;
-    add_account(&harness.log, "ann", vec![Step::Checksum]);
+    add_account(&harness.log, "ann", vec![Step::CHECKSUM]);
     for number in 0..5 {
         store(&harness.log, "ann", number);
     }
@@ -164,7 +159,7 @@ async fn partner_activity_is_listed_and_exported() {
 #[actix_web::test]
 async fn dead_letters_can_be_listed_retried_and_discarded() {
     let harness = Harness::start().await;
-    add_account(&harness.log, "ann", vec![Step::Checksum]);
+    add_account(&harness.log, "ann", vec![Step::CHECKSUM]);
     for number in 0..3 {
         store(&harness.log, "ann", number);
     }
@@ -193,7 +188,13 @@ async fn dead_letters_can_be_listed_retried_and_discarded() {
 #[actix_web::test]
 async fn an_operator_resolves_a_step_with_an_unknown_outcome() {
     let harness = Harness::start().await;
-    let webhook = Step::Webhook { url: "https://example.org".to_owned(), key: None, timeout_ms: 5, idempotent: false };
+    let webhook = Step::Webhook(Webhook {
+        url: "https://example.org".to_owned(),
+        key: None,
+        timeout_ms: 5,
+        idempotent: false,
+        authorities_pem: None,
+    });
     add_account(&harness.log, "ann", vec![webhook]);
     store(&harness.log, "ann", 0);
     let client = harness.local();

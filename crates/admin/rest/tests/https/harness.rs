@@ -342,7 +342,7 @@ fn fill(log: &MemoryLog) {
     ] {
         log.apply(Command::PutAdministrator {
             name: AccountName::parse(name).unwrap(),
-            password_hash: Some(hash()),
+            password: Some(Password::Hash(hash())),
             role: Some(role),
             must_change_password,
             now_ms: NOW_MS,

@@ -26,7 +26,7 @@ fn fill(log: &MemoryLog) {
     for number in 0..ROWS {
         add_account(log, &name(number));
         let account = AccountName::parse(&name(number)).unwrap();
-        log.apply(Command::PutRoute { account, steps: vec![Step::Checksum], expected_version: None });
+        log.apply(Command::PutRoute { account, steps: vec![Step::CHECKSUM], expected_version: None });
     }
     for number in 0..ROWS {
         // Half of the files have a route; the others create only a transfer.

@@ -112,19 +112,14 @@ async fn lists_show_the_source_and_the_effective_state() {
         let (name, hash) = (name(of), password_hash.clone());
         harness.log.apply(Command::PutAdministrator {
             name: name.clone(),
-            password_hash: hash,
+            password: hash.map(Password::Hash),
             role: None,
             must_change_password: false,
             now_ms,
         });
         harness.log.apply(Command::PutAccount(PutAccount {
-            name,
-            password_hash,
-            enabled: None,
-            quota_bytes: None,
-            quota_files: None,
-            expected_version: None,
-            now_ms,
+            password: password_hash.map(Password::Hash),
+            ..PutAccount::new(name, now_ms)
         }));
     }
     for _ in 0..3 {

@@ -14,18 +14,19 @@ pub(crate) fn account(name: &str) -> AccountName {
 
 pub(crate) fn add_account(log: &MemoryLog, name: &str) {
     log.apply(Command::PutAccount(PutAccount {
-        name: account(name),
-        password_hash: Some("$argon2id$".to_owned()),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
-        expected_version: None,
-        now_ms: NOW_MS,
+        password: Some(Password::Hash("$argon2id$".to_owned())),
+        ..PutAccount::new(account(name), NOW_MS)
     }));
 }
 
 pub(crate) fn webhook() -> Step {
-    Step::Webhook { url: "https://example.org".to_owned(), key: None, timeout_ms: 5, idempotent: false }
+    Step::Webhook(Webhook {
+        url: "https://example.org".to_owned(),
+        key: None,
+        timeout_ms: 5,
+        idempotent: false,
+        authorities_pem: None,
+    })
 }
 
 /// Adds an account whose application events all go through one webhook.

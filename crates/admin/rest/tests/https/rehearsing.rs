@@ -47,7 +47,10 @@ async fn a_dry_run_describes_each_step_and_predicts_failures() {
         add_account(&harness.log, name);
     }
     let bob = AccountName::parse("bob").unwrap();
-    set_route(&harness.log, vec![Step::Checksum, Step::Publish { account: bob, folder: "in".to_owned() }]);
+    set_route(
+        &harness.log,
+        vec![Step::CHECKSUM, Step::Publish { account: bob, folder: "in".to_owned(), replaces: false }],
+    );
     let transfer = store(&harness.log, "a.csv", 1);
     let (index, events) = (harness.log.index(), harness.log.state().events.len());
     let found = client.dry_run_route("ann", &on(transfer)).await.unwrap();
@@ -90,7 +93,7 @@ async fn an_operator_can_resubmit_a_transfer() {
     assert_eq!(code(auditor.resubmit_transfer(transfer.0).await), "forbidden");
     assert_eq!(code(operator.resubmit_transfer(transfer.0).await), "wrong-state");
     assert_eq!(code(operator.resubmit_transfer(99).await), "not-found");
-    set_route(&harness.log, vec![Step::Checksum]);
+    set_route(&harness.log, vec![Step::CHECKSUM]);
     let done = operator.resubmit_transfer(transfer.0).await.unwrap();
     assert_eq!(operator.transfer(transfer.0).await.unwrap().event, Some(done.event));
     // The transfer is still being processed.

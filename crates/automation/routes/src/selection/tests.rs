@@ -3,8 +3,8 @@
 use flotilla_api::Action;
 use flotilla_api::settings::Settings;
 use flotilla_model::{
-    AdmitMember, Authority, Command, FileStored, MemberRole, MoveEntry, NodeId, Protocol, PutAccount, PutCondition,
-    Replaces, Sha256, parameter_names,
+    AdmitMember, Authority, Command, FileStored, MemberRole, MoveEntry, NodeId, Password, Protocol, PutAccount,
+    PutCondition, Replaces, Sha256, parameter_names,
 };
 use serde_json::json;
 
@@ -30,15 +30,7 @@ fn with_files(paths: impl IntoIterator<Item = String>) -> State {
         now_ms: 1,
     };
     state.apply(&Command::AdmitMember(member)).unwrap();
-    let account = PutAccount {
-        name: ann(),
-        password_hash: Some(text()),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
-        expected_version: None,
-        now_ms: 1,
-    };
+    let account = PutAccount { password: Some(Password::Hash(text())), ..PutAccount::new(ann(), 1) };
     state.apply(&Command::PutAccount(account)).unwrap();
     for (path, now_ms) in paths.into_iter().zip(1..) {
         let file = FileStored {

@@ -78,7 +78,7 @@ impl<'a> StepRun<'a> {
             };
         }
         match step {
-            Step::CommandWithFiles { program, arguments, timeout_ms } => {
+            Step::Command { program, arguments, timeout_ms, returns_files: true, .. } => {
                 self.command_with_files(program, arguments, *timeout_ms).await
             }
             _ if step.is_automation() => {
@@ -89,8 +89,8 @@ impl<'a> StepRun<'a> {
             _ if self.files.is_empty() || !self.state().run_files.contains(&self.work.event.id) => {
                 self.steps.run_step(self.work, self.index, step, self.progress, seen).await
             }
-            Step::Publish { account, folder } | Step::PublishWith { account, folder, .. } => {
-                let replaces = matches!(step, Step::PublishWith { replaces: true, .. });
+            Step::Publish { account, folder, .. } => {
+                let replaces = matches!(step, Step::Publish { replaces: true, .. });
                 let (account, folder) = (Some(account.to_string()), Some(folder.replace('{', "{{")));
                 self.act(&Action::Copy(PlaceStep { account, folder, name: None, replaces })).await
             }

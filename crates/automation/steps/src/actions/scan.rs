@@ -2,7 +2,7 @@
 
 use flotilla_api::Service;
 use flotilla_config::ScannerSettings;
-use flotilla_model::{AccountName, FileSubject, RunChange};
+use flotilla_model::{FileSubject, IntegrationName, RunChange};
 use flotilla_scanner::{ScanError, Verdict};
 use flotilla_sites::Source;
 
@@ -15,7 +15,7 @@ const REASON_BYTES_MAX: usize = 500;
 impl StepRun<'_> {
     pub(super) async fn scan(&self, scanner: &str) -> Report {
         let service =
-            AccountName::parse(scanner).ok().and_then(|name| Service::of(self.state().integrations.get(&name)?));
+            IntegrationName::parse(scanner).ok().and_then(|name| Service::of(self.state().integrations.get(&name)?));
         let settings =
             if let Some(Service::Scanner(settings)) = service { settings } else { ScannerSettings::default() };
         let (mut refused, mut unscanned, mut clean) = (Vec::new(), Vec::new(), Vec::new());

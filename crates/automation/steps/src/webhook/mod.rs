@@ -35,7 +35,7 @@ impl Steps {
         &self,
         event: &EventRecord,
         step: u32,
-        call: &Webhook<'_>,
+        call: &Webhook,
         traceparent: Option<String>,
     ) -> Result<String, StepFailure> {
         let body = match &event.subject {
@@ -47,10 +47,10 @@ impl Steps {
         };
         let timestamp = now_ms() / 1000;
         let timeout = Duration::from_millis(call.timeout_ms);
-        let client = self.http.for_call(timeout, call.authorities_pem).map_err(StepFailure::permanent)?;
+        let client = self.http.for_call(timeout, call.authorities_pem.as_deref()).map_err(StepFailure::permanent)?;
         let key = idempotency::header(&self.log.view().state, event.id, self.idempotency_key(event, step));
         let mut request = client
-            .post(call.url)
+            .post(&call.url)
             .timeout(timeout)
             .header("content-type", "application/json")
             .header("flotilla-event", event.id.0)
@@ -61,7 +61,7 @@ impl Steps {
         if let Some(traceparent) = traceparent {
             request = request.header("traceparent", traceparent);
         }
-        if let Some(sealed) = call.key {
+        if let Some(sealed) = &call.key {
             request = request.header("flotilla-signature", format!("sha256={}", self.sign(sealed, timestamp, &body)?));
         }
         let answer = match request.body(body).send().await {

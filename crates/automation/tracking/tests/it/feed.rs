@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use flotilla_model::{
     AccountName, Activity, ActivityKind, AdmitMember, Authority, BlobId, Command, EncodedCommand, FeedEntry, FeedFact,
-    FilePath, FileStored, MemberRole, NodeId, NodeStarted, Origin, Protocol, PutAccount, PutCondition, Release,
-    SessionId, Sha256, State, StepReport, StepResult, Transfer, TransferChange, TransferState, WorkerId,
+    FilePath, FileStored, MemberRole, NodeId, NodeStarted, Origin, Password, Protocol, PutAccount, PutCondition,
+    Release, SessionId, Sha256, State, StepReport, StepResult, Transfer, TransferChange, TransferState, WorkerId,
 };
 use flotilla_tracking::Feed;
 
@@ -44,13 +44,8 @@ impl TestFeed {
         let authority =
             Authority { fingerprint: "ca".into(), certificate_pem: "PEM".into(), node: None, added_ms: now_ms };
         let account = Command::PutAccount(PutAccount {
-            name: account(),
-            password_hash: Some("$argon2id$".into()),
-            enabled: None,
-            quota_bytes: None,
-            quota_files: None,
-            expected_version: None,
-            now_ms,
+            password: Some(Password::Hash("$argon2id$".into())),
+            ..PutAccount::new(account(), now_ms)
         });
         let origin = Origin { who: "admin".into(), remote: "192.0.2.1".into() };
         for command in [

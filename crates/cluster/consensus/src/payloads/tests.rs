@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use flotilla_model::{
-    AccountName, Command, EventAction, EventId, KindName, KindPattern, NewEvent, NodeId, Payload, PutAccount, State,
-    Step,
+    AccountName, Command, EventAction, EventId, KindName, KindPattern, NewEvent, NodeId, Password, Payload, PutAccount,
+    State, Step,
 };
 use openraft::RaftLogReader;
 use openraft::storage::{RaftLogStorage, RaftLogStorageExt};
@@ -65,13 +65,8 @@ impl Bench {
             expected_version: None,
         };
         let account = Command::PutAccount(PutAccount {
-            name: account(),
-            password_hash: Some("$argon2id$".to_owned()),
-            enabled: None,
-            quota_bytes: None,
-            quota_files: None,
-            expected_version: None,
-            now_ms: 1,
+            password: Some(Password::Hash("$argon2id$".to_owned())),
+            ..PutAccount::new(account(), 1)
         });
         let cluster = Command::CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms: 1 };
         bench.apply(&[&[cluster, account, route]]).await;

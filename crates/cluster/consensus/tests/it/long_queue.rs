@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use flotilla_consensus::Consensus;
-use flotilla_model::{AccountName, Command, KindName, KindPattern, NewEvent, NodeId, Payload, PutAccount, Step};
+use flotilla_model::{
+    AccountName, Command, KindName, KindPattern, NewEvent, NodeId, Password, Payload, PutAccount, Step,
+};
 
 use crate::harness::{Cluster, NODES, set, wait_until};
 
@@ -24,13 +26,8 @@ fn data(number: u64) -> Vec<u8> {
 
 async fn prepare(cluster: &Cluster) {
     let account = Command::PutAccount(PutAccount {
-        name: account(),
-        password_hash: Some("$argon2id$".to_owned()),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
-        expected_version: None,
-        now_ms: 1,
+        password: Some(Password::Hash("$argon2id$".to_owned())),
+        ..PutAccount::new(account(), 1)
     });
     let route = Command::PutKindRoute {
         account: self::account(),

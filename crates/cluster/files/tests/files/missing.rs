@@ -24,15 +24,10 @@ fn cluster() -> State {
             now_ms: 1,
         }),
         Command::PutAccount(PutAccount {
-            name: alice(),
-            password_hash: Some("$argon2id$".to_owned()),
-            enabled: None,
-            quota_bytes: None,
-            quota_files: None,
-            expected_version: None,
-            now_ms: 1,
+            password: Some(Password::Hash("$argon2id$".to_owned())),
+            ..PutAccount::new(alice(), 1)
         }),
-        Command::PutRoute { account: alice(), steps: vec![Step::Checksum], expected_version: None },
+        Command::PutRoute { account: alice(), steps: vec![Step::CHECKSUM], expected_version: None },
     ] {
         state.apply(&command).unwrap();
     }

@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, BlobId, Command, EncodedCommand, FilePath, FileStored, MemberRole, NodeId,
-    NodeStarted, Outcome, Protocol, PutAccount, PutCondition, Release, SessionId, Sha256, State,
+    AccountName, AdmitMember, Authority, BlobId, Command, FilePath, FileStored, MemberRole, NodeId, NodeStarted,
+    Outcome, Password, Protocol, PutAccount, PutCondition, Release, SessionId, Sha256, State, StoreFile,
 };
 
 pub(crate) type Failure = Box<dyn std::error::Error>;
@@ -58,13 +58,8 @@ impl Cluster {
 
     pub(crate) fn add_account(&mut self, account: &str) -> Result<AccountName, Failure> {
         self.apply(&Command::PutAccount(PutAccount {
-            name: name(account)?,
-            password_hash: Some("$argon2id$".to_owned()),
-            enabled: None,
-            quota_bytes: None,
-            quota_files: None,
-            expected_version: None,
-            now_ms: NOW_MS,
+            password: Some(Password::Hash("$argon2id$".to_owned())),
+            ..PutAccount::new(name(account)?, NOW_MS)
         }))?;
         name(account)
     }
@@ -75,7 +70,7 @@ impl Cluster {
         let mut sha256 = [0; 32];
         sha256[..16].copy_from_slice(&self.last_blob.to_le_bytes());
         let (path, blob) = (path(file)?, BlobId(self.last_blob));
-        let file = EncodedCommand::new(&Command::FileStored(FileStored {
+        let file = FileStored {
             account: account.clone(),
             path: path.clone(),
             blob,
@@ -88,8 +83,12 @@ impl Cluster {
             condition: PutCondition::Any,
             started_ms: NOW_MS,
             now_ms: NOW_MS,
-        }));
-        self.state.apply(&Command::StoreFile { account_created_ms: None, client_modified_ms: None, file })?;
+        };
+        self.state.apply(&Command::StoreFile(StoreFile {
+            account_created_ms: None,
+            client_modified_ms: None,
+            file,
+        }))?;
         Ok((path, blob))
     }
 

@@ -6,15 +6,17 @@ use flotilla_model::{
     WorkResult, WorkerId,
 };
 
-use crate::cluster::{Cluster, Failure, HOLDERS, NOW_MS, name, path};
+use crate::cluster::{Cluster, Failure, HOLDERS, NOW_MS, path};
 
 const NODE: NodeId = NodeId(1);
 const SESSION: SessionId = SessionId(1);
 
 pub(crate) fn measure(cluster: &mut Cluster, account: &AccountName) -> Result<(), Failure> {
     let kind = KindPattern::parse("file.scheduled.tidy")?;
-    let steps =
-        vec![Step::Action { kind: ActionKind::Schedule, settings: String::new() }, Step::Scan { scanner: name("av")? }];
+    let steps = vec![
+        Step::Action { kind: ActionKind::Schedule, settings: String::new() },
+        Step::Scan { scanner: "av".parse()? },
+    ];
     let (account, lane, priority) = (account.clone(), None, None);
     let route = Command::PutKindRoute {
         account: account.clone(),

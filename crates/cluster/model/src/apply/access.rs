@@ -11,6 +11,7 @@ use crate::command::{AddAdministratorCertificate, CreateApiToken};
 use crate::ids::Sha256;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
+use crate::password::Password;
 use crate::state::State;
 
 impl State {
@@ -142,7 +143,7 @@ impl State {
     pub(super) fn put_delegate(
         &mut self,
         name: &AccountName,
-        password_hash: Option<&str>,
+        password: Option<&Password>,
         must_change_password: bool,
         accounts: &[AccountName],
         now_ms: u64,
@@ -158,7 +159,7 @@ impl State {
             return Err(Rejection::LastAdministrator);
         }
         let role = Some(AdministratorRole::Delegate);
-        let outcome = self.put_administrator(name, password_hash, role, must_change_password, now_ms)?;
+        let outcome = self.put_administrator(name, password, role, must_change_password, now_ms)?;
         let accounts: BTreeSet<AccountName> = accounts.iter().cloned().collect();
         self.delegations.insert(name.clone(), Delegation { accounts });
         Ok(outcome)

@@ -8,10 +8,10 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::account::Account;
-use crate::account_option::{AccountOption, AccountOptions};
 use crate::command::{Command, NewAccount};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
+use crate::password::Password;
 use crate::ssh::SshAccessChange;
 use crate::state::State;
 
@@ -142,18 +142,12 @@ impl State {
 
     fn create_account(&mut self, account: &NewAccount, now_ms: u64) -> Result<(), Rejection> {
         let NewAccount { name, password_hash, enabled, quota_bytes, quota_files, options, keys } = account.clone();
-        if options.iter().any(|option| matches!(option, AccountOption::SharedFolders(_))) {
-            return Err(Rejection::NestedCommand);
-        }
-        let options = self.changed_options(&[], &options)?;
-        let without = || AccountOptions::of(&options, self).is_keys_only().then(|| Account::NO_PASSWORD.to_owned());
-        let password_hash = password_hash.or_else(without).ok_or(Rejection::PasswordMissing)?;
+        let options = self.changed_account_options(&[], &options)?;
+        let password = self.password_unless_keys_only(password_hash.map(Password::Hash), &options)?;
         let (created_ms, version) = (self.header.clock_ms, self.next_version());
-        let row = Account { name: name.clone(), password_hash, enabled, quota_bytes, quota_files, created_ms, version };
-        self.accounts.insert(name.clone(), row);
-        if !options.is_empty() {
-            self.account_options.insert(name.clone(), options);
-        }
+        let row =
+            Account { name: name.clone(), password, enabled, quota_bytes, quota_files, options, created_ms, version };
+        self.accounts.insert(row);
         for key in keys {
             self.change_ssh_access(&name, &SshAccessChange::PutKey(key), now_ms)?;
         }

@@ -2,12 +2,12 @@
 
 use crate::account::Account;
 use crate::account_option::{AccountOption, AccountOptions};
-use crate::audit::EncodedCommand;
-use crate::command::{Command, PutAccount};
+use crate::command::PutAccount;
 use crate::folder::Folder;
 use crate::formats::Feature;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
+use crate::password::Password;
 use crate::shared_folder::Place;
 use crate::state::State;
 
@@ -20,12 +20,13 @@ pub(super) fn check_version(expected: Option<u64>, actual: u64) -> Result<(), Re
 
 impl State {
     pub(super) fn put_account(&mut self, command: &PutAccount) -> Result<Outcome, Rejection> {
-        let PutAccount { name, password_hash, enabled, quota_bytes, quota_files, expected_version, now_ms } = command;
+        let PutAccount { name, password, enabled, quota_bytes, quota_files, options, expected_version, now_ms } =
+            command;
         let old = self.accounts.get(name).cloned();
+        let options = self.changed_account_options(old.as_ref().map_or(&[], |old| &old.options), options)?;
         check_version(*expected_version, old.as_ref().map_or(0, |account| account.version))?;
-        if old.is_none() && password_hash.is_none() {
-            return Err(Rejection::PasswordMissing);
-        }
+        let password = password.clone().or_else(|| Some(old.as_ref()?.password.clone()));
+        let password = self.password_unless_keys_only(password, &options)?;
         // Earlier releases allowed two accounts with similar names.
         if old.is_none()
             && self.formats().has(Feature::AccountOptions)
@@ -34,54 +35,45 @@ impl State {
             return Err(Rejection::SimilarAccount { name: similar.name.clone() });
         }
         self.advance_clock(*now_ms);
-        let mut account = old.unwrap_or_else(|| Account {
+        let old = old.as_ref();
+        let account = Account {
             name: name.clone(),
-            password_hash: String::new(),
-            enabled: true,
-            quota_bytes: None,
-            quota_files: None,
-            created_ms: self.header.clock_ms,
-            version: 0,
-        });
-        let former_hash = account.password_hash.clone();
-        if let Some(hash) = password_hash {
-            account.password_hash.clone_from(hash);
-        }
-        account.enabled = enabled.unwrap_or(account.enabled);
-        if account.password_hash != former_hash || !account.enabled {
+            password,
+            enabled: enabled.unwrap_or(old.is_none_or(|old| old.enabled)),
+            quota_bytes: quota_bytes.unwrap_or(old.and_then(|old| old.quota_bytes)),
+            quota_files: quota_files.unwrap_or(old.and_then(|old| old.quota_files)),
+            options,
+            created_ms: old.map_or(self.header.clock_ms, |old| old.created_ms),
+            version: self.next_version(),
+        };
+        if !account.enabled || old.is_none_or(|old| old.password != account.password) {
             self.end_partner_sessions(name);
         }
-        account.quota_bytes = quota_bytes.unwrap_or(account.quota_bytes);
-        account.quota_files = quota_files.unwrap_or(account.quota_files);
-        account.version = self.next_version();
         let version = account.version;
-        self.accounts.insert(name.clone(), account);
+        self.accounts.insert(account);
         Ok(Outcome::Version(version))
     }
 
-    /// Stores an account and its options atomically, so that the account never exists without its limits.
-    pub(super) fn put_account_with(
-        &mut self,
-        account: &EncodedCommand,
+    pub(super) fn changed_account_options(
+        &self,
         options: &[AccountOption],
-    ) -> Result<Outcome, Rejection> {
-        let Some(Command::PutAccount(mut command)) = account.decode() else { return Err(Rejection::NestedCommand) };
-        let name = &command.name.clone();
+        changes: &[AccountOption],
+    ) -> Result<Vec<AccountOption>, Rejection> {
         // Only groups share folders.
-        if options.iter().any(|option| matches!(option, AccountOption::SharedFolders(_))) {
+        if changes.iter().any(|option| matches!(option, AccountOption::SharedFolders(_))) {
             return Err(Rejection::NestedCommand);
         }
-        let options = self.changed_options(self.account_options.get(name).map_or(&[], Vec::as_slice), options)?;
-        if !self.accounts.contains(name) && AccountOptions::of(&options, self).is_keys_only() {
-            command.password_hash.get_or_insert_with(|| Account::NO_PASSWORD.to_owned());
-        }
-        let outcome = self.put_account(&command)?;
-        if options.is_empty() {
-            self.account_options.remove(name);
-        } else {
-            self.account_options.insert(name.clone(), options);
-        }
-        Ok(outcome)
+        self.changed_options(options, changes)
+    }
+
+    /// Requires a password, unless these options limit the account to keys.
+    pub(super) fn password_unless_keys_only(
+        &self,
+        password: Option<Password>,
+        options: &[AccountOption],
+    ) -> Result<Password, Rejection> {
+        let none = || AccountOptions::of(options, self).is_keys_only().then_some(Password::None);
+        password.or_else(none).ok_or(Rejection::PasswordMissing)
     }
 
     /// Describes the account for the audit log.
@@ -116,7 +108,6 @@ impl State {
         self.files.put_top(name, Folder::default());
         self.end_partner_sessions(name);
         self.forget_ssh_access_of(name);
-        self.account_options.remove(name);
         self.take_from_delegates(name);
         self.routes.remove(name);
         self.remove_kind_routes(name);

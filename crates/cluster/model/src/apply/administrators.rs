@@ -1,44 +1,41 @@
 //! Adding, disabling and removing administrators.
 
 use crate::administrator::{Administrator, AdministratorRole};
-use crate::integration::DirectoryPerson;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
+use crate::password::Password;
 use crate::state::State;
 
 impl State {
     pub(super) fn put_administrator(
         &mut self,
         name: &AccountName,
-        password_hash: Option<&str>,
+        password: Option<&Password>,
         role: Option<AdministratorRole>,
         must_change_password: bool,
         now_ms: u64,
     ) -> Result<Outcome, Rejection> {
         let old = self.administrators.get(name).cloned();
-        let hash = password_hash.map(str::to_owned).or_else(|| old.as_ref().map(|row| row.password_hash.clone()));
-        let password_hash = hash.ok_or(Rejection::PasswordMissing)?;
+        let password = password.or(old.as_ref().map(|row| &row.password)).ok_or(Rejection::PasswordMissing)?.clone();
         let gives_up = role.is_some_and(|role| role != AdministratorRole::Administrator);
         if gives_up && old.as_ref().is_some_and(|old| self.is_last_administrator(old)) {
             return Err(Rejection::LastAdministrator);
         }
         self.advance_clock(now_ms);
         let version = self.next_version();
-        let mut row = Administrator {
+        let row = Administrator {
             name: name.clone(),
-            password_hash,
+            password,
+            // A new password does not re-enable a disabled administrator.
+            enabled: old.as_ref().is_none_or(|old| old.enabled),
             role: role.or(old.as_ref().map(|row| row.role)).unwrap_or(AdministratorRole::Auditor),
             must_change_password,
             created_ms: old.as_ref().map_or(now_ms, |row| row.created_ms),
             version,
         };
-        if old.as_ref().is_some_and(|old| !old.is_enabled()) {
-            // A new password does not re-enable a disabled administrator.
-            row.set_enabled(false);
-        }
         self.end_api_tokens(name, Some(row.role));
         self.keep_delegation_of(name, Some(row.role));
-        let is_same = |old: &Administrator| (&old.password_hash, old.role) == (&row.password_hash, row.role);
+        let is_same = |old: &Administrator| (&old.password, old.role) == (&row.password, row.role);
         if !old.as_ref().is_some_and(is_same) {
             self.end_login_sessions(name);
         }
@@ -58,7 +55,7 @@ impl State {
         }
         let mut row = row.clone();
         self.advance_clock(now_ms);
-        row.set_enabled(is_enabled);
+        row.enabled = is_enabled;
         row.version = self.next_version();
         let version = row.version;
         self.administrators.insert(name.clone(), row);
@@ -71,9 +68,9 @@ impl State {
 
     /// Whether this is the only remaining administrator. Directory users do not count, because the directory may be down.
     pub(super) fn is_last_administrator(&self, row: &Administrator) -> bool {
-        let is_local = |row: &Administrator| DirectoryPerson::read(&row.password_hash).is_none();
-        let may =
-            |row: &Administrator| row.role == AdministratorRole::Administrator && row.is_enabled() && is_local(row);
+        let may = |row: &Administrator| {
+            row.role == AdministratorRole::Administrator && row.enabled && row.password.directory_person().is_none()
+        };
         may(row) && self.administrators.values().filter(|row| may(row)).count() == 1
     }
 

@@ -1,10 +1,10 @@
 //! Applies users' commands and records them in the audit log, with the values before and after.
 
 use crate::acme::{AcmeChange, AcmeSettings};
-use crate::audit::{AuditId, AuditRecord, EncodedCommand, Origin, shortened};
+use crate::audit::{AuditId, AuditRecord, Origin, shortened};
 use crate::command::{
-    AddAdministratorCertificate, AdmitMember, Command, CreateApiToken, EventAction, OpenLoginSession, PutAccount,
-    PutPartnerGroup, VersionedRow,
+    AddAdministratorCertificate, AdmitMember, Command, CreateApiToken, EncodedCommand, EventAction, OpenLoginSession,
+    PutAccount, PutPartnerGroup, VersionedRow,
 };
 use crate::event::Run;
 use crate::formats::Feature;
@@ -209,7 +209,7 @@ impl State {
                     format!(" of {}", names.join(", "))
                 });
                 let accounts = accounts.unwrap_or_default();
-                let state = if row.is_enabled() { "" } else { ", disabled" };
+                let state = if row.enabled { "" } else { ", disabled" };
                 Some(format!("{:?}{accounts}, version {}{state}{tokens}", row.role, row.version))
             }
             C::AddAdministratorCertificate(AddAdministratorCertificate { fingerprint, .. })
@@ -243,7 +243,6 @@ impl State {
         use Command as C;
         match command {
             C::PutAccount(PutAccount { name, .. }) | C::RemoveAccount { name } => self.account_in_words(name),
-            C::PutAccountWith { account, .. } => self.shown(&account.decode()?),
             C::PutPartnerGroup(PutPartnerGroup { name, .. }) | C::RemovePartnerGroup { name, .. } => {
                 self.group_in_words(name)
             }
@@ -317,9 +316,8 @@ fn described(command: &Command) -> Option<Deed> {
         C::MoveMember { node, .. } => deed("member.move", format!("node {node}")),
         C::SetParameter { name, node, .. } => deed("parameter.set", of_node(name, *node)),
         C::SetParameters { changes, .. } => deed("parameter.import", format!("{} parameters", changes.len())),
-        C::PutAccount(put) if put.password_hash.is_some() => deed("account.put-with-password", &put.name),
+        C::PutAccount(put) if put.password.is_some() => deed("account.put-with-password", &put.name),
         C::PutAccount(put) => deed("account.put", &put.name),
-        C::PutAccountWith { account, .. } => described(&account.decode()?),
         C::PutPartnerGroup(PutPartnerGroup { name, .. }) => deed("group.put", name),
         C::RemovePartnerGroup { name, .. } => deed("group.remove", name),
         C::PutIntegration { name, .. } => deed("integration.put", name),

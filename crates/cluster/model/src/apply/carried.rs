@@ -1,6 +1,6 @@
 //! Small file contents travel inside the command that stores them, and stay in the state until their holders have written them to disk.
 
-use crate::audit::EncodedCommand;
+use crate::command::EncodedCommand;
 use crate::ids::{BlobId, NodeId};
 use crate::outcome::{Outcome, Rejection};
 use crate::payload::Payload;

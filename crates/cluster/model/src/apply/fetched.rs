@@ -1,6 +1,6 @@
 //! Files fetched from sites. Each version is stored only once.
 
-use crate::audit::EncodedCommand;
+use crate::command::EncodedCommand;
 use crate::command::{Command, FileStored};
 use crate::event::{EventRecord, EventState};
 use crate::file_names::NameBound;

@@ -3,15 +3,14 @@
 use std::sync::Arc;
 
 use crate::added::Added;
-use crate::audit::EncodedCommand;
-use crate::command::{Command, FileStored, PutCondition};
+use crate::command::{FileStored, PutCondition, StoreFile};
 use crate::event::{EventHeader, EventKind, EventRecord, EventState, FileSubject, Subject};
 use crate::feed::TransferChange;
 use crate::file::{BlobRecord, FileRecord};
 use crate::folder::Entry;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
 use crate::journal::EventEnd;
-use crate::names::{AccountName, FilePath, LaneName};
+use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
 use crate::outcome::{Outcome, Rejection};
 use crate::selector::Arrival;
 use crate::shared::Shared;
@@ -35,7 +34,7 @@ pub(super) struct FileTarget {
     /// The file is final even if it is empty, so its event is not delayed.
     is_complete: bool,
     /// The scanner that the file is held for.
-    scanner: Option<AccountName>,
+    scanner: Option<IntegrationName>,
 }
 
 impl FileTarget {
@@ -64,19 +63,14 @@ impl State {
         Ok(self.record_file(command, target.modified_at(client_modified_ms)))
     }
 
-    pub(super) fn store_file(
-        &mut self,
-        account_created_ms: Option<u64>,
-        client_modified_ms: Option<u64>,
-        file: &EncodedCommand,
-    ) -> Result<Outcome, Rejection> {
-        let Some(Command::FileStored(command)) = file.decode() else { return Err(Rejection::NestedCommand) };
-        let account = &command.account;
+    pub(super) fn store_file(&mut self, command: &StoreFile) -> Result<Outcome, Rejection> {
+        let StoreFile { account_created_ms, client_modified_ms, file } = command;
+        let account = &file.account;
         let is_another = |created_ms| self.accounts.get(account).is_some_and(|row| row.created_ms != created_ms);
         if account_created_ms.is_some_and(is_another) {
             return Err(Rejection::NoSuchAccount { name: account.clone() });
         }
-        self.file_stored(&command, client_modified_ms)
+        self.file_stored(file, *client_modified_ms)
     }
 
     /// Checks that the file in a `FileStored` can be recorded, given that recording it frees `freed_bytes`. `is_part` means that the

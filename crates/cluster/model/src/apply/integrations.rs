@@ -3,7 +3,7 @@
 use crate::audit::shortened_to;
 use crate::ids::NodeId;
 use crate::integration::{DirectoryRefusals, INTEGRATION_MAX_BYTES, INTEGRATIONS_MAX, Integration, OF_PARTNERS_MAX};
-use crate::names::AccountName;
+use crate::names::{AccountName, IntegrationName};
 use crate::outcome::{Outcome, Rejection};
 use crate::sealed::Sealed;
 use crate::site_state::{SiteFailure, SiteNews, SiteState};
@@ -16,7 +16,7 @@ const REASON_BYTES_MAX: usize = 1024;
 impl State {
     pub(super) fn put_integration(
         &mut self,
-        name: &AccountName,
+        name: &IntegrationName,
         integration: &Integration,
         expected_version: Option<u64>,
         now_ms: u64,
@@ -49,7 +49,7 @@ impl State {
 
     pub(super) fn remove_integration(
         &mut self,
-        name: &AccountName,
+        name: &IntegrationName,
         expected_version: Option<u64>,
     ) -> Result<Outcome, Rejection> {
         let no_such = || Rejection::NoSuchIntegration { name: name.clone() };
@@ -62,7 +62,7 @@ impl State {
     }
 
     /// Refused while the integration has the only copy of a file.
-    fn retire_integration(&mut self, name: &AccountName) -> Result<(), Rejection> {
+    fn retire_integration(&mut self, name: &IntegrationName) -> Result<(), Rejection> {
         let objects: Vec<_> = self.objects.iter().filter(|(_, row)| row.site == *name).map(|(blob, _)| *blob).collect();
         let only = objects.iter().filter(|blob| self.blobs.get(blob).is_some_and(|row| row.holders.is_empty())).count();
         if only > 0 {
@@ -78,7 +78,7 @@ impl State {
 
     pub(super) fn seal_integration(
         &mut self,
-        name: &AccountName,
+        name: &IntegrationName,
         former: &Sealed,
         secret: &Sealed,
     ) -> Result<Outcome, Rejection> {
@@ -90,7 +90,7 @@ impl State {
 
     pub(super) fn note_site(
         &mut self,
-        name: &AccountName,
+        name: &IntegrationName,
         version: u64,
         node: NodeId,
         news: &SiteNews,

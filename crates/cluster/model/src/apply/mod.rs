@@ -100,7 +100,6 @@ impl State {
                 | C::ChangeSshHostKeys { .. }
                 | C::WithContents { .. }
                 | C::ContentsWritten { .. }
-                | C::PutAccountWith { .. }
                 | C::StageAccounts { .. }
                 | C::PutPartnerGroup(_)
                 | C::RemovePartnerGroup { .. }
@@ -109,7 +108,8 @@ impl State {
                 | C::SealIntegration { .. }
                 | C::DirectoryAnswered { .. }
                 | C::NoteSite { .. }
-        ) || command.needs_transfer_notes();
+        ) || matches!(command, C::PutAccount(put) if !put.options.is_empty())
+            || command.needs_transfer_notes();
         if command.needs_folders() || command.needs_automation() || command.needs_attempts() || makes_new_rows {
             self.check_formats(command)?;
         }
@@ -131,7 +131,6 @@ impl State {
                 self.set_parameters(&[change], changed_by, *now_ms)
             }
             C::PutAccount(command) => self.put_account(command),
-            C::PutAccountWith { account, options } => self.put_account_with(account, options),
             C::StageAccounts { import, part, accounts, now_ms } => {
                 self.stage_accounts(*import, *part, accounts, *now_ms)
             }
@@ -145,15 +144,14 @@ impl State {
             C::SealIntegration { name, former, secret } => self.seal_integration(name, former, secret),
             C::DirectoryAnswered { name, was_right, now_ms } => self.directory_answered(name, *was_right, *now_ms),
             C::NoteSite { name, version, node, news, now_ms } => self.note_site(name, *version, *node, news, *now_ms),
-            C::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
-                self.put_administrator(name, password_hash.as_deref(), *role, *must_change_password, *now_ms)
+            C::PutAdministrator { name, password, role, must_change_password, now_ms } => {
+                self.put_administrator(name, password.as_ref(), *role, *must_change_password, *now_ms)
             }
             C::RemoveAdministrator { name } => self.remove_administrator(name),
             C::PutRoute { account, steps, expected_version } => {
                 self.put_kind_route((account, &KindPattern::of_files()), steps, None, None, *expected_version)
             }
             C::FileStored(command) => self.file_stored(command, None),
-            C::FileStoredFor { account_created_ms, file } => self.store_file(Some(*account_created_ms), None, file),
             C::RemoveFile { account, path, expected } => self.remove_file(account, path, *expected),
             C::MoveFile { account, from, to, overwrite, now_ms } => {
                 self.move_file(account, from, to, *overwrite, *now_ms)
@@ -221,8 +219,8 @@ impl State {
             C::RemoveAdministratorCertificate { administrator, fingerprint } => {
                 self.remove_administrator_certificate(administrator, fingerprint)
             }
-            C::PutDelegate { name, password_hash, must_change_password, accounts, now_ms } => {
-                self.put_delegate(name, password_hash.as_deref(), *must_change_password, accounts, *now_ms)
+            C::PutDelegate { name, password, must_change_password, accounts, now_ms } => {
+                self.put_delegate(name, password.as_ref(), *must_change_password, accounts, *now_ms)
             }
             C::OpenUpload(command) => self.open_upload(command),
             C::AppendToUpload(command) => self.append_to_upload(command),
@@ -234,9 +232,7 @@ impl State {
             C::EndPartnerSession { id } => self.end_partner_session(*id),
             C::SealSecondFactor { name, former, secret } => self.seal_second_factor(name, former, secret),
             C::ChangeAcmeCertificate { alias, change, now_ms } => self.change_acme_certificate(alias, change, *now_ms),
-            C::StoreFile { account_created_ms, client_modified_ms, file } => {
-                self.store_file(*account_created_ms, *client_modified_ms, file)
-            }
+            C::StoreFile(command) => self.store_file(command),
             C::MakeFolder { account, path, now_ms } => self.make_folder(account, path, *now_ms),
             C::RemoveFolder { account, path, with_contents, now_ms } => {
                 self.remove_folder(account, path, *with_contents, *now_ms)
@@ -261,7 +257,9 @@ impl State {
             C::RetryEvent(withdrawn)
             | C::DiscardEvent(withdrawn)
             | C::ResolveEvent(withdrawn)
-            | C::Audited(withdrawn) => match *withdrawn {},
+            | C::Audited(withdrawn)
+            | C::FileStoredFor(withdrawn)
+            | C::PutAccountWith(withdrawn) => match *withdrawn {},
         }
     }
 }

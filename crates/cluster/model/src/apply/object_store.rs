@@ -3,14 +3,14 @@
 use serde::{Deserialize, Serialize};
 
 use crate::ids::BlobId;
-use crate::names::AccountName;
+use crate::names::IntegrationName;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
 /// A verified copy in an object store. The row outlives its contents until the object is deleted.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct StoredObject {
-    pub site: AccountName,
+    pub site: IntegrationName,
     pub since_ms: u64,
     /// The store's version of the object when it was last read and found intact.
     pub version: Option<String>,
@@ -19,7 +19,7 @@ pub struct StoredObject {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ObjectChange {
     Copied {
-        site: AccountName,
+        site: IntegrationName,
     },
     /// The nodes may delete their copies.
     Evicted {

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::account_option::{AccountOption, OPTIONS_MAX_BYTES, changed, text_bytes};
+use crate::account_option::{AccountOption, OPTIONS_MAX_BYTES, changed};
 use crate::command::PutPartnerGroup;
 use crate::folder::{Entry, Folder};
-use crate::names::AccountName;
+use crate::names::GroupName;
 use crate::outcome::{Outcome, Rejection};
 use crate::shared_folder::{Place, SharedFolder};
 use crate::state::State;
@@ -20,7 +20,7 @@ impl State {
         changes: &[AccountOption],
     ) -> Result<Vec<AccountOption>, Rejection> {
         let options = changed(options, changes);
-        if text_bytes(&options) > OPTIONS_MAX_BYTES {
+        if options.iter().map(AccountOption::text_bytes).sum::<usize>() > OPTIONS_MAX_BYTES {
             return Err(Rejection::AccountOptionsTooLong { limit: OPTIONS_MAX_BYTES as u64 });
         }
         for option in changes {
@@ -91,7 +91,7 @@ impl State {
 
     pub(super) fn remove_partner_group(
         &mut self,
-        name: &AccountName,
+        name: &GroupName,
         expected_version: Option<u64>,
     ) -> Result<Outcome, Rejection> {
         let group = self.partner_groups.get(name).ok_or_else(|| Rejection::NoSuchGroup { name: name.clone() })?;
@@ -104,7 +104,7 @@ impl State {
     }
 
     /// Describes the group for the audit log.
-    pub(super) fn group_in_words(&self, name: &AccountName) -> Option<String> {
+    pub(super) fn group_in_words(&self, name: &GroupName) -> Option<String> {
         let group = self.partner_groups.get(name)?;
         let quota = |limit: Option<u64>| limit.map_or_else(|| "-".to_owned(), |limit| limit.to_string());
         let (bytes, files) = (quota(group.quota_bytes), quota(group.quota_files));

@@ -3,6 +3,7 @@
 //! The hold applies to the contents rather than the name, so a client can still stat, rename and set the time of a file that it has just
 //! sent.
 
+use crate::names::IntegrationName;
 use std::collections::{BTreeMap, HashMap};
 
 use serde::{Deserialize, Serialize};
@@ -12,7 +13,6 @@ use crate::feed::TransferChange;
 use crate::file_names::NameBound;
 use crate::ids::{BlobId, EventId};
 use crate::journal::EventEnd;
-use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::route::Step;
 use crate::route_run::WorkFile;
@@ -82,7 +82,7 @@ impl State {
         &mut self,
         event: &EventRecord,
         one: WorkFile,
-        scanner: AccountName,
+        scanner: IntegrationName,
         reason: &str,
     ) -> Option<BlobId> {
         let (blob, has_limits) = (one.file.blob, self.has_limits());

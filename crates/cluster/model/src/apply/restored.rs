@@ -4,7 +4,8 @@
 //! backup was taken, and may still be running. So no id that it has assigned since is reused, none of its nodes remains a member, and steps
 //! that it may have run since are marked as such; see [`FormerCluster`].
 
-use crate::audit::{EncodedCommand, Origin};
+use crate::audit::Origin;
+use crate::command::EncodedCommand;
 use crate::command::{AdmitMember, Command};
 use crate::event::{EventRecord, EventState};
 use crate::former_cluster::FormerCluster;

@@ -94,7 +94,7 @@ impl State {
     }
 
     fn check_step(&self, step: &Step, index: u64) -> Result<(), Rejection> {
-        let (Step::Publish { account, folder } | Step::PublishWith { account, folder, .. }) = step else {
+        let Step::Publish { account, folder, .. } = step else {
             return Ok(());
         };
         if !self.accounts.contains(account) {

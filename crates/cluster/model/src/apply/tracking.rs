@@ -1,11 +1,11 @@
 //! Appends each change to the tracking feed, and trims the oldest entries once all readers have read them.
 
+use crate::names::IntegrationName;
 use std::sync::Arc;
 
 use crate::feed::{FeedEntry, FeedFact, TransferChange};
 use crate::formats::Feature;
 use crate::ids::TransferId;
-use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::{State, parameter_names};
 
@@ -43,7 +43,7 @@ impl State {
         }
     }
 
-    pub(super) fn feed_read(&mut self, reader: &AccountName, position: u64) -> Result<Outcome, Rejection> {
+    pub(super) fn feed_read(&mut self, reader: &IntegrationName, position: u64) -> Result<Outcome, Rejection> {
         let position = position.min(self.feed_position());
         let moved = self.feed_readers.update(reader, |read| *read = position.max(*read));
         moved.ok_or_else(|| Rejection::NoSuchIntegration { name: reader.clone() })?;

@@ -1,6 +1,6 @@
 //! Multipart uploads: opening, appending, joining, finishing, cancelling and expiry.
 
-use crate::audit::EncodedCommand;
+use crate::command::EncodedCommand;
 use crate::command::{AppendToUpload, Command, FileStored, JoinUploads, OpenUpload, PutCondition};
 use crate::file::BlobRecord;
 use crate::names::AccountName;

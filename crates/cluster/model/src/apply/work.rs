@@ -141,7 +141,7 @@ impl State {
         let file = row.file().ok_or(Rejection::NoFile { event: *event })?;
         let (blob, length, sha256, transfer) = (file.blob, file.length, file.sha256, file.transfer);
         let is_this = |step: &Step| match step {
-            Step::Publish { account, folder } | Step::PublishWith { account, folder, .. } => {
+            Step::Publish { account, folder, .. } => {
                 account == target_account && file.path.inside(folder).is_ok_and(|path| path == *target_path)
             }
             _ => false,
@@ -149,7 +149,7 @@ impl State {
         let (first, steps) = (row.next_step, row.route.steps.iter().skip(row.next_step as usize));
         let step = (first + 1..).zip(steps).find(|(_, step)| is_this(step));
         let next_step = step.map(|(next, _)| next);
-        let keeps_both = self.has_folders() && !matches!(step, Some((_, Step::PublishWith { replaces: true, .. })));
+        let keeps_both = self.has_folders() && !matches!(step, Some((_, Step::Publish { replaces: true, .. })));
         // File events can overtake each other. An existing file that arrived later than this one is kept.
         let mut placed = None;
         let is_to_stay = |there: &FileRecord| there.blob == blob || self.came_after(row, file, there);

@@ -26,6 +26,17 @@ pub struct FileStored {
     pub now_ms: u64,
 }
 
+/// Records a file that a partner has uploaded.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct StoreFile {
+    /// The creation time of the intended account: another account with the same name does not get the file.
+    pub account_created_ms: Option<u64>,
+    /// The modification time reported by the client.
+    pub client_modified_ms: Option<u64>,
+    pub file: FileStored,
+}
+
 /// Starts a multipart upload. Repeating it with the same id changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OpenUpload {

@@ -1,8 +1,10 @@
 //! Commands: the only way to change the state.
 //!
-//! Commands are persisted and exchanged between versions, so fields and variants are only ever added, at the end. `tests/golden/` has a
-//! golden sample of each. Times are milliseconds since the Unix epoch, supplied by the proposer.
+//! Commands are persisted and exchanged between versions, so variants are only ever added, at the end. Only the commands that carry an edited
+//! row can gain fields; see `encoding`. `tests/golden/` has a golden sample of each. Times are milliseconds since the Unix epoch, supplied by
+//! the proposer.
 
+mod encoding;
 mod files;
 mod members;
 mod people;
@@ -10,20 +12,20 @@ mod steps;
 
 use serde::{Deserialize, Serialize};
 
-use crate::account_option::AccountOption;
 use crate::acme::AcmeChange;
 use crate::activity::Activity;
 use crate::administrator::AdministratorRole;
 use crate::apply::{Firing, ObjectChange};
-use crate::audit::{EncodedCommand, Origin};
+use crate::audit::Origin;
 use crate::ids::{BlobId, EventId, NodeId, SessionId, Sha256, TransferId};
 use crate::integration::Integration;
 use crate::lane::Priority;
 use crate::lock::{Lock, LockToken};
 use crate::login::{FailedLogins, LoginSessionId};
 use crate::member::Authority;
-use crate::names::{AccountName, FilePath, KindPattern, LaneName};
+use crate::names::{AccountName, FilePath, GroupName, IntegrationName, KindPattern, LaneName};
 use crate::new_event::NewEvent;
+use crate::password::Password;
 use crate::payload::Payload;
 use crate::route::Step;
 use crate::sealed::Sealed;
@@ -32,7 +34,10 @@ use crate::trust::CertificateRecord;
 use crate::upload::UploadId;
 use crate::work::WorkResult;
 
-pub use files::{AppendToUpload, ChangeProperties, CopyEntry, FileStored, JoinUploads, MoveEntry, OpenUpload};
+pub use encoding::{EncodedCommand, EncodingError};
+pub use files::{
+    AppendToUpload, ChangeProperties, CopyEntry, FileStored, JoinUploads, MoveEntry, OpenUpload, StoreFile,
+};
 pub use members::{AdmitMember, NodeStarted};
 pub use people::{
     AddAdministratorCertificate, CreateApiToken, NewAccount, OpenLoginSession, OpenPartnerSession, PutAccount,
@@ -69,6 +74,7 @@ pub enum ResolveAnswer {
 
 /// An operator's action on waiting events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub enum EventAction {
     /// Resumes a dead or waiting event from its failed step. If `steps` is given, those steps are run from the beginning instead.
     Retry { steps: Option<Vec<Step>> },
@@ -93,12 +99,13 @@ pub struct ParameterChange {
     pub expected_version: Option<u64>,
 }
 
-/// A placeholder for a command that no release has ever proposed, so that later variants keep their numbers. It cannot be decoded.
+/// A placeholder that lets later variants keep their numbers. Its command was never proposed, or is now read as another one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Withdrawn {}
 
 /// One change to the state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(remote = "Self", deny_unknown_fields)]
 pub enum Command {
     /// Advances the log's time, which ends delays and expires leases and tokens.
     Tick {
@@ -153,7 +160,7 @@ pub enum Command {
     },
     PutAdministrator {
         name: AccountName,
-        password_hash: Option<String>,
+        password: Option<Password>,
         role: Option<AdministratorRole>,
         must_change_password: bool,
         now_ms: u64,
@@ -414,7 +421,7 @@ pub enum Command {
     /// Creates or updates a delegate for exactly these accounts.
     PutDelegate {
         name: AccountName,
-        password_hash: Option<String>,
+        password: Option<Password>,
         must_change_password: bool,
         accounts: Vec<AccountName>,
         now_ms: u64,
@@ -437,26 +444,14 @@ pub enum Command {
     EndPartnerSession {
         id: LoginSessionId,
     },
-    /// A nested `FileStored` for the account that was created at the given time. A different account with the same name does not get the
-    /// file.
-    FileStoredFor {
-        account_created_ms: u64,
-        file: EncodedCommand,
-    },
+    FileStoredFor(Withdrawn),
     /// Changes an ACME certificate: an administrator's request, or the progress or result of an order.
     ChangeAcmeCertificate {
         alias: String,
         change: AcmeChange,
         now_ms: u64,
     },
-    /// A nested `FileStored` with additional fields.
-    StoreFile {
-        /// The creation time of the intended account: another account with the same name does not get the file.
-        account_created_ms: Option<u64>,
-        /// The modification time reported by the client.
-        client_modified_ms: Option<u64>,
-        file: EncodedCommand,
-    },
+    StoreFile(StoreFile),
     MakeFolder {
         account: AccountName,
         path: FilePath,
@@ -516,31 +511,27 @@ pub enum Command {
         node: NodeId,
         contents: Vec<BlobId>,
     },
-    /// Applies `account`, a [`Command::PutAccount`], and changes these options of the account.
-    PutAccountWith {
-        account: EncodedCommand,
-        options: Vec<AccountOption>,
-    },
+    PutAccountWith(Withdrawn),
     PutPartnerGroup(PutPartnerGroup),
     /// Rejected while the group has accounts.
     RemovePartnerGroup {
-        name: AccountName,
+        name: GroupName,
         expected_version: Option<u64>,
     },
     /// Creates or updates an integration. The state machine assigns its version.
     PutIntegration {
-        name: AccountName,
+        name: IntegrationName,
         integration: Integration,
         expected_version: Option<u64>,
         now_ms: u64,
     },
     RemoveIntegration {
-        name: AccountName,
+        name: IntegrationName,
         expected_version: Option<u64>,
     },
     /// During a rotation of the cluster secret: the same value, sealed under the new key.
     SealIntegration {
-        name: AccountName,
+        name: IntegrationName,
         former: Sealed,
         secret: Sealed,
     },
@@ -566,7 +557,7 @@ pub enum Command {
     },
     /// Records that a reader has consumed the tracking feed up to this position.
     FeedRead {
-        reader: AccountName,
+        reader: IntegrationName,
         position: u64,
     },
     ChangeObject {
@@ -589,7 +580,7 @@ pub enum Command {
     },
     /// Ignored unless the site still has the settings of `version`.
     NoteSite {
-        name: AccountName,
+        name: IntegrationName,
         version: u64,
         node: NodeId,
         news: crate::SiteNews,
@@ -641,13 +632,12 @@ impl Command {
     pub(crate) fn named_contents(&self) -> Option<(BlobId, u64)> {
         match self {
             Self::FileStored(FileStored { blob, length, .. })
+            | Self::StoreFile(StoreFile { file: FileStored { blob, length, .. }, .. })
             | Self::AppendToUpload(AppendToUpload { blob, length, .. }) => Some((*blob, *length)),
-            Self::StoreFile { file, .. } | Self::FileStoredFor { file, .. } | Self::FinishUpload { file, .. } => {
-                match file.decode()? {
-                    Self::FileStored(FileStored { blob, length, .. }) => Some((blob, length)),
-                    _ => None,
-                }
-            }
+            Self::FinishUpload { file, .. } => match file.decode()? {
+                Self::FileStored(FileStored { blob, length, .. }) => Some((blob, length)),
+                _ => None,
+            },
             _ => None,
         }
     }

@@ -6,19 +6,42 @@ use crate::account_option::AccountOption;
 use crate::administrator::AdministratorRole;
 use crate::ids::Sha256;
 use crate::login::{FactorProof, LoginSessionId};
-use crate::names::AccountName;
+use crate::names::{AccountName, GroupName};
+use crate::password::Password;
 use crate::ssh::SshKey;
 
 /// Creates or updates an account. `None` keeps the current value.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct PutAccount {
     pub name: AccountName,
-    pub password_hash: Option<String>,
+    /// A new account needs one, unless it is limited to keys.
+    pub password: Option<Password>,
     pub enabled: Option<bool>,
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::named::present")]
     pub quota_bytes: Option<Option<u64>>,
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::named::present")]
     pub quota_files: Option<Option<u64>>,
+    /// Each replaces the account's option of the same kind; an empty value removes it.
+    pub options: Vec<AccountOption>,
     pub expected_version: Option<u64>,
     pub now_ms: u64,
+}
+
+impl PutAccount {
+    /// A command that changes none of the account's fields.
+    pub fn new(name: AccountName, now_ms: u64) -> Self {
+        Self {
+            name,
+            password: None,
+            enabled: None,
+            quota_bytes: None,
+            quota_files: None,
+            options: Vec::new(),
+            expected_version: None,
+            now_ms,
+        }
+    }
 }
 
 /// An imported account, with its limits and keys.
@@ -42,10 +65,13 @@ impl std::fmt::Debug for NewAccount {
 
 /// Creates or updates a partner group. `None` keeps the current value; options are changed in the same way as an account's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
 pub struct PutPartnerGroup {
-    pub name: AccountName,
+    pub name: GroupName,
     pub options: Vec<AccountOption>,
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::named::present")]
     pub quota_bytes: Option<Option<u64>>,
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::named::present")]
     pub quota_files: Option<Option<u64>>,
     pub expected_version: Option<u64>,
     pub now_ms: u64,

@@ -199,7 +199,7 @@ mod tests {
 
     #[test]
     fn shares_are_equal_as_long_as_there_are_enough_events() {
-        assert_eq!(of(&[], 10, 0), []);
+        assert!(of(&[], 10, 0).is_empty());
         assert_eq!(of(&[100], 10, 0), [10]);
         assert_eq!(of(&[100, 100], 10, 0), [5, 5]);
         assert_eq!(of(&[100, 1], 10, 0), [9, 1]);

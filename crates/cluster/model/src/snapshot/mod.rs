@@ -1,8 +1,9 @@
 //! The snapshot encoding of the state: a version, then the header and each table, row by row, each prefixed with its length.
 //!
 //! Each version has the previous version's tables and appends new ones. Version 17 also identifies a folder by its depth instead of its
-//! path, and an event's route by a number.
+//! path, and an event's route by a number. Version 19 gives named fields to the rows that people edit.
 
+mod edited;
 mod folders;
 mod read;
 mod rows;
@@ -10,12 +11,13 @@ mod write;
 
 use std::io::{self, Read, Write};
 
+use crate::named::NamedError;
 use crate::payload::Payload;
 use crate::state::State;
 use rows::{Reader, Writer};
 
 /// Incremented when the format changes. All formats back to the oldest version stay readable.
-const VERSION: u32 = 18;
+const VERSION: u32 = 19;
 const OLDEST_VERSION: u32 = 9;
 /// Programs that write versions 11 to 16 cannot read deeper trees.
 const FORMER_DEPTH_MAX: u32 = 501;
@@ -33,6 +35,10 @@ pub enum SnapshotError {
     RowTooLong(usize),
     #[error("a row could not be read: the snapshot is damaged")]
     Row(#[source] postcard::Error),
+    #[error("a row with named fields could not be written or read")]
+    Named(#[from] NamedError),
+    #[error("a row has fields that the cluster's snapshot format cannot hold")]
+    NoOldForm,
     #[error("a row refers to {0} that the snapshot does not contain: the snapshot is damaged")]
     Reference(&'static str),
     #[error("the digest is {actual:016x}, but the snapshot records {expected:016x}: it is damaged")]

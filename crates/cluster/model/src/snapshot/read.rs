@@ -1,5 +1,6 @@
 //! Reads the tables in order, and rebuilds the indexes derived from them.
 
+use std::convert::identity;
 use std::sync::Arc;
 
 use super::SnapshotError;
@@ -10,6 +11,7 @@ use crate::contents::{CarriedContent, Contents};
 use crate::event::{EventRecord, EventRow, EventState, Subject};
 use crate::ids::{BlobId, EventId};
 use crate::journal::JournalEntry;
+use crate::legacy::{HasOldForm, OldRoute};
 use crate::lock::Locks;
 use crate::partner_session::PartnerSessions;
 use crate::queue::Lines;
@@ -34,9 +36,9 @@ impl Reader<'_, '_> {
             authorities: self.table()?,
             join_tokens: self.table()?,
             parameters: self.whole_table()?,
-            accounts: self.table()?,
-            administrators: self.table()?,
-            routes: self.table()?,
+            accounts: self.accounts()?,
+            administrators: self.edited_table(identity)?,
+            routes: self.edited_table(Arc::new)?,
             files: self.files()?,
             blobs: Contents::from(self.table()?),
             ..State::default()
@@ -44,7 +46,7 @@ impl Reader<'_, '_> {
         self.events(&mut state)?;
         state.transfers = self.table()?;
         state.lanes = self.table()?;
-        state.kind_routes = self.table()?;
+        state.kind_routes = self.edited_table(Arc::new)?;
         state.idempotency_keys = self.table()?;
         self.journal(&mut state)?;
         state.audit = self.table()?;
@@ -85,9 +87,9 @@ impl Reader<'_, '_> {
             self.carried(state)?;
         }
         if self.version >= 14 {
-            state.account_options = self.table()?;
-            state.partner_groups = self.table()?;
-            state.integrations = self.table()?;
+            self.account_options(&mut state.accounts)?;
+            state.partner_groups = self.edited_table(identity)?;
+            state.integrations = self.edited_table(identity)?;
             state.directory_refusals = self.table()?;
         }
         if self.version >= 16 {
@@ -116,7 +118,9 @@ impl Reader<'_, '_> {
 
     fn events(&mut self, state: &mut State) -> Result<(), SnapshotError> {
         let count = if self.version < 17 { 0 } else { self.count()? };
-        let routes = (0..count).map(|_| self.row()).collect::<Result<Vec<Arc<Route>>, _>>()?;
+        let routes = (0..count)
+            .map(|_| self.edited().map(|((), route)| Arc::new(route)))
+            .collect::<Result<Vec<Arc<Route>>, _>>()?;
         let mut headers = Known::default();
         for _ in 0..self.count()? {
             let mut event = self.event(&routes)?;
@@ -135,8 +139,8 @@ impl Reader<'_, '_> {
 
     fn event(&mut self, routes: &[Arc<Route>]) -> Result<EventRecord, SnapshotError> {
         if self.version < 17 {
-            let (_, row): (EventId, EventRow<'_, Arc<Route>>) = self.row()?;
-            let route = Arc::clone(&row.route);
+            let (_, row): (EventId, EventRow<'_, OldRoute>) = self.row()?;
+            let route = Arc::new(Route::from_old(row.route.clone()));
             return Ok(row.into_record(route));
         }
         let (_, row): (EventId, EventRow<'_, u64>) = self.row()?;

@@ -126,7 +126,7 @@ impl<'a, 'p> Reader<'a, 'p> {
         K: Ord + Clone + Hash + DeserializeOwned,
         V: Clone + Hash + DeserializeOwned,
     {
-        self.rows(self.keeps_all)
+        self.rows(self.keeps_all, Self::row)
     }
 
     /// Reads a table whose rows must be kept even if only the state's digest is wanted.
@@ -135,17 +135,17 @@ impl<'a, 'p> Reader<'a, 'p> {
         K: Ord + Clone + Hash + DeserializeOwned,
         V: Clone + Hash + DeserializeOwned,
     {
-        self.rows(true)
+        self.rows(true, Self::row)
     }
 
-    fn rows<K, V>(&mut self, keeps: bool) -> Result<Table<K, V>, SnapshotError>
-    where
-        K: Ord + Clone + Hash + DeserializeOwned,
-        V: Clone + Hash + DeserializeOwned,
-    {
+    pub(super) fn rows<K: Ord + Clone + Hash, V: Clone + Hash>(
+        &mut self,
+        keeps: bool,
+        read: impl Fn(&mut Self) -> Result<(K, V), SnapshotError>,
+    ) -> Result<Table<K, V>, SnapshotError> {
         let mut table = Table::default();
         for _ in 0..self.count()? {
-            let (key, row) = self.row()?;
+            let (key, row) = read(self)?;
             if keeps {
                 table.insert(key, row);
             } else {

@@ -5,10 +5,14 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use super::SnapshotError;
+use super::edited::old_form;
 use super::rows::Writer;
+use crate::administrator::Administrator;
 use crate::contents::CarriedContent;
 use crate::event::{EventRecord, EventRow, Subject};
+use crate::integration::Integration;
 use crate::journal::JournalEntry;
+use crate::partner_group::PartnerGroup;
 use crate::route::Route;
 use crate::state::State;
 
@@ -25,15 +29,15 @@ impl Writer<'_, '_> {
         self.table(&state.authorities)?;
         self.table(&state.join_tokens)?;
         self.table(&state.parameters)?;
-        self.table(&state.accounts)?;
-        self.table(&state.administrators)?;
-        self.table(&state.routes)?;
+        self.accounts(&state.accounts)?;
+        self.edited_table::<Administrator>(&state.administrators)?;
+        self.edited_table::<Route>(&state.routes)?;
         self.files(&state.files)?;
         self.table(&state.blobs)?;
         self.events(state)?;
         self.table(&state.transfers)?;
         self.table(&state.lanes)?;
-        self.table(&state.kind_routes)?;
+        self.edited_table::<Route>(&state.kind_routes)?;
         self.table(&state.idempotency_keys)?;
         self.journal(state)?;
         self.table(&state.audit)?;
@@ -73,9 +77,9 @@ impl Writer<'_, '_> {
             self.carried(state)?;
         }
         if self.version >= 14 {
-            self.table(&state.account_options)?;
-            self.table(&state.partner_groups)?;
-            self.table(&state.integrations)?;
+            self.account_options(&state.accounts)?;
+            self.edited_table::<PartnerGroup>(&state.partner_groups)?;
+            self.edited_table::<Integration>(&state.integrations)?;
             self.table(&state.directory_refusals)?;
         }
         if self.version >= 16 {
@@ -105,7 +109,7 @@ impl Writer<'_, '_> {
     fn events(&mut self, state: &State) -> Result<(), SnapshotError> {
         if self.version < 17 {
             self.count(state.events.len() as u64)?;
-            return state.events.values().try_for_each(|event| self.event(event, &event.route));
+            return state.events.values().try_for_each(|event| self.event(event, old_form(&*event.route)?));
         }
         // Equal routes get the same number, so that equal states have equal snapshots. The lookup by address avoids comparing routes for
         // every event.
@@ -119,7 +123,7 @@ impl Writer<'_, '_> {
             });
         }
         self.count(routes.len() as u64)?;
-        routes.iter().try_for_each(|route| self.row(route))?;
+        routes.iter().try_for_each(|route| self.edited::<Route>(&(), route))?;
         self.count(state.events.len() as u64)?;
         state.events.values().try_for_each(|event| self.event(event, by_address[&Arc::as_ptr(&event.route)]))
     }

@@ -5,7 +5,8 @@ use flotilla_model::*;
 use crate::common::{CREATED_MS, account, name, three_nodes};
 
 pub(crate) fn with(of: &str, options: Vec<AccountOption>) -> Command {
-    Command::PutAccountWith { account: EncodedCommand::new(&account(of)), options }
+    let Command::PutAccount(put) = account(of) else { unreachable!() };
+    Command::PutAccount(PutAccount { options, ..put })
 }
 
 pub(crate) fn contact(text: &str) -> AccountOption {
@@ -33,8 +34,6 @@ fn an_account_and_its_options_are_created_atomically() {
     let long = with("ann", vec![AccountOption::Notes("x".repeat(20_000))]);
     assert!(matches!(state.apply(&long), Err(Rejection::AccountOptionsTooLong { .. })));
     assert!(!state.accounts.contains(&name("ann")));
-    let other = Command::PutAccountWith { account: EncodedCommand::new(&ann), options: Vec::new() };
-    assert_eq!(state.apply(&other), Err(Rejection::NestedCommand));
 
     state.apply(&ann).unwrap();
     state.apply(&with("ann", vec![contact("Bob")])).unwrap();
@@ -98,11 +97,8 @@ fn an_account_inherits_unset_options_from_its_groups() {
 #[test]
 fn a_keys_only_account_needs_no_password() {
     let mut state = three_nodes();
-    let without_password = |of: &str, options| {
-        let Command::PutAccount(put) = account(of) else { unreachable!() };
-        let account = EncodedCommand::new(&Command::PutAccount(PutAccount { password_hash: None, ..put }));
-        Command::PutAccountWith { account, options }
-    };
+    let without_password =
+        |of, options| Command::PutAccount(PutAccount { options, ..PutAccount::new(name(of), CREATED_MS) });
     state.apply(&state.use_formats(Release::parse("0.8").unwrap(), "", CREATED_MS)).unwrap();
     let mixed = with("ann", vec![AccountOption::HoldUntilScanned(None), AccountOption::KeysOnly(false)]);
     assert!(matches!(state.apply(&mixed), Err(Rejection::FeatureNotActive { .. })), "0.8 cannot read the option");
@@ -112,9 +108,10 @@ fn a_keys_only_account_needs_no_password() {
     state.apply(&without_password("ann", vec![AccountOption::KeysOnly(true)])).unwrap();
     state.apply(&without_password("bob", vec![AccountOption::Groups(vec![name("machines")])])).unwrap();
     state.apply(&without_password("a", vec![AccountOption::KeysOnly(true)])).unwrap();
-    for (of, hash) in [("ann", Account::NO_PASSWORD), ("bob", Account::NO_PASSWORD), ("a", "$argon2id$")] {
+    for (of, hash) in [("ann", Password::None), ("bob", Password::None), ("a", Password::Hash("$argon2id$".to_owned()))]
+    {
         assert!(state.options_of(&name(of)).is_keys_only(), "{of}");
-        assert_eq!(state.accounts.get(&name(of)).unwrap().password_hash, hash, "{of}");
+        assert_eq!(state.accounts.get(&name(of)).unwrap().password, hash, "{of}");
     }
     let lifted = |of| without_password(of, vec![AccountOption::KeysOnly(false)]);
     assert_eq!(state.apply(&lifted("carol")), Err(Rejection::PasswordMissing));

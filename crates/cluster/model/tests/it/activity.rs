@@ -90,7 +90,7 @@ fn an_unfetched_file_is_kept_and_the_new_file_gets_a_numbered_name() {
 fn a_step_can_be_set_to_replace_unfetched_files() {
     let mut state = three_nodes();
     state.apply(&begin()).unwrap();
-    let steps = vec![Step::PublishWith { account: name("b"), folder: "in".to_owned(), replaces: true }];
+    let steps = vec![Step::Publish { account: name("b"), folder: "in".to_owned(), replaces: true }];
     state.apply(&Command::PutRoute { account: name("a"), steps, expected_version: None }).unwrap();
     for blob in 1..=2 {
         state.apply(&stored("a", "x.csv", blob, 1)).unwrap();

@@ -49,7 +49,7 @@ fn secrets_are_not_recorded() {
     state.apply(&attributed("password", &account("c"))).unwrap();
     let administrator = Command::PutAdministrator {
         name: name("ada"),
-        password_hash: Some("$argon2id$".to_owned()),
+        password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(AdministratorRole::Operator),
         must_change_password: false,
         now_ms: CREATED_MS,

@@ -104,7 +104,13 @@ pub(crate) fn fill(state: &mut State) {
         selector: Box::new(Selector { window: Some(window), ..Selector::default() }),
         settings: "{}".to_owned(),
     };
-    let command = Step::CommandWithFiles { program: "p".to_owned(), arguments: Vec::new(), timeout_ms: 1 };
+    let command = Step::Command {
+        program: "p".to_owned(),
+        arguments: Vec::new(),
+        timeout_ms: 1,
+        idempotent: true,
+        returns_files: true,
+    };
     apply(
         state,
         [service("scanner"), service("site"), service("tracking"), account("c"), hold("c"), stored("c", "x", 3000, 1)],
@@ -124,7 +130,7 @@ pub(crate) fn fill(state: &mut State) {
 }
 
 pub(crate) fn samples() -> [Command; 5] {
-    let mut state = cluster(vec![Step::Checksum]);
+    let mut state = cluster(vec![Step::CHECKSUM]);
     let event = arrives(&mut state, "x", 1);
     [
         change_of(&state, event, result("r", 2)),
@@ -141,7 +147,7 @@ fn nothing_new_is_stored_before_the_upgrade_is_finished() {
     let former = state.use_formats(Release::parse("0.7").unwrap(), "test", CREATED_MS);
     apply(&mut state, [former, stored("a", "x", 1, 1)]);
     let routes =
-        [route("a", "file.received", vec![Step::OnFailure]), route("a", "file.received.n", vec![Step::Checksum])];
+        [route("a", "file.received", vec![Step::OnFailure]), route("a", "file.received.n", vec![Step::CHECKSUM])];
     for command in samples().into_iter().chain(routes).chain([service("site"), hold("a")]) {
         assert!(matches!(state.apply(&command), Err(Rejection::FeatureNotActive { .. })), "{command:?}");
     }
@@ -216,7 +222,7 @@ fn progress_through_the_files_survives_failure_steps_and_unknown_outcomes() {
 
 #[test]
 fn a_renamed_file_is_still_quarantined() {
-    let mut state = cluster(vec![Step::Checksum]);
+    let mut state = cluster(vec![Step::CHECKSUM]);
     let rename = |from, to| Command::MoveFile {
         account: name("a"),
         from: path(from),

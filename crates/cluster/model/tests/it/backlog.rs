@@ -106,7 +106,7 @@ fn a_removed_member_is_dropped_from_the_holder_lists_gradually() {
 
 #[test]
 fn other_names_of_a_refused_file_are_hidden_and_then_removed() {
-    let mut state = with_folder(cluster(vec![Step::Checksum]), 200);
+    let mut state = with_folder(cluster(vec![Step::CHECKSUM]), 200);
     apply(&mut state, [hold("b"), stored("b", "x", 500, 1), relocate("x", "z/x")]);
     let event = claimed(&mut state, 1, 1)[0];
     change(&mut state, event, refused(500));

@@ -15,8 +15,7 @@ pub(crate) fn small(file: &str, blob: u128, bytes: &[u8], on: &[u64]) -> Command
     if let Command::FileStored(FileStored { length, holders, .. }) = &mut inner {
         (*length, *holders) = (bytes.len() as u64, nodes(on));
     }
-    let file = EncodedCommand::new(&inner);
-    let command = EncodedCommand::new(&Command::StoreFile { account_created_ms: None, client_modified_ms: None, file });
+    let command = EncodedCommand::new(&crate::common::store_file(None, None, inner));
     Command::WithContents { contents: Payload::new(bytes), command }
 }
 

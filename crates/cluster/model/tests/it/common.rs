@@ -4,8 +4,8 @@ use flotilla_model::*;
 
 pub(crate) const CREATED_MS: u64 = 1_000_000;
 
-pub(crate) fn name(text: &str) -> AccountName {
-    AccountName::parse(text).unwrap()
+pub(crate) fn name<N: std::str::FromStr<Err = NameError>>(text: &str) -> N {
+    text.parse().unwrap()
 }
 
 pub(crate) fn path(text: &str) -> FilePath {
@@ -44,13 +44,8 @@ pub(crate) fn started(node: u64, session: u64) -> Command {
 
 pub(crate) fn account(text: &str) -> Command {
     Command::PutAccount(PutAccount {
-        name: name(text),
-        password_hash: Some("$argon2id$".to_owned()),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
-        expected_version: None,
-        now_ms: CREATED_MS,
+        password: Some(Password::Hash("$argon2id$".to_owned())),
+        ..PutAccount::new(name(text), CREATED_MS)
     })
 }
 
@@ -73,7 +68,13 @@ pub(crate) fn stored(account: &str, file: &str, blob: u128, node: u64) -> Comman
 
 /// Like `stored`, for an account created at the given time.
 pub(crate) fn stored_for(account: &str, file: &str, blob: u128, account_created_ms: u64) -> Command {
-    Command::FileStoredFor { account_created_ms, file: EncodedCommand::new(&stored(account, file, blob, 1)) }
+    store_file(Some(account_created_ms), None, stored(account, file, blob, 1))
+}
+
+/// Turns a `FileStored` into a `StoreFile`.
+pub(crate) fn store_file(account_created_ms: Option<u64>, client_modified_ms: Option<u64>, file: Command) -> Command {
+    let Command::FileStored(file) = file else { panic!("{file:?}") };
+    Command::StoreFile(StoreFile { account_created_ms, client_modified_ms, file })
 }
 
 /// Three running members (session = node id), accounts `a` and `b`, and a route for `a`.
@@ -101,9 +102,15 @@ pub(crate) fn three_nodes() -> State {
     commands.extend((1..=3).map(|node| started(node, node)));
     commands.extend([account("a"), account("b")]);
     let steps = vec![
-        Step::Checksum,
-        Step::Publish { account: name("b"), folder: "in".to_owned() },
-        Step::Webhook { url: "http://127.0.0.1/".to_owned(), key: None, timeout_ms: 1000, idempotent: false },
+        Step::CHECKSUM,
+        Step::Publish { account: name("b"), folder: "in".to_owned(), replaces: false },
+        Step::Webhook(Webhook {
+            url: "http://127.0.0.1/".to_owned(),
+            key: None,
+            timeout_ms: 1000,
+            idempotent: false,
+            authorities_pem: None,
+        }),
     ];
     commands.push(Command::PutRoute { account: name("a"), steps, expected_version: None });
     commands.push(kind_route("a", "order.*", None));
@@ -131,7 +138,7 @@ pub(crate) fn kind_route(account: &str, kind: &str, lane: Option<&str>) -> Comma
     Command::PutKindRoute {
         account: name(account),
         kind: KindPattern::parse(kind).unwrap(),
-        steps: vec![Step::Checksum],
+        steps: vec![Step::CHECKSUM],
         lane: lane.map(|lane| LaneName::parse(lane).unwrap()),
         priority: None,
         expected_version: None,
@@ -225,7 +232,7 @@ pub(crate) fn attributed(credential: &str, command: &Command) -> Command {
 pub(crate) fn administrator(text: &str, role: AdministratorRole) -> Command {
     Command::PutAdministrator {
         name: name(text),
-        password_hash: Some("$argon2id$".to_owned()),
+        password: Some(Password::Hash("$argon2id$".to_owned())),
         role: Some(role),
         must_change_password: false,
         now_ms: CREATED_MS,

@@ -139,7 +139,7 @@ fn contents_lost_with_another_node_do_not_block_a_removal() {
 #[test]
 fn parts_of_unfinished_uploads_also_need_copies() {
     let mut state = cluster(4, 2, &[]);
-    let (account, id) = (name("b"), UploadId(1));
+    let (account, id) = (name::<AccountName>("b"), UploadId(1));
     let open = Command::OpenUpload(OpenUpload {
         account: account.clone(),
         id,

@@ -13,7 +13,7 @@ fn set_enabled(state: &mut State, who: &str, is_enabled: bool) -> Result<Outcome
 }
 
 fn is_enabled(state: &State, who: &str) -> bool {
-    state.administrators.get(&name(who)).unwrap().is_enabled()
+    state.administrators.get(&name(who)).unwrap().enabled
 }
 
 #[test]
@@ -23,7 +23,7 @@ fn a_disabled_administrator_loses_all_access() {
     state.apply(&administrator("bob", Operator)).unwrap();
     let (hash, version) = {
         let row = state.administrators.get(&name("bob")).unwrap();
-        (row.password_hash.clone(), row.version)
+        (row.password.clone(), row.version)
     };
     state.apply(&api_token(1, "bob", Operator, None)).unwrap();
     state.apply(&open_session(1, "bob", version, None)).unwrap();
@@ -34,7 +34,7 @@ fn a_disabled_administrator_loses_all_access() {
     state.apply(&administrator("bob", Operator)).unwrap();
     assert!(!is_enabled(&state, "bob"));
     set_enabled(&mut state, "bob", true).unwrap();
-    assert_eq!(state.administrators.get(&name("bob")).unwrap().password_hash, hash);
+    assert_eq!(state.administrators.get(&name("bob")).unwrap().password, hash);
     let operations: Vec<_> = state.audit.values().map(|row| row.operation.as_str()).collect();
     assert_eq!(operations, ["administrator.disable", "administrator.enable"]);
 }
@@ -51,7 +51,7 @@ fn the_last_administrator_cannot_be_disabled() {
     assert_eq!(state.apply(&remove), Err(Rejection::LastAdministrator));
     let demote = Command::PutAdministrator {
         name: name("ada"),
-        password_hash: None,
+        password: None,
         role: Some(AdministratorRole::Auditor),
         must_change_password: false,
         now_ms: CREATED_MS,

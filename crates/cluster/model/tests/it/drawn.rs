@@ -72,7 +72,7 @@ fn any_new_event() -> impl Strategy<Value = NewEvent> {
 fn any_action() -> impl Strategy<Value = EventAction> {
     prop::sample::select(vec![
         EventAction::Retry { steps: None },
-        EventAction::Retry { steps: Some(vec![Step::Checksum]) },
+        EventAction::Retry { steps: Some(vec![Step::CHECKSUM]) },
         EventAction::Discard,
         EventAction::Cancel,
         EventAction::Resolve(ResolveAnswer::Happened),
@@ -321,10 +321,7 @@ fn any_command_of_partners() -> impl Strategy<Value = Command> {
         1 => any_host_keys().prop_map(|change| Command::ChangeSshHostKeys { change, now_ms: CREATED_MS }),
         3 => (any_account(), 1u8..9, 1u64..6).prop_map(|(a, number, version)| partner_session(a, number, version)),
         1 => (1u8..9).prop_map(|number| Command::EndPartnerSession { id: LoginSessionId(number.into()) }),
-        1 => (any_account(), any::<bool>()).prop_map(|(a, enabled)| Command::PutAccount(PutAccount {
-            name: name(a), password_hash: Some("$argon2id$new".to_owned()), enabled: Some(enabled),
-            quota_bytes: None, quota_files: None, expected_version: None, now_ms: CREATED_MS,
-        })),
+        1 => (any_account(), any::<bool>()).prop_map(|(a, enabled)| Command::PutAccount(PutAccount {password: Some(Password::Hash("$argon2id$new".to_owned())), enabled: Some(enabled), ..PutAccount::new(name(a), CREATED_MS)})),
     ]
 }
 
@@ -432,7 +429,7 @@ fn any_command_of_work() -> impl Strategy<Value = Command> {
         ),
         2 => (any_account(), prop::sample::select(vec!["*", "order.*", "order.a", "file.received"]), 0u32..3).prop_map(
             |(a, kind, steps)| Command::PutKindRoute {
-                account: name(a), kind: KindPattern::parse(kind).unwrap(), steps: vec![Step::Checksum; steps as usize],
+                account: name(a), kind: KindPattern::parse(kind).unwrap(), steps: vec![Step::CHECKSUM; steps as usize],
                 lane: (steps == 2).then(|| LaneName::parse("bulk").unwrap()), priority: Priority::new(7), expected_version: None,
             }
         ),

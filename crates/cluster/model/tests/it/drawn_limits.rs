@@ -174,7 +174,7 @@ impl Chooser<'_> {
             3 if self.picks[0].is_multiple_of(4) => {
                 Command::RemoveMember { node: NodeId(2 + self.picks[1] as u64 % 2), now_ms }
             }
-            3 => route("b", &format!("kind.{}", self.picks[1] % 3), vec![Step::Checksum]),
+            3 => route("b", &format!("kind.{}", self.picks[1] % 3), vec![Step::CHECKSUM]),
             // Account `c` is repeatedly created and removed, with files that are waiting for a scanner.
             _ if !state.accounts.contains(&name("c")) => hold("c"),
             _ => match self.picks[0] % 5 {
@@ -216,7 +216,7 @@ fn play(history: Vec<Draw>) -> BTreeSet<String> {
         let Some(command) = drawn(&state, draw, new) else { continue };
         let before = state.clone();
         let answer = state.apply(&command);
-        let decoded = postcard::from_bytes(&postcard::to_stdvec(&command).unwrap()).unwrap();
+        let decoded = EncodedCommand::new(&command).decode().unwrap();
         assert_eq!((&restarted.apply(&decoded), restarted.digest()), (&answer, state.digest()), "{command:?}");
         assert_eq!(state.check_invariants().and(state.check_limits()), Ok(()), "{command:?}");
         if let Err(rejection) = answer {

@@ -88,13 +88,9 @@ fn put_conditions_are_enforced() {
 fn quotas_are_enforced() {
     let mut state = three_nodes();
     let quota = Command::PutAccount(PutAccount {
-        name: name("b"),
-        password_hash: None,
-        enabled: None,
         quota_bytes: Some(Some(25)),
         quota_files: Some(Some(2)),
-        expected_version: None,
-        now_ms: CREATED_MS,
+        ..PutAccount::new(name("b"), CREATED_MS)
     });
     state.apply(&quota).unwrap();
     state.apply(&stored("b", "x", 1, 1)).unwrap();

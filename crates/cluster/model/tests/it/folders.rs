@@ -18,7 +18,7 @@ pub(crate) fn sent(account: &str, file: &str, blob: u128, bytes: u64) -> Command
     if let Command::FileStored(FileStored { length, .. }) = &mut inner {
         *length = bytes;
     }
-    Command::StoreFile { account_created_ms: None, client_modified_ms: Some(7), file: EncodedCommand::new(&inner) }
+    crate::common::store_file(None, Some(7), inner)
 }
 
 fn upgraded() -> State {
@@ -127,13 +127,9 @@ fn quotas_apply_to_copies() {
     let mut state = upgraded();
     apply(&mut state, stored("b", "d/x", 1, 1)).unwrap();
     let quota = Command::PutAccount(PutAccount {
-        name: name("b"),
-        password_hash: None,
-        enabled: None,
         quota_bytes: Some(Some(20)),
         quota_files: Some(None),
-        expected_version: None,
-        now_ms: CREATED_MS,
+        ..PutAccount::new(name("b"), CREATED_MS)
     });
     apply(&mut state, quota).unwrap();
     assert_eq!(apply(&mut state, copy("d", "e")), Err(Rejection::QuotaBytes { limit: 20 }));

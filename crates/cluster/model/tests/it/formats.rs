@@ -31,8 +31,8 @@ fn order() -> Command {
 }
 
 fn webhook() -> Step {
-    let options = vec![WebhookOption::Authorities { pem: "PEM".to_owned() }];
-    Step::WebhookWith { url: "https://x/".to_owned(), key: None, timeout_ms: 9, idempotent: true, options }
+    let authorities_pem = Some("PEM".to_owned());
+    Step::Webhook(Webhook { url: "https://x/".to_owned(), key: None, timeout_ms: 9, idempotent: true, authorities_pem })
 }
 
 fn snapshot_version(state: &State) -> u8 {
@@ -61,7 +61,7 @@ fn new_features_require_a_finished_upgrade() {
     let route = |steps| Command::PutRoute { account: name("a"), steps, expected_version: None };
     let new =
         [order(), route(vec![webhook()]), retry(vec![webhook()]), complete, set(parameter_names::QUOTED_KEYS_FROM, 1)];
-    let old = [route(vec![Step::Checksum]), retry(vec![Step::Checksum]), set("Files.replicas", 2), account("c")];
+    let old = [route(vec![Step::CHECKSUM]), retry(vec![Step::CHECKSUM]), set("Files.replicas", 2), account("c")];
     let during = cluster(["0.1.0", "0.2.0", "0.2.0"]);
     let after = with_parameter(cluster(["0.2.0"; 3]), parameter_names::FORMATS, "0.2");
     for command in &new {

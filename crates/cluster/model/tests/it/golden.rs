@@ -1,6 +1,7 @@
 //! Commands in an older version's log must stay readable, so a sample of each is kept as bytes.
 //!
-//! A new variant adds a line (`UPDATE_GOLDEN=1` writes the missing ones). Existing lines must never change.
+//! A new variant adds a line (`UPDATE_GOLDEN=1` writes the missing ones). Existing lines must never change. If a command is
+//! now read into other fields, `commands-v1-converted.txt` has the result.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -45,7 +46,7 @@ fn samples_of_administration() -> Vec<Command> {
         },
         Command::PutAdministrator {
             name: name("admin"),
-            password_hash: Some("$argon2id$".to_owned()),
+            password: Some(Password::Hash("$argon2id$".to_owned())),
             role: Some(AdministratorRole::Administrator),
             must_change_password: true,
             now_ms: CREATED_MS,
@@ -74,14 +75,15 @@ fn samples() -> BTreeMap<String, Command> {
         Command::PutRoute {
             account: name("a"),
             steps: vec![
-                Step::Checksum,
-                Step::Publish { account: name("b"), folder: "in".to_owned() },
-                Step::Webhook {
+                Step::CHECKSUM,
+                Step::Publish { account: name("b"), folder: "in".to_owned(), replaces: false },
+                Step::Webhook(Webhook {
                     url: "https://x/".to_owned(),
                     key: Some(Sealed(vec![1, 2])),
                     timeout_ms: 9,
                     idempotent: true,
-                },
+                    authorities_pem: None,
+                }),
             ],
             expected_version: Some(3),
         },
@@ -105,7 +107,7 @@ fn samples() -> BTreeMap<String, Command> {
         },
         Command::ChangeEvents {
             events: vec![EventId(1), EventId(300)],
-            action: EventAction::Retry { steps: Some(vec![Step::Checksum]) },
+            action: EventAction::Retry { steps: Some(vec![Step::CHECKSUM]) },
             now_ms: CREATED_MS,
         },
         kind_route("a", "order.*", Some("bulk")),
@@ -134,6 +136,19 @@ fn unhex(text: &str) -> Vec<u8> {
     (0..text.len()).step_by(2).map(|at| u8::from_str_radix(&text[at..at + 2], 16).unwrap()).collect()
 }
 
+fn keeps_command(command: &Command, bytes: &str) {
+    assert_eq!(hex(&command.encode(Vec::new()).unwrap()), bytes, "{command:?} is written differently");
+    assert_eq!(Command::decode(&unhex(bytes)).unwrap(), (command.clone(), &[][..]));
+}
+
+pub(crate) fn command_step(idempotent: bool, returns_files: bool) -> Step {
+    Step::Command { program: "p".to_owned(), arguments: Vec::new(), timeout_ms: 5, idempotent, returns_files }
+}
+
+fn golden_file(name: &str) -> PathBuf {
+    PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden").join(name)
+}
+
 /// Covers the variants of nested values that the command samples do not contain.
 #[test]
 fn steps_and_work_ends_keep_their_encoding() {
@@ -141,23 +156,31 @@ fn steps_and_work_ends_keep_their_encoding() {
         assert_eq!(hex(&postcard::to_stdvec(&value).unwrap()), bytes, "{value:?} is written otherwise");
         assert_eq!(postcard::from_bytes::<T>(&unhex(bytes)).unwrap(), value);
     }
+    /// A step is encoded only as part of a command.
+    fn keeps_step(step: Step, bytes: &str) {
+        let command = Command::PutRoute { account: name("a"), steps: vec![step], expected_version: None };
+        keeps_command(&command, &format!("0d016101{bytes}00"));
+    }
     let (url, key) = ("https://x/".to_owned(), Some(Sealed(vec![1, 2])));
-    let plain = Step::Webhook { url: url.clone(), key: key.clone(), timeout_ms: 9, idempotent: true };
-    keeps(plain, "020a68747470733a2f2f782f010201020901");
-    let options = vec![WebhookOption::Authorities { pem: "PEM".to_owned() }];
-    let with_options = Step::WebhookWith { url, key, timeout_ms: 9, idempotent: true, options };
-    keeps(with_options, "050a68747470733a2f2f782f01020102090101000350454d");
-    keeps(Step::ChecksumOfFile, "07");
+    let plain = Webhook { url, key, timeout_ms: 9, idempotent: true, authorities_pem: None };
+    keeps_step(Step::Webhook(plain.clone()), "020a68747470733a2f2f782f010201020901");
+    let with_authorities = Webhook { authorities_pem: Some("PEM".to_owned()), ..plain };
+    keeps_step(Step::Webhook(with_authorities), "050a68747470733a2f2f782f01020102090101000350454d");
+    keeps_step(Step::Checksum { reads_file: true }, "07");
+    keeps_step(Step::Publish { account: name("b"), folder: String::new(), replaces: true }, "0601620001");
+    keeps_step(command_step(true, false), "030170000501");
+    keeps_step(command_step(true, true), "0c01700005");
     keeps(AccountOption::KeysOnly(true), "0c01");
     keeps(WorkEnd::Failed { reason: "no".to_owned(), retryable: true }, "01026e6f01");
     keeps(WorkEnd::Postponed { reason: "no".to_owned(), delay_ms: 300 }, "05026e6fac02");
     keeps(WorkEnd::Waiting { reason: "no".to_owned(), delay_ms: 300 }, "06026e6fac02");
-    keeps(EventAction::RetryWithCurrentRoute, "04");
+    let action = EventAction::RetryWithCurrentRoute;
+    keeps_command(&Command::ChangeEvents { events: Vec::new(), action, now_ms: 0 }, "1d000400");
     let paths = vec![FilePath::parse("p").unwrap()];
     keeps(RunChange::NameAtSite { site: "s".to_owned(), first: 2, paths }, "0c017302010170");
     keeps(RunChange::Downloading { path: Some("p".to_owned()) }, "0b010170");
-    keeps(Step::Scan { scanner: name("a") }, "0a0161");
-    keeps(Step::Action { kind: ActionKind::Notify, settings: "{}".to_owned() }, "080f027b7d");
+    keeps_step(Step::Scan { scanner: name("a") }, "0a0161");
+    keeps_step(Step::Action { kind: ActionKind::Notify, settings: "{}".to_owned() }, "080f027b7d");
     keeps(
         RunChange::SeenAtSite { source: Sha256([0; 32]), files: Vec::new(), fate: RemoteFate::Deleted },
         &format!("0a{}02", "00".repeat(33)),
@@ -166,7 +189,9 @@ fn steps_and_work_ends_keep_their_encoding() {
 
 #[test]
 fn version_1_commands_stay_readable() {
-    let file = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/golden/commands-v1.txt");
+    let file = golden_file("commands-v1.txt");
+    let converted = std::fs::read_to_string(golden_file("commands-v1-converted.txt")).unwrap();
+    let converted: BTreeMap<&str, &str> = converted.lines().map(|line| line.split_once(' ').unwrap()).collect();
     let text = std::fs::read_to_string(&file).unwrap_or_default();
     let mut kept: BTreeMap<String, (String, String)> = text
         .lines()
@@ -177,19 +202,20 @@ fn version_1_commands_stay_readable() {
         })
         .collect();
     for (variant, (bytes, shown)) in &kept {
-        let decoded = postcard::from_bytes::<Command>(&unhex(bytes));
+        let decoded = Command::decode(&unhex(bytes)).map(|(command, _)| command);
         if WITHDRAWN.contains(&variant.as_str()) {
             assert!(decoded.is_err(), "{variant} is withdrawn");
             continue;
         }
         let command = decoded.unwrap_or_else(|e| panic!("{variant}: {e}"));
-        assert_eq!(&text_of(&command), shown, "{variant} is read as something else");
-        assert_eq!(&hex(&postcard::to_stdvec(&command).unwrap()), bytes, "{variant} is written otherwise");
+        let shown = converted.get(variant.as_str()).copied().unwrap_or(shown);
+        assert_eq!(text_of(&command), shown, "{variant} is read as something else");
+        assert_eq!(&hex(&command.encode(Vec::new()).unwrap()), bytes, "{variant} is written otherwise");
     }
     let missing: Vec<_> = samples().into_iter().filter(|(variant, _)| !kept.contains_key(variant)).collect();
     if std::env::var_os("UPDATE_GOLDEN").is_some() {
         for (variant, command) in &missing {
-            kept.insert(variant.clone(), (hex(&postcard::to_stdvec(command).unwrap()), text_of(command)));
+            kept.insert(variant.clone(), (hex(&command.encode(Vec::new()).unwrap()), text_of(command)));
         }
         let lines: Vec<_> =
             kept.iter().map(|(variant, (bytes, shown))| format!("{variant} {bytes} {shown}\n")).collect();

@@ -116,10 +116,7 @@ fn paths_in_a_shared_folder_must_also_fit_the_owners_limits() {
 #[test]
 fn times_after_the_year_9999_are_rejected() {
     let mut state = cluster(Vec::new());
-    let at = |time_ms, blob| {
-        let file = EncodedCommand::new(&stored("b", "x", blob, 1));
-        Command::StoreFile { account_created_ms: None, client_modified_ms: Some(time_ms), file }
-    };
+    let at = |time_ms, blob| crate::common::store_file(None, Some(time_ms), stored("b", "x", blob, 1));
     apply(&mut state, [at(TIME_MAX_MS, 1), note("x", 1, Some(TIME_MAX_MS))]);
     assert_eq!(refusal(&mut state, at(TIME_MAX_MS + 1, 2)), Rejection::TimeTooLate);
     assert_eq!(refusal(&mut state, note("x", 1, Some(u64::MAX))), Rejection::TimeTooLate);
@@ -188,7 +185,7 @@ fn locks_are_limited_in_number_and_size_but_can_always_be_renewed() {
 #[test]
 fn an_account_can_have_up_to_a_thousand_routes() {
     let mut state = cluster(Vec::new());
-    let mut put = |number| state.apply(&route("b", &format!("kind.{number}"), vec![Step::Checksum])).err();
+    let mut put = |number| state.apply(&route("b", &format!("kind.{number}"), vec![Step::CHECKSUM])).err();
     let refused = (1..2000).find_map(|number| Some((number, put(number)?)));
     assert_eq!(refused, Some((1001, Rejection::TooManyRoutes { limit: 1000 })));
 }
@@ -213,7 +210,7 @@ fn a_runs_selection_has_no_duplicates_and_a_limited_path_size() {
 
 #[test]
 fn a_published_file_never_replaces_a_numbered_one() {
-    let mut state = cluster(vec![Step::Publish { account: name("b"), folder: String::new() }]);
+    let mut state = cluster(vec![Step::Publish { account: name("b"), folder: String::new(), replaces: false }]);
     state.apply(&sent("b", "x", 1, 5)).unwrap();
     for number in 2..=1010 {
         state.apply(&copy("x", &format!("x ({number})"))).unwrap();

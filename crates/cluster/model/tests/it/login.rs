@@ -47,7 +47,7 @@ fn a_session_ends_on_logout_or_expiry() {
 fn changing_or_removing_an_administrator_ends_all_their_sessions() {
     let change = |password: &str, role| Command::PutAdministrator {
         name: name("ada"),
-        password_hash: Some(password.to_owned()),
+        password: Some(Password::Hash(password.to_owned())),
         role,
         must_change_password: false,
         now_ms: CREATED_MS,

@@ -44,6 +44,7 @@ mod lanes;
 mod limits;
 mod listing;
 mod login;
+mod named_fields;
 mod operators;
 mod ordering;
 mod partner_sessions;

@@ -38,11 +38,11 @@ fn bulk_changes_report_the_rejected_events() {
 #[test]
 fn a_retry_with_another_route_starts_from_the_beginning() {
     let mut state = two_dead_letters();
-    let steps = vec![Step::Checksum, Step::Checksum];
+    let steps = vec![Step::CHECKSUM, Step::CHECKSUM];
     assert_eq!(change(&mut state, &[EventId(1)], EventAction::Retry { steps: Some(steps.clone()) }).0, 1);
     let event = state.events.get(&EventId(1)).unwrap();
     assert_eq!((event.next_step, event.failures, &event.route.steps), (0, 0, &steps));
-    let publish = Step::Publish { account: name("nobody"), folder: String::new() };
+    let publish = Step::Publish { account: name("nobody"), folder: String::new(), replaces: false };
     let command = Command::ChangeEvents {
         events: vec![EventId(2)],
         action: EventAction::Retry { steps: Some(vec![publish]) },
@@ -66,7 +66,13 @@ fn cancelling_a_leased_event_voids_its_lease() {
 #[test]
 fn an_event_cannot_be_cancelled_during_a_step_that_may_have_had_an_effect() {
     let mut state = three_nodes();
-    let webhook = Step::Webhook { url: "http://127.0.0.1/".to_owned(), key: None, timeout_ms: 1000, idempotent: false };
+    let webhook = Step::Webhook(Webhook {
+        url: "http://127.0.0.1/".to_owned(),
+        key: None,
+        timeout_ms: 1000,
+        idempotent: false,
+        authorities_pem: None,
+    });
     let route = Command::PutKindRoute {
         account: name("a"),
         kind: KindPattern::parse("order.*").unwrap(),

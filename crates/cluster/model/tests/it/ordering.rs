@@ -29,7 +29,7 @@ fn a_dead_letter_blocks_its_key_until_an_operator_decides() {
         (EventAction::Discard, true),
         (EventAction::Cancel, true),
         (EventAction::Retry { steps: None }, false),
-        (EventAction::Retry { steps: Some(vec![Step::Checksum]) }, false),
+        (EventAction::Retry { steps: Some(vec![Step::CHECKSUM]) }, false),
     ] {
         let mut state = three_nodes();
         let ids = published(&mut state, "a", 1, vec![keyed("k"), keyed("k")]);

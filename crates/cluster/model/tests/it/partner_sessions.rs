@@ -20,13 +20,10 @@ fn logged_in() -> State {
 
 fn change(password_hash: Option<&str>, enabled: Option<bool>) -> Command {
     Command::PutAccount(PutAccount {
-        name: name("b"),
-        password_hash: password_hash.map(str::to_owned),
+        password: password_hash.map(str::to_owned).map(Password::Hash),
         enabled,
         quota_bytes: Some(Some(9)),
-        quota_files: None,
-        expected_version: None,
-        now_ms: CREATED_MS,
+        ..PutAccount::new(name("b"), CREATED_MS)
     })
 }
 

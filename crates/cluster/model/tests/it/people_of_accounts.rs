@@ -13,7 +13,7 @@ fn with_root() -> State {
 pub(crate) fn delegate(who: &str, accounts: &[&str]) -> Command {
     Command::PutDelegate {
         name: name(who),
-        password_hash: Some("$argon2id$".to_owned()),
+        password: Some(Password::Hash("$argon2id$".to_owned())),
         must_change_password: false,
         accounts: accounts.iter().map(|account| name(account)).collect(),
         now_ms: CREATED_MS,

@@ -2,7 +2,7 @@
 
 use crate::common::three_nodes;
 use crate::drawn::any_command;
-use flotilla_model::{Command, State};
+use flotilla_model::State;
 use proptest::prelude::*;
 
 fn snapshot(state: &State) -> Vec<u8> {
@@ -33,8 +33,7 @@ proptest! {
         let (mut first, mut second) = (three_nodes(), three_nodes());
         for (index, command) in commands.iter().enumerate() {
             // The second replica decodes the command from its wire format, and is restored from a snapshot along the way.
-            let bytes = postcard::to_stdvec(command).unwrap();
-            let decoded: Command = postcard::from_bytes(&bytes).unwrap();
+            let decoded = EncodedCommand::new(command).decode().unwrap();
             prop_assert_eq!(&decoded, command);
             prop_assert_eq!(first.apply(command), second.apply(&decoded));
             prop_assert_eq!(first.digest(), second.digest());

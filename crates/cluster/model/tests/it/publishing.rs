@@ -77,28 +77,7 @@ fn missing_or_disabled_accounts_cannot_publish() {
     let mut state = three_nodes();
     let refused = state.apply(&publish("nobody", 1, vec![new_event("order.a")]));
     assert_eq!(refused, Err(Rejection::NoSuchAccount { name: name("nobody") }));
-    let Command::PutAccount(PutAccount {
-        name: account,
-        password_hash,
-        quota_bytes,
-        quota_files,
-        expected_version,
-        now_ms,
-        ..
-    }) = account("a")
-    else {
-        unreachable!()
-    };
-    let enabled = Some(false);
-    let disable = Command::PutAccount(PutAccount {
-        name: account,
-        password_hash,
-        enabled,
-        quota_bytes,
-        quota_files,
-        expected_version,
-        now_ms,
-    });
+    let disable = Command::PutAccount(PutAccount { enabled: Some(false), ..PutAccount::new(name("a"), CREATED_MS) });
     state.apply(&disable).unwrap();
     let refused = state.apply(&publish("a", 1, vec![new_event("order.a")]));
     assert_eq!(refused, Err(Rejection::AccountDisabled { name: name("a") }));

@@ -31,7 +31,7 @@ pub(crate) fn fill(state: &mut State) {
 
 #[test]
 fn other_logins_wait_until_the_first_reports_a_result_or_times_out() {
-    let mut state = cluster(vec![Step::Checksum]);
+    let mut state = cluster(vec![Step::CHECKSUM]);
     apply(&mut state, [service("site")]);
     let begins = |rejected_logins| SiteNews::LoginBegins { rejected_logins };
     tell(&mut state, begins(0), 0).unwrap();
@@ -45,7 +45,7 @@ fn other_logins_wait_until_the_first_reports_a_result_or_times_out() {
 
 #[test]
 fn a_rejected_login_pauses_the_site_until_a_success_or_a_settings_change() {
-    let mut state = cluster(vec![Step::Checksum]);
+    let mut state = cluster(vec![Step::CHECKSUM]);
     apply(&mut state, [service("site")]);
     let pause_minutes = |row: SiteState| row.held_until_ms().map(|until_ms| (until_ms - row.rejected_ms) / 60_000);
     let down = || SiteNews::Failed { reason: "down".to_owned() };
@@ -66,7 +66,7 @@ fn a_rejected_login_pauses_the_site_until_a_success_or_a_settings_change() {
 
 #[test]
 fn a_download_is_tracked_until_its_file_is_stored_or_its_event_ends() {
-    let mut state = cluster(vec![Step::Checksum]);
+    let mut state = cluster(vec![Step::CHECKSUM]);
     let event = arrives(&mut state, "x", 1);
     let begins = || RunChange::Downloading { path: Some("a".to_owned()) };
     change(&mut state, event, begins());

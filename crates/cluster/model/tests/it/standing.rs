@@ -119,7 +119,7 @@ fn a_run_that_fails_without_a_file_gets_one_row() {
     let event = claimed(&mut state, 1, 1)[0];
     end(&mut state, event, again());
     assert!(state.transfers.is_empty());
-    for action in [EventAction::Retry { steps: None }, EventAction::Retry { steps: Some(vec![Step::Checksum]) }] {
+    for action in [EventAction::Retry { steps: None }, EventAction::Retry { steps: Some(vec![Step::CHECKSUM]) }] {
         apply(&mut state, [operate(event, action)]);
         claimed(&mut state, 1, 1);
         end(&mut state, event, failed());

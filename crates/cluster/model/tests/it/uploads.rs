@@ -91,15 +91,8 @@ fn a_repeated_part_is_recognized_even_after_later_parts() {
 #[test]
 fn parts_count_towards_the_quota_until_they_become_the_file() {
     let mut state = three_nodes();
-    let quota = Command::PutAccount(PutAccount {
-        name: name("b"),
-        password_hash: None,
-        enabled: None,
-        quota_bytes: Some(Some(25)),
-        quota_files: None,
-        expected_version: None,
-        now_ms: CREATED_MS,
-    });
+    let quota =
+        Command::PutAccount(PutAccount { quota_bytes: Some(Some(25)), ..PutAccount::new(name("b"), CREATED_MS) });
     apply_all(&mut state, &[quota, open_upload("b", 1, "x", 20), append("b", 1, 0, 50, 20, 1)]);
     assert_eq!(state.apply(&stored("b", "y", 1, 1)), Err(Rejection::QuotaBytes { limit: 25 }));
     assert_eq!(state.apply(&open_upload("b", 2, "y", 10)), Err(Rejection::QuotaBytes { limit: 25 }));

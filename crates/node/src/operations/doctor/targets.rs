@@ -99,13 +99,13 @@ pub(super) fn of_partners(state: &State, node: NodeId, ports: &[u16]) -> Vec<Tar
 }
 
 /// Many routes may use one receiver, each with its own path.
-fn integration(webhook: Webhook<'_>) -> Option<Target> {
-    let (host, port) = place_of(webhook.url)?;
-    let mut url = reqwest::Url::parse(webhook.url).ok()?;
+fn integration(webhook: &Webhook) -> Option<Target> {
+    let (host, port) = place_of(&webhook.url)?;
+    let mut url = reqwest::Url::parse(&webhook.url).ok()?;
     url.set_path("");
     url.set_query(None);
     url.set_fragment(None);
-    let receiver = Receiver { url: url.into(), authorities_pem: webhook.authorities_pem.map(str::to_owned) };
+    let receiver = Receiver { url: url.into(), authorities_pem: webhook.authorities_pem.clone() };
     Some(Target { kind: TargetKind::Integration, node: None, host, port, receiver: Some(receiver) })
 }
 
@@ -121,9 +121,10 @@ mod tests {
 
     #[test]
     fn receivers_are_distinguished_by_their_connection_settings() {
-        let step = |url, authorities_pem| {
-            let webhook = Webhook { url, key: None, timeout_ms: 5, idempotent: false, authorities_pem };
-            integration(webhook).unwrap()
+        let step = |url: &str, pem: Option<&str>| {
+            let webhook =
+                Webhook { url: url.to_owned(), authorities_pem: pem.map(str::to_owned), ..Webhook::default() };
+            integration(&webhook).unwrap()
         };
         assert_eq!(step("https://a.example.org/x?y#z", None), step("https://a.example.org:443/other", None));
         assert_ne!(step("https://a.example.org/", None), step("http://a.example.org:443/", None));

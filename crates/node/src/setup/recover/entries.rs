@@ -57,10 +57,8 @@ fn inner(command: &Command) -> Option<Command> {
         | Command::IfVersion { command, .. }
         | Command::Once { command, .. }
         | Command::WithContents { command, .. }
-        | Command::PutAccountWith { account: command, .. }
-        | Command::FinishUpload { file: command, .. }
-        | Command::FileStoredFor { file: command, .. }
-        | Command::StoreFile { file: command, .. } => command.decode(),
+        | Command::FinishUpload { file: command, .. } => command.decode(),
+        Command::StoreFile(command) => Some(Command::FileStored(command.file.clone())),
         _ => None,
     }
 }

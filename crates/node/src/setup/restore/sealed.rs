@@ -10,7 +10,7 @@ pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Ve
     let keys: Vec<Key> = secrets.iter().map(|secret| secret.derive(Purpose::SealedValues)).collect();
     let opens = |context: &[u8], sealed: &Sealed| keys.iter().any(|key| key.open(context, &sealed.0).is_ok());
     let has_keys = |route: &Route| {
-        let mut sealed = route.steps.iter().filter_map(|step| step.webhook()?.key);
+        let mut sealed = route.steps.iter().filter_map(|step| step.webhook()?.key.as_ref());
         sealed.all(|key| opens(WEBHOOK_KEY_CONTEXT, key))
     };
     let mut found = Vec::new();

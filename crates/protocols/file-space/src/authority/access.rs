@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use flotilla_model::{Account, DirectoryPerson, Protocol, State};
+use flotilla_model::{Account, Protocol, State};
 use ipnet::IpNet;
 
 use crate::login::Client;
@@ -16,7 +16,7 @@ pub fn shut_out(state: &State, account: &Account, client: Client) -> Option<&'st
     let protocols = options.protocols();
     if !account.enabled {
         Some("the account is disabled")
-    } else if DirectoryPerson::read(&account.password_hash).is_some_and(|person| person.is_gone) {
+    } else if account.password.is_gone() {
         Some("the directory no longer admits this user")
     } else if options.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms()) {
         Some("the account has expired")

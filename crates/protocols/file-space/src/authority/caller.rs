@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flotilla_model::{AccountName, LockToken, SshKey, State};
+use flotilla_model::{AccountName, LockToken, Password, SshKey, State};
 
 use super::access::{is_from, shut_out};
 use super::rights::Rights;
@@ -15,8 +15,8 @@ use crate::problem::Problem;
 /// The credential of a login. It has to stay valid for as long as the session or the transfer lasts.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Proof {
-    /// The password hash at the time of the login.
-    Password(Arc<str>),
+    /// The password at the time of the login.
+    Password(Option<Arc<Password>>),
     /// The fingerprint of an SSH key.
     Key(String),
     Certificate {
@@ -28,7 +28,7 @@ pub enum Proof {
 impl Proof {
     /// The proof for a login with the account's password as of `state`.
     pub fn password(state: &State, account: &AccountName) -> Self {
-        Self::Password(state.accounts.get(account).map_or("", |row| row.password_hash.as_str()).into())
+        Self::Password(state.accounts.get(account).map(|row| Arc::new(row.password.clone())))
     }
 
     pub fn fingerprint(&self) -> Option<&str> {
@@ -44,8 +44,8 @@ impl Proof {
                 && is_from(client.address, key.networks.iter().map(String::as_str))
         };
         match self {
-            Self::Password(hash) => {
-                state.accounts.get(account).is_some_and(|row| *row.password_hash == **hash)
+            Self::Password(password) => {
+                state.accounts.get(account).is_some_and(|row| password.as_deref() == Some(&row.password))
                     && !state.options_of(account).is_keys_only()
             }
             Self::Key(fingerprint) => {

@@ -1,9 +1,9 @@
 //! Tests each operation under each kind of rule. `tests/cluster/rules` combines the rules with the protocols.
 
 use flotilla_model::{
-    AccountName, AccountOption, AdmitMember, Authority, BlobId, Command, EncodedCommand, FilePath, FileStored,
-    FolderRights, Lock, LockToken, MemberRole, NodeId, Protocol, PutAccount, PutCondition, Release, Replaces, Right,
-    Sha256, State, parameter_names,
+    AccountName, AccountOption, AdmitMember, Authority, BlobId, Command, FilePath, FileStored, FolderRights, Lock,
+    LockToken, MemberRole, NodeId, Password, Protocol, PutAccount, PutCondition, Release, Replaces, Right, Sha256,
+    State, parameter_names,
 };
 
 use super::rights::Rights;
@@ -27,8 +27,14 @@ fn state(rules: &str) -> State {
     let (parameters, now_ms) = (vec![(parameter_names::FORMATS.to_owned(), Release::newest().to_string())], 1000);
     let (enabled, quota_bytes, quota_files, expected_version) = (None, Some(Some(100)), None, None);
     let password_hash = Some("hash".to_owned());
-    let account =
-        PutAccount { name: ann(), password_hash, enabled, quota_bytes, quota_files, expected_version, now_ms };
+    let account = PutAccount {
+        password: password_hash.map(Password::Hash),
+        enabled,
+        quota_bytes,
+        quota_files,
+        expected_version,
+        ..PutAccount::new(ann(), now_ms)
+    };
     let mut commands = vec![
         Command::CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms },
         Command::AdmitMember(AdmitMember {
@@ -46,10 +52,10 @@ fn state(rules: &str) -> State {
             },
             now_ms,
         }),
-        Command::PutAccountWith {
-            account: EncodedCommand::new(&Command::PutAccount(account)),
+        Command::PutAccount(PutAccount {
             options: vec![AccountOption::Rights(rules.split_whitespace().map(rule).collect())],
-        },
+            ..account
+        }),
     ];
     commands.extend((1..).zip(["in/a", "in/a.tmp", "in/old/b", "out/c", "Vertr\u{e4}ge/d"]).map(|(blob, file)| {
         Command::FileStored(FileStored {

@@ -7,7 +7,7 @@ use bytes::Bytes;
 use flotilla_files::{StoredBlob, UploadError, UploadRequest};
 use flotilla_model::{
     BlobId, Command, EncodedCommand, Feature, FilePath, FileStored, Member, Payload, PutCondition, Rejection, Sha256,
-    UploadId,
+    StoreFile, UploadId,
 };
 use flotilla_telemetry::{Upload, UploadSpan};
 use futures::Stream;
@@ -91,7 +91,7 @@ impl IncomingFile {
     /// upload.
     fn command(&self, stored: &StoredBlob) -> Command {
         let Caller { partners, account, client, created_ms, .. } = self.permit.caller();
-        let file = EncodedCommand::new(&Command::FileStored(FileStored {
+        let file = FileStored {
             account: account.clone(),
             path: self.path.clone(),
             blob: self.blob,
@@ -104,15 +104,17 @@ impl IncomingFile {
             condition: self.condition,
             started_ms: self.started_ms,
             now_ms: now_ms(),
-        }));
-        let client_modified_ms = self.client_modified_ms;
-        match self.finishes {
-            Some(id) => Command::FinishUpload { account: account.clone(), id, file },
-            None if self.permit.state().has_folders() => {
-                Command::StoreFile { account_created_ms: Some(*created_ms), client_modified_ms, file }
-            }
-            None => Command::FileStoredFor { account_created_ms: *created_ms, file },
+        };
+        if let Some(id) = self.finishes {
+            return Command::FinishUpload {
+                account: account.clone(),
+                id,
+                file: EncodedCommand::new(&Command::FileStored(file)),
+            };
         }
+        // Releases without folders cannot store the client's time.
+        let client_modified_ms = self.client_modified_ms.filter(|_| self.permit.state().has_folders());
+        Command::StoreFile(StoreFile { account_created_ms: Some(*created_ms), client_modified_ms, file })
     }
 
     /// Creates a file from the single part of its upload. The part is kept if that fails.

@@ -6,7 +6,7 @@ use actix_web::http::header;
 use actix_web::web::{Payload, Query};
 use askama::Template;
 use flotilla_credentials::{BasicCredentials, random_bytes};
-use flotilla_model::{AccountName, Command, OpenPartnerSession, Protocol, Rejection, State};
+use flotilla_model::{AccountName, Command, IntegrationName, OpenPartnerSession, Protocol, Rejection, State};
 use flotilla_oidc::Side;
 use flotilla_sessions::{SITE_HEADER, SessionCookie, draw_id, is_from_other_site};
 use serde::Deserialize;
@@ -35,7 +35,7 @@ struct LoginPage<'a> {
     notice: Option<&'static str>,
     error: Option<String>,
     /// OpenID providers.
-    sign_ons: Vec<AccountName>,
+    sign_ons: Vec<IntegrationName>,
 }
 
 #[derive(Deserialize)]
@@ -52,7 +52,7 @@ struct LoginQuery {
     next: String,
 }
 
-fn offered(context: &Context) -> Vec<AccountName> {
+fn offered(context: &Context) -> Vec<IntegrationName> {
     context.sign_ons.as_ref().map_or_else(Vec::new, |sign_ons| sign_ons.offered(Side::Partners))
 }
 
@@ -198,10 +198,10 @@ pub(super) async fn log_out(
         Err(error) => return Err(error.into()),
     }
     // Otherwise the next click on the provider would log the partner in again.
-    let hash = session.state.accounts.get(&session.account).map(|row| row.password_hash.as_str());
+    let person = session.state.accounts.get(&session.account).and_then(|row| row.password.directory_person());
     let cookies: Vec<_> = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok()).collect();
-    let provider = match (&context.sign_ons, hash) {
-        (Some(sign_ons), Some(hash)) => sign_ons.logout(Side::Partners, hash, &cookies).await,
+    let provider = match (&context.sign_ons, person) {
+        (Some(sign_ons), Some(person)) => sign_ons.logout(Side::Partners, person, &cookies).await,
         _ => None,
     };
     let Some(provider) = provider else { return Ok(left("out")) };

@@ -5,7 +5,7 @@ use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use askama::Template;
 use flotilla_credentials::{BasicCredentials, PasswordRules};
-use flotilla_model::{Command, DirectoryPerson, EncodedCommand, Origin, PutAccount, Rejection};
+use flotilla_model::{Command, EncodedCommand, Origin, Password, PutAccount, Rejection};
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
@@ -74,8 +74,7 @@ async fn set(context: &Context, head: Head<'_>, session: &Session, fields: Passw
     }
     let credentials = BasicCredentials { name: session.account.to_string(), password: Zeroizing::new(fields.old) };
     let (name, state) = check_password(context, &credentials, head.client()).await?;
-    let hash = state.accounts.get(&name).map(|row| row.password_hash.as_str()).unwrap_or_default();
-    if DirectoryPerson::read(hash).is_some() {
+    if state.accounts.get(&name).is_some_and(|row| row.password.directory_person().is_some()) {
         let reason = "your password is managed by your company's directory: change it there";
         return Err(Problem::new(&codes::PASSWORD_UNFIT, reason));
     }
@@ -90,12 +89,8 @@ async fn set(context: &Context, head: Head<'_>, session: &Session, fields: Passw
     let now_ms = now_ms();
     let change = Command::PutAccount(PutAccount {
         expected_version: state.accounts.get(&name).map(|row| row.version),
-        name: name.clone(),
-        password_hash: Some(hash),
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
-        now_ms,
+        password: Some(Password::Hash(hash)),
+        ..PutAccount::new(name.clone(), now_ms)
     });
     let remote = head.peer.map(|peer| peer.to_string()).unwrap_or_default();
     let command = Command::Attributed {

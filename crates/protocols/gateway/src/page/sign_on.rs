@@ -6,7 +6,7 @@ use actix_web::HttpResponse;
 use actix_web::http::{StatusCode, header};
 use actix_web::web::Payload;
 use askama::Template;
-use flotilla_model::{AccountName, State};
+use flotilla_model::{AccountName, IntegrationName, State};
 use flotilla_oidc::{Side, SignOnError, SignOns};
 use serde::Deserialize;
 
@@ -48,7 +48,8 @@ pub(super) async fn answer(context: &Context, head: Head<'_>, payload: Payload) 
     let sign_ons = context.sign_ons.as_ref().ok_or_else(not_found)?;
     let rest = head.uri.path().strip_prefix(SIGN_ON).unwrap_or_default();
     if head.method == "POST" {
-        let name = rest.strip_suffix("/logout").and_then(|name| AccountName::parse(name).ok()).ok_or_else(not_found)?;
+        let name =
+            rest.strip_suffix("/logout").and_then(|name| IntegrationName::parse(name).ok()).ok_or_else(not_found)?;
         let Logout { logout_token } = read(context, head, payload).await?;
         sign_ons.logged_out(&name, &logout_token).await.map_err(bad)?;
         return Ok(HttpResponse::Ok().insert_header((header::CACHE_CONTROL, "no-store")).finish());
@@ -56,7 +57,7 @@ pub(super) async fn answer(context: &Context, head: Head<'_>, payload: Payload) 
     if rest == "callback" {
         return finish(context, head, sign_ons).await;
     }
-    let name = AccountName::parse(rest).map_err(|_| not_found())?;
+    let name = IntegrationName::parse(rest).map_err(|_| not_found())?;
     let host = text(head.headers, header::HOST.as_str())?.or_else(|| head.uri.authority().map(ToString::to_string));
     let host = host.ok_or_else(|| Problem::header("host", "the header is missing"))?;
     let query = actix_web::web::Query::<Wish>::from_query(head.uri.query().unwrap_or_default());

@@ -75,13 +75,11 @@ impl TestLog {
         quota: (Option<u64>, Option<u64>),
     ) {
         self.apply(Command::PutAccount(PutAccount {
-            name: name(account),
-            password_hash: hash.map(str::to_owned),
+            password: hash.map(str::to_owned).map(Password::Hash),
             enabled: Some(enabled),
             quota_bytes: Some(quota.0),
             quota_files: Some(quota.1),
-            expected_version: None,
-            now_ms: 1,
+            ..PutAccount::new(name(account), 1)
         }));
     }
 }
@@ -92,7 +90,7 @@ impl TestLog {
         self.apply(&Command::PutKindRoute {
             account: name(account),
             kind: KindPattern::parse(kind).unwrap(),
-            steps: vec![Step::Checksum],
+            steps: vec![Step::CHECKSUM],
             lane: None,
             priority: None,
             expected_version: None,

@@ -51,18 +51,9 @@ async fn each_refusal_has_one_row_with_its_reason() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_password_without_its_code_does_not_count_as_a_login() {
     let rig = rig().await;
-    let account = PutAccount {
-        name: name("ann"),
-        password_hash: None,
-        enabled: None,
-        quota_bytes: None,
-        quota_files: None,
-        expected_version: None,
-        now_ms: 1,
-    };
-    let account = EncodedCommand::new(&Command::PutAccount(account));
-    rig.log
-        .apply(Command::PutAccountWith { account, options: vec![AccountOption::CodeProtocols(vec![Protocol::Https])] });
+    let account = PutAccount::new(name("ann"), 1);
+    let options = vec![AccountOption::CodeProtocols(vec![Protocol::Https])];
+    rig.log.apply(Command::PutAccount(PutAccount { options, ..account }));
     assert_eq!(status(&rig, "ann", PASSWORD).await, 403);
     let post = async |path: &str, body: String| {
         let request = rig.client.post(rig.url(path)).header("content-type", "application/x-www-form-urlencoded");

@@ -5,7 +5,7 @@ use actix_web::http::header::{COOKIE, SET_COOKIE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use askama::Template;
 use flotilla_api::SessionRequest;
-use flotilla_model::AccountName;
+use flotilla_model::{AccountName, IntegrationName};
 use flotilla_oidc::Side;
 use serde::Deserialize;
 
@@ -35,7 +35,7 @@ struct LoginPage<'a> {
     asks_code: bool,
     error: Option<&'a ApiError>,
     /// OpenID providers.
-    sign_ons: Vec<AccountName>,
+    sign_ons: Vec<IntegrationName>,
 }
 
 #[derive(Deserialize)]
@@ -112,10 +112,10 @@ async fn log_out(request: HttpRequest, Form { visitor, fields: Nothing {} }: For
     let ended = sessions::end_current(visitor.admin, request.clone(), Anybody(visitor.caller)).await?;
     // Log out at the provider too; otherwise the next click on its login button would log the user straight back in.
     let state = admin.view().state;
-    let hash = name.and_then(|name| state.administrators.get(&name)).map(|row| row.password_hash.as_str());
+    let person = name.and_then(|name| state.administrators.get(&name)).and_then(|row| row.password.directory_person());
     let cookies: Vec<_> = request.headers().get_all(COOKIE).filter_map(|value| value.to_str().ok()).collect();
-    let provider = match (&admin.parts().sign_ons, hash) {
-        (Some(sign_ons), Some(hash)) => sign_ons.logout(Side::Administrators, hash, &cookies).await,
+    let provider = match (&admin.parts().sign_ons, person) {
+        (Some(sign_ons), Some(person)) => sign_ons.logout(Side::Administrators, person, &cookies).await,
         _ => None,
     };
     let mut answer = match &provider {

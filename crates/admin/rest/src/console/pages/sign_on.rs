@@ -4,7 +4,7 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{COOKIE, HeaderValue, SET_COOKIE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use askama::Template;
-use flotilla_model::AccountName;
+use flotilla_model::IntegrationName;
 use flotilla_oidc::{Side, SignOnError, SignOns};
 use serde::Deserialize;
 
@@ -71,7 +71,7 @@ async fn begin(
     wish: web::Query<Wish>,
 ) -> HttpResponse {
     let going = async {
-        let name = AccountName::parse(&name).map_err(|_| told(&SignOnError::Unknown))?;
+        let name = IntegrationName::parse(&name).map_err(|_| told(&SignOnError::Unknown))?;
         let redirect_uri = format!("https://{}/console/sso/callback", request.connection_info().host());
         let begun = sign_ons(&admin)?.begin(Side::Administrators, &name, redirect_uri, local(&wish.next)).await;
         let departure = begun.map_err(|error| told(&error))?;
@@ -93,7 +93,7 @@ async fn finish(admin: web::Data<Admin>, request: HttpRequest) -> HttpResponse {
         let arrival = finished.map_err(|error| told(&error))?;
         let refused = |error: &ApiError| record(Some(arrival.name.as_str()), &error.detail);
         let state = admin.fresh_view().await.inspect_err(refused)?.state;
-        let row = state.administrators.get(&arrival.name).filter(|row| row.is_enabled());
+        let row = state.administrators.get(&arrival.name).filter(|row| row.enabled);
         let row = row.ok_or_else(|| ApiError::new(Code::Forbidden, format!("{} is disabled", arrival.name)));
         let row = row.inspect_err(refused)?;
         let opened = sessions::open_signed_on(&admin, &request, row).await?;
@@ -118,7 +118,7 @@ pub(super) fn set(answer: &mut HttpResponse, cookies: &[String]) -> Result<(), A
 /// Handles a back-channel logout notification from the provider.
 async fn logged_out(admin: web::Data<Admin>, name: web::Path<String>, body: web::Form<Logout>) -> HttpResponse {
     let ended = async {
-        let name = AccountName::parse(&name).map_err(|_| told(&SignOnError::Unknown))?;
+        let name = IntegrationName::parse(&name).map_err(|_| told(&SignOnError::Unknown))?;
         sign_ons(&admin)?.logged_out(&name, &body.logout_token).await.map_err(|error| told(&error))
     };
     match ended.await {

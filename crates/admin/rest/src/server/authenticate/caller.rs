@@ -173,7 +173,7 @@ impl Caller {
             return reader.node.is_none_or(|node| state.members.contains(&node));
         }
         let row = AccountName::parse(&self.name).ok().and_then(|name| state.administrators.get(&name));
-        let Some(row) = row.filter(|row| row.is_enabled()) else { return false };
+        let Some(row) = row.filter(|row| row.enabled) else { return false };
         match &self.credential {
             Credential::ApiToken(name) => {
                 state.api_token(name).is_some_and(|token| token.owner == row.name && !token.has_expired(now_ms))

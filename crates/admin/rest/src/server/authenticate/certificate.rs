@@ -27,7 +27,7 @@ pub(super) fn by_certificate(admin: &Admin, request: &HttpRequest) -> Option<Res
     let Some((row, owner)) = owner else {
         return Some(Err(refuse("the client certificate is not registered to any administrator")));
     };
-    if !owner.is_enabled() {
+    if !owner.enabled {
         return Some(Err(refuse("the owner of the client certificate is disabled")));
     }
     if !row.is_valid_at(now_ms()) {

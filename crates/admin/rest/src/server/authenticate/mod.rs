@@ -125,7 +125,7 @@ fn bearer(admin: &Admin, token: &str, user: Option<&str>, remote: String) -> Res
     if row.has_expired(now_ms) {
         return Err(refuse(Some(row), "the token has expired"));
     }
-    if !state.administrators.get(&row.owner).is_some_and(|owner| owner.is_enabled()) {
+    if !state.administrators.get(&row.owner).is_some_and(|owner| owner.enabled) {
         return Err(refuse(Some(row), DISABLED));
     }
     admin.api_token_use().note(hash, now_ms, &state.api_tokens);

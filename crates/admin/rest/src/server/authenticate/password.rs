@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use flotilla_credentials::parse_basic;
 use flotilla_ldap::{Answer, local_name};
-use flotilla_model::{AccountName, Administrator, DirectoryPerson};
+use flotilla_model::{AccountName, Administrator};
 
 use super::{Caller, DISABLED, LOCKED, bad_credentials, unreadable};
 use crate::error::ApiError;
@@ -27,8 +27,8 @@ pub(crate) async fn check_password(
     }
     let state = admin.view().state;
     let row = AccountName::parse(name).ok().and_then(|name| state.administrators.get(&name));
-    let open = row.filter(|row| row.is_enabled() && state.locked_until(&row.name, now_ms()).is_none());
-    let stored = open.map(|row| row.password_hash.as_str());
+    let open = row.filter(|row| row.enabled && state.locked_until(&row.name, now_ms()).is_none());
+    let stored = open.and_then(|row| row.password.hash());
     let verified = admin.parts().passwords.verify(name, stored, password).await;
     let verified = verified.inspect_err(|error| guard.record(Some(name), remote, &error.to_string(), None))?;
     match open {
@@ -36,7 +36,7 @@ pub(crate) async fn check_password(
         _ => {
             let reason = match row {
                 None => "no administrator has this name",
-                Some(row) if !row.is_enabled() => DISABLED,
+                Some(row) if !row.enabled => DISABLED,
                 Some(_) if open.is_none() => LOCKED,
                 Some(_) => "wrong password",
             };
@@ -57,12 +57,12 @@ async fn by_directory(
     let directories = admin.parts().directories.as_ref().filter(|_| !state.integrations.is_empty());
     let Some((directories, name)) = directories.zip(local_name(typed)) else { return Ok(None) };
     let row = state.administrators.get(&name);
-    let person = row.and_then(|row| DirectoryPerson::read(&row.password_hash));
+    let person = row.and_then(|row| row.password.directory_person());
     if row.is_some() && person.is_none() {
         return Ok(None);
     }
     let record = |reason: &str| admin.login_guard().record(Some(name.as_str()), remote, reason, None);
-    let found = match directories.administrator(&name, typed, person.as_ref(), password).await {
+    let found = match directories.administrator(&name, typed, person, password).await {
         Answer::Right(found) => found,
         Answer::NotAsked => return Ok(None),
         Answer::Limited => {
@@ -83,7 +83,7 @@ async fn by_directory(
     };
     // This login may have just created the row.
     let state = admin.fresh_view().await.inspect_err(|error| record(&error.detail))?.state;
-    let row = state.administrators.get(&found).filter(|row| row.is_enabled());
+    let row = state.administrators.get(&found).filter(|row| row.enabled);
     row.cloned().map(Some).ok_or_else(bad_credentials).inspect_err(|_| record(DISABLED))
 }
 

@@ -78,7 +78,7 @@ async fn an_event_whose_step_may_have_had_an_effect_cannot_be_cancelled() {
     rig.log.apply(&Command::PutKindRoute {
         account: name("ann"),
         kind: flotilla_model::KindPattern::parse("a").unwrap(),
-        steps: vec![Step::Webhook { url, key: None, timeout_ms, idempotent: false }],
+        steps: vec![Step::Webhook(Webhook { url, key: None, timeout_ms, idempotent: false, authorities_pem: None })],
         lane: None,
         priority: None,
         expected_version: None,
@@ -98,7 +98,7 @@ async fn file_events_and_events_of_other_accounts_are_not_found() {
     rig.log.put_account("bob", Some(&hash), true, (None, None));
     rig.log.route("bob", "a");
     let (queued, ended) = (rig.log.publish("bob", "a", 1), rig.log.publish("bob", "b", 1));
-    rig.log.apply(&Command::PutRoute { account: name("ann"), steps: vec![Step::Checksum], expected_version: None });
+    rig.log.apply(&Command::PutRoute { account: name("ann"), steps: vec![Step::CHECKSUM], expected_version: None });
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
     let file = rig.log.state().events.last().unwrap().id;
     for id in [queued, ended, file.0] {

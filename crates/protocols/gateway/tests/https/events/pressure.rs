@@ -16,7 +16,7 @@ async fn filled(count: usize) -> Rig {
     let rig = rig().await;
     rig.log.set("EventQueue.maxEvents", "100");
     rig.log.route("ann", "a");
-    rig.log.apply(&Command::PutRoute { account: name("ann"), steps: vec![Step::Checksum], expected_version: None });
+    rig.log.apply(&Command::PutRoute { account: name("ann"), steps: vec![Step::CHECKSUM], expected_version: None });
     if count > 0 {
         rig.log.publish("ann", "a", count);
     }

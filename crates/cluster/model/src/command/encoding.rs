@@ -1,0 +1,136 @@
+//! The bytes of a command in the log: the number of its variant, then its fields in postcard.
+//!
+//! Commands that carry an edited row are written in their [old form](crate::legacy) if it can hold them, so that the previous release can
+//! read them during an upgrade. Otherwise they are written with [named fields](crate::named).
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use super::{ChangeRun, Command};
+use crate::legacy::{CommandForm, OldCommand};
+use crate::named::{self, NamedError};
+use crate::route_run::RunChange;
+
+/// Precedes a command with named fields. It is far above the number of any variant.
+const NAMED: u32 = 10_000;
+
+/// Why a command could not be written or read.
+#[derive(Debug, thiserror::Error)]
+pub enum EncodingError {
+    #[error(transparent)]
+    Positional(#[from] postcard::Error),
+    #[error(transparent)]
+    Named(#[from] NamedError),
+}
+
+/// Exposes a command's fields to serde. `Command` itself does not, so that nobody can bypass [`Command::encode`] by mistake.
+struct Fields<C>(C);
+
+impl Serialize for Fields<&Command> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        Command::serialize(self.0, serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Fields<Command> {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Command::deserialize(deserializer).map(Self)
+    }
+}
+
+/// A nested command. It is kept as bytes, so that even untrusted input is decoded only one level at a time.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EncodedCommand(Vec<u8>);
+
+impl EncodedCommand {
+    pub fn new(command: &Command) -> Self {
+        // Encoding cannot fail: every command can be written to the log.
+        Self(command.encode(Vec::new()).unwrap_or_default())
+    }
+
+    pub fn decode(&self) -> Option<Command> {
+        Some(Command::decode(&self.0).ok()?.0)
+    }
+}
+
+impl Command {
+    /// The maximum size of a command in one log entry, as measured by [`Command::encoded_bytes`].
+    pub const BYTES_MAX: usize = 512 << 10;
+
+    /// Appends the encoded command to `bytes`.
+    pub fn encode(&self, bytes: Vec<u8>) -> Result<Vec<u8>, EncodingError> {
+        Ok(match CommandForm::of(self) {
+            CommandForm::Positional => postcard::to_extend(&Fields(self), bytes)?,
+            CommandForm::Old(old) => old.encode(bytes)?,
+            CommandForm::Named => postcard::to_extend(&(NAMED, named::encode(&Fields(self))?), bytes)?,
+        })
+    }
+
+    /// Decodes the first command in `bytes`, and returns it with the remaining bytes.
+    pub fn decode(bytes: &[u8]) -> Result<(Self, &[u8]), EncodingError> {
+        let (number, fields) = postcard::take_from_bytes(bytes)?;
+        if number == NAMED {
+            let (json, rest) = postcard::take_from_bytes(fields)?;
+            return Ok((named::decode::<Fields<Self>>(json)?.0, rest));
+        }
+        if let Some((old, rest)) = OldCommand::decode(number, fields)? {
+            return Ok((old.into(), rest));
+        }
+        let (Fields(command), rest) = postcard::take_from_bytes(bytes)?;
+        Ok((command, rest))
+    }
+
+    /// The size of the command in the log.
+    pub fn encoded_bytes(&self) -> usize {
+        EncodedCommand::new(self).0.len()
+    }
+
+    fn inner(&self) -> Option<&EncodedCommand> {
+        match self {
+            Self::Attributed { command, .. }
+            | Self::IfVersion { command, .. }
+            | Self::Once { command, .. }
+            | Self::FinishUpload { file: command, .. }
+            | Self::ChangeRun(ChangeRun { change: RunChange::Fetched { file: command, .. }, .. })
+            | Self::WithContents { command, .. } => Some(command),
+            _ => None,
+        }
+    }
+
+    /// Whether this version can also decode the nested commands. A node that skipped a partly unreadable command would diverge from the
+    /// others. Every version rejects deeper nesting.
+    pub fn is_readable(&self) -> bool {
+        let Some(inner) = self.inner() else { return true };
+        inner.decode().is_some_and(|inner| inner.inner().is_none_or(|innermost| innermost.decode().is_some()))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::audit::Origin;
+    use crate::command::VersionedRow;
+
+    #[test]
+    fn invalid_bytes_do_not_decode_as_a_command() {
+        assert_eq!(EncodedCommand(vec![255; 9]).decode(), None);
+        assert_eq!(EncodedCommand(Vec::new()).decode(), None);
+        let tick = Command::Tick { now_ms: 7 };
+        assert_eq!(EncodedCommand::new(&tick).decode(), Some(tick));
+    }
+
+    #[test]
+    fn a_command_is_readable_only_if_its_nested_commands_are() {
+        let within = |command| Command::IfVersion { row: VersionedRow::Servers, expected_version: 1, command };
+        let of_a_person = |command| {
+            let origin = Origin { who: "ann".to_owned(), remote: String::new() };
+            Command::Attributed { origin, credential: String::new(), command: EncodedCommand::new(&command), now_ms: 7 }
+        };
+        let (tick, unknown) = (Command::Tick { now_ms: 7 }, EncodedCommand(vec![255, 3]));
+        for command in [tick.clone(), of_a_person(tick.clone()), of_a_person(within(EncodedCommand::new(&tick)))] {
+            assert!(command.is_readable(), "{command:?}");
+        }
+        for command in [within(unknown.clone()), of_a_person(within(unknown))] {
+            assert!(!command.is_readable(), "{command:?}");
+        }
+    }
+}

@@ -1,0 +1,63 @@
+//! The positional forms in which releases up to 0.8 store the rows that people edit, and their commands. Nothing else in this crate
+//! depends on these forms. See `docs/design/stored-rows.md`.
+//!
+//! The types here are frozen: their fields, variants and order define both the bytes and the digests of earlier releases.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `people` | accounts, groups and administrators, and the markers in their password hashes |
+//! | `routes` | routes, and the twin variants of their steps |
+//! | `integrations` | integrations |
+//! | `commands` | the commands that carry these rows, and commands that wrap another one to add fields |
+
+mod commands;
+mod integrations;
+mod people;
+mod routes;
+
+use std::hash::{Hash, Hasher};
+
+use serde::Serialize;
+
+use crate::{Account, Administrator, Integration, PartnerGroup, Route};
+
+pub(crate) use commands::{CommandForm, OldCommand};
+pub(crate) use people::{OldAccount, OldAccountRow};
+pub(crate) use routes::OldRoute;
+
+/// A value that earlier releases store in a positional form.
+pub(crate) trait HasOldForm: PartialEq + Sized {
+    type Old: Clone;
+
+    /// Leaves out whatever the old form cannot hold.
+    fn to_old_lossy(&self) -> Self::Old;
+
+    fn from_old(old: Self::Old) -> Self;
+
+    /// Returns `None` if the old form would lose something. The conversion back decides this, so a new field cannot be overlooked.
+    fn to_old(&self) -> Option<Self::Old> {
+        let old = self.to_old_lossy();
+        (Self::from_old(old.clone()) == *self).then_some(old)
+    }
+}
+
+/// Hashes a row as earlier releases do, so that the digests of two releases are equal. Only a row that they cannot store is hashed by its
+/// named encoding.
+fn hash<T: HasOldForm<Old: Hash> + Serialize>(row: &T, hasher: &mut impl Hasher) {
+    match row.to_old() {
+        Some(old) => old.hash(hasher),
+        None => crate::named::encode(row).ok().hash(hasher),
+    }
+}
+
+macro_rules! hashed_in_old_form {
+    ($($row:ty),*) => {$(
+        impl Hash for $row {
+            fn hash<H: Hasher>(&self, hasher: &mut H) {
+                hash(self, hasher);
+            }
+        }
+    )*};
+}
+
+hashed_in_old_form!(Account, Administrator, PartnerGroup, Route, Integration);

@@ -1,0 +1,109 @@
+//! Rows that people edit have named fields, and fall back to their old forms while an upgrade is in progress.
+
+use flotilla_model::*;
+
+use crate::account_options::{contact, group, with};
+use crate::common::{CREATED_MS, name, stored, three_nodes};
+use crate::golden::command_step;
+
+/// A route that no old form can hold, because those imply that a command that returns files is idempotent.
+fn route_with_named_fields() -> Command {
+    Command::PutRoute { account: name("a"), steps: vec![command_step(false, true)], expected_version: None }
+}
+
+const ROUTE_JSON: &str = r#"{"version":1,"value":{"PutRoute":{"account":"a","steps":[{"command":{"program":"p","timeout_ms":5,"returns_files":true}}],"expected_version":null}}}"#;
+
+fn named_command(json: &str) -> Vec<u8> {
+    postcard::to_stdvec(&(10_000_u32, json)).unwrap()
+}
+
+fn snapshot(state: &State) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    state.encode_snapshot(&mut bytes).unwrap();
+    bytes
+}
+
+fn at_release(release: Release) -> State {
+    let mut state = three_nodes();
+    state.apply(&state.use_formats(release, "", CREATED_MS)).unwrap();
+    state
+}
+
+#[test]
+fn a_command_without_an_old_form_is_written_with_named_fields() {
+    let bytes = route_with_named_fields().encode(Vec::new()).unwrap();
+    assert_eq!(bytes, named_command(ROUTE_JSON));
+    let followed = [bytes, vec![7]].concat();
+    assert_eq!(Command::decode(&followed).unwrap(), (route_with_named_fields(), &[7][..]));
+}
+
+#[test]
+fn named_fields_distinguish_removing_a_quota_from_keeping_it() {
+    let password = Some(Password::Hash("$directory$corp$1".to_owned()));
+    let put = Command::PutAccount(PutAccount { password, quota_bytes: Some(None), ..PutAccount::new(name("a"), 1) });
+    assert_eq!(put.feature(), Some(Feature::NamedFields));
+    assert_eq!(EncodedCommand::new(&put).decode(), Some(put));
+}
+
+#[test]
+fn unknown_fields_and_versions_are_refused() {
+    for (known, unknown, named_in_error) in [
+        (r#""program""#, r#""colour":1,"program""#, "colour"),
+        (r#""account""#, r#""colour":1,"account""#, "colour"),
+        (r#""version":1"#, r#""version":2"#, "version 2"),
+    ] {
+        let error = Command::decode(&named_command(&ROUTE_JSON.replace(known, unknown))).unwrap_err();
+        assert!(error.to_string().contains(named_in_error), "{error}");
+    }
+}
+
+#[test]
+fn a_row_without_an_old_form_needs_a_finished_upgrade() {
+    let mut state = at_release(Release::parse("0.8").unwrap());
+    let command = route_with_named_fields();
+    assert!(matches!(state.check_formats(&command), Err(Rejection::FeatureNotActive { .. })));
+    assert!(matches!(state.apply(&command), Err(Rejection::FeatureNotActive { .. })));
+}
+
+#[test]
+fn a_field_without_an_old_form_is_in_the_snapshot_and_the_digest() {
+    let with_route = |idempotent| {
+        let mut state = at_release(Release::newest());
+        let steps = vec![command_step(idempotent, true)];
+        state.apply(&Command::PutRoute { account: name("a"), steps, expected_version: None }).unwrap();
+        state.apply(&stored("a", "x", 1, 1)).unwrap();
+        state
+    };
+    let state = with_route(false);
+    assert_ne!(state.digest(), with_route(true).digest());
+    let read = State::decode_snapshot(&mut snapshot(&state).as_slice()).unwrap();
+    let routes = [read.routes.get(&name("a")).unwrap(), &read.events.values().next().unwrap().route];
+    assert_eq!(routes.map(|route| route.steps.clone()), [(); 2].map(|()| vec![command_step(false, true)]));
+}
+
+/// Version 18 holds the old forms, and version 19 holds the same state with named fields.
+#[test]
+fn both_forms_of_a_state_have_the_same_rows_and_digest() {
+    let read = |version| {
+        let file = format!("{}/tests/golden/snapshot-v{version}.bin", env!("CARGO_MANIFEST_DIR"));
+        State::decode_snapshot(&mut std::fs::File::open(file).unwrap()).unwrap()
+    };
+    let (old, named) = (read(18), read(19));
+    assert_eq!(old.digest(), named.digest());
+    assert!(old.accounts.iter().eq(named.accounts.iter()) && old.administrators.iter().eq(named.administrators.iter()));
+    assert!(old.routes.iter().eq(named.routes.iter()) && old.kind_routes.iter().eq(named.kind_routes.iter()));
+    assert!(old.partner_groups.iter().eq(named.partner_groups.iter()));
+    assert!(old.integrations.iter().eq(named.integrations.iter()));
+}
+
+#[test]
+fn a_snapshot_names_the_fields_of_an_account() {
+    let mut state = at_release(Release::newest());
+    for command in
+        [group("banks", Vec::new()), with("b", vec![AccountOption::Groups(vec![name("banks")]), contact("Bob")])]
+    {
+        state.apply(&command).unwrap();
+    }
+    let row = r#"{"version":1,"value":{"name":"b","password":{"hash":"$argon2id$"},"enabled":true,"options":[{"groups":["banks"]},{"contact":"Bob"}],"#;
+    assert!(String::from_utf8_lossy(&snapshot(&state)).contains(row));
+}
