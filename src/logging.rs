@@ -29,20 +29,23 @@ const RENAMED: [(&str, &str); 10] = [
     ("flotilla_sign_on", "flotilla_oidc"),
 ];
 
+/// Modules that have become crates: the crate that they left, their name in it, and the new crate.
+const SPLIT_OFF: [(&str, &str, &str); 2] =
+    [("flotilla_node", "::steps", "flotilla_steps"), ("flotilla_rest", "::console", "flotilla_console")];
+
 fn with_current_names(filter: &str) -> String {
     let translate = |directive: &str| {
         let directive = directive.trim();
         let (name, rest) = directive.split_at(directive.find([':', '[', '=']).unwrap_or(directive.len()));
-        // The steps were a module of the node's crate.
-        if name == "flotilla_node" {
-            match rest.strip_prefix("::steps") {
-                Some(below) => return format!("flotilla_steps{below}"),
-                None if !rest.starts_with(':') => return format!("{directive},flotilla_steps{rest}"),
+        let name = RENAMED.iter().find(|(former, _)| *former == name).map_or(name, |(_, current)| current);
+        if let Some((_, module, split_off)) = SPLIT_OFF.iter().find(|(parent, ..)| *parent == name) {
+            match rest.strip_prefix(module) {
+                Some(below) => return format!("{split_off}{below}"),
+                None if !rest.starts_with(':') => return format!("{name}{rest},{split_off}{rest}"),
                 None => {}
             }
         }
-        let current = RENAMED.iter().find(|(former, _)| *former == name).map_or(name, |(_, current)| current);
-        format!("{current}{rest}")
+        format!("{name}{rest}")
     };
     filter.split(',').map(translate).collect::<Vec<_>>().join(",")
 }
@@ -75,11 +78,21 @@ mod tests {
     fn a_filter_may_use_a_crates_old_name() {
         assert_eq!(
             with_current_names("info, flotilla_remote::sftp=debug,flotilla_admin=off,flotilla_loadtest=warn"),
-            "info,flotilla_sites::sftp=debug,flotilla_rest=off,flotilla_loadtest=warn"
+            "info,flotilla_sites::sftp=debug,flotilla_rest=off,flotilla_console=off,flotilla_loadtest=warn"
         );
         assert_eq!(
             with_current_names("flotilla_node=debug,flotilla_node::steps::webhook=trace,flotilla_node::run=off"),
             "flotilla_node=debug,flotilla_steps=debug,flotilla_steps::webhook=trace,flotilla_node::run=off"
         );
+    }
+
+    #[test]
+    fn a_filter_may_name_the_console_as_a_module() {
+        for parent in ["flotilla_admin", "flotilla_rest"] {
+            assert_eq!(with_current_names(parent), "flotilla_rest,flotilla_console");
+            assert_eq!(with_current_names(&format!("{parent}::console=off")), "flotilla_console=off");
+            assert_eq!(with_current_names(&format!("{parent}::console::pages=debug")), "flotilla_console::pages=debug");
+            assert_eq!(with_current_names(&format!("{parent}::server=debug")), "flotilla_rest::server=debug");
+        }
     }
 }

@@ -160,7 +160,7 @@ mod tests {
     #[test]
     fn the_language_is_detected_from_the_path_and_the_first_line() {
         let cases = [
-            ("crates/admin/rest/assets/a.js", "", Some(BROWSER)),
+            ("crates/admin/console/assets/a.js", "", Some(BROWSER)),
             ("tests/assets/a.mjs", "", Some(BROWSER)),
             ("loadtest/src/page/a.js", "", Some(BROWSER)),
             ("tools/a.js", "#!/usr/bin/env node\n", Some(NODE)),

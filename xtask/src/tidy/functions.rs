@@ -9,7 +9,8 @@ use super::{File, Finding};
 const LINES_MAX: usize = 70;
 
 /// Code that exists for tests: a cluster of real processes, a simulated disk and network.
-const FOR_TESTS: [&str; 3] = ["tests/servers", "crates/local-cluster/", "crates/cluster/consensus/src/sim/"];
+const FOR_TESTS: [&str; 4] =
+    ["tests/admin-server", "tests/servers", "crates/local-cluster/", "crates/cluster/consensus/src/sim/"];
 
 /// The marker in the comment of a function that other crates need for their tests.
 const FOR_OTHERS_TESTS: &str = "For tests";

@@ -11,6 +11,8 @@ const LOG: &str = "crates/cluster/replicated-log";
 const SECURITY: &str = "crates/security/";
 const AUTOMATION: &str = "crates/automation/";
 const API: &str = "crates/admin/api";
+const CLIENT: &str = "crates/admin/client";
+const REST: &str = "crates/admin/rest";
 
 /// Folders of crates, and the folders that they may depend on. The first row that matches applies.
 const LAYERS: &[(&str, &[&str])] = &[
@@ -53,9 +55,10 @@ const LAYERS: &[(&str, &[&str])] = &[
         ],
     ),
     (AUTOMATION, &["config", BASE, MODEL, LOG, SECURITY, API, AUTOMATION]),
-    ("crates/admin/client", &["config", BASE, MODEL, SECURITY, API]),
+    (CLIENT, &["config", BASE, MODEL, SECURITY, API]),
+    ("crates/admin/console", &["config", MODEL, SECURITY, API, CLIENT, REST]),
     (
-        "crates/admin/",
+        REST,
         &[
             "config",
             BASE,
@@ -63,7 +66,8 @@ const LAYERS: &[(&str, &[&str])] = &[
             LOG,
             SECURITY,
             AUTOMATION,
-            "crates/admin/",
+            API,
+            CLIENT,
             "crates/cluster/backup",
             "crates/protocols/edge",
         ],
@@ -112,6 +116,7 @@ mod tests {
         assert_eq!(count("crates/protocols/sftp", "crates/protocols/ftp"), 1);
         assert_eq!(count("crates/automation/routes", "crates/admin/client"), 1);
         assert_eq!(count("crates/admin/rest", "crates/node"), 1);
+        assert_eq!(count("crates/admin/rest", "crates/admin/console"), 1);
         assert_eq!(count("crates/new", "config"), 1);
     }
 }

@@ -13,17 +13,17 @@ use crate::problems::Code;
 
 /// A refused or failed request, which is returned as a problem document.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct ApiError {
-    pub(crate) status: StatusCode,
-    pub(crate) code: Code,
-    pub(crate) detail: String,
-    pub(crate) field: Option<String>,
-    pub(crate) mend: Option<String>,
+pub struct ApiError {
+    pub status: StatusCode,
+    pub code: Code,
+    pub detail: String,
+    pub field: Option<String>,
+    pub mend: Option<String>,
 }
 
 impl ApiError {
     /// Creates an error with the code's default status.
-    pub(crate) fn new(code: Code, detail: impl Into<String>) -> Self {
+    pub fn new(code: Code, detail: impl Into<String>) -> Self {
         Self { status: code.status(), code, detail: detail.into(), field: None, mend: None }
     }
 
@@ -34,24 +34,24 @@ impl ApiError {
     }
 
     /// Creates an error for an invalid value in the request.
-    pub(crate) fn invalid(field: impl Into<String>, detail: impl Into<String>) -> Self {
+    pub fn invalid(field: impl Into<String>, detail: impl Into<String>) -> Self {
         Self::new(Code::InvalidValue, detail).at(field)
     }
 
-    pub(crate) fn not_found(detail: impl Into<String>) -> Self {
+    pub fn not_found(detail: impl Into<String>) -> Self {
         Self::new(Code::NotFound, detail)
     }
 
-    pub(crate) fn internal(detail: impl Into<String>) -> Self {
+    pub fn internal(detail: impl Into<String>) -> Self {
         Self::new(Code::Internal, detail).mend("no change is known to have been made; see this node's log")
     }
 
-    pub(crate) fn at(mut self, field: impl Into<String>) -> Self {
+    pub fn at(mut self, field: impl Into<String>) -> Self {
         self.field = Some(field.into());
         self
     }
 
-    pub(crate) fn mend(mut self, mend: impl Into<String>) -> Self {
+    pub fn mend(mut self, mend: impl Into<String>) -> Self {
         self.mend = Some(mend.into());
         self
     }

@@ -12,7 +12,7 @@ const MEANS_MAX: u64 = 1000;
 
 /// Selects the samples to return.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Wanted {
+pub enum Wanted {
     /// Individual samples from the last hour, after the given time.
     Samples { since_ms: Option<u64> },
     /// Averages over longer intervals.
@@ -21,7 +21,7 @@ pub(crate) enum Wanted {
 
 impl Wanted {
     /// Requests averages since a given time, at the finest resolution that fits in a response.
-    pub(crate) fn means(since_ms: u64, every_ms: u64, now_ms: u64) -> Self {
+    pub fn means(since_ms: u64, every_ms: u64, now_ms: u64) -> Self {
         Self::Means { since_ms, every_ms: every_ms.max(now_ms.saturating_sub(since_ms) / MEANS_MAX) }
     }
 
@@ -41,7 +41,7 @@ impl Wanted {
 }
 
 /// The history of the given nodes. For a node that does not respond, the entry holds the error.
-pub(crate) async fn of_nodes(admin: &Admin, nodes: Vec<(NodeId, String)>, wanted: Wanted) -> History {
+pub async fn of_nodes(admin: &Admin, nodes: Vec<(NodeId, String)>, wanted: Wanted) -> History {
     let ask = |(node, name): (NodeId, String)| async move {
         let (samples, failure) = match admin.ask_patiently(node, wanted.request()).await {
             Ok(NodeAnswer::History(samples)) => (samples, None),
@@ -54,7 +54,7 @@ pub(crate) async fn of_nodes(admin: &Admin, nodes: Vec<(NodeId, String)>, wanted
 }
 
 /// Cluster-wide samples from a single node: this node or, if it started recently, the node that covers most of the last hour.
-pub(crate) async fn longest(admin: &Admin) -> Vec<Sample> {
+pub async fn longest(admin: &Admin) -> Vec<Sample> {
     let own = admin.parts().facts.status().node;
     let begin = |samples: &[Sample]| samples.first().map(|sample| to_ms(sample.at));
     let seen = of_nodes(admin, admin.named_nodes(Some(own)), ALL).await.nodes.pop().map(|one| one.samples);

@@ -1,7 +1,9 @@
-//! Administration: REST over HTTPS on the admin port, the web console, health and metrics.
+//! Administration: REST over HTTPS on the admin port, health and metrics.
 //!
 //! The server depends on the replicated log and on the status that the node publishes ([`NodeFacts`]), but not on the actors. The JSON
 //! types are in `flotilla_api`. Any node can serve a request; each change is a command in the log.
+//!
+//! The public modules are for `flotilla_console`, whose pages call the same handlers behind the same guards.
 //!
 //! | file | subject |
 //! |---|---|
@@ -9,7 +11,6 @@
 //! | `session`, `login_guard`, `second_factor`, `api_token` | logins, and tokens for programs |
 //! | `resources`, `listing` | the REST API |
 //! | `interface`, `reader` | the API description, and the pages generated from it |
-//! | `console` | the web console |
 //! | `node_problem`, `statuses`, `history`, `server_log`, `doctor` | requests to individual nodes, and the evaluation of their responses |
 //! | `certificates`, `acme` | checks of certificates and of orders from public CAs |
 //! | `backup`, `changes`, `statistics` | backup contents, live changes and statistics |
@@ -20,24 +21,23 @@ mod api_token;
 mod backup;
 mod certificates;
 mod changes;
-mod console;
 mod doctor;
-mod error;
-mod history;
+pub mod error;
+pub mod history;
 mod interface;
-mod listing;
+pub mod listing;
 mod login_guard;
 mod node_problem;
 mod ports;
-mod problems;
+pub mod problems;
 mod reader;
-mod resources;
+pub mod resources;
 mod second_factor;
-mod server;
+pub mod server;
 mod server_log;
 mod session;
-mod statistics;
-mod statuses;
+pub mod statistics;
+pub mod statuses;
 
 pub use ports::{ContentSource, ContentStream, NodeFacts, PeerFacts, SyncFacts, WantedContent};
 pub use problems::reference_page as problems_page;

@@ -5,45 +5,45 @@ use actix_web::HttpResponse;
 use crate::error::ApiError;
 
 /// The maximum number of rows in a CSV export, about 15 MB.
-pub(crate) const TABLE_ROWS_MAX: usize = 100_000;
+pub const TABLE_ROWS_MAX: usize = 100_000;
 
 /// Selects a range of rows from a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Part {
-    pub(crate) skip: usize,
-    pub(crate) take: usize,
+pub struct Part {
+    pub skip: usize,
+    pub take: usize,
     /// The name of a column, prefixed with `-` for descending order. If empty, the rows keep their original order.
-    pub(crate) sort: String,
+    pub sort: String,
 }
 
 impl Part {
-    pub(crate) fn first(take: usize) -> Self {
+    pub fn first(take: usize) -> Self {
         Self { skip: 0, take, sort: String::new() }
     }
 }
 
 /// A range of rows, and the length of the whole list.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Found<T> {
-    pub(crate) items: Vec<T>,
-    pub(crate) total: usize,
+pub struct Found<T> {
+    pub items: Vec<T>,
+    pub total: usize,
 }
 
 impl<T> Found<T> {
-    pub(crate) fn map<U>(self, describe: impl FnMut(T) -> U) -> Found<U> {
+    pub fn map<U>(self, describe: impl FnMut(T) -> U) -> Found<U> {
         Found { items: self.items.into_iter().map(describe).collect(), total: self.total }
     }
 }
 
 /// The value by which a row is sorted.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum SortKey<'a> {
+pub enum SortKey<'a> {
     Number(u64),
     Text(&'a str),
 }
 
 /// Counts all rows and returns the selected range. `key` gives the value of a row in a column.
-pub(crate) fn select<R>(
+pub fn select<R>(
     rows: impl Iterator<Item = R>,
     part: &Part,
     key: impl for<'a> Fn(&'a R, &str) -> SortKey<'a>,
@@ -75,10 +75,7 @@ fn sorted_places(mut keys: Vec<(SortKey<'_>, usize)>, part: &Part) -> Vec<usize>
 const BYTE_ORDER_MARK: &str = "\u{feff}";
 
 /// Writes CSV: a header line followed by one line per row.
-pub(crate) fn table<const N: usize>(
-    names: [&str; N],
-    rows: impl Iterator<Item = [String; N]>,
-) -> Result<Vec<u8>, ApiError> {
+pub fn table<const N: usize>(names: [&str; N], rows: impl Iterator<Item = [String; N]>) -> Result<Vec<u8>, ApiError> {
     let failed = |error: csv::Error| ApiError::internal(error.to_string());
     let mut table = csv::Writer::from_writer(BYTE_ORDER_MARK.as_bytes().to_vec());
     table.write_record(names).map_err(failed)?;

@@ -26,7 +26,7 @@ struct Known {
 }
 
 /// This node's status, followed by those of the reachable nodes that have responded. Refreshes them if they are stale.
-pub(crate) async fn all(admin: &Admin) -> Vec<NodeStatus> {
+pub async fn all(admin: &Admin) -> Vec<NodeStatus> {
     let now = Instant::now();
     let before = {
         let known = &mut admin.statuses().0.lock();
@@ -44,7 +44,7 @@ pub(crate) async fn all(admin: &Admin) -> Vec<NodeStatus> {
 }
 
 /// The cached statuses, without refreshing them.
-pub(crate) fn known(admin: &Admin) -> Vec<NodeStatus> {
+pub fn known(admin: &Admin) -> Vec<NodeStatus> {
     let heard = heard(admin);
     let mut all = vec![admin.parts().facts.status()];
     all.extend(admin.statuses().0.lock().others.iter().filter(|one| heard.contains(&one.node)).cloned());

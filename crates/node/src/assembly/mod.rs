@@ -102,7 +102,12 @@ impl Node {
         for reason in ground.ports.change().follow(&ground.pki, alias_of) {
             tracing::warn!(reason, "a port is starting with a fallback certificate");
         }
-        let admin = AdminServer::start(admin_listener, ground.config.limits.admin_connections_max, admin)?;
+        let admin = AdminServer::start(
+            admin_listener,
+            ground.config.limits.admin_connections_max,
+            admin,
+            flotilla_console::configure,
+        )?;
 
         take_part(&parts).await?;
         let of_loop = consensus.clone();

@@ -25,7 +25,7 @@ const OF_NAME: Rate = Rate { burst: 30, recover: Duration::from_secs(5) };
 /// The limit per address, which many people may share.
 const OF_ADDRESS: Rate = Rate { burst: 100, recover: Duration::from_secs(1) };
 
-pub(crate) struct LoginGuard {
+pub struct LoginGuard {
     failures: Mutex<Failures>,
     reports: Arc<Reports>,
     refusals: Arc<RefusalLog>,
@@ -86,7 +86,7 @@ impl LoginGuard {
     }
 
     /// Records a refused login without counting it against the limits. `credential` identifies the token or certificate.
-    pub(crate) fn record(&self, name: Option<&str>, remote: &str, reason: &str, credential: Option<&str>) {
+    pub fn record(&self, name: Option<&str>, remote: &str, reason: &str, credential: Option<&str>) {
         self.refusals.record(RefusedAttempt { detail: credential, ..attempt(name, remote, reason) });
     }
 

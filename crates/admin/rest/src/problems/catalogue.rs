@@ -8,7 +8,7 @@ macro_rules! codes {
     ($($code:ident $name:literal [$($status:ident),+] $title:literal, $mend:literal $(, see $see:literal)?;)*) => {
         /// The stable, machine-readable name of a refusal.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-        pub(crate) enum Code {
+        pub enum Code {
             $($code,)*
         }
 
@@ -16,14 +16,14 @@ macro_rules! codes {
             /// All codes, sorted by name.
             pub(crate) const ALL: &[Self] = &[$(Self::$code,)*];
 
-            pub(crate) const fn name(self) -> &'static str {
+            pub const fn name(self) -> &'static str {
                 match self {
                     $(Self::$code => $name,)*
                 }
             }
 
             /// The title, which is the same for every occurrence.
-            pub(crate) const fn title(self) -> &'static str {
+            pub const fn title(self) -> &'static str {
                 match self {
                     $(Self::$code => $title,)*
                 }
@@ -142,7 +142,7 @@ impl Code {
     }
 
     /// The `type` of this code's problem documents: the path of a page on this server.
-    pub(crate) fn path(self) -> String {
+    pub fn path(self) -> String {
         format!("{BASE_PATH}/problems/{}", self.name())
     }
 }

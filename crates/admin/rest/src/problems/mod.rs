@@ -6,5 +6,5 @@
 mod catalogue;
 mod reference;
 
-pub(crate) use catalogue::Code;
+pub use catalogue::Code;
 pub use reference::reference_page;

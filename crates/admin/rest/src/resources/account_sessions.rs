@@ -21,7 +21,7 @@ pub(super) fn add(routes: &mut Routes) {
         .explained("Takes effect on every node immediately. Changing the account's password ends all of its sessions.");
 }
 
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     name: web::Path<String>,
@@ -42,7 +42,7 @@ pub(crate) async fn list(
     Ok(web::Json(Page { items: own.map(describe).collect(), next_cursor: None }))
 }
 
-pub(crate) async fn end(
+pub async fn end(
     admin: web::Data<Admin>,
     AdministerOf(caller, scope): AdministerOf,
     path: web::Path<(String, String)>,

@@ -22,7 +22,7 @@ pub(super) fn add(routes: &mut Routes) {
         .explained("Deletes the bytes that have arrived. A complete file is kept.");
 }
 
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     name: web::Path<String>,
@@ -35,7 +35,7 @@ pub(crate) async fn list(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-pub(crate) async fn cancel(
+pub async fn cancel(
     admin: web::Data<Admin>,
     OperateOf(caller, scope): OperateOf,
     path: web::Path<(String, String)>,

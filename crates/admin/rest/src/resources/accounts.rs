@@ -36,12 +36,12 @@ pub(super) fn add(routes: &mut Routes) {
 }
 
 /// Validates an account name.
-pub(crate) fn check_name(text: &str) -> Result<(), ApiError> {
+pub fn check_name(text: &str) -> Result<(), ApiError> {
     name_in_path(text).map(drop)
 }
 
 /// Lists accounts, sorted by name.
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     query: web::Query<AccountsQuery>,
@@ -60,7 +60,7 @@ pub(crate) async fn list(
 }
 
 /// Returns a page of matching accounts and the total number of matches, for the console. The search ignores case.
-pub(crate) fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_name: &str, part: &Part) -> Found<AccountView> {
+pub fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_name: &str, part: &Part) -> Found<AccountView> {
     let (state, wanted) = (admin.view().state, part_of_name.trim().to_lowercase());
     let is_wanted =
         |row: &&Account| scope.covers(&row.name) && row.name.as_str().to_lowercase().contains(wanted.as_str());
@@ -73,7 +73,7 @@ pub(crate) fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_name: &str, 
     })
 }
 
-pub(crate) async fn show(
+pub async fn show(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     name: web::Path<String>,
@@ -84,7 +84,7 @@ pub(crate) async fn show(
     Ok(Tagged { version: document.version, document })
 }
 
-pub(crate) async fn change(
+pub async fn change(
     admin: web::Data<Admin>,
     AdministerOf(caller, scope): AdministerOf,
     name: web::Path<String>,
@@ -201,7 +201,7 @@ fn command(
     }
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,

@@ -39,7 +39,7 @@ pub(crate) async fn list(
 }
 
 /// Returns a page of matching rows, newest first, and the total number of matches, for the console.
-pub(crate) async fn search(
+pub async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
     query: ActivityQuery,
@@ -129,10 +129,10 @@ fn describe(id: u64, row: &Activity) -> ActivityView {
 }
 
 /// The columns of the CSV export.
-pub(crate) const COLUMNS: [&str; 10] =
+pub const COLUMNS: [&str; 10] =
     ["id", "at", "account", "kind", "protocol", "remote", "path", "target", "bytes", "failure"];
 
-pub(crate) fn cells(row: ActivityView) -> [String; 10] {
+pub fn cells(row: ActivityView) -> [String; 10] {
     [
         row.id.to_string(),
         row.at.to_string(),

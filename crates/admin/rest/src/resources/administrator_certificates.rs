@@ -40,7 +40,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::Forbidden]);
 }
 
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     name: web::Path<String>,
@@ -59,7 +59,7 @@ pub(crate) async fn list(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-pub(crate) async fn create(
+pub async fn create(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     name: web::Path<String>,
@@ -101,7 +101,7 @@ pub(crate) async fn create(
     Ok(web::Json(view))
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     path: web::Path<(String, String)>,

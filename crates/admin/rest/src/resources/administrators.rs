@@ -55,13 +55,13 @@ pub(super) fn add(routes: &mut Routes) {
         .named("enableAdministrator", "Enables a disabled administrator, with the same password");
 }
 
-pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<AdministratorView>> {
+pub async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<AdministratorView>> {
     let (state, now_ms) = (admin.view().state, now_ms());
     let items = state.administrators.values().map(|row| describe(row, &state, now_ms)).collect();
     web::Json(Page { items, next_cursor: None })
 }
 
-pub(crate) async fn show(
+pub async fn show(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     name: web::Path<String>,
@@ -74,7 +74,7 @@ pub(crate) async fn show(
     Ok(Tagged { version: document.version, document })
 }
 
-pub(crate) async fn change(
+pub async fn change(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     name: web::Path<String>,
@@ -196,7 +196,7 @@ fn account_of(text: &str) -> Result<AccountName, ApiError> {
     AccountName::parse(text).map_err(|error| ApiError::invalid("accounts", error.to_string()))
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,
@@ -209,7 +209,7 @@ pub(crate) async fn remove(
 }
 
 /// Unlocks an administrator who was locked after too many failed logins.
-pub(crate) async fn unlock(
+pub async fn unlock(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,
@@ -218,7 +218,7 @@ pub(crate) async fn unlock(
     Ok(done(&admin.change(&caller, Command::UnlockAdministrator { name }).await?))
 }
 
-pub(crate) async fn disable(
+pub async fn disable(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,
@@ -226,7 +226,7 @@ pub(crate) async fn disable(
     set_enabled(&admin, &caller, &name, false).await
 }
 
-pub(crate) async fn enable(
+pub async fn enable(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,

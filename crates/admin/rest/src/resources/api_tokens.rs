@@ -35,7 +35,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::Forbidden]);
 }
 
-pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<ApiTokenView>> {
+pub async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<ApiTokenView>> {
     let state = admin.view().state;
     let describe =
         |(hash, token)| ApiTokenView { last_used_at: admin.api_token_use().of(hash).map(from_ms), ..described(token) };
@@ -45,7 +45,7 @@ pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<Api
 }
 
 /// Any administrator may create a token whose permissions do not exceed their own.
-pub(crate) async fn create(
+pub async fn create(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     key: IdempotencyKey,
@@ -98,7 +98,7 @@ pub(crate) async fn create(
 
 /// Revokes one of the caller's tokens, or anyone's if the caller has the administrator role. A program may always revoke its own token, but
 /// needs that role to revoke any other.
-pub(crate) async fn revoke(
+pub async fn revoke(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     name: web::Path<String>,

@@ -48,12 +48,7 @@ pub(crate) async fn list(
 }
 
 /// Returns a page of matching rows, newest first, and the total number of matches, for the console.
-pub(crate) async fn search(
-    admin: &Admin,
-    _: Read,
-    query: AuditQuery,
-    part: Part,
-) -> Result<Found<AuditView>, ApiError> {
+pub async fn search(admin: &Admin, _: Read, query: AuditQuery, part: Part) -> Result<Found<AuditView>, ApiError> {
     let state = admin.view().state;
     let found = move || {
         let rows = state.audit.iter().rev().map(|(_, row)| row).filter(|row| is_wanted(row, &query));

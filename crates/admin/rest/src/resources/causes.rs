@@ -32,19 +32,19 @@ async fn list(admin: web::Data<Admin>, scope: ReadOf) -> Result<web::Json<Page<C
 }
 
 /// Events that share a cause.
-pub(crate) struct Group {
-    pub(crate) view: CauseView,
-    pub(crate) ids: Vec<u64>,
+pub struct Group {
+    pub view: CauseView,
+    pub ids: Vec<u64>,
 }
 
 /// All groups, largest first.
-pub(crate) async fn all(admin: &Admin, ReadOf(scope): ReadOf) -> Result<Vec<Group>, ApiError> {
+pub async fn all(admin: &Admin, ReadOf(scope): ReadOf) -> Result<Vec<Group>, ApiError> {
     let state = admin.view().state;
     web::block(move || groups(&state, &scope)).await.map_err(|error| ApiError::internal(error.to_string()))
 }
 
 /// The ids of one group's events, from an up-to-date view. `reason` is the reason of any event in the group.
-pub(crate) async fn ids(
+pub async fn ids(
     admin: &Admin,
     ReadOf(scope): ReadOf,
     (account, state_name, reason): (&str, &str, &str),

@@ -43,12 +43,12 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::AuthorityInUse]);
 }
 
-pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<AuthorityView>> {
+pub async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<AuthorityView>> {
     let state = admin.view().state;
     web::Json(Page { items: views(&state), next_cursor: None })
 }
 
-pub(crate) async fn show(
+pub async fn show(
     admin: web::Data<Admin>,
     _: Read,
     name: web::Path<String>,
@@ -65,7 +65,7 @@ async fn generate(
     changed(&admin, &caller, node, "authority.generate", PkiRequest::GenerateAuthority(request)).await
 }
 
-pub(crate) async fn renew(
+pub async fn renew(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(request): Body<RenewAuthority>,
@@ -96,7 +96,7 @@ async fn changed(
     describe(&state, &authority).map(web::Json).ok_or_else(|| strange(node))
 }
 
-pub(crate) async fn import(
+pub async fn import(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(request): Body<ImportAuthorities>,
@@ -136,7 +136,7 @@ pub(crate) async fn import(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,

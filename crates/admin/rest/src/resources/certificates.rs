@@ -96,7 +96,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState, Code::AliasTaken, Code::CertificateInUse]);
 }
 
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     _: Read,
     query: web::Query<CertificateQuery>,
@@ -111,7 +111,7 @@ pub(crate) async fn list(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-pub(crate) async fn show(
+pub async fn show(
     admin: web::Data<Admin>,
     _: Read,
     path: web::Path<(NodeId, String)>,
@@ -122,7 +122,7 @@ pub(crate) async fn show(
     Ok(tagged(Verdicts::new(&state, now_ms()).describe(node, record, true)))
 }
 
-pub(crate) async fn generate(
+pub async fn generate(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(mut request): Body<GenerateCertificate>,
@@ -142,7 +142,7 @@ pub(crate) async fn generate(
     certificate(&admin, &caller, node, "certificate.generate", subject, PkiRequest::Generate(request)).await
 }
 
-pub(crate) async fn import(
+pub async fn import(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(request): Body<ImportCertificate>,
@@ -151,7 +151,7 @@ pub(crate) async fn import(
     certificate(&admin, &caller, node, "certificate.import", subject, PkiRequest::Import(request)).await
 }
 
-pub(crate) async fn renew(
+pub async fn renew(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     path: web::Path<(NodeId, String)>,
@@ -168,7 +168,7 @@ pub(crate) async fn renew(
     Ok(renewed)
 }
 
-pub(crate) async fn import_reply(
+pub async fn import_reply(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(reply): Body<ImportReply>,
@@ -177,7 +177,7 @@ pub(crate) async fn import_reply(
     certificate(&admin, &caller, node, "certificate.import-reply", subject, PkiRequest::ImportReply(reply)).await
 }
 
-pub(crate) async fn delete(
+pub async fn delete(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     path: web::Path<(NodeId, String)>,
@@ -190,7 +190,7 @@ pub(crate) async fn delete(
     Ok(web::Json(Done { version: None, log_index: admin.latest_view().await.index }))
 }
 
-pub(crate) async fn export(
+pub async fn export(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     path: web::Path<(NodeId, String)>,
@@ -205,7 +205,7 @@ pub(crate) async fn export(
     }
 }
 
-pub(crate) async fn requests(
+pub async fn requests(
     admin: web::Data<Admin>,
     _: Read,
     query: web::Query<CertificateQuery>,
@@ -215,7 +215,7 @@ pub(crate) async fn requests(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-pub(crate) async fn request(
+pub async fn request(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(request): Body<RequestCertificate>,
@@ -226,7 +226,7 @@ pub(crate) async fn request(
     views.into_iter().next().map(web::Json).ok_or_else(|| strange(node))
 }
 
-pub(crate) async fn delete_request(
+pub async fn delete_request(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     path: web::Path<(NodeId, String)>,
@@ -237,7 +237,7 @@ pub(crate) async fn delete_request(
     Ok(done(&applied))
 }
 
-pub(crate) async fn revocations(admin: web::Data<Admin>, _: Read) -> web::Json<Page<RevocationView>> {
+pub async fn revocations(admin: web::Data<Admin>, _: Read) -> web::Json<Page<RevocationView>> {
     let state = admin.view().state;
     let view = |row: &flotilla_model::Revocation| RevocationView {
         serial: row.serial.clone(),
@@ -249,7 +249,7 @@ pub(crate) async fn revocations(admin: web::Data<Admin>, _: Read) -> web::Json<P
     web::Json(Page { items: state.revocations.values().map(view).collect(), next_cursor: None })
 }
 
-pub(crate) async fn revoke(
+pub async fn revoke(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(request): Body<RevokeCertificate>,

@@ -24,11 +24,11 @@ pub(super) fn add(routes: &mut Routes) {
         .named("getCluster", "All nodes in order of promotion, as seen by the responding node");
 }
 
-pub(crate) async fn cluster(admin: web::Data<Admin>, _: Read) -> web::Json<ClusterStatus> {
+pub async fn cluster(admin: web::Data<Admin>, _: Read) -> web::Json<ClusterStatus> {
     web::Json(status(&admin))
 }
 
-pub(crate) fn status(admin: &Admin) -> ClusterStatus {
+pub fn status(admin: &Admin) -> ClusterStatus {
     let parts = admin.parts();
     let differs = parts.facts.sync().differs;
     assemble(&admin.view(), &parts.facts.status(), &parts.facts.peers(), &differs)

@@ -27,7 +27,7 @@ pub(super) fn add(routes: &mut Routes) {
 }
 
 /// Requires the operator role, because it makes every node open connections and write to disk.
-pub(crate) async fn examine(
+pub async fn examine(
     admin: web::Data<Admin>,
     _: Operate,
     query: web::Query<DoctorQuery>,

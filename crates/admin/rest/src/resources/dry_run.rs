@@ -23,7 +23,7 @@ const SHOWN_BYTES_MAX: usize = 16 * 1024;
 const MADE_UP: TransferId = TransferId(0);
 const SIZE_MADE_UP_BYTES: u64 = 1000;
 
-pub(crate) async fn dry_run(
+pub async fn dry_run(
     admin: web::Data<Admin>,
     _: Read,
     account: web::Path<String>,

@@ -54,27 +54,19 @@ pub(super) fn add(routes: &mut Routes) {
 type OneDone = Result<web::Json<Done>, ApiError>;
 type ManyDone = Result<web::Json<EventsChanged>, ApiError>;
 
-pub(crate) async fn retry(admin: web::Data<Admin>, OperateOf(caller, scope): OperateOf, id: web::Path<u64>) -> OneDone {
+pub async fn retry(admin: web::Data<Admin>, OperateOf(caller, scope): OperateOf, id: web::Path<u64>) -> OneDone {
     change_one(&admin, (&caller, &scope), EventId(*id), EventAction::Retry { steps: None }).await
 }
 
-pub(crate) async fn discard(
-    admin: web::Data<Admin>,
-    OperateOf(caller, scope): OperateOf,
-    id: web::Path<u64>,
-) -> OneDone {
+pub async fn discard(admin: web::Data<Admin>, OperateOf(caller, scope): OperateOf, id: web::Path<u64>) -> OneDone {
     change_one(&admin, (&caller, &scope), EventId(*id), EventAction::Discard).await
 }
 
-pub(crate) async fn cancel(
-    admin: web::Data<Admin>,
-    OperateOf(caller, scope): OperateOf,
-    id: web::Path<u64>,
-) -> OneDone {
+pub async fn cancel(admin: web::Data<Admin>, OperateOf(caller, scope): OperateOf, id: web::Path<u64>) -> OneDone {
     change_one(&admin, (&caller, &scope), EventId(*id), EventAction::Cancel).await
 }
 
-pub(crate) async fn resolve(
+pub async fn resolve(
     admin: web::Data<Admin>,
     OperateOf(caller, scope): OperateOf,
     id: web::Path<u64>,
@@ -83,7 +75,7 @@ pub(crate) async fn resolve(
     change_one(&admin, (&caller, &scope), EventId(*id), EventAction::Resolve(answer(request.answer))).await
 }
 
-pub(crate) async fn retry_many(
+pub async fn retry_many(
     admin: web::Data<Admin>,
     OperateOf(caller, scope): OperateOf,
     Body(request): Body<RetryManyRequest>,
@@ -110,7 +102,7 @@ pub(crate) async fn retry_many(
     change_many(&admin, (&caller, &scope), request.ids, EventAction::Retry { steps }).await
 }
 
-pub(crate) async fn discard_many(
+pub async fn discard_many(
     admin: web::Data<Admin>,
     OperateOf(caller, scope): OperateOf,
     Body(request): Body<EventSelection>,
@@ -118,7 +110,7 @@ pub(crate) async fn discard_many(
     change_many(&admin, (&caller, &scope), request.ids, EventAction::Discard).await
 }
 
-pub(crate) async fn cancel_many(
+pub async fn cancel_many(
     admin: web::Data<Admin>,
     OperateOf(caller, scope): OperateOf,
     Body(request): Body<EventSelection>,
@@ -126,7 +118,7 @@ pub(crate) async fn cancel_many(
     change_many(&admin, (&caller, &scope), request.ids, EventAction::Cancel).await
 }
 
-pub(crate) async fn resolve_many(
+pub async fn resolve_many(
     admin: web::Data<Admin>,
     OperateOf(caller, scope): OperateOf,
     Body(request): Body<ResolveManyRequest>,

@@ -32,7 +32,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes.get("/events/{id}", show).named("getEvent", "One event in full, with its step results and its data");
 }
 
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     query: web::Query<EventQuery>,
@@ -47,7 +47,7 @@ pub(crate) async fn list(
 
 /// Returns a page of matching events, newest first, and the total number of matches, for the console. `cause` keeps only events with a
 /// similar reason.
-pub(crate) async fn search(
+pub async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
     query: EventQuery,
@@ -75,7 +75,7 @@ pub(crate) async fn search(
 
 /// Lists event ids for a bulk change, so that exactly the counted events are changed. The list reflects all earlier changes made through
 /// any node.
-pub(crate) async fn ids(
+pub async fn ids(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     query: web::Query<EventQuery>,
@@ -88,11 +88,11 @@ pub(crate) async fn ids(
     Ok(web::Json(Page { items, next_cursor }))
 }
 
-pub(crate) async fn statistics(admin: web::Data<Admin>, _: Read) -> web::Json<EventStatistics> {
+pub async fn statistics(admin: web::Data<Admin>, _: Read) -> web::Json<EventStatistics> {
     web::Json(queue::statistics(&admin.view().state))
 }
 
-pub(crate) async fn show(
+pub async fn show(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     id: web::Path<u64>,
@@ -104,16 +104,16 @@ pub(crate) async fn show(
 }
 
 /// The retained record of a finished application event.
-pub(crate) struct EndedEvent {
-    pub(crate) kind: String,
-    pub(crate) account: String,
-    pub(crate) published_at: Timestamp,
+pub struct EndedEvent {
+    pub kind: String,
+    pub account: String,
+    pub published_at: Timestamp,
     /// `completed`, `discarded`, `expired` or `cancelled`.
-    pub(crate) end: &'static str,
-    pub(crate) ended_at: Timestamp,
+    pub end: &'static str,
+    pub ended_at: Timestamp,
 }
 
-pub(crate) fn ended(admin: &Admin, ReadOf(scope): &ReadOf, id: u64) -> Option<EndedEvent> {
+pub fn ended(admin: &Admin, ReadOf(scope): &ReadOf, id: u64) -> Option<EndedEvent> {
     let state = admin.view().state;
     let entry = state.journal.get(EventId(id)).filter(|entry| scope.covers(&entry.account))?;
     let (end, ended_ms) = entry.ended?;

@@ -60,7 +60,7 @@ pub(crate) async fn list(
 }
 
 /// Returns a page of an account's matching files and the total number of matches, for the console. The search ignores case.
-pub(crate) async fn search(
+pub async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
     (account, part_of_path): (&str, &str),
@@ -81,7 +81,7 @@ pub(crate) async fn search(
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     OperateOf(caller, scope): OperateOf,
     query: web::Query<FileName>,

@@ -30,24 +30,20 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState]);
 }
 
-pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<GroupView>>, ApiError> {
+pub async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<GroupView>>, ApiError> {
     let state = admin.view().state;
     let items = state.partner_groups.iter().map(|(name, group)| describe(&state, name, group)).collect();
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-pub(crate) async fn show(
-    admin: web::Data<Admin>,
-    _: Read,
-    name: web::Path<String>,
-) -> Result<Tagged<GroupView>, ApiError> {
+pub async fn show(admin: web::Data<Admin>, _: Read, name: web::Path<String>) -> Result<Tagged<GroupView>, ApiError> {
     let (name, state) = (name_in_path(&name)?, admin.view().state);
     let group = state.partner_groups.get(&name);
     let group = group.ok_or_else(|| ApiError::not_found(format!("there is no group {name}")))?;
     Ok(Tagged { version: group.version, document: describe(&state, &name, group) })
 }
 
-pub(crate) async fn change(
+pub async fn change(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,
@@ -83,7 +79,7 @@ pub(crate) async fn change(
     Ok(changed(&admin.change(&caller, command).await?))
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,

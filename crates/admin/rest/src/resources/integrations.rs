@@ -51,7 +51,7 @@ pub(super) fn add(routes: &mut Routes) {
         .named("testIntegration", "Tests the login from every node to every server of an integration");
 }
 
-pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<IntegrationView>>, ApiError> {
+pub async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<IntegrationView>>, ApiError> {
     let state = admin.view().state;
     let problems = admin.parts().facts.status().integration_problems;
     let secrets = admin.parts().secrets.current();
@@ -66,7 +66,7 @@ pub(super) fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Integ
     state.integrations.get(name).ok_or_else(|| ApiError::not_found(format!("there is no integration {name}")))
 }
 
-pub(crate) async fn show(
+pub async fn show(
     admin: web::Data<Admin>,
     _: Read,
     name: web::Path<String>,
@@ -80,7 +80,7 @@ pub(crate) async fn show(
     web::block(describing).await.map_err(|error| ApiError::internal(error.to_string()))
 }
 
-pub(crate) async fn change(
+pub async fn change(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,
@@ -224,7 +224,7 @@ fn check_sign_on(state: &State, sign_on: &SignOnSettings, urls: &[String]) -> Re
     Ok(vec![issuer.clone()])
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,
@@ -279,7 +279,7 @@ fn user_of(state: &State, name: &AccountName) -> Option<String> {
     state.integrations.iter().find(|(_, row)| is_store(row)).map(|(store, _)| format!("the store {store} uses it"))
 }
 
-pub(crate) async fn test(
+pub async fn test(
     admin: web::Data<Admin>,
     _: Operate,
     name: web::Path<String>,

@@ -23,7 +23,7 @@ pub(super) fn add(routes: &mut Routes) {
         .explained("The secret appears only in this response, as `token`.");
 }
 
-pub(crate) async fn create(
+pub async fn create(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     key: IdempotencyKey,

@@ -52,7 +52,7 @@ pub(crate) async fn list(
 }
 
 /// Returns a page of lanes and their total number, for the console.
-pub(crate) fn search(admin: &Admin, _: Read, part: &Part) -> Found<LaneView> {
+pub fn search(admin: &Admin, _: Read, part: &Part) -> Found<LaneView> {
     let state = admin.view().state;
     let found = select(state.lanes_from(LaneId(0)), part, |(_, lane, counts), column| match column {
         "ready" => SortKey::Number(counts.ready),
@@ -69,7 +69,7 @@ async fn show(admin: web::Data<Admin>, _: Read, name: web::Path<String>) -> Resu
     Ok(Tagged { version: lane.version(), document: describe(&state, id, lane, state.lane_counts(id)) })
 }
 
-pub(crate) async fn change(
+pub async fn change(
     admin: web::Data<Admin>,
     Operate(caller): Operate,
     name: web::Path<String>,

@@ -37,13 +37,13 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::AliasUnusable]);
 }
 
-pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<ParameterView>> {
+pub async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<ParameterView>> {
     let view = admin.view();
     let items = CATALOGUE.iter().map(|parameter| describe(parameter, None, &view.state)).collect();
     web::Json(Page { items, next_cursor: None })
 }
 
-pub(crate) async fn show(
+pub async fn show(
     admin: web::Data<Admin>,
     _: Read,
     name: web::Path<String>,
@@ -59,7 +59,7 @@ pub(crate) async fn show(
     Ok(Tagged { version: document.version, document })
 }
 
-pub(crate) async fn change(
+pub async fn change(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,
@@ -90,7 +90,7 @@ pub(crate) async fn change(
 /// The maximum number of changes per request: enough for every cluster parameter, plus a few for each of 100 nodes.
 const CHANGES_MAX: usize = 500;
 
-pub(crate) async fn change_many(
+pub async fn change_many(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(request): Body<ParametersChange>,
@@ -133,7 +133,7 @@ fn read_change(change: BulkParameterChange) -> Result<ParameterChange, ApiError>
 }
 
 /// Newest first.
-pub(crate) async fn history(
+pub async fn history(
     admin: web::Data<Admin>,
     _: Read,
     name: web::Path<String>,

@@ -21,7 +21,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::NotFound, Code::WrongState]);
 }
 
-pub(crate) async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<PrimaryView> {
+pub async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<PrimaryView> {
     let state = admin.view().state;
     let own = admin.parts().facts.status();
     let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
@@ -55,7 +55,7 @@ fn describe(member: &Member, own: &NodeStatus) -> PromotionView {
     }
 }
 
-pub(crate) async fn hand_over(
+pub async fn hand_over(
     admin: web::Data<Admin>,
     Operate(caller): Operate,
     Body(request): Body<HandOverRequest>,

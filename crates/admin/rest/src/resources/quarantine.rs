@@ -24,7 +24,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState]);
 }
 
-pub(crate) async fn list(admin: web::Data<Admin>, _: Administer) -> Result<web::Json<Page<QuarantineView>>, ApiError> {
+pub async fn list(admin: web::Data<Admin>, _: Administer) -> Result<web::Json<Page<QuarantineView>>, ApiError> {
     let describe = |row: &QuarantinedFile| QuarantineView {
         id: row.original.file.blob.to_string(),
         account: row.original.account.to_string(),
@@ -41,7 +41,7 @@ pub(crate) async fn list(admin: web::Data<Admin>, _: Administer) -> Result<web::
     }))
 }
 
-pub(crate) async fn release(
+pub async fn release(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     id: web::Path<String>,
@@ -49,7 +49,7 @@ pub(crate) async fn release(
     end(&admin, &caller, &id, true).await
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     id: web::Path<String>,

@@ -38,7 +38,7 @@ pub(super) fn add(routes: &mut Routes) {
 }
 
 /// Lists routes by account, starting with each account's file route.
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     query: web::Query<RoutesQuery>,
@@ -68,7 +68,7 @@ fn all(state: &State) -> impl Iterator<Item = (&AccountName, &str, &Arc<Route>)>
 }
 
 /// Returns a page of matching routes and the total number of matches, for the console. The search ignores case.
-pub(crate) fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_account: &str, mut part: Part) -> Found<RouteView> {
+pub fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_account: &str, mut part: Part) -> Found<RouteView> {
     let (state, wanted) = (admin.view().state, part_of_account.trim().to_lowercase());
     if part.sort.is_empty() {
         "account".clone_into(&mut part.sort);
@@ -81,7 +81,7 @@ pub(crate) fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_account: &st
     found.map(|(account, kind, route)| describe(account, kind, route))
 }
 
-pub(crate) async fn show(
+pub async fn show(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     account: web::Path<String>,
@@ -94,7 +94,7 @@ pub(crate) async fn show(
     Ok(Versioned { version: Some(document.version), document })
 }
 
-pub(crate) async fn change(
+pub async fn change(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     account: web::Path<String>,
@@ -165,7 +165,7 @@ fn lane_of(text: &str) -> Result<LaneName, ApiError> {
     LaneName::parse(text).map_err(|error| ApiError::invalid("lane", error.to_string()))
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     account: web::Path<String>,

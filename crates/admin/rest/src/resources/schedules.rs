@@ -24,7 +24,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState]);
 }
 
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     query: web::Query<SchedulesQuery>,
@@ -37,7 +37,7 @@ pub(crate) async fn list(
     Ok(web::Json(Page { items: keys.filter_map(|key| describe(&state, key)).collect(), next_cursor: None }))
 }
 
-pub(crate) async fn run(
+pub async fn run(
     admin: web::Data<Admin>,
     Operate(caller): Operate,
     path: web::Path<(String, String)>,

@@ -28,7 +28,7 @@ pub(super) fn add(routes: &mut Routes) {
 }
 
 /// Administrators may enrol only their own second factor, because the caller receives its secret.
-pub(crate) async fn enrol(
+pub async fn enrol(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     name: web::Path<String>,
@@ -48,7 +48,7 @@ pub(crate) async fn enrol(
     Ok(web::Json(SecondFactorEnrolment { uri, secret, recovery_codes }))
 }
 
-pub(crate) async fn confirm(
+pub async fn confirm(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     name: web::Path<String>,
@@ -69,7 +69,7 @@ pub(crate) async fn confirm(
 }
 
 /// Only another administrator may do this, so that a stolen password is not enough to remove the second factor.
-pub(crate) async fn reset(
+pub async fn reset(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     name: web::Path<String>,

@@ -30,7 +30,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::NotFound, Code::WrongState]);
 }
 
-pub(crate) async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<SecretView> {
+pub async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<SecretView> {
     let secrets = admin.parts().secrets.current();
     let state = admin.view().state;
     web::Json(SecretView {
@@ -41,7 +41,7 @@ pub(crate) async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<SecretVi
 }
 
 /// This is a `POST` because it adds a row to the audit log.
-pub(crate) async fn export(
+pub async fn export(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
 ) -> Result<web::Json<SecretExport>, ApiError> {
@@ -58,7 +58,7 @@ pub(crate) async fn export(
     Ok(web::Json(SecretExport { fingerprint, secret: secrets.current().to_text().to_string() }))
 }
 
-pub(crate) async fn rotate(
+pub async fn rotate(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(request): Body<RotationRequest>,
@@ -87,7 +87,7 @@ pub(crate) async fn rotate(
     Ok(done(&applied))
 }
 
-pub(crate) async fn finish(
+pub async fn finish(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(request): Body<RotationFinish>,

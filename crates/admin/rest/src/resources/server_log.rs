@@ -44,7 +44,7 @@ pub(super) fn add(routes: &mut Routes) {
     operation.schema_of::<LogSourceView>();
 }
 
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     _: Read,
     query: web::Query<ServerLogQuery>,

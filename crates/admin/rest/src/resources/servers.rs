@@ -85,7 +85,7 @@ fn leaving(state: &State, node: NodeId) -> Option<LeavingView> {
 }
 
 /// The members in order of promotion.
-pub(crate) fn views(admin: &Admin, _: &Read) -> Vec<ServerView> {
+pub fn views(admin: &Admin, _: &Read) -> Vec<ServerView> {
     let state = admin.view().state;
     members(&state)
         .zip(0..)
@@ -114,7 +114,7 @@ async fn list(admin: web::Data<Admin>, read: Read, request: HttpRequest) -> Http
 }
 
 /// Invites a host that already has the cluster secret and the CAs. Its join permission is derived from the secret and its name.
-pub(crate) async fn invite(
+pub async fn invite(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(request): Body<ServerInvitation>,
@@ -155,7 +155,7 @@ pub(crate) async fn invite(
     Ok(web::Json(ServerInvited { host: request.host, expires_at: from_ms(expires_ms), url }))
 }
 
-pub(crate) async fn move_to(
+pub async fn move_to(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     node: web::Path<u64>,
@@ -167,7 +167,7 @@ pub(crate) async fn move_to(
     Ok(done(&admin.change(&caller, command).await?))
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     node: web::Path<u64>,
@@ -176,7 +176,7 @@ pub(crate) async fn remove(
 }
 
 /// Starts moving the member's data and duties to other nodes; the member is removed when that is done.
-pub(crate) async fn leave(
+pub async fn leave(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     node: web::Path<u64>,
@@ -189,7 +189,7 @@ pub(crate) async fn leave(
 }
 
 /// Cancels a member's departure.
-pub(crate) async fn stay(
+pub async fn stay(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     node: web::Path<u64>,

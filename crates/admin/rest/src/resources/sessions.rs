@@ -48,7 +48,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::Forbidden]);
 }
 
-pub(crate) async fn open(
+pub async fn open(
     admin: web::Data<Admin>,
     request: HttpRequest,
     Body(login): Body<SessionRequest>,
@@ -62,7 +62,7 @@ pub(crate) async fn open(
 }
 
 /// Opens a session for a user whom the company's provider has authenticated, including any second factor.
-pub(crate) async fn open_signed_on(
+pub async fn open_signed_on(
     admin: &web::Data<Admin>,
     request: &HttpRequest,
     row: &Administrator,
@@ -163,7 +163,7 @@ fn told(
     }
 }
 
-pub(crate) async fn list(admin: web::Data<Admin>, request: HttpRequest, _: Read) -> web::Json<Page<SessionView>> {
+pub async fn list(admin: web::Data<Admin>, request: HttpRequest, _: Read) -> web::Json<Page<SessionView>> {
     let own = session_of(&admin, &request).map(|opened| opened.cookie.id);
     let (state, now_ms) = (admin.view().state, now_ms());
     let rows = state.login_sessions.iter().rev().filter(|(_, session)| session.expires_ms > now_ms);
@@ -183,7 +183,7 @@ async fn current(
     describe_current(&admin, row, &cookie).map(web::Json)
 }
 
-pub(crate) async fn end_current(
+pub async fn end_current(
     admin: web::Data<Admin>,
     request: HttpRequest,
     Anybody(caller): Anybody,
@@ -194,7 +194,7 @@ pub(crate) async fn end_current(
 }
 
 /// Ends one of the caller's sessions, or anyone's if the caller has the administrator role.
-pub(crate) async fn end(
+pub async fn end(
     admin: web::Data<Admin>,
     Anybody(caller): Anybody,
     id: web::Path<String>,

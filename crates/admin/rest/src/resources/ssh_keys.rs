@@ -26,7 +26,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState]);
 }
 
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     name: web::Path<String>,
@@ -42,7 +42,7 @@ fn page(state: &State, name: &AccountName) -> Page<SshKeyView> {
     Page { items: state.ssh_keys_of(name).map(describe).collect(), next_cursor: None }
 }
 
-pub(crate) async fn put(
+pub async fn put(
     admin: web::Data<Admin>,
     AdministerOf(caller, scope): AdministerOf,
     name: web::Path<String>,
@@ -85,7 +85,7 @@ pub(crate) async fn put(
     Ok(web::Json(page(&admin.view().state, &name)))
 }
 
-pub(crate) async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     AdministerOf(caller, scope): AdministerOf,
     path: web::Path<(String, String)>,

@@ -25,7 +25,7 @@ pub(super) fn add(routes: &mut Routes) {
         );
 }
 
-pub(crate) async fn show(
+pub async fn show(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     query: web::Query<StatisticsQuery>,
@@ -47,7 +47,7 @@ pub(crate) async fn show(
 }
 
 /// The files received since a given time, per step, for one account or for all.
-pub(crate) async fn arrivals(
+pub async fn arrivals(
     admin: &Admin,
     ReadOf(scope): ReadOf,
     account: Option<&str>,

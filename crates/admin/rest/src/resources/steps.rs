@@ -31,7 +31,7 @@ pub(super) fn read_all(
 
 /// Returns the first error of one step, for forms that report on all steps together. Whether a key can be kept is checked only when the
 /// route is saved.
-pub(crate) fn check(change: StepChange, position: usize, secrets: &SecretHandle) -> Result<(), ApiError> {
+pub fn check(change: StepChange, position: usize, secrets: &SecretHandle) -> Result<(), ApiError> {
     match read(change, position, &[], secrets) {
         Err(error) if !error.field.as_ref().is_some_and(|field| field.ends_with(".keep_key")) => Err(error),
         _ => Ok(()),
@@ -127,7 +127,7 @@ fn read_action(action: &Action) -> Result<Step, SettingError> {
     step_of(action)
 }
 
-pub(crate) fn at_step(position: usize, error: SettingError) -> ApiError {
+pub fn at_step(position: usize, error: SettingError) -> ApiError {
     ApiError::invalid(format!("steps[{position}].{}", error.field), error.message)
 }
 

@@ -32,7 +32,7 @@ pub(super) fn add(routes: &mut Routes) {
 }
 
 /// Queries all nodes directly and concurrently.
-pub(crate) async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<ManagerView>> {
+pub async fn list(admin: web::Data<Admin>, _: Read) -> web::Json<Page<ManagerView>> {
     let state = admin.view().state;
     let members = state.servers().iter().filter_map(|node| state.members.get(node));
     let items = join_all(members.map(|member| describe(&admin, &state, member))).await;
@@ -84,7 +84,7 @@ fn patience_ms(state: &State, member: &Member) -> u64 {
     u64::try_from(Parameters(value).transaction_manager_shutdown_timeout().as_millis()).unwrap_or(u64::MAX)
 }
 
-pub(crate) async fn start(
+pub async fn start(
     admin: web::Data<Admin>,
     Operate(caller): Operate,
     Body(operation): Body<ManagerOperation>,
@@ -96,7 +96,7 @@ pub(crate) async fn start(
     }
 }
 
-pub(crate) async fn stop(
+pub async fn stop(
     admin: web::Data<Admin>,
     Operate(caller): Operate,
     Body(operation): Body<ManagerOperation>,

@@ -28,7 +28,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::WrongState]);
 }
 
-pub(crate) async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     query: web::Query<TransferQuery>,
@@ -48,7 +48,7 @@ pub(crate) async fn list(
 }
 
 /// Returns a page of matching transfers, the total number of matches, and how many of them failed. Used by the console.
-pub(crate) async fn search(
+pub async fn search(
     admin: &Admin,
     ReadOf(scope): ReadOf,
     query: TransferQuery,
@@ -71,7 +71,7 @@ pub(crate) async fn search(
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }
 
-pub(crate) async fn show(
+pub async fn show(
     admin: web::Data<Admin>,
     ReadOf(scope): ReadOf,
     id: web::Path<u64>,
@@ -100,7 +100,7 @@ pub(crate) async fn show(
 }
 
 /// The node that handles this request gets the first chance to claim the event.
-pub(crate) async fn resubmit(
+pub async fn resubmit(
     admin: web::Data<Admin>,
     Operate(caller): Operate,
     id: web::Path<u64>,

@@ -36,7 +36,7 @@ const BODY_TIMEOUT: Duration = Duration::from_secs(15);
 const LARGE_BODY_BYTES_MAX: usize = 32 << 20;
 const LARGE_BODY_TIMEOUT: Duration = Duration::from_secs(120);
 
-pub(crate) struct Body<T>(pub(crate) T);
+pub struct Body<T>(pub T);
 
 impl<T: DeserializeOwned + 'static> FromRequest for Body<T> {
     type Error = ApiError;
@@ -58,7 +58,7 @@ impl<T: ToSchema> Input for Body<T> {
 }
 
 /// Reads a body that must have the given content type.
-pub(crate) fn read(
+pub fn read(
     request: &HttpRequest,
     payload: &mut Payload,
     content_type: &'static str,

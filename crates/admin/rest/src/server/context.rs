@@ -101,13 +101,13 @@ impl Admin {
     }
 
     /// The ids and names of all nodes in order of promotion, or of just the selected one.
-    pub(crate) fn named_nodes(&self, only: Option<NodeId>) -> Vec<(NodeId, String)> {
+    pub fn named_nodes(&self, only: Option<NodeId>) -> Vec<(NodeId, String)> {
         let state = self.view().state;
         let wanted = state.servers().iter().filter(|node| only.is_none_or(|only| only == **node));
         wanted.filter_map(|node| Some((*node, state.members.get(node)?.name.clone()))).collect()
     }
 
-    pub(crate) fn parts(&self) -> &AdminParts {
+    pub fn parts(&self) -> &AdminParts {
         &self.shared.parts
     }
 
@@ -120,7 +120,7 @@ impl Admin {
         &self.shared.api_token_use
     }
 
-    pub(crate) fn login_guard(&self) -> &LoginGuard {
+    pub fn login_guard(&self) -> &LoginGuard {
         &self.shared.login_guard
     }
 
@@ -142,12 +142,12 @@ impl Admin {
         self.shared.stopping.send_replace(true);
     }
 
-    pub(crate) fn view(&self) -> View {
+    pub fn view(&self) -> View {
         self.shared.parts.log.view()
     }
 
     /// A view that includes everything that any node has acknowledged so far.
-    pub(crate) async fn fresh_view(&self) -> Result<View, ApiError> {
+    pub async fn fresh_view(&self) -> Result<View, ApiError> {
         Ok(self.shared.parts.log.latest().await?)
     }
 

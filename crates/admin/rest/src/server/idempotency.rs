@@ -24,11 +24,11 @@ const KEY_BYTES_MAX: usize = 255;
 const CONTEXT: &[u8] = b"flotilla v1 answer to a request";
 
 /// The key that the client sent, if any.
-pub(crate) struct IdempotencyKey(Option<String>);
+pub struct IdempotencyKey(Option<String>);
 
 impl IdempotencyKey {
     /// A key that was generated with a form, so that submitting the form twice has only one effect.
-    pub(crate) fn of_form(text: String) -> Result<Self, ApiError> {
+    pub fn of_form(text: String) -> Result<Self, ApiError> {
         let is_key = (1..=KEY_BYTES_MAX).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_graphic());
         if is_key {
             Ok(Self(Some(text)))

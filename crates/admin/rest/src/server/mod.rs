@@ -23,15 +23,20 @@ mod precondition;
 mod shown_certificate;
 mod start;
 
-pub(crate) use authenticate::{
-    Administer, AdministerOf, Anybody, Caller, Credential, LOCKED, Operate, OperateOf, Read, ReadOf, Scope,
-    bad_credentials, check_password, identify, identify_with, idle_timeout, new_password_first, refuse_other_sites,
-    remote_address, session_of,
+pub use authenticate::{
+    Administer, AdministerOf, Anybody, Caller, Credential, Operate, OperateOf, PASSWORD_PATH, Read, ReadOf, Scope,
+    identify, identify_with, remote_address, session_of,
 };
-pub(crate) use body::{Body, LargeBody, read as read_body};
+pub(crate) use authenticate::{
+    LOCKED, bad_credentials, check_password, idle_timeout, new_password_first, refuse_other_sites,
+};
+pub(crate) use body::LargeBody;
+pub use body::{Body, read as read_body};
 pub use context::{Admin, AdminParts};
-pub(crate) use flotilla_clock::now_ms;
-pub(crate) use idempotency::{IdempotencyKey, Making};
+pub use flotilla_clock::now_ms;
+pub use idempotency::IdempotencyKey;
+pub(crate) use idempotency::Making;
 pub(crate) use merge_patch::{MergePatch, Patch};
-pub(crate) use precondition::{IfFingerprint, IfMatch, Precondition, Tagged, Versioned, tag};
+pub(crate) use precondition::tag;
+pub use precondition::{IfFingerprint, IfMatch, Precondition, Tagged, Versioned};
 pub use start::{AdminServer, StartError};

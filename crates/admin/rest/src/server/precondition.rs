@@ -19,7 +19,7 @@ use crate::interface::{Answer, Input, Operation};
 use crate::problems::Code;
 
 /// The version that a row must have. 0 means that the row must not exist, and `None` accepts any version.
-pub(crate) struct Precondition(pub(crate) Option<u64>);
+pub struct Precondition(pub Option<u64>);
 
 impl FromRequest for Precondition {
     type Error = ApiError;
@@ -40,7 +40,7 @@ impl Input for Precondition {
 }
 
 /// `If-Match` only, for operations that can change only an existing resource.
-pub(crate) struct IfMatch(pub(crate) Option<u64>);
+pub struct IfMatch(pub Option<u64>);
 
 impl FromRequest for IfMatch {
     type Error = ApiError;
@@ -60,7 +60,7 @@ impl Input for IfMatch {
 }
 
 /// `If-Match` for a certificate, whose version is its fingerprint.
-pub(crate) struct IfFingerprint(pub(crate) Option<Fingerprint>);
+pub struct IfFingerprint(pub Option<Fingerprint>);
 
 impl FromRequest for IfFingerprint {
     type Error = ApiError;
@@ -111,9 +111,9 @@ fn expected_tag(headers: &HeaderMap) -> Option<&str> {
 }
 
 /// A document with its version. Version 0 means that there is no row, as for a parameter that was never set.
-pub(crate) struct Versioned<T> {
-    pub(crate) version: Option<u64>,
-    pub(crate) document: T,
+pub struct Versioned<T> {
+    pub version: Option<u64>,
+    pub document: T,
 }
 
 impl<T: Serialize> Responder for Versioned<T> {
@@ -150,9 +150,9 @@ impl<T: ToSchema> Answer for Versioned<T> {
 }
 
 /// A document with an entity tag, which is either a version number or a fingerprint.
-pub(crate) struct Tagged<T, V = u64> {
-    pub(crate) version: V,
-    pub(crate) document: T,
+pub struct Tagged<T, V = u64> {
+    pub version: V,
+    pub document: T,
 }
 
 pub(crate) fn tag(version: impl Display) -> (actix_web::http::header::HeaderName, String) {

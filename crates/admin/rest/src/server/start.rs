@@ -18,7 +18,6 @@ use super::authenticate::record_refused_change;
 use super::body::read_to_its_end;
 use super::browser_headers::{challenge_for_scripts, renew_cookie};
 use super::connection::{Acceptor, Connection};
-use crate::console;
 use crate::error::ApiError;
 use crate::interface::Routes;
 use crate::problems::Code;
@@ -52,8 +51,13 @@ pub struct AdminServer {
 }
 
 impl AdminServer {
-    /// Starts serving on a bound listener. Must be called on a tokio runtime.
-    pub fn start(listener: TcpListener, connections_max: usize, admin: Admin) -> Result<Self, StartError> {
+    /// Starts serving on a bound listener. `console` adds the routes of the web console. Must be called on a tokio runtime.
+    pub fn start(
+        listener: TcpListener,
+        connections_max: usize,
+        admin: Admin,
+        console: fn(&mut web::ServiceConfig),
+    ) -> Result<Self, StartError> {
         let address = listener.local_addr()?;
         let asking = admin.clone();
         // Request a client certificate only if one is registered, so that browsers do not prompt their users needlessly.
@@ -84,7 +88,7 @@ impl AdminServer {
                     resources::add(&mut routes);
                     routes.register(config);
                 })
-                .configure(console::configure)
+                .configure(console)
                 .default_service(web::to(resources::not_found))
                 .into_factory()
                 .map_err(|error: actix_web::Error| error.error_response());

@@ -9,10 +9,10 @@ use super::counts::is_counted;
 
 /// The files received in one step.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub(crate) struct Arrivals {
-    pub(crate) failed: u64,
-    pub(crate) others: u64,
-    pub(crate) bytes: u64,
+pub struct Arrivals {
+    pub failed: u64,
+    pub others: u64,
+    pub bytes: u64,
 }
 
 /// Keyed by the start of each step, oldest first. Steps without files are omitted.

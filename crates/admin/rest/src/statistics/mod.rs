@@ -9,7 +9,8 @@ use std::collections::BTreeMap;
 use flotilla_api::{EventCounts, Statistics, StatisticsView, TransferStatistics, from_ms};
 use flotilla_model::{AccountName, EventState, JournalEntry, State, Transfer, TransferId};
 
-pub(crate) use arrivals::{Arrivals, arrivals};
+pub use arrivals::Arrivals;
+pub(crate) use arrivals::arrivals;
 use counts::{add_events, add_transfers, count_event, count_transfer, is_counted};
 
 /// The interval that one row covers.

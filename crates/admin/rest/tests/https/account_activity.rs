@@ -6,8 +6,8 @@ use flotilla_model::{
     PutCondition, Sha256, UploadId,
 };
 
-use crate::delegates::scene;
 use crate::harness::{Harness, NOW_MS, PASSWORD, code};
+use crate::scenes::scene;
 
 fn account(name: &str) -> AccountName {
     AccountName::parse(name).unwrap()

@@ -7,7 +7,8 @@ use flotilla_replicated_log::Trouble;
 use serde_json::{Value, json};
 
 use crate::harness::{Harness, PASSWORD, code};
-use crate::partner_settings::{document, upgraded};
+use crate::partner_settings::document;
+use crate::scenes::upgraded;
 
 const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
 

@@ -3,52 +3,10 @@
 use flotilla_api::{
     AccountChange, AdministratorChange, ApiTokenRequest, EventQuery, StatisticsQuery, StepChange, TransferQuery,
 };
-use flotilla_client::Client;
-use flotilla_model::{
-    AccountName, AdministratorRole, BlobId, Command, FilePath, FileStored, NodeId, Protocol, PutCondition, Sha256,
-    TransferId,
-};
+use flotilla_model::{AccountName, AdministratorRole, Command, TransferId};
 
-use crate::harness::{Harness, NOW_MS, PASSWORD, code};
-use crate::queue::{add_publisher, bury, event, publish};
-
-pub(crate) fn stored(account: &str, blob: u128) -> Command {
-    Command::FileStored(FileStored {
-        account: AccountName::parse(account).unwrap(),
-        path: FilePath::parse("a.txt").unwrap(),
-        blob: BlobId(blob),
-        length: 10,
-        sha256: Sha256([0; 32]),
-        holders: vec![NodeId(1), NodeId(2)],
-        node: NodeId(2),
-        protocol: Protocol::Https,
-        remote: String::new(),
-        condition: PutCondition::Any,
-        started_ms: NOW_MS,
-        now_ms: NOW_MS,
-    })
-}
-
-/// Accounts `ann` and `bob`, each with a file and a dead event (ids 1 and 2). The delegate `dora` manages `ann`.
-pub(crate) async fn scene() -> (Harness, Client) {
-    let harness = Harness::start().await;
-    for account in ["ann", "bob"] {
-        add_publisher(&harness.log, account, None);
-        publish(&harness.log, account, vec![event("x")], 0);
-    }
-    bury(&harness.log, "gone");
-    harness.log.apply(stored("ann", 1));
-    harness.log.apply(stored("bob", 2));
-    let dora = AdministratorChange {
-        password: Some(PASSWORD.to_owned()),
-        role: Some(AdministratorRole::Delegate),
-        accounts: Some(vec!["ann".to_owned()]),
-        ..AdministratorChange::default()
-    };
-    harness.local().put_administrator("dora", &dora).await.unwrap();
-    let client = harness.with_password("dora", PASSWORD);
-    (harness, client)
-}
+use crate::harness::{NOW_MS, code};
+use crate::scenes::scene;
 
 #[actix_web::test]
 async fn lists_show_a_delegate_only_their_own_accounts() {

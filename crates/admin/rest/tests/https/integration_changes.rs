@@ -4,7 +4,8 @@ use flotilla_model::{AccountName, Feature, Release};
 use serde_json::{Value, json};
 
 use crate::harness::{Harness, NOW_MS, code};
-use crate::partner_settings::{document, upgraded};
+use crate::partner_settings::document;
+use crate::scenes::upgraded;
 
 fn site(settings: Value) -> Value {
     json!({"urls": ["sftp://127.0.0.1:1"], "password": "hush-site", "service": {"site": settings}})

@@ -2,13 +2,12 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `harness`, `queue` | servers, clients and events that tests share |
 //! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
 //! | `accounts`, `account_import`, `partner_settings`, `integration_changes`, `account_activity`, `kind_routes`, `rehearsing` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
 //! | `reading`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
 //! | `audit`, `changes`, `history`, `server_log` | logs and streams |
-//! | `requests`, `conditions`, `description`, `long_lists`, `several_nodes`, `console` | HTTP, the client and the console |
+//! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod access;
@@ -22,23 +21,19 @@ mod changes;
 mod client_certificates;
 mod conditions;
 mod consensus;
-mod console;
 mod delegates;
 mod description;
 mod event_changes;
 mod event_filters;
 mod events;
-mod harness;
 mod history;
 mod integration_changes;
 mod joining;
 mod kind_routes;
 mod lanes;
 mod lockout;
-mod long_lists;
 mod parameters;
 mod partner_settings;
-mod queue;
 mod reading;
 mod refusals;
 mod rehearsing;
@@ -49,3 +44,5 @@ mod server_log;
 mod sessions;
 mod set_up;
 mod several_nodes;
+
+use flotilla_test_admin_server::{browser, harness, queue, scenes};

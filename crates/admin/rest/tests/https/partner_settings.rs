@@ -1,20 +1,15 @@
 //! Ambiguous partner settings are refused, and lists show each user's source and state.
 
 use flotilla_api::{IntegrationRequest, LoginState};
-use flotilla_model::{AccountName, Command, DirectoryPerson, FilePath, PutAccount, Release};
+use flotilla_model::{AccountName, Command, DirectoryPerson, FilePath, PutAccount};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
-use crate::harness::{Harness, NOW_MS, PASSWORD, code};
+use crate::harness::{NOW_MS, PASSWORD, code};
+use crate::scenes::upgraded;
 
 pub(crate) fn document<T: DeserializeOwned>(value: Value) -> T {
     serde_json::from_value(value).unwrap()
-}
-
-pub(crate) async fn upgraded() -> Harness {
-    let harness = Harness::start().await;
-    harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
-    harness
 }
 
 fn name(text: &str) -> AccountName {

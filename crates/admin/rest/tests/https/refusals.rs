@@ -80,7 +80,7 @@ async fn missing_and_wrong_codes_are_recorded() {
 
 #[actix_web::test]
 async fn refused_changes_are_recorded_but_refused_reads_are_not() {
-    let (harness, dora) = crate::delegates::scene().await;
+    let (harness, dora) = crate::scenes::scene().await;
     upgrade(&harness);
     assert_eq!(code(dora.cluster().await), "forbidden");
     let operator = harness.with_password("operator", PASSWORD);
@@ -93,7 +93,7 @@ async fn refused_changes_are_recorded_but_refused_reads_are_not() {
 
 #[actix_web::test]
 async fn an_administrator_is_not_confused_with_a_partner_of_the_same_name() {
-    let (harness, dora) = crate::delegates::scene().await;
+    let (harness, dora) = crate::scenes::scene().await;
     upgrade(&harness);
     let namesake = AdministratorChange {
         password: Some(PASSWORD.to_owned()),

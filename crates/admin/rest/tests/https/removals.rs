@@ -3,9 +3,9 @@
 use flotilla_api::ServersImport;
 use flotilla_model::{BlobId, CertificateRecord, Command, NodeId, SessionId, Sha256};
 
-use crate::delegates::stored;
 use crate::harness::{Harness, NOW_MS, SESSION, admit, code, started};
 use crate::queue::add_publisher;
+use crate::scenes::stored;
 
 /// Four members, of which the third is not running.
 async fn scene() -> Harness {

@@ -6,55 +6,8 @@ use flotilla_pki::{ClusterSecret, SecretSet};
 use reqwest::{Method, Response};
 use serde_json::{Value, json};
 
+use crate::browser::{Browser, cookie_of, log_in};
 use crate::harness::{Harness, PASSWORD, code};
-
-/// A simulated browser, with a session cookie and the CSRF token from its page.
-pub(crate) struct Browser {
-    http: reqwest::Client,
-    base: String,
-    pub(crate) cookie: String,
-    pub(crate) csrf: String,
-}
-
-async fn log_in(harness: &Harness, name: &str, password: &str) -> Response {
-    let request = harness.raw().post(format!("{}{BASE_PATH}/sessions", harness.url()));
-    let body = json!({"name": name, "password": password}).to_string();
-    request
-        .header("content-type", "application/json")
-        .header("user-agent", "a browser")
-        .body(body)
-        .send()
-        .await
-        .unwrap()
-}
-
-fn cookie_of(response: &Response) -> Option<String> {
-    let header = response.headers().get("set-cookie")?.to_str().unwrap();
-    header.split(';').next().map(str::to_owned)
-}
-
-impl Browser {
-    pub(crate) async fn of(harness: &Harness, name: &str) -> Self {
-        let response = log_in(harness, name, PASSWORD).await;
-        assert_eq!(response.status(), 201);
-        let cookie = cookie_of(&response).unwrap();
-        let session: CurrentSession = serde_json::from_slice(&response.bytes().await.unwrap()).unwrap();
-        Self { http: harness.raw(), base: format!("{}{BASE_PATH}", harness.url()), cookie, csrf: session.csrf_token }
-    }
-
-    fn request(&self, method: Method, path: &str) -> reqwest::RequestBuilder {
-        self.http.request(method, format!("{}/{path}", self.base)).header("cookie", &self.cookie)
-    }
-
-    async fn get(&self, path: &str) -> Response {
-        self.request(Method::GET, path).send().await.unwrap()
-    }
-
-    async fn change(&self, method: Method, path: &str, body: &Value) -> Response {
-        let request = self.request(method, path).header("x-csrf-token", &self.csrf);
-        request.header("content-type", "application/json").body(body.to_string()).send().await.unwrap()
-    }
-}
 
 async fn refusal(response: Response) -> String {
     assert!(!response.status().is_success());

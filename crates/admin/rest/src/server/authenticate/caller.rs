@@ -12,7 +12,7 @@ use crate::problems::Code;
 
 /// The means by which a caller authenticated.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Credential {
+pub enum Credential {
     Password,
     PasswordAndCode,
     PasswordAndRecoveryCode,
@@ -31,7 +31,7 @@ pub(crate) enum Credential {
 
 /// A caller who can read the data folder of a node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct FolderReader {
+pub struct FolderReader {
     /// The member that the folder belongs to, if it is not this node.
     pub(crate) node: Option<NodeId>,
     /// The operating system user, as reported by the command line.
@@ -73,13 +73,13 @@ impl fmt::Display for Credential {
 
 /// An authenticated caller of the admin API.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Caller {
-    pub(crate) name: String,
+pub struct Caller {
+    pub name: String,
     /// The address that the request came from.
     pub(crate) remote: String,
-    pub(crate) role: AdministratorRole,
-    pub(crate) credential: Credential,
-    pub(crate) must_change_password: bool,
+    pub role: AdministratorRole,
+    pub credential: Credential,
+    pub must_change_password: bool,
     /// The version of the administrator's row that the password was checked against.
     pub(super) row_version: Option<u64>,
 }

@@ -19,21 +19,21 @@ use crate::interface::{Access, Input, Operation};
 use crate::problems::Code;
 
 /// Permission to read everything, which all roles except delegates have.
-pub(crate) struct Read(pub(crate) Caller);
+pub struct Read(pub(crate) Caller);
 /// Permission to control processing, which administrators and operators have.
-pub(crate) struct Operate(pub(crate) Caller);
+pub struct Operate(pub(crate) Caller);
 /// Permission to change everything, which only administrators have.
-pub(crate) struct Administer(pub(crate) Caller);
+pub struct Administer(pub(crate) Caller);
 
 /// Permission to read the resources of the accounts in the scope.
-pub(crate) struct ReadOf(pub(crate) Scope);
+pub struct ReadOf(pub(crate) Scope);
 /// Permission to control processing for the accounts in the scope.
-pub(crate) struct OperateOf(pub(crate) Caller, pub(crate) Scope);
+pub struct OperateOf(pub(crate) Caller, pub(crate) Scope);
 /// Permission to change the accounts in the scope. The handler decides which changes a delegate may make.
-pub(crate) struct AdministerOf(pub(crate) Caller, pub(crate) Scope);
+pub struct AdministerOf(pub(crate) Caller, pub(crate) Scope);
 
 /// Admits any administrator. The handler must restrict them to their own resources.
-pub(crate) struct Anybody(pub(crate) Caller);
+pub struct Anybody(pub Caller);
 
 type Extracted<T> = Pin<Box<dyn Future<Output = Result<T, ApiError>>>>;
 
@@ -51,7 +51,7 @@ macro_rules! guard {
     ($($guard:ident takes $access:expr, made by $make:expr;)*) => {$(
         impl $guard {
             /// Applies the guard to a caller who was identified by other means than the request's headers.
-            pub(crate) fn of(caller: Caller, state: &State) -> Result<Self, ApiError> {
+            pub fn of(caller: Caller, state: &State) -> Result<Self, ApiError> {
                 let make: fn(Caller, &State) -> Result<Self, ApiError> = $make;
                 make(caller, state)
             }

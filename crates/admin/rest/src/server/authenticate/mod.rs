@@ -18,7 +18,6 @@ mod session;
 use super::connection::note_login;
 use super::{Admin, now_ms};
 use crate::api_token::ApiTokenSecret;
-use crate::console::{LOGOUT_PATH, PASSWORD_PATH};
 use crate::error::ApiError;
 use crate::problems::Code;
 use actix_web::http::Method;
@@ -31,29 +30,34 @@ use flotilla_sessions::{SITE_HEADER, is_from_other_site};
 use percent_encoding::percent_decode_str;
 
 use caller::FolderReader;
-pub(crate) use caller::{Caller, Credential};
-pub(crate) use extract::{Administer, AdministerOf, Anybody, Operate, OperateOf, Read, ReadOf};
+pub use caller::{Caller, Credential};
+pub use extract::{Administer, AdministerOf, Anybody, Operate, OperateOf, Read, ReadOf};
 pub(crate) use password::check_password;
 pub(super) use refused_change::record_refused_change;
-pub(crate) use scope::Scope;
-pub(crate) use session::{RenewedCookie, idle_timeout, session_of};
+pub use scope::Scope;
+pub use session::session_of;
+pub(crate) use session::{RenewedCookie, idle_timeout};
+
+/// The console's page for setting a new password. An administrator with a temporary password can only use this page or log out.
+pub const PASSWORD_PATH: &str = "/console/password";
+const LOGOUT_PATH: &str = "/console/logout";
 
 /// Reasons for refused logins, as recorded in the activity log.
 const DISABLED: &str = "the administrator is disabled";
 pub(crate) const LOCKED: &str = "the administrator is locked after failed logins";
 
 /// The address at the other end of the request's connection.
-pub(crate) fn remote_address(request: &HttpRequest) -> String {
+pub fn remote_address(request: &HttpRequest) -> String {
     request.peer_addr().map_or_else(String::new, |address| address.ip().to_canonical().to_string())
 }
 
 /// Identifies the caller from the request's headers.
-pub(crate) async fn identify(request: &HttpRequest) -> Result<Caller, ApiError> {
+pub async fn identify(request: &HttpRequest) -> Result<Caller, ApiError> {
     identify_with(request, session::csrf_header(request)).await
 }
 
 /// Like [`identify`], but for a form, which carries the session's CSRF token in a field.
-pub(crate) async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> Result<Caller, ApiError> {
+pub async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> Result<Caller, ApiError> {
     refuse_other_sites(request)?;
     let admin =
         request.app_data::<web::Data<Admin>>().ok_or_else(|| ApiError::internal("the server has no context"))?;

@@ -9,7 +9,7 @@ use crate::error::ApiError;
 use crate::problems::Code;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Scope {
+pub enum Scope {
     /// All accounts: the scope of every role except delegate.
     All,
     /// The accounts of a delegate.

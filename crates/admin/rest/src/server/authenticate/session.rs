@@ -19,7 +19,7 @@ use crate::session::{COOKIE, Opened, SessionCookie};
 pub(crate) struct RenewedCookie(pub(crate) HeaderValue);
 
 /// Decodes the session cookie of a request.
-pub(crate) fn session_of(admin: &Admin, request: &HttpRequest) -> Option<Opened> {
+pub fn session_of(admin: &Admin, request: &HttpRequest) -> Option<Opened> {
     let secrets = admin.parts().secrets.current();
     COOKIE.open(cookie_of(request)?, &secrets)
 }

@@ -1,0 +1,162 @@
+//! Turns rows of the audit log into sentences.
+
+use flotilla_api::AuditView;
+
+/// The sentence for each operation; `{}` is replaced by the subject.
+const DEEDS: &[(&str, &str)] = &[
+    ("account.put", "changed the partner {}"),
+    ("account.put-with-password", "set the password of the partner {}"),
+    ("account.remove", "removed the partner {}"),
+    ("acme.put", "ordered the certificate {} from a public CA"),
+    ("acme.remove", "stopped ordering the certificate {}"),
+    ("acme.renew", "renewed the certificate {}"),
+    ("administrator.disable", "disabled the administrator {}"),
+    ("administrator.enable", "enabled the administrator {}"),
+    ("administrator.lock", "locked the administrator {} after failed logins"),
+    ("administrator.put", "changed the administrator {}"),
+    ("administrator.remove", "removed the administrator {}"),
+    ("administrator.unlock", "unlocked the administrator {}"),
+    ("administrator-certificate.add", "added a client certificate of {}"),
+    ("administrator-certificate.remove", "removed a client certificate of {}"),
+    ("api-token.create", "created the API token {}"),
+    ("api-token.revoke", "revoked the API token {}"),
+    ("audit.link", "linked the audit log to {}"),
+    ("authority.generate", "created a CA: {}"),
+    ("authority.remove", "removed the CA {}"),
+    ("authority.renew", "renewed the CA of {}"),
+    ("authority.replace", "replaced the CA {}"),
+    ("authority.trust", "trusted the CA {}"),
+    ("certificate.delete", "deleted the certificate {}"),
+    ("certificate.delete-request", "deleted the certificate request {}"),
+    ("certificate.export", "exported the certificate {} with its key"),
+    ("certificate.generate", "issued the certificate {}"),
+    ("certificate.import", "imported the certificate {}"),
+    ("certificate.import-reply", "imported the certificate {} from its CA"),
+    ("certificate.renew", "renewed the certificate {}"),
+    ("certificate.request", "requested the certificate {}"),
+    ("certificate.revoke", "revoked the certificate {}"),
+    ("cluster.backup", "made a backup"),
+    ("cluster.restore", "restored the cluster from a backup"),
+    ("event.cancel", "cancelled {}"),
+    ("event.discard", "discarded {}"),
+    ("event.resolve", "resolved the unknown outcome of {}"),
+    ("event.retry", "retried {}"),
+    ("file.delete", "deleted the file {}"),
+    ("group.put", "changed the partner group {}"),
+    ("group.remove", "removed the partner group {}"),
+    ("integration.put", "set up the integration {}"),
+    ("integration.remove", "removed the integration {}"),
+    ("join-token.create", "created a join token"),
+    ("lane.set", "changed the lane {}"),
+    ("member.admit", "added the node {}"),
+    ("member.keep", "kept {} in the cluster"),
+    ("member.leave", "started draining {} for removal"),
+    ("member.move", "moved {} in the order of promotion"),
+    ("member.remove", "removed {}"),
+    ("parameter.import", "imported {}"),
+    ("partner-factor.confirm", "confirmed the second factor of the partner {}"),
+    ("partner-factor.enrol", "set up a second factor for the partner {}"),
+    ("partner-factor.remove", "removed the second factor of the partner {}"),
+    ("partner-session.end", "ended a partner's session"),
+    ("primary.hand-over", "changed the primary: {}"),
+    ("quarantine.delete", "deleted the file {} from the quarantine"),
+    ("quarantine.release", "released the file {} from the quarantine"),
+    ("route.put", "changed the route of {}"),
+    ("schedule.run", "started the schedule {}"),
+    ("second-factor.confirm", "confirmed the second factor of {}"),
+    ("second-factor.enrol", "set up a second factor for {}"),
+    ("second-factor.reset", "reset the second factor of {}"),
+    ("secret.export", "exported the cluster secret"),
+    ("secret.finish-rotation", "finished rotating the cluster secret"),
+    ("secret.rotate", "started rotating the cluster secret"),
+    ("session.end", "ended a session"),
+    ("session.open", "logged in"),
+    ("ssh-host-key.put", "imported the SSH host key {}"),
+    ("ssh-host-key.remove", "removed the SSH host key {}"),
+    ("ssh-key.put", "added an SSH key: {}"),
+    ("ssh-key.remove", "removed an SSH key: {}"),
+    ("sync.repair", "started the repair of {}"),
+    ("sync.repair-refused", "could not repair {}"),
+    ("transaction-manager.start", "started the Transaction Manager of {}"),
+    ("transaction-manager.stop", "stopped the Transaction Manager of {}"),
+    ("transfer.resubmit", "ran all steps again for {}"),
+    ("upload.cancel", "cancelled the upload {}"),
+];
+
+/// The part of the sentence that follows the person's name.
+pub(super) fn deed(row: &AuditView) -> String {
+    // Most routes are for files, so that kind is omitted.
+    let subject = row.subject.strip_prefix("file.received of ").unwrap_or(&row.subject);
+    let (before, after) = (row.before.as_deref(), row.after.as_deref());
+    match (row.operation.as_str(), before, after) {
+        ("parameter.set", Some(before), Some(after)) => format!("changed {subject} from {before} to {after}"),
+        ("parameter.set", None, Some(after)) => format!("set {subject} to {after}"),
+        ("parameter.set", _, None) => format!("reset {subject} to its default"),
+        ("account.put-with-password", None, _) => format!("added the partner {subject}"),
+        ("administrator.put", None, _) => format!("added the administrator {subject}"),
+        ("route.put", Some(_), None) => format!("removed the route of {subject}"),
+        ("route.put", None, _) => format!("added a route for {subject}"),
+        (operation, ..) => match DEEDS.iter().find(|(known, _)| *known == operation) {
+            Some((_, sentence)) => sentence.replace("{}", subject),
+            // An operation from a later release, seen during a rolling upgrade.
+            None => format!("{operation} {subject}"),
+        },
+    }
+}
+
+/// The names of all operations in the audit log, for a drop-down list.
+pub(super) fn operations() -> impl Iterator<Item = &'static str> {
+    DEEDS.iter().map(|(operation, _)| *operation).chain(["parameter.set"])
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_api::from_ms;
+
+    use super::*;
+
+    fn told(operation: &str, before: Option<&str>, after: Option<&str>) -> String {
+        deed(&AuditView {
+            id: 1,
+            at: from_ms(0),
+            who: "ada".to_owned(),
+            remote: String::new(),
+            operation: operation.to_owned(),
+            subject: "x".to_owned(),
+            before: before.map(str::to_owned),
+            after: after.map(str::to_owned),
+            credential: None,
+            previous: None,
+            hash: String::new(),
+        })
+    }
+
+    #[test]
+    fn audit_rows_are_rendered_as_sentences() {
+        assert_eq!(told("parameter.set", Some("6"), Some("8")), "changed x from 6 to 8");
+        assert_eq!(told("parameter.set", Some("6"), None), "reset x to its default");
+        assert_eq!(told("account.put-with-password", None, Some("enabled")), "added the partner x");
+        assert_eq!(told("member.leave", None, None), "started draining x for removal");
+        assert_eq!(told("new.thing", None, None), "new.thing x");
+    }
+
+    /// There is no central list of operations: each name appears where the operation is recorded.
+    #[test]
+    fn every_operation_has_a_sentence() {
+        let sources = [
+            include_str!("../../../cluster/model/src/apply/audit.rs"),
+            include_str!("../../../cluster/model/src/apply/ssh.rs"),
+            include_str!("../../rest/src/resources/sync.rs"),
+        ];
+        let is_operation = |text: &&str| {
+            let is_plain = |part: &str| part.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'-');
+            text.split_once('.')
+                .is_some_and(|(noun, verb)| noun.len() > 2 && verb.len() > 2 && is_plain(noun) && is_plain(verb))
+        };
+        let named: Vec<&str> = sources.iter().flat_map(|source| source.split('"')).filter(is_operation).collect();
+        assert!(named.len() > 40, "{named:?}");
+        for operation in named {
+            assert!(operations().any(|known| known == operation), "{operation} has no sentence");
+        }
+    }
+}

@@ -1,0 +1,218 @@
+//! Template filters that format values. Settings appear in the largest unit that is exact (`12 h`, `1 TiB`), and forms accept the same
+//! notation.
+
+#![expect(unreachable_pub, reason = "the filter macro makes parts public that this module does not")]
+
+use askama::Values;
+use askama::filters::Safe;
+use jiff::Timestamp;
+
+/// A number behind any number of references, which templates add implicitly.
+pub(super) trait Number {
+    fn number(&self) -> u64;
+}
+
+impl Number for u64 {
+    fn number(&self) -> u64 {
+        *self
+    }
+}
+
+impl<T: Number> Number for &T {
+    fn number(&self) -> u64 {
+        (**self).number()
+    }
+}
+
+/// Formats a timestamp in UTC; the script converts it to the browser's time zone.
+#[askama::filter_fn]
+pub(super) fn time(at: &Timestamp, _: &dyn Values) -> askama::Result<Safe<String>> {
+    let at = at.round(jiff::Unit::Second).unwrap_or(*at);
+    let (date, clock) = (at.strftime("%Y-%m-%d"), at.strftime("%H:%M:%S"));
+    Ok(Safe(format!("<time datetime=\"{at}\">{date} {clock} UTC</time>")))
+}
+
+/// Shows `-` for `None`.
+#[askama::filter_fn]
+pub(super) fn or_dash<T: std::fmt::Display>(value: &Option<T>, _: &dyn Values) -> askama::Result<String> {
+    Ok(value.as_ref().map_or_else(|| "–".to_owned(), ToString::to_string))
+}
+
+/// `12,345,678`
+#[askama::filter_fn]
+pub(super) fn number<T: Number>(count: T, _: &dyn Values) -> askama::Result<String> {
+    Ok(grouped(count.number()))
+}
+
+/// `350 ms`, `4.2 s`, `12 min`, `3 h`, `5 d`
+#[askama::filter_fn]
+pub(super) fn span<T: Number>(ms: T, _: &dyn Values) -> askama::Result<String> {
+    Ok(match ms.number() {
+        ms @ 0..1_000 => format!("{ms} ms"),
+        ms @ 1_000..60_000 => format!("{:.1} s", ms as f64 / 1000.0),
+        ms @ 60_000..3_600_000 => format!("{} min", ms / 60_000),
+        ms @ 3_600_000..172_800_000 => format!("{} h", ms / 3_600_000),
+        ms => format!("{} d", ms / 86_400_000),
+    })
+}
+
+/// Turns a clause into a sentence: `try again` becomes `Try again.`
+#[askama::filter_fn]
+pub(super) fn sentence(text: &str, _: &dyn Values) -> askama::Result<String> {
+    let mut letters = text.trim_end_matches('.').chars();
+    let first = letters.next().map(char::to_uppercase);
+    Ok(first.into_iter().flatten().chain(letters).chain(['.']).collect())
+}
+
+/// Event states: the REST name and the display name.
+pub(super) const EVENT_STATES: [(&str, &str); 6] = [
+    ("ready", "ready"),
+    ("waiting", "waiting"),
+    ("blocked", "blocked"),
+    ("leased", "in progress"),
+    ("dead", "failed"),
+    ("outcome-unknown", "outcome unclear"),
+];
+
+pub(super) fn state_name(state: &str) -> &str {
+    EVENT_STATES.iter().find(|(known, _)| *known == state).map_or(state, |(_, name)| name)
+}
+
+/// The display name of an event state.
+#[askama::filter_fn]
+pub(super) fn event_state(state: &str, _: &dyn Values) -> askama::Result<String> {
+    Ok(state_name(state).to_owned())
+}
+
+/// `0.42 ms`
+#[askama::filter_fn]
+pub(super) fn micros<T: Number>(us: T, _: &dyn Values) -> askama::Result<String> {
+    Ok(match us.number() {
+        us @ 0..10_000 => format!("{:.2} ms", us as f64 / 1000.0),
+        us @ 10_000..1_000_000 => format!("{} ms", us / 1000),
+        us => format!("{:.1} s", us as f64 / 1e6),
+    })
+}
+
+pub(super) fn grouped(count: u64) -> String {
+    let digits = count.to_string();
+    let mut shown = String::with_capacity(digits.len() + digits.len() / 3);
+    for (place, digit) in digits.chars().enumerate() {
+        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+            shown.push(',');
+        }
+        shown.push(digit);
+    }
+    shown
+}
+
+const TIMES_MS: [(&str, u64); 5] = [("d", 86_400_000), ("h", 3_600_000), ("min", 60_000), ("s", 1000), ("ms", 1)];
+const SIZES: [(&str, u64); 9] = [
+    ("TiB", 1 << 40),
+    ("TB", 1_000_000_000_000),
+    ("GiB", 1 << 30),
+    ("GB", 1_000_000_000),
+    ("MiB", 1 << 20),
+    ("MB", 1_000_000),
+    ("KiB", 1 << 10),
+    ("kB", 1000),
+    ("bytes", 1),
+];
+
+/// `unit` is the symbol of the setting's unit.
+pub(super) fn shown(value: &str, unit: &str) -> String {
+    let plain = || format!("{value} {unit}").trim_end().to_owned();
+    let Ok(number) = value.parse::<u64>() else { return value.to_owned() };
+    let (units, number, ending): (&[(&str, u64)], _, _) = match unit {
+        "ms" => (&TIMES_MS, Some(number), ""),
+        "s" => (&TIMES_MS, number.checked_mul(1000), ""),
+        "bytes" => (&SIZES, Some(number), ""),
+        "bytes/s" => (&SIZES, Some(number), "/s"),
+        _ => return plain(),
+    };
+    let Some(number) = number.filter(|number| *number > 0) else { return plain() };
+    match units.iter().find(|(_, size)| number.is_multiple_of(*size)) {
+        Some((name, size)) => format!("{} {name}{ending}", number / size),
+        None => plain(),
+    }
+}
+
+/// The accepted values of a setting, `0 to 86400 s`, in the same units.
+pub(super) fn range(range: &str, unit: &str) -> String {
+    let ends = range.strip_suffix(unit).and_then(|numbers| numbers.trim_end().split_once(" to "));
+    match ends {
+        Some((min, max)) if !unit.is_empty() => format!("{} to {}", shown(min, unit), shown(max, unit)),
+        _ => range.to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+
+    use askama::Template;
+    use flotilla_config::{parse_milliseconds, parse_seconds, parse_size};
+
+    use super::{range, shown, *};
+    use crate::filters;
+
+    #[derive(Template)]
+    #[template(
+        source = "{{ at|time }} {{ none|or_dash }} {{ size|number }} {{ ms|span }} {{ us|micros }}",
+        ext = "html"
+    )]
+    struct Sample {
+        at: Timestamp,
+        none: Option<u64>,
+        size: u64,
+        ms: u64,
+        us: u64,
+    }
+
+    #[test]
+    fn values_are_shown_in_readable_units() {
+        let at = Timestamp::from_millisecond(1_795_824_000_400).unwrap();
+        let sample = Sample { at, none: None, size: 12_345_678, ms: 4_200, us: 420 };
+        let time = "<time datetime=\"2026-11-28T00:00:00Z\">2026-11-28 00:00:00 UTC</time>";
+        assert_eq!(sample.render().unwrap(), format!("{time} – 12,345,678 4.2 s 0.42 ms"));
+    }
+
+    #[test]
+    fn digits_are_grouped() {
+        for (count, text) in [(0, "0"), (999, "999"), (1_000, "1,000"), (1_234_567, "1,234,567")] {
+            assert_eq!(grouped(count), text);
+        }
+    }
+
+    #[test]
+    fn ranges_use_the_same_units_as_values() {
+        assert_eq!(range("0 to 86400 s", "s"), "0 s to 1 d");
+        assert_eq!(range("1 to 1000", ""), "1 to 1000");
+        assert_eq!(range("active, passive or disabled", ""), "active, passive or disabled");
+    }
+
+    #[test]
+    fn displayed_values_parse_back_without_loss() {
+        for (value, unit, text) in [
+            ("43200", "s", "12 h"),
+            ("90", "s", "90 s"),
+            ("604800", "s", "7 d"),
+            ("120000", "ms", "2 min"),
+            ("1500", "ms", "1500 ms"),
+            ("1099511627776", "bytes", "1 TiB"),
+            ("500000000", "bytes", "500 MB"),
+            ("33554432", "bytes/s", "32 MiB/s"),
+            ("0", "s", "0 s"),
+            ("100", "", "100"),
+            ("auto", "", "auto"),
+        ] {
+            assert_eq!(shown(value, unit), text);
+            let number = value.parse().ok();
+            match unit {
+                "s" => assert_eq!(parse_seconds(text).ok(), number, "{text}"),
+                "ms" => assert_eq!(parse_milliseconds(text).ok(), number, "{text}"),
+                "bytes" => assert_eq!(parse_size(text).ok(), number, "{text}"),
+                _ => {}
+            }
+        }
+    }
+}

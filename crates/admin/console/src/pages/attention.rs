@@ -1,0 +1,80 @@
+//! *Needs attention*: failed events and those with an unknown outcome, by partner and cause.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{CauseView, to_ms};
+
+pub(super) use super::bulk::digest;
+use crate::error::ApiError;
+use crate::listed::{ListRequest, Pager, table};
+use crate::listing::{Found, Part, SortKey, select};
+use crate::resources::causes;
+use crate::{Answer, Frame, Section, Visitor, filters, page};
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/attention").get(show)).service(web::resource("/attention/live").get(live));
+}
+
+#[derive(Template)]
+#[template(path = "attention.html")]
+struct AttentionPage {
+    frame: Frame,
+    live: Live,
+}
+
+#[derive(Template)]
+#[template(path = "attention_live.html")]
+struct Live {
+    causes: Vec<Cause>,
+    pager: Pager,
+    may_operate: bool,
+    csrf: String,
+}
+
+/// A group of events, with the digest that represents their ids in a form.
+pub(super) struct Cause {
+    pub(super) view: CauseView,
+    pub(super) counted: String,
+}
+
+/// Returns the causes, largest group first, and the total number of events. Covers one account, or all accounts that the visitor may see.
+pub(super) async fn read(
+    visitor: &Visitor,
+    account: Option<&str>,
+    part: &Part,
+) -> Result<(Found<Cause>, u64), ApiError> {
+    let mut groups = causes::all(&visitor.admin, visitor.read_of()?).await?;
+    groups.retain(|group| account.is_none_or(|account| group.view.account == account));
+    let events = groups.iter().map(|group| group.view.count).sum();
+    let found = select(groups.into_iter(), part, |group, column| match column {
+        "account" => SortKey::Text(&group.view.account),
+        "time" => SortKey::Number(to_ms(group.view.since)),
+        _ => SortKey::Number(group.view.count),
+    });
+    Ok((found.map(|group| Cause { counted: digest(&group.ids), view: group.view }), events))
+}
+
+async fn read_live(visitor: &Visitor, frame: &Frame, list: &ListRequest) -> Result<Live, ApiError> {
+    let (found, _) = read(visitor, None, &list.part()).await?;
+    let pager = list.pager("/console/attention", "-events", found.total);
+    Ok(Live { causes: found.items, pager, may_operate: frame.may_operate, csrf: frame.csrf.clone() })
+}
+
+async fn show(visitor: Visitor, list: ListRequest) -> Answer {
+    let frame = visitor.frame("Needs attention", Section::Attention);
+    let live = read_live(&visitor, &frame, &list).await?;
+    if list.is_table() {
+        let cells = |Cause { view, .. }| {
+            let step = view.step.unwrap_or_default();
+            [view.account, view.state, view.count.to_string(), view.since.to_string(), step, view.reason]
+        };
+        let names = ["account", "state", "events", "since", "step", "reason"];
+        return table("causes", names, live.causes.into_iter().map(cells));
+    }
+    Ok(page(&AttentionPage { frame, live }))
+}
+
+async fn live(visitor: Visitor, list: ListRequest) -> Answer {
+    let frame = visitor.frame("Needs attention", Section::Attention);
+    Ok(page(&read_live(&visitor, &frame, &list).await?))
+}

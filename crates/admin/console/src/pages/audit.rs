@@ -1,0 +1,87 @@
+//! *Audit log*: who changed what.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{AuditQuery, AuditView};
+use serde::Deserialize;
+
+use super::time;
+use crate::form::filled;
+use crate::listed::{ListRequest, Pager, table};
+use crate::resources::audit;
+use crate::{Answer, Frame, Section, Visitor, deeds, filters, page};
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/audit").get(list));
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Filter {
+    who: String,
+    operation: String,
+    subject: String,
+    since: String,
+    until: String,
+}
+
+#[derive(Template)]
+#[template(path = "audit.html")]
+struct AuditPage {
+    frame: Frame,
+    filter: Filter,
+    rows: Vec<AuditView>,
+    pager: Pager,
+}
+
+impl AuditPage {
+    fn deed(&self, row: &AuditView) -> String {
+        deeds::deed(row)
+    }
+
+    /// The nouns of all operations, for a drop-down list. Selecting a noun matches every operation on it.
+    fn nouns(&self) -> Vec<&'static str> {
+        let mut nouns: Vec<_> = deeds::operations().filter_map(|name| Some(name.split_once('.')?.0)).collect();
+        nouns.sort_unstable();
+        nouns.dedup();
+        nouns
+    }
+}
+
+async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
+    let filter = filter.into_inner();
+    let query = AuditQuery {
+        who: filled(&filter.who),
+        operation: filled(&filter.operation),
+        subject: filled(&filter.subject),
+        since: time("since", &filter.since)?,
+        until: time("until", &filter.until)?,
+        ..AuditQuery::default()
+    };
+    let found = audit::search(&visitor.admin, visitor.read()?, query, list.part()).await?;
+    if list.is_table() {
+        return table("audit", COLUMNS, found.items.into_iter().map(cells));
+    }
+    Ok(page(&AuditPage {
+        frame: visitor.frame("Audit log", Section::Audit),
+        pager: list.pager("/console/audit", "-time", found.total),
+        filter,
+        rows: found.items,
+    }))
+}
+
+const COLUMNS: [&str; 9] = ["row", "at", "who", "remote", "credential", "operation", "subject", "before", "after"];
+
+fn cells(row: AuditView) -> [String; 9] {
+    [
+        row.id.to_string(),
+        row.at.to_string(),
+        row.who,
+        row.remote,
+        row.credential.unwrap_or_default(),
+        row.operation,
+        row.subject,
+        row.before.unwrap_or_default(),
+        row.after.unwrap_or_default(),
+    ]
+}

@@ -1,0 +1,97 @@
+//! Adding a server, either manually or with a join token that is shown once.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{JoinTokenRequest, ServerInvitation, from_ms};
+use flotilla_client::alerts::span;
+use flotilla_config::check_host;
+use serde::Deserialize;
+
+use crate::error::ApiError;
+use crate::form::{Checks, draw_key, filled, seconds};
+use crate::resources::{join_tokens, servers};
+use crate::server::{Body, IdempotencyKey, now_ms};
+use crate::shown_once::ShownOnce;
+use crate::{Answer, Form, Frame, Refusal, Section, Visitor, filters, page};
+
+const HOUR_S: u64 = 3600;
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config
+        .service(web::resource("/cluster/add").get(show))
+        .service(web::resource("/cluster/add/token").post(make_token))
+        .service(web::resource("/cluster/add/by-hand").post(invite));
+}
+
+#[derive(Template)]
+#[template(path = "server_add.html")]
+struct AddPage {
+    frame: Frame,
+    key: String,
+    /// The host that may now join manually: its name, the deadline, and the command to run.
+    invited: Option<(String, jiff::Timestamp, String)>,
+}
+
+async fn show(visitor: Visitor) -> Answer {
+    visitor.administer()?;
+    Ok(page(&AddPage { frame: visitor.frame("Add node", Section::Nodes), key: draw_key()?, invited: None }))
+}
+
+#[derive(Deserialize)]
+struct Token {
+    host: String,
+    role: String,
+    hours: String,
+    key: String,
+}
+
+async fn make_token(Form { visitor, fields }: Form<Token>) -> Answer {
+    let (host, lifetime_s) = read(&fields.host, &fields.hours)?;
+    let role = if fields.role == "witness" { " --role witness" } else { "" };
+    let body = Body(JoinTokenRequest { lifetime_s });
+    let key = IdempotencyKey::of_form(fields.key)?;
+    let made = join_tokens::create(visitor.admin.clone(), visitor.administer()?, key, body).await?.into_inner();
+    let (token, url) = (made.token, made.url);
+    Ok(page(&ShownOnce {
+        frame: visitor.frame(format!("Add {host}: run this command there"), Section::Nodes),
+        back: "/console/cluster",
+        back_name: "Nodes",
+        what: "Join token",
+        explanation: format!("Valid once, for {}.", span(from_ms(now_ms()), made.expires_at)),
+        command: format!(
+            "flotilla join --name {host} --primary {url}{role} --token {token}\nflotilla run --config flotilla/flotilla.toml"
+        ),
+        command_explanation: "Run this on the new server.",
+        secret: token,
+    }))
+}
+
+#[derive(Deserialize)]
+struct Invitation {
+    host: String,
+    hours: String,
+}
+
+async fn invite(Form { visitor, fields }: Form<Invitation>) -> Answer {
+    let (host, lifetime_s) = read(&fields.host, &fields.hours)?;
+    let body = Body(ServerInvitation { host, lifetime_s });
+    let made = servers::invite(visitor.admin.clone(), visitor.administer()?, body).await?.into_inner();
+    let command = format!("flotilla join --by-hand --name {} --primary {}", made.host, made.url);
+    let invited = Some((made.host, made.expires_at, command));
+    Ok(page(&AddPage { frame: visitor.frame("Add node", Section::Nodes), key: draw_key()?, invited }))
+}
+
+/// Parses the host and the number of seconds during which it may join.
+fn read(host: &str, hours: &str) -> Result<(String, Option<u64>), Refusal> {
+    let mut checks = Checks::default();
+    let (host, lifetime_s) = (checks.take(host_of(host)), checks.take(seconds("hours", hours, HOUR_S)));
+    checks.end()?;
+    Ok((host.unwrap_or_default(), lifetime_s))
+}
+
+/// Validates the host, because it becomes part of a command line that users copy.
+fn host_of(text: &str) -> Result<String, ApiError> {
+    let host = filled(text).ok_or_else(|| ApiError::invalid("host", "Enter a name or an address"))?;
+    check_host(&host).map_err(|error| ApiError::invalid("host", error.message).mend(error.mend))?;
+    Ok(host)
+}

@@ -1,0 +1,98 @@
+//! The page for one event and its available actions. For a finished application event, it shows the outcome.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{EventView, Resolution, ResolveRequest};
+use flotilla_client::json_text::lay_out;
+use serde::Deserialize;
+
+use crate::resources::event_operations;
+use crate::resources::events::{self, EndedEvent};
+use crate::server::Body;
+use crate::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/queue/events/{id}").get(show).post(act));
+}
+
+#[derive(Template)]
+#[template(path = "event.html")]
+struct EventPage {
+    frame: Frame,
+    event: EventView,
+    data: Option<String>,
+}
+
+impl EventPage {
+    /// The style that indicates a step's progress.
+    fn tone(&self, step: &usize) -> &'static str {
+        match u32::try_from(*step) {
+            Ok(step) if self.event.doubtful_step == Some(step) => "bad",
+            Ok(step) if step < self.event.next_step => "ok",
+            _ => "todo",
+        }
+    }
+}
+
+#[derive(Template)]
+#[template(path = "event_ended.html")]
+struct EndedPage {
+    frame: Frame,
+    id: u64,
+    event: EndedEvent,
+}
+
+async fn show(visitor: Visitor, id: web::Path<u64>) -> Answer {
+    let frame = visitor.frame(format!("Event {id}"), Section::Queue);
+    if let Some(event) = events::ended(&visitor.admin, &visitor.read_of()?, *id) {
+        return Ok(page(&EndedPage { frame, id: *id, event }));
+    }
+    let event = events::show(visitor.admin.clone(), visitor.read_of()?, id).await?.into_inner();
+    let data = event.data.as_ref().map(|data| indented(data.get()));
+    Ok(page(&EventPage { frame, event, data }))
+}
+
+/// Far more than hand-written data needs. Deeply nested data could grow to a hundred times its size when indented.
+const INDENTED_BYTES_MAX: usize = 1 << 20;
+
+/// Indents an event's data. If the result would be too long, the data is shown unchanged.
+fn indented(data: &str) -> String {
+    let (text, is_whole) = lay_out(data, usize::MAX, INDENTED_BYTES_MAX);
+    if is_whole { text } else { data.to_owned() }
+}
+
+#[derive(Clone, Copy, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum Deed {
+    Retry,
+    Discard,
+    Cancel,
+    Happened,
+    DoItAgain,
+}
+
+#[derive(Deserialize)]
+struct Act {
+    deed: Deed,
+}
+
+async fn act(Form { visitor, fields }: Form<Act>, id: web::Path<u64>) -> Answer {
+    let (admin, operate, event) = (visitor.admin.clone(), visitor.operate_of()?, *id);
+    // Read the event first, because it may finish soon; the file's page then shows the outcome.
+    let found = events::show(admin.clone(), visitor.read_of()?, web::Path::from(event)).await?;
+    let transfer = found.transfer;
+    let resolve = |answer| Body(ResolveRequest { answer });
+    match fields.deed {
+        Deed::Retry => event_operations::retry(admin, operate, id).await?,
+        Deed::Discard => event_operations::discard(admin, operate, id).await?,
+        Deed::Cancel => event_operations::cancel(admin, operate, id).await?,
+        Deed::Happened => event_operations::resolve(admin, operate, id, resolve(Resolution::Happened)).await?,
+        Deed::DoItAgain => event_operations::resolve(admin, operate, id, resolve(Resolution::DoItAgain)).await?,
+    };
+    Ok(see_other(&match transfer {
+        Some(transfer) => format!("/console/files/{transfer}"),
+        // A finished run has no page of its own.
+        None if found.kind.starts_with("file.") => format!("/console/schedules?account={}", found.account),
+        None => format!("/console/queue/events/{event}"),
+    }))
+}

@@ -1,0 +1,127 @@
+//! *File tracking*: the transfer log.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{TransferQuery, TransferView, from_ms};
+use flotilla_model::TransferState;
+use jiff::Timestamp;
+use serde::Deserialize;
+
+use super::time;
+use crate::error::ApiError;
+use crate::form::filled;
+use crate::listed::{ListRequest, Pager, table};
+use crate::resources::transfers;
+use crate::server::now_ms;
+use crate::{Answer, Frame, Section, Tone, Visitor, filters, page};
+
+const PATH: &str = "/console/files";
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/files").get(list));
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Filter {
+    /// A name, a number or a SHA-256.
+    contains: String,
+    account: String,
+    state: String,
+    remote: String,
+    sha256: String,
+    /// One of [`WITHIN`].
+    within: String,
+    since: String,
+    until: String,
+}
+
+/// Value, name and milliseconds.
+const WITHIN: [(&str, &str, u64); 4] = [
+    ("", "any time", 0),
+    ("24h", "last 24 hours", 86_400_000),
+    ("7d", "last 7 days", 7 * 86_400_000),
+    ("30d", "last 30 days", 30 * 86_400_000),
+];
+
+impl Filter {
+    fn is_empty(&self) -> bool {
+        let fields = [&self.account, &self.state, &self.contains, &self.within];
+        fields.into_iter().all(String::is_empty) && !self.has_more()
+    }
+
+    /// Whether any of the filter fields that are collapsed by default is set.
+    fn has_more(&self) -> bool {
+        let fields = [&self.remote, &self.sha256, &self.since, &self.until];
+        !fields.into_iter().all(String::is_empty)
+    }
+
+    fn times(&self) -> &'static [(&'static str, &'static str, u64)] {
+        &WITHIN
+    }
+
+    fn query(&self) -> Result<TransferQuery, ApiError> {
+        let within = WITHIN.iter().find(|(value, _, length_ms)| *value == self.within && *length_ms > 0);
+        let since = within.map(|(_, _, length_ms)| from_ms(now_ms().saturating_sub(*length_ms)));
+        Ok(TransferQuery {
+            account: filled(&self.account),
+            state: filled(&self.state),
+            contains: filled(&self.contains),
+            remote: filled(&self.remote),
+            sha256: filled(&self.sha256),
+            since: latest(time("since", &self.since)?, since),
+            until: time("until", &self.until)?,
+            ..TransferQuery::default()
+        })
+    }
+}
+
+fn latest(one: Option<Timestamp>, other: Option<Timestamp>) -> Option<Timestamp> {
+    one.into_iter().chain(other).max()
+}
+
+#[derive(Template)]
+#[template(path = "files.html")]
+struct FilesPage {
+    frame: Frame,
+    filter: Filter,
+    states: [TransferState; 5],
+    transfers: Vec<TransferView>,
+    failed: usize,
+    pager: Pager,
+}
+
+async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
+    let filter = filter.into_inner();
+    let (found, failed) = transfers::search(&visitor.admin, visitor.read_of()?, filter.query()?, list.part()).await?;
+    if list.is_table() {
+        return table("files", COLUMNS, found.items.into_iter().map(cells));
+    }
+    Ok(page(&FilesPage {
+        frame: visitor.frame("File tracking", Section::Files),
+        pager: list.pager(PATH, "-time", found.total),
+        states: TransferState::ALL,
+        filter,
+        transfers: found.items,
+        failed,
+    }))
+}
+
+const COLUMNS: [&str; 11] =
+    ["transfer", "account", "path", "bytes", "state", "received", "ended", "protocol", "remote", "sha256", "failure"];
+
+fn cells(row: TransferView) -> [String; 11] {
+    [
+        row.id.to_string(),
+        row.account,
+        row.path,
+        row.size_bytes.to_string(),
+        row.state,
+        row.stored_at.to_string(),
+        row.ended_at.map_or_else(String::new, |at| at.to_string()),
+        row.protocol,
+        row.remote,
+        row.sha256,
+        row.failure.unwrap_or_default(),
+    ]
+}

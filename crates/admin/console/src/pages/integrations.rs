@@ -1,0 +1,317 @@
+//! *Integrations*: the company's services, and whether every node can connect to them.
+
+use std::str::FromStr;
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password};
+use flotilla_config::{DirectoryKind, DirectorySettings, EdgeSettings, Mismatch, SignOnSettings};
+use serde::Deserialize;
+
+use super::accounts::words;
+use crate::error::ApiError;
+use crate::form::{Checks, filled, name_taken};
+use crate::resources::integrations;
+use crate::server::{Body, IfMatch, Precondition};
+use crate::{Answer, Form, Frame, Section, Visitor, page, see_other};
+
+const PATH: &str = "/console/integrations";
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config
+        .service(web::resource("/integrations").get(list).post(save))
+        .service(web::resource("/sign-on").post(save_sign_on))
+        .service(web::resource("/edges").post(save_edge))
+        .service(web::resource("/integrations/{name}").get(show))
+        .service(web::resource("/integrations/{name}/test").post(test))
+        .service(web::resource("/integrations/{name}/remove").post(remove));
+}
+
+#[derive(Template)]
+#[template(path = "integrations.html")]
+struct IntegrationsPage {
+    frame: Frame,
+    integrations: Vec<IntegrationView>,
+}
+
+async fn list(visitor: Visitor) -> Answer {
+    let integrations = integrations::list(visitor.admin.clone(), visitor.read()?).await?.into_inner().items;
+    Ok(page(&IntegrationsPage { frame: visitor.frame("Integrations", Section::Integrations), integrations }))
+}
+
+/// The form for one integration. The name is empty for a new one.
+#[derive(Template)]
+#[template(path = "integration.html")]
+struct IntegrationPage {
+    frame: Frame,
+    name: String,
+    version: u64,
+    urls: String,
+    authorities_pem: String,
+    directory: DirectorySettings,
+    partners: String,
+    roles: String,
+    checks: Vec<IntegrationCheck>,
+}
+
+fn lines<T: ToString>(values: &[T]) -> String {
+    values.iter().map(ToString::to_string).collect::<Vec<_>>().join("\n")
+}
+
+/// The form for a sign-on provider. The name is empty for a new one.
+#[derive(Template)]
+#[template(path = "sign_on.html")]
+struct SignOnPage {
+    frame: Frame,
+    name: String,
+    version: u64,
+    issuer: String,
+    authorities_pem: String,
+    settings: SignOnSettings,
+    partners: String,
+    roles: String,
+    checks: Vec<IntegrationCheck>,
+}
+
+impl SignOnPage {
+    /// Settings that can only be changed on the command line.
+    fn hidden(&self) -> [(&'static str, &str); 3] {
+        let SignOnSettings { scopes, name_claim, groups_claim, .. } = &self.settings;
+        [("scopes", scopes), ("name_claim", name_claim), ("groups_claim", groups_claim)]
+            .map(|(field, value)| (field, value.as_deref().unwrap_or_default()))
+    }
+}
+
+fn provider(frame: Frame, view: IntegrationView, settings: SignOnSettings, checks: Vec<IntegrationCheck>) -> Answer {
+    Ok(page(&SignOnPage {
+        frame,
+        name: view.name,
+        version: view.version,
+        issuer: view.urls.concat(),
+        authorities_pem: view.authorities_pem,
+        partners: lines(&settings.partners),
+        roles: lines(&settings.roles),
+        settings,
+        checks,
+    }))
+}
+
+/// The form for an Edge. The name is empty for a new one.
+#[derive(Template)]
+#[template(path = "edge.html")]
+struct EdgePage {
+    frame: Frame,
+    name: String,
+    version: u64,
+    address: String,
+    ports: String,
+    allowed: String,
+    banned: String,
+    settings: EdgeSettings,
+    checks: Vec<IntegrationCheck>,
+}
+
+fn edge(frame: Frame, view: &IntegrationView, settings: &EdgeSettings, checks: Vec<IntegrationCheck>) -> Answer {
+    let address = view.urls.concat().trim_start_matches("edge://").to_owned();
+    let (name, version, ports) = (view.name.clone(), view.version, lines(&settings.ports));
+    let (allowed, banned, settings) = (lines(&settings.allowed), lines(&settings.banned), settings.clone());
+    Ok(page(&EdgePage { frame, name, version, address, ports, allowed, banned, settings, checks }))
+}
+
+async fn shown(visitor: Visitor, name: String, checks: Vec<IntegrationCheck>) -> Answer {
+    if name == "new-sign-on" {
+        visitor.administer()?;
+        let frame = visitor.frame("Add single sign-on", Section::Integrations);
+        return provider(frame, IntegrationView::default(), SignOnSettings::default(), checks);
+    }
+    if name == "new-edge" {
+        visitor.administer()?;
+        let frame = visitor.frame("Add an Edge", Section::Integrations);
+        return edge(frame, &IntegrationView::default(), &EdgeSettings::default(), checks);
+    }
+    if name == "new" {
+        visitor.administer()?;
+        let frame = visitor.frame("Add a directory", Section::Integrations);
+        let (name, version, directory) = (String::new(), 0, DirectorySettings::default());
+        let (urls, authorities_pem, partners, roles) = Default::default();
+        return Ok(page(&IntegrationPage {
+            frame,
+            name,
+            version,
+            urls,
+            authorities_pem,
+            directory,
+            partners,
+            roles,
+            checks,
+        }));
+    }
+    let found = integrations::show(visitor.admin.clone(), visitor.read()?, web::Path::from(name)).await?.document;
+    if found.service.is_some() {
+        return super::services::shown(&visitor, &found, checks);
+    }
+    if let Some(settings) = found.sign_on.clone() {
+        return provider(visitor.frame(found.name.clone(), Section::Integrations), found, settings, checks);
+    }
+    if let Some(settings) = &found.edge {
+        return edge(visitor.frame(found.name.clone(), Section::Integrations), &found, settings, checks);
+    }
+    let directory = found.directory.unwrap_or_default();
+    Ok(page(&IntegrationPage {
+        frame: visitor.frame(found.name.clone(), Section::Integrations),
+        name: found.name,
+        version: found.version,
+        urls: found.urls.join("\n"),
+        authorities_pem: found.authorities_pem,
+        partners: lines(&directory.partners),
+        roles: lines(&directory.roles),
+        directory,
+        checks,
+    }))
+}
+
+async fn show(visitor: Visitor, name: web::Path<String>) -> Answer {
+    shown(visitor, name.into_inner(), Vec::new()).await
+}
+
+#[derive(Deserialize)]
+struct Nothing {}
+
+async fn test(Form { visitor, fields: Nothing {} }: Form<Nothing>, name: web::Path<String>) -> Answer {
+    let name = name.into_inner();
+    let tested = integrations::test(visitor.admin.clone(), visitor.operate()?, web::Path::from(name.clone())).await?;
+    shown(visitor, name, tested.into_inner().items).await
+}
+
+#[derive(Deserialize)]
+struct Settings {
+    name: String,
+    version: u64,
+    kind: DirectoryKind,
+    urls: String,
+    bind_dn: String,
+    password: String,
+    base_dn: String,
+    partners: String,
+    roles: String,
+    authorities_pem: String,
+    /// Can only be changed on the command line.
+    name_attribute: String,
+    key_attribute: String,
+}
+
+fn read_lines<T: FromStr<Err = Mismatch>>(field: &str, text: &str) -> Result<Vec<T>, ApiError> {
+    let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
+    let wrong = |error: Mismatch| ApiError::invalid(field, error.message).mend(error.mend);
+    lines.map(str::parse).collect::<Result<_, _>>().map_err(wrong)
+}
+
+async fn save(Form { visitor, fields }: Form<Settings>) -> Answer {
+    let mut checks = Checks::default();
+    let partners = checks.take(read_lines("partners", &fields.partners)).unwrap_or_default();
+    let roles = checks.take(read_lines("roles", &fields.roles)).unwrap_or_default();
+    checks.end()?;
+    let directory = DirectorySettings {
+        kind: fields.kind,
+        bind_dn: fields.bind_dn.trim().to_owned(),
+        base_dn: fields.base_dn.trim().to_owned(),
+        partners,
+        roles,
+        name_attribute: filled(&fields.name_attribute),
+        key_attribute: filled(&fields.key_attribute),
+    };
+    let request = IntegrationRequest {
+        urls: words(&fields.urls),
+        authorities_pem: fields.authorities_pem,
+        password: filled(&fields.password).map(|_| Password::new(fields.password)),
+        directory: Some(directory),
+        ..IntegrationRequest::default()
+    };
+    put(visitor, fields.name.trim().to_owned(), fields.version, request).await
+}
+
+#[derive(Deserialize)]
+struct SignOnFields {
+    name: String,
+    version: u64,
+    issuer: String,
+    client_id: String,
+    password: String,
+    partners: String,
+    roles: String,
+    authorities_pem: String,
+    scopes: String,
+    name_claim: String,
+    groups_claim: String,
+}
+
+async fn save_sign_on(Form { visitor, fields }: Form<SignOnFields>) -> Answer {
+    let mut checks = Checks::default();
+    let partners = checks.take(read_lines("partners", &fields.partners)).unwrap_or_default();
+    let roles = checks.take(read_lines("roles", &fields.roles)).unwrap_or_default();
+    checks.end()?;
+    let sign_on = SignOnSettings {
+        client_id: fields.client_id.trim().to_owned(),
+        scopes: filled(&fields.scopes),
+        name_claim: filled(&fields.name_claim),
+        groups_claim: filled(&fields.groups_claim),
+        partners,
+        roles,
+    };
+    let request = IntegrationRequest {
+        urls: vec![fields.issuer.trim().to_owned()],
+        authorities_pem: fields.authorities_pem,
+        password: filled(&fields.password).map(Password::new),
+        sign_on: Some(sign_on),
+        ..IntegrationRequest::default()
+    };
+    put(visitor, fields.name.trim().to_owned(), fields.version, request).await
+}
+
+#[derive(Deserialize)]
+struct EdgeFields {
+    name: String,
+    version: u64,
+    address: String,
+    code: String,
+    ports: String,
+    allowed: String,
+    banned: String,
+    connections_max: u32,
+    connections_per_address_max: u32,
+    renew_every_seconds: u32,
+}
+
+async fn save_edge(Form { visitor, fields }: Form<EdgeFields>) -> Answer {
+    let mut checks = Checks::default();
+    let settings = EdgeSettings {
+        ports: checks.take(read_lines("ports", &fields.ports)).unwrap_or_default(),
+        allowed: checks.take(read_lines("allowed", &fields.allowed)).unwrap_or_default(),
+        banned: checks.take(read_lines("banned", &fields.banned)).unwrap_or_default(),
+        connections_max: fields.connections_max,
+        connections_per_address_max: fields.connections_per_address_max,
+        renew_every_seconds: fields.renew_every_seconds,
+        ..EdgeSettings::default()
+    };
+    checks.end()?;
+    let request = IntegrationRequest {
+        urls: vec![format!("edge://{}", fields.address.trim())],
+        password: filled(&fields.code).map(Password::new),
+        edge: Some(settings),
+        ..IntegrationRequest::default()
+    };
+    put(visitor, fields.name.trim().to_owned(), fields.version, request).await
+}
+
+pub(super) async fn put(visitor: Visitor, name: String, version: u64, request: IntegrationRequest) -> Answer {
+    let (admin, path) = (visitor.admin.clone(), web::Path::from(name.clone()));
+    let expected = Precondition(Some(version));
+    let changed = integrations::change(admin, visitor.administer()?, path, expected, Body(request)).await;
+    changed.map_err(|error| if version == 0 { name_taken(error) } else { error })?;
+    Ok(see_other(&format!("{PATH}/{name}?done=integration-saved")))
+}
+
+async fn remove(Form { visitor, fields: Nothing {} }: Form<Nothing>, name: web::Path<String>) -> Answer {
+    integrations::remove(visitor.admin.clone(), visitor.administer()?, name, IfMatch(None)).await?;
+    Ok(see_other(&format!("{PATH}?done=integration-removed")))
+}

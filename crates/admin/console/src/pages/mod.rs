@@ -1,0 +1,111 @@
+//! The pages, one module each.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `overview`, `attention`, `search`, `statistics` | the start page, and entry points to the other pages |
+//! | `files`, `file`, `quarantine`, `activity` | file tracking, and partner activity |
+//! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that process them, and schedules |
+//! | `accounts`, `groups`, `routes`, `integrations`, `services` | partners, their routes, and the company's systems |
+//! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
+//! | `doctor`, `log`, `audit` | diagnostics and logs |
+//! | `administrators`, `login`, `sign_on`, `password`, `second_factor` | administrators and their logins |
+
+mod accounts;
+mod activity;
+mod administrators;
+mod attention;
+mod audit;
+mod bulk;
+mod certificates;
+mod cluster;
+mod control;
+mod doctor;
+mod event;
+mod file;
+mod files;
+mod groups;
+mod integrations;
+mod log;
+mod login;
+mod overview;
+mod parameters;
+mod password;
+mod quarantine;
+mod queue;
+mod routes;
+mod schedules;
+mod search;
+mod second_factor;
+mod secret;
+mod services;
+mod setup;
+mod sign_on;
+mod statistics;
+
+use actix_web::web;
+use jiff::Timestamp;
+use jiff::civil::DateTime;
+use jiff::tz::TimeZone;
+
+use crate::error::ApiError;
+use crate::form::filled;
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config
+        .configure(login::configure)
+        .configure(sign_on::configure)
+        .configure(password::configure)
+        .configure(second_factor::configure)
+        .configure(overview::configure)
+        .configure(search::configure)
+        .configure(attention::configure)
+        .configure(cluster::configure)
+        .configure(queue::configure)
+        .configure(bulk::configure)
+        .configure(event::configure)
+        .configure(files::configure)
+        .configure(file::configure)
+        .configure(activity::configure)
+        .configure(statistics::configure)
+        .configure(control::configure)
+        .configure(setup::configure)
+        .configure(secret::configure)
+        .configure(parameters::configure)
+        .configure(certificates::configure)
+        .configure(accounts::configure)
+        .configure(groups::configure)
+        .configure(integrations::configure)
+        .configure(routes::configure)
+        .configure(schedules::configure)
+        .configure(services::configure)
+        .configure(quarantine::configure)
+        .configure(administrators::configure)
+        .configure(audit::configure)
+        .configure(log::configure)
+        .configure(doctor::configure);
+}
+
+/// Parses a time from a form as UTC. Browsers send it without seconds or a time zone.
+fn time(field: &'static str, text: &str) -> Result<Option<Timestamp>, ApiError> {
+    let Some(text) = filled(text) else { return Ok(None) };
+    let parsed = text.parse::<Timestamp>().or_else(|_| {
+        let at = text.parse::<DateTime>()?;
+        Ok(at.to_zoned(TimeZone::UTC)?.timestamp())
+    });
+    let wrong =
+        |_: jiff::Error| ApiError::invalid(field, "this is not a valid time").mend("use the format 2026-11-27T08:00");
+    parsed.map(Some).map_err(wrong)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::time;
+
+    #[test]
+    fn times_are_parsed_in_the_format_that_browsers_send() {
+        for text in ["2026-11-27T08:00", "2026-11-27T08:00:00Z", "2026-11-27T09:00:00+01:00"] {
+            assert_eq!(time("since", text).unwrap().unwrap().to_string(), "2026-11-27T08:00:00Z");
+        }
+        assert!(time("since", " ").unwrap().is_none() && time("since", "yesterday").is_err());
+    }
+}

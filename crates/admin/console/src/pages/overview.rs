@@ -1,0 +1,237 @@
+//! *Overview*: items that need attention, incoming traffic, node health and recent changes.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{
+    AuditQuery, AuditView, ClusterNode, History, NodeRole, NodeStatus, TransferQuery, TransferView, from_ms,
+};
+use flotilla_client::alerts::{Alert, span};
+use jiff::Timestamp;
+
+use super::attention::{self, Cause};
+use super::statistics::{arrival_lines, node_lines};
+use crate::chart::{Chart, Period, Subject, Unit};
+use crate::error::ApiError;
+use crate::health::Health;
+use crate::history::{self, Wanted};
+use crate::listing::Part;
+use crate::resources::{administrators, audit, cluster, statistics, transfers};
+use crate::server::now_ms;
+use crate::statuses;
+use crate::{Answer, DELEGATES_START_PATH, Frame, Section, Tone, Visitor, deeds, filters, page, see_other};
+
+const CAUSES_SHOWN: usize = 4;
+const ROWS_SHOWN: usize = 6;
+/// The overview shows changes but omits logins and logouts.
+const LOGINS: [&str; 2] = ["session.open", "session.end"];
+const ROWS_READ: usize = 200;
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config
+        .service(web::resource("/overview").get(show))
+        .service(web::resource("/overview/now").get(now_live))
+        .service(web::resource("/overview/load").get(load_live))
+        .service(web::resource("/overview/latest").get(latest_live));
+}
+
+#[derive(Template)]
+#[template(path = "overview.html")]
+struct OverviewPage {
+    frame: Frame,
+    first_steps: Vec<FirstStep>,
+    now: Now,
+    load: Load,
+    latest: Latest,
+}
+
+/// A setup step for a new cluster.
+struct FirstStep {
+    is_done: bool,
+    text: &'static str,
+    why: &'static str,
+    page: &'static str,
+    button: &'static str,
+}
+
+#[derive(Template)]
+#[template(path = "overview_now.html")]
+struct Now {
+    alerts: Vec<Alert>,
+    causes: Vec<Cause>,
+    all: u64,
+    may_operate: bool,
+    csrf: String,
+}
+
+#[derive(Template)]
+#[template(path = "overview_load.html")]
+struct Load {
+    files: u64,
+    bytes: u64,
+    failed: u64,
+    arrivals: Chart,
+    ships: Vec<Ship>,
+}
+
+/// One entry in the row of nodes.
+struct Ship {
+    node: ClusterNode,
+    name: String,
+    /// How long the node has been down.
+    down_for: Option<String>,
+    traffic: Option<Chart>,
+    cpu_percent: Option<u64>,
+    disk_percent: Option<u64>,
+}
+
+#[derive(Template)]
+#[template(path = "overview_latest.html")]
+struct Latest {
+    files: Vec<TransferView>,
+    changes: Vec<AuditView>,
+}
+
+impl Latest {
+    fn deed(&self, row: &AuditView) -> String {
+        deeds::deed(row)
+    }
+}
+
+async fn show(visitor: Visitor) -> Answer {
+    // This is the default page after a login.
+    if visitor.is_delegate() {
+        return Ok(see_other(DELEGATES_START_PATH));
+    }
+    let frame = visitor.frame("Overview", Section::Overview);
+    let first_steps = if frame.may_administer { first_steps(&visitor).await } else { Vec::new() };
+    let (now, load) = (now(&visitor, &frame).await?, load(&visitor).await?);
+    Ok(page(&OverviewPage { frame, first_steps, now, load, latest: latest(&visitor).await? }))
+}
+
+async fn now_live(visitor: Visitor) -> Answer {
+    let frame = visitor.frame("Overview", Section::Overview);
+    Ok(page(&now(&visitor, &frame).await?))
+}
+
+async fn load_live(visitor: Visitor) -> Answer {
+    Ok(page(&load(&visitor).await?))
+}
+
+async fn latest_live(visitor: Visitor) -> Answer {
+    Ok(page(&latest(&visitor).await?))
+}
+
+/// Returns an empty list once all steps are done.
+async fn first_steps(visitor: &Visitor) -> Vec<FirstStep> {
+    let cluster = cluster::status(&visitor.admin);
+    let own = web::Path::from(visitor.caller.name.clone());
+    let own = match visitor.anybody() {
+        Ok(anybody) => administrators::show(visitor.admin.clone(), anybody, own).await.ok(),
+        Err(_) => None,
+    };
+    let step = |is_done, text, why, page, button| FirstStep { is_done, text, why, page, button };
+    let steps = vec![
+        step(
+            cluster.nodes.len() >= 3,
+            "Add nodes until there are three",
+            "With three or more nodes, the cluster survives the loss of one.",
+            "/console/cluster/add",
+            "Add node",
+        ),
+        step(
+            cluster.accounts > 0,
+            "Add a partner",
+            "You get the address and the password to send to them.",
+            "/console/new-partner",
+            "Add partner",
+        ),
+        step(
+            cluster.transfers > 0,
+            "Send a test file",
+            "Log in on the partner page, or use the commands shown on the account's page.",
+            "/console/accounts",
+            "Open accounts",
+        ),
+        step(
+            own.is_none_or(|row| row.document.has_second_factor),
+            "Protect your login with a second factor",
+            "A code from your phone in addition to the password.",
+            "/console/password",
+            "Set up",
+        ),
+    ];
+    if steps.iter().all(|step| step.is_done) { Vec::new() } else { steps }
+}
+
+async fn now(visitor: &Visitor, frame: &Frame) -> Result<Now, ApiError> {
+    let nodes = statuses::all(&visitor.admin).await;
+    let health = Health::new(&cluster::status(&visitor.admin), &nodes);
+    let (causes, all) = attention::read(visitor, None, &Part::first(CAUSES_SHOWN)).await?;
+    Ok(Now {
+        // Failed events have a panel of their own.
+        alerts: health.alerts.into_iter().filter(|alert| alert.page != "attention").collect(),
+        all,
+        causes: causes.items,
+        may_operate: frame.may_operate,
+        csrf: frame.csrf.clone(),
+    })
+}
+
+async fn load(visitor: &Visitor) -> Result<Load, ApiError> {
+    let (admin, now) = (&visitor.admin, from_ms(now_ms()));
+    visitor.read()?;
+    let period = Period::DAY;
+    let steps = (period.since_ms(now), period.step_ms);
+    let arrivals = statistics::arrivals(admin, visitor.read_of()?, None, steps).await?;
+    let sum = |value: fn(&crate::statistics::Arrivals) -> u64| arrivals.iter().map(|(_, one)| value(one)).sum::<u64>();
+    let (failed, others, bytes) = (sum(|one| one.failed), sum(|one| one.others), sum(|one| one.bytes));
+    let subject = Subject { title: "Files", unit: Unit::Count, period, now };
+    let samples = history::of_nodes(admin, admin.named_nodes(None), Wanted::Samples { since_ms: None }).await;
+    Ok(Load {
+        files: failed + others,
+        bytes,
+        failed,
+        arrivals: Chart::bars(subject, arrival_lines(&arrivals)),
+        ships: ships(visitor, &samples, &statuses::all(admin).await, now),
+    })
+}
+
+fn ships(visitor: &Visitor, history: &History, statuses: &[NodeStatus], now: Timestamp) -> Vec<Ship> {
+    let cluster = cluster::status(&visitor.admin);
+    let subject = Subject { title: "Traffic", unit: Unit::BytesPerSecond, period: Period::HOUR, now };
+    let lines = node_lines(history, |sample| Some(sample.bytes_in_per_s + sample.bytes_out_per_s));
+    let ids: Vec<_> = history.nodes.iter().map(|node| node.node).collect();
+    let mut charts: Vec<_> = ids.into_iter().zip(Chart::each(subject, lines)).collect();
+    let names: Vec<String> = cluster.nodes.iter().map(|node| cluster.label(node.node)).collect();
+    let ship = |(node, name): (ClusterNode, String)| {
+        let last = history.nodes.iter().find(|one| one.node == node.node).and_then(|one| one.samples.last());
+        let machine = last.and_then(|sample| sample.machine);
+        let processors = last.and_then(|sample| Some(sample.process?.processors));
+        let cpu = processors.zip(machine).map(|(busy, machine)| busy / machine.processors.max(1) as f64 * 100.0);
+        let status = statuses.iter().find(|status| status.node == node.node);
+        let used = |status: &NodeStatus| {
+            let (free, size) = (status.files.disk_free_bytes, status.files.disk_size_bytes);
+            size.saturating_sub(free).saturating_mul(100).checked_div(size)
+        };
+        let is_down = !node.is_up || node.role == NodeRole::Down;
+        let place = charts.iter().position(|(id, _)| *id == node.node);
+        Ship {
+            name,
+            down_for: node.changed_at.filter(|_| is_down).map(|since| span(since, now)),
+            traffic: place.map(|place| charts.swap_remove(place).1),
+            cpu_percent: cpu.map(|percent| percent.round().clamp(0.0, 100.0) as u64),
+            disk_percent: status.and_then(used),
+            node,
+        }
+    };
+    cluster.nodes.into_iter().zip(names).map(ship).collect()
+}
+
+async fn latest(visitor: &Visitor) -> Result<Latest, ApiError> {
+    let query = web::Query(TransferQuery { limit: Some(ROWS_SHOWN), ..TransferQuery::default() });
+    let files = transfers::list(visitor.admin.clone(), visitor.read_of()?, query).await?.into_inner().items;
+    let part = Part::first(ROWS_READ);
+    let rows = audit::search(&visitor.admin, visitor.read()?, AuditQuery::default(), part).await?.items;
+    let changes = rows.into_iter().filter(|row| !LOGINS.contains(&row.operation.as_str()));
+    Ok(Latest { files, changes: changes.take(ROWS_SHOWN).collect() })
+}

@@ -1,0 +1,57 @@
+//! The page for the visitor's own login: the password, and whether a second factor is required.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::AdministratorChange;
+use serde::Deserialize;
+
+use crate::error::ApiError;
+use crate::resources::administrators;
+use crate::server::{Anybody, Body, Precondition};
+use crate::{Answer, Form, Frame, Section, Visitor, page, see_other};
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/password").get(show).post(change));
+}
+
+#[derive(Template)]
+#[template(path = "password.html")]
+struct PasswordPage {
+    frame: Frame,
+    has_second_factor: bool,
+    /// The password is temporary, and no other page is available until a new one is set.
+    must_change: bool,
+}
+
+async fn show(visitor: Visitor) -> Answer {
+    let own = web::Path::from(visitor.caller.name.clone());
+    let found = administrators::show(visitor.admin.clone(), visitor.anybody()?, own).await;
+    // The node's own token belongs to no administrator.
+    let has_second_factor = found.is_ok_and(|row| row.document.has_second_factor);
+    let must_change = visitor.caller.must_change_password;
+    Ok(page(&PasswordPage { frame: visitor.frame("Your login", Section::Own), has_second_factor, must_change }))
+}
+
+#[derive(Deserialize)]
+struct NewPassword {
+    password: String,
+    again: String,
+}
+
+/// Changing the password ends all of the administrator's sessions, including this one, so the login page follows.
+async fn change(Form { visitor, fields }: Form<NewPassword>) -> Answer {
+    if fields.password != fields.again {
+        return Err(ApiError::invalid("again", "The passwords differ").into());
+    }
+    let change = AdministratorChange { password: Some(fields.password), ..AdministratorChange::default() };
+    let name = web::Path::from(visitor.caller.name.clone());
+    administrators::change(
+        visitor.admin.clone(),
+        Anybody(visitor.caller.clone()),
+        name,
+        Precondition(None),
+        Body(change),
+    )
+    .await?;
+    Ok(see_other(super::super::LOGIN_PATH))
+}

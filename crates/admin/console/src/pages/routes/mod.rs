@@ -1,0 +1,82 @@
+//! *Routes*: the processing steps for each account's files and events.
+
+mod arguments;
+mod draft;
+mod editor;
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{AccountView, AccountsQuery, RouteView, StepView};
+use serde::Deserialize;
+
+use crate::error::ApiError;
+use crate::listed::{ListRequest, Pager, table};
+use crate::resources::{accounts, routes};
+use crate::{Answer, Frame, Section, Visitor, filters, page};
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/routes").get(list)).configure(editor::configure);
+}
+
+#[derive(Template)]
+#[template(path = "routes.html")]
+struct RoutesPage {
+    frame: Frame,
+    search: Search,
+    routes: Vec<RouteView>,
+    pager: Pager,
+    accounts: Vec<AccountView>,
+}
+
+impl RoutesPage {
+    /// The label of the action that the visitor may take on a route.
+    fn deed(&self) -> &'static str {
+        if self.frame.may_administer {
+            "Edit"
+        } else if self.frame.is_delegate {
+            // These visitors may not start dry runs.
+            "Show"
+        } else {
+            "Try"
+        }
+    }
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Search {
+    account: String,
+}
+
+/// The maximum number of account names that the field suggests; other names must be typed.
+const ACCOUNTS_OFFERED: usize = 200;
+
+async fn list(visitor: Visitor, list: ListRequest, search: web::Query<Search>) -> Answer {
+    let search = search.into_inner();
+    let found = routes::search(&visitor.admin, &visitor.read_of()?, &search.account, list.part());
+    if list.is_table() {
+        let cells = |row: RouteView| {
+            let priority = row.priority.map(|priority| priority.to_string()).unwrap_or_default();
+            [row.account, row.kind, steps_text(&row.steps), row.lane.unwrap_or_default(), priority]
+        };
+        return table("routes", ["account", "kind", "steps", "lane", "priority"], found.items.into_iter().map(cells));
+    }
+    Ok(page(&RoutesPage {
+        frame: visitor.frame("Routes", Section::Routes),
+        pager: list.pager("/console/routes", "account", found.total),
+        accounts: offered(&visitor).await?,
+        search,
+        routes: found.items,
+    }))
+}
+
+/// Summarises the steps for a table cell.
+pub(super) fn steps_text(steps: &[StepView]) -> String {
+    let texts = steps.iter().map(StepView::summary).map(|(kind, on)| format!("{kind} {on}").trim_end().to_owned());
+    texts.collect::<Vec<_>>().join("; ")
+}
+
+async fn offered(visitor: &Visitor) -> Result<Vec<AccountView>, ApiError> {
+    let query = AccountsQuery { limit: Some(ACCOUNTS_OFFERED), ..AccountsQuery::default() };
+    Ok(accounts::list(visitor.admin.clone(), visitor.read_of()?, web::Query(query)).await?.into_inner().items)
+}

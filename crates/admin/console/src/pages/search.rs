@@ -1,0 +1,155 @@
+//! Global search for files, partners, transfers, events, settings and pages.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{AccountView, ParameterView, TransferQuery, TransferView};
+use serde::Deserialize;
+
+use crate::error::ApiError;
+use crate::frame::MENU;
+use crate::listing::{Found, Part};
+use crate::resources::{accounts, events, parameters, transfers};
+use crate::{Answer, Frame, Section, Tone, Visitor, filters, page};
+
+const ROWS_SHOWN: usize = 10;
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/search").get(show));
+}
+
+#[derive(Deserialize)]
+struct Query {
+    #[serde(default)]
+    q: String,
+}
+
+#[derive(Template)]
+#[template(path = "search.html")]
+struct SearchPage {
+    frame: Frame,
+    text: String,
+    files: Found<TransferView>,
+    accounts: Found<AccountView>,
+    /// The id and description of a matching event.
+    event: Option<(u64, String)>,
+    settings: Vec<ParameterView>,
+    /// The path and name of each matching page.
+    pages: Vec<(String, String)>,
+}
+
+impl SearchPage {
+    fn is_empty(&self) -> bool {
+        self.files.total + self.accounts.total + self.settings.len() + self.pages.len() == 0 && self.event.is_none()
+    }
+}
+
+/// Alternative names for pages: terms from other file-transfer servers, and common synonyms.
+const OTHER_NAMES: &[(&str, &str, &str)] = &[
+    ("Server control, Transaction Manager, start, stop", "/console/control", "Transaction Managers"),
+    ("Synchronisation, sync, repair, verify", "/console/cluster/sync", "Synchronisation"),
+    ("Add server, join, join token", "/console/cluster/add", "Add node"),
+    ("Cluster management, mesh, primary, secondary, servers", "/console/cluster", "Nodes"),
+    ("Server configuration, parameters, settings, options", "/console/parameters", "Configuration"),
+    ("taeh, shared secret, cluster secret", "/console/secret", "Cluster secret"),
+    ("Dead letters, failures, resubmit, retry", "/console/attention", "Needs attention"),
+    ("Transfer log, track, monitor", "/console/files", "File tracking"),
+    ("Users, partners, virtual users", "/console/accounts", "Accounts"),
+    ("Shared folders", "/console/groups", "Groups of partners"),
+    ("LDAP, directory, single sign-on, Edge, site, scanner, ICAP, mail, S3", "/console/integrations", "Integrations"),
+    ("CSR, certificate requests, signing request", "/console/certificates/requests", "Certificate requests"),
+    ("Password, second factor, TOTP, two-factor", "/console/password", "Your login"),
+    ("API tokens, client certificates, sessions", "/console/administrators", "Administrators"),
+    ("Doctor, checks, health, ports, DNS", "/console/doctor", "Diagnostics"),
+];
+
+async fn show(visitor: Visitor, query: web::Query<Query>) -> Answer {
+    let text = query.into_inner().q.trim().to_owned();
+    let mut frame = visitor.frame("Search", Section::Own);
+    frame.search.clone_from(&text);
+    if text.is_empty() {
+        let (files, accounts) = (Found { items: Vec::new(), total: 0 }, Found { items: Vec::new(), total: 0 });
+        let (event, settings, pages) = (None, Vec::new(), Vec::new());
+        return Ok(page(&SearchPage { frame, text, files, accounts, event, settings, pages }));
+    }
+    let part = Part::first(ROWS_SHOWN);
+    let wanted = TransferQuery { contains: Some(text.clone()), ..TransferQuery::default() };
+    let (files, _) = transfers::search(&visitor.admin, visitor.read_of()?, wanted, part.clone()).await?;
+    Ok(page(&SearchPage {
+        accounts: accounts::search(&visitor.admin, &visitor.read_of()?, &text, &part),
+        event: event(&visitor, &text).await?,
+        settings: if frame.is_delegate { Vec::new() } else { settings(&visitor, &text).await? },
+        pages: if frame.is_delegate { Vec::new() } else { offered_pages(&visitor, &frame, &text) },
+        files,
+        frame,
+        text,
+    }))
+}
+
+async fn event(visitor: &Visitor, text: &str) -> Result<Option<(u64, String)>, ApiError> {
+    let Ok(id) = text.parse::<u64>() else { return Ok(None) };
+    if let Some(ended) = events::ended(&visitor.admin, &visitor.read_of()?, id) {
+        return Ok(Some((id, format!("{} of {}, {}", ended.kind, ended.account, ended.end))));
+    }
+    let found = events::show(visitor.admin.clone(), visitor.read_of()?, web::Path::from(id)).await;
+    Ok(found
+        .ok()
+        .map(|event| (id, format!("{} of {}, {}", event.kind, event.account, filters::state_name(&event.state)))))
+}
+
+/// Whether `text` contains every word of `wanted`, in any order.
+fn fits(text: &str, wanted: &str) -> bool {
+    let text = text.to_lowercase();
+    wanted.to_lowercase().split_whitespace().all(|word| text.contains(word))
+}
+
+async fn settings(visitor: &Visitor, text: &str) -> Result<Vec<ParameterView>, ApiError> {
+    let rows = parameters::list(visitor.admin.clone(), visitor.read()?).await.into_inner().items;
+    let fits = |row: &ParameterView| fits(&format!("{} {}", row.name, row.help), text);
+    Ok(rows.into_iter().filter(fits).take(ROWS_SHOWN).collect())
+}
+
+/// The pages that the visitor may open, including those of groups, integrations and schedules.
+fn offered_pages(visitor: &Visitor, frame: &Frame, text: &str) -> Vec<(String, String)> {
+    let is_offered = |address: &str| {
+        let entry = MENU.iter().flat_map(|(_, entries)| entries.iter()).find(|entry| entry.1 == address);
+        entry.is_none_or(|entry| frame.offers(entry)) && (frame.may_administer || address != "/console/cluster/add")
+    };
+    let fixed = pages(text).into_iter().filter(|(address, _)| is_offered(address));
+    let state = visitor.admin.view().state;
+    let named = |what: &str, path: &str, name: &str| {
+        fits(name, text).then(|| (format!("/console/{path}/{name}"), format!("{what} {name}")))
+    };
+    let groups = state.partner_groups.iter().filter_map(|(name, _)| named("Group", "groups", name.as_str()));
+    let integrations =
+        state.integrations.iter().filter_map(|(name, _)| named("Integration", "integrations", name.as_str()));
+    let schedules = state.schedules.iter().filter_map(|((account, kind), _)| {
+        let name = kind.schedule_name().filter(|name| fits(name, text))?;
+        Some((format!("/console/routes/edit?account={account}&kind={kind}"), format!("Schedule {name} of {account}")))
+    });
+    let others = groups.take(ROWS_SHOWN).chain(integrations.take(ROWS_SHOWN)).chain(schedules.take(ROWS_SHOWN));
+    fixed.map(|(address, name)| (address.to_owned(), name.to_owned())).chain(others).collect()
+}
+
+fn pages(text: &str) -> Vec<(&'static str, &'static str)> {
+    let entries = MENU.iter().flat_map(|(_, entries)| entries.iter()).map(|entry| (entry.2, entry.1, entry.2));
+    let named = OTHER_NAMES.iter().copied().chain(entries);
+    let mut found: Vec<(&str, &str)> = Vec::new();
+    for (names, address, name) in named {
+        if fits(&format!("{names} {name}"), text) && !found.iter().any(|(known, _)| *known == address) {
+            found.push((address, name));
+        }
+    }
+    found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::pages;
+
+    #[test]
+    fn pages_are_found_by_their_alternative_names() {
+        assert_eq!(pages("server control"), [("/console/control", "Transaction Managers")]);
+        assert_eq!(pages("audit"), [("/console/audit", "Audit log")]);
+        assert!(pages("nowhere").is_empty());
+    }
+}

@@ -1,0 +1,139 @@
+//! The form for a site, a scanner or another service under *Integrations*.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{
+    IntegrationCheck, IntegrationRequest, IntegrationView, Password, SecretChanges, SecretPart, Service,
+};
+use flotilla_model::Integration;
+
+use crate::error::ApiError;
+use crate::form::{SettingsForm, filled};
+use crate::{Answer, Form, Frame, Section, Visitor, page};
+
+/// The form's labels for one kind of service. A field without a label is hidden.
+pub(super) struct ServiceKind {
+    pub(super) name: &'static str,
+    pub(super) title: &'static str,
+    servers: &'static str,
+    password: &'static str,
+    private_key: &'static str,
+}
+
+const fn kind(
+    name: &'static str,
+    title: &'static str,
+    [servers, password, private_key]: [&'static str; 3],
+) -> ServiceKind {
+    ServiceKind { name, title, servers, password, private_key }
+}
+
+pub(super) const KINDS: &[ServiceKind] = &[
+    kind(
+        Integration::SITE,
+        "Site",
+        [
+            "sftp://host/folder, https://host/folder, s3://bucket/prefix or file:///folder",
+            "Password or S3 secret key",
+            "",
+        ],
+    ),
+    kind(Integration::PGP_KEY, "OpenPGP key", ["", "", "Your private key, instead of a public one"]),
+    kind(Integration::CALENDAR, "Calendar", ["", "", ""]),
+    kind(Integration::SCANNER, "Virus scanner", ["icap://host/avscan, icaps://host/avscan or clamd://host", "", ""]),
+    kind(Integration::MAIL, "Mail server", ["smtp://host:587 or smtps://host", "Password or OAuth client secret", ""]),
+    kind(
+        Integration::TRACKING,
+        "Event monitor or database",
+        ["https://host/events, syslog+tls://host or postgres://user@host/database", "Token or password", ""],
+    ),
+    kind(Integration::STORE, "Object store", ["", "", ""]),
+];
+
+/// The parts of a secret other than the password, each with its label and the service kinds that use it.
+const PARTS: &[(SecretPart, &[&str], &str)] = &[
+    (SecretPart::PrivateKey, &[Integration::SITE], "Private SSH key, instead of or in addition to the password"),
+    (
+        SecretPart::ClientCertificate,
+        &[Integration::SITE, Integration::TRACKING],
+        "Client certificate with its key (PEM), for TLS",
+    ),
+    (SecretPart::ProxyPassword, &[Integration::SITE], "Password of the proxy user"),
+    (SecretPart::SessionToken, &[Integration::SITE], "Session token of temporary S3 credentials"),
+];
+
+impl ServiceKind {
+    fn parts(&self) -> Vec<(SecretPart, &'static str)> {
+        let own = PARTS.iter().filter(|(_, kinds, _)| kinds.contains(&self.name));
+        own.map(|(part, _, label)| (*part, *label)).collect()
+    }
+}
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/services/{kind}").get(add).post(save));
+}
+
+#[derive(Template)]
+#[template(path = "service.html")]
+struct ServicePage<'a> {
+    frame: Frame,
+    kind: &'static ServiceKind,
+    view: &'a IntegrationView,
+    form: SettingsForm<'a>,
+    checks: Vec<IntegrationCheck>,
+}
+
+/// The name is empty for a new service.
+pub(super) fn shown(visitor: &Visitor, view: &IntegrationView, checks: Vec<IntegrationCheck>) -> Answer {
+    let kind = KINDS
+        .iter()
+        .find(|kind| kind.name == view.kind)
+        .ok_or_else(|| ApiError::not_found("there is no such kind of integration"))?;
+    let values = view.service.as_ref().map(Service::pairs).unwrap_or_default();
+    let frame = visitor.frame(format!("{} {}", kind.title, view.name), Section::Integrations);
+    Ok(page(&ServicePage { frame, kind, view, form: SettingsForm::new(kind.name, &values, String::new()), checks }))
+}
+
+async fn add(visitor: Visitor, kind: web::Path<String>) -> Answer {
+    visitor.administer()?;
+    shown(&visitor, &IntegrationView { kind: kind.into_inner(), ..IntegrationView::default() }, Vec::new())
+}
+
+/// Removes the secret fields from a form and returns them. A blank field leaves that part unchanged.
+fn take_secrets(fields: &mut Vec<(String, String)>, kind: &str) -> SecretChanges {
+    let mut secrets = SecretChanges::new();
+    for (field, value) in
+        fields.extract_if(.., |(field, _)| field == "remove_part" || field.parse::<SecretPart>().is_ok())
+    {
+        match (field.parse::<SecretPart>(), value.parse::<SecretPart>()) {
+            (Ok(part), _) if part.is_file() => {
+                // The private key is the only secret of an OpenPGP integration.
+                let part = if kind == Integration::PGP_KEY { SecretPart::Password } else { part };
+                secrets.extend(filled(&value.replace("\r\n", "\n")).map(|text| (part, Some(Password::new(text)))));
+            }
+            (Ok(part), _) if !value.is_empty() => drop(secrets.insert(part, Some(Password::new(value)))),
+            (Err(_), Ok(removed)) => {
+                secrets.entry(removed).or_default();
+            }
+            _ => {}
+        }
+    }
+    secrets
+}
+
+async fn save(Form { visitor, mut fields }: Form<Vec<(String, String)>>, kind: web::Path<String>) -> Answer {
+    let secrets = take_secrets(&mut fields, &kind);
+    let take =
+        |name: &str| fields.extract_if(.., |(field, _)| field == name).map(|(_, value)| value).collect::<String>();
+    let [name, version, urls, authorities_pem, passphrase, _] =
+        ["name", "version", "urls", "authorities_pem", "passphrase", "csrf"].map(take);
+    let request = IntegrationRequest {
+        urls: urls.lines().filter_map(filled).collect(),
+        authorities_pem,
+        secrets,
+        passphrase: (!passphrase.is_empty()).then(|| Password::new(passphrase)),
+        service: Some(Service::from_pairs(&kind, &fields).map_err(ApiError::from)?),
+        ..IntegrationRequest::default()
+    };
+    super::integrations::put(visitor, name.trim().to_owned(), version.parse().unwrap_or(0), request).await
+}

@@ -1,0 +1,75 @@
+//! *Set-up*: the set-up procedure, as familiar from other file-transfer servers. Each step shows its status and links to the page where it
+//! is done.
+
+mod facts;
+mod steps;
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{Diagnosis, DoctorQuery, FindingLevel};
+use serde::Deserialize;
+
+use crate::error::ApiError;
+use crate::resources::doctor;
+use crate::{Answer, Frame, Section, Visitor, page};
+use facts::Facts;
+use steps::{Step, Tone};
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/setup").get(show)).service(web::resource("/setup/live").get(live));
+}
+
+#[derive(Template)]
+#[template(path = "setup.html")]
+struct SetupPage {
+    frame: Frame,
+    names: Step,
+    live: Live,
+}
+
+#[derive(Template)]
+#[template(path = "setup_live.html")]
+struct Live {
+    steps: Vec<Step>,
+    names: Names,
+}
+
+/// The state of the step that the page shows above its live part.
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Names {
+    are_right: bool,
+}
+
+impl Live {
+    fn done(&self) -> usize {
+        self.steps.iter().filter(|step| step.tone == Tone::Done).count() + usize::from(self.names.are_right)
+    }
+}
+
+async fn show(visitor: Visitor) -> Answer {
+    let names = names(&visitor).await?;
+    let are_right = names.tone == Tone::Done;
+    let live = Live { steps: steps::all(&Facts::read(&visitor).await?), names: Names { are_right } };
+    Ok(page(&SetupPage { frame: visitor.frame("Set-up checklist", Section::Setup), names, live }))
+}
+
+async fn live(visitor: Visitor, names: web::Query<Names>) -> Answer {
+    Ok(page(&Live { steps: steps::all(&Facts::read(&visitor).await?), names: names.into_inner() }))
+}
+
+/// This step is checked separately, because it makes every node dial all its peers and integrations, which is too costly to do every two
+/// seconds.
+async fn names(visitor: &Visitor) -> Result<Step, ApiError> {
+    let Ok(operate) = visitor.operate() else { return Ok(steps::names(None)) };
+    let query = web::Query(DoctorQuery::default());
+    let diagnosis = doctor::examine(visitor.admin.clone(), operate, query).await?.into_inner();
+    Ok(steps::names(Some(failed_names(&diagnosis))))
+}
+
+/// The doctor's failed findings about names, ports and reachability.
+fn failed_names(diagnosis: &Diagnosis) -> Vec<String> {
+    let is_meant = |check: &str| matches!(check, "names" | "ports" | "reach");
+    let failed = diagnosis.items.iter().filter(|one| one.level == FindingLevel::Failed && is_meant(&one.check));
+    failed.map(|one| format!("node {}: {}", one.node, one.detail)).collect()
+}

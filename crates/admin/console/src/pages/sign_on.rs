@@ -1,0 +1,128 @@
+//! Login through the company's OpenID provider.
+
+use actix_web::http::StatusCode;
+use actix_web::http::header::{COOKIE, HeaderValue, SET_COOKIE};
+use actix_web::{HttpRequest, HttpResponse, web};
+use askama::Template;
+use flotilla_model::AccountName;
+use flotilla_oidc::{Side, SignOnError, SignOns};
+use serde::Deserialize;
+
+use super::login::{form, local};
+use crate::Admin;
+use crate::assets::{ASSETS, Assets};
+use crate::error::ApiError;
+use crate::problems::Code;
+use crate::refusal::html;
+use crate::resources::sessions;
+use crate::see_other;
+use crate::server::remote_address;
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config
+        .service(web::resource("/sso/callback").get(finish))
+        .service(web::resource("/sso/{name}").get(begin))
+        .service(web::resource("/sso/{name}/logout").post(logged_out));
+}
+
+/// A page that forwards the browser to another one. Browsers send a new session's cookie only with requests from our own pages, and do not
+/// follow a form's redirect to another site.
+#[derive(Template)]
+#[template(path = "forward.html")]
+struct ForwardPage<'a> {
+    assets: &'static Assets,
+    title: &'static str,
+    next: &'a str,
+}
+
+pub(super) fn forward(title: &'static str, next: &str) -> HttpResponse {
+    html(StatusCode::OK, &ForwardPage { assets: &ASSETS, title, next })
+}
+
+#[derive(Deserialize)]
+struct Wish {
+    #[serde(default)]
+    next: String,
+}
+
+#[derive(Deserialize)]
+struct Logout {
+    logout_token: String,
+}
+
+fn sign_ons(admin: &Admin) -> Result<&SignOns, ApiError> {
+    admin.parts().sign_ons.as_deref().ok_or_else(|| told(&SignOnError::Unknown))
+}
+
+fn told(error: &SignOnError) -> ApiError {
+    tracing::info!(%error, "single sign-on login failed");
+    let code = match error {
+        SignOnError::Unknown => Code::NotFound,
+        SignOnError::NotAdmitted { .. } | SignOnError::NoJourney => Code::Forbidden,
+        _ => Code::Unavailable,
+    };
+    ApiError::new(code, error.to_string())
+}
+
+async fn begin(
+    admin: web::Data<Admin>,
+    request: HttpRequest,
+    name: web::Path<String>,
+    wish: web::Query<Wish>,
+) -> HttpResponse {
+    let going = async {
+        let name = AccountName::parse(&name).map_err(|_| told(&SignOnError::Unknown))?;
+        let redirect_uri = format!("https://{}/console/sso/callback", request.connection_info().host());
+        let begun = sign_ons(&admin)?.begin(Side::Administrators, &name, redirect_uri, local(&wish.next)).await;
+        let departure = begun.map_err(|error| told(&error))?;
+        let mut answer = see_other(&departure.location);
+        set(&mut answer, &departure.cookies)?;
+        Ok(answer)
+    };
+    going.await.unwrap_or_else(|error: ApiError| form(&admin, error.status, &wish.next, "", Some(&error)))
+}
+
+async fn finish(admin: web::Data<Admin>, request: HttpRequest) -> HttpResponse {
+    let coming = async {
+        let cookies = request.headers().get_all(COOKIE).filter_map(|value| value.to_str().ok());
+        let finished = sign_ons(&admin)?.finish(Side::Administrators, cookies, request.query_string()).await;
+        let record = |name: Option<&str>, reason: &str| {
+            admin.login_guard().record(name, &remote_address(&request), &format!("sign-on: {reason}"), None);
+        };
+        let finished = finished.inspect_err(|error| record(error.name(), &error.to_string()));
+        let arrival = finished.map_err(|error| told(&error))?;
+        let refused = |error: &ApiError| record(Some(arrival.name.as_str()), &error.detail);
+        let state = admin.fresh_view().await.inspect_err(refused)?.state;
+        let row = state.administrators.get(&arrival.name).filter(|row| row.is_enabled());
+        let row = row.ok_or_else(|| ApiError::new(Code::Forbidden, format!("{} is disabled", arrival.name)));
+        let row = row.inspect_err(refused)?;
+        let opened = sessions::open_signed_on(&admin, &request, row).await?;
+        let mut answer = forward("You are logged in", local(&arrival.next));
+        for cookie in opened.headers().get_all(SET_COOKIE) {
+            answer.headers_mut().append(SET_COOKIE, cookie.clone());
+        }
+        set(&mut answer, &arrival.cookies)?;
+        Ok(answer)
+    };
+    coming.await.unwrap_or_else(|error: ApiError| form(&admin, error.status, "", "", Some(&error)))
+}
+
+pub(super) fn set(answer: &mut HttpResponse, cookies: &[String]) -> Result<(), ApiError> {
+    for cookie in cookies {
+        let value = HeaderValue::from_str(cookie).map_err(|error| ApiError::internal(error.to_string()))?;
+        answer.headers_mut().append(SET_COOKIE, value);
+    }
+    Ok(())
+}
+
+/// Handles a back-channel logout notification from the provider.
+async fn logged_out(admin: web::Data<Admin>, name: web::Path<String>, body: web::Form<Logout>) -> HttpResponse {
+    let ended = async {
+        let name = AccountName::parse(&name).map_err(|_| told(&SignOnError::Unknown))?;
+        sign_ons(&admin)?.logged_out(&name, &body.logout_token).await.map_err(|error| told(&error))
+    };
+    match ended.await {
+        Ok(()) => HttpResponse::Ok().finish(),
+        Err(error) => HttpResponse::BadRequest().body(error.detail),
+    }
+}

@@ -1,0 +1,207 @@
+//! *Statistics*: traffic by account, and the performance of the nodes.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{History, NodeHistory, Sample, Statistics, StatisticsQuery, StatisticsView, from_ms, label, to_ms};
+use serde::Deserialize;
+
+use crate::chart::{Chart, Line, PERIODS, Period, Point, Subject, Unit};
+use crate::error::ApiError;
+use crate::form::filled;
+use crate::history::{self, Wanted};
+use crate::listed::{ListRequest, Pager, table};
+use crate::listing::{SortKey, select};
+use crate::resources::statistics;
+use crate::server::now_ms;
+use crate::statistics::Arrivals;
+use crate::{Answer, Frame, Section, Visitor, filters, page};
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config.service(web::resource("/statistics").get(show)).service(web::resource("/statistics/nodes").get(nodes_live));
+}
+
+#[derive(Template)]
+#[template(path = "statistics.html")]
+struct StatisticsPage {
+    frame: Frame,
+    filter: Filter,
+    /// Contains only the rows of the current page.
+    found: Statistics,
+    pager: Pager,
+    arrivals: Chart,
+    volume: Chart,
+    /// `None` for delegates, who may not see the nodes.
+    nodes: Option<Nodes>,
+}
+
+/// The part of the page that updates live.
+#[derive(Template)]
+#[template(path = "statistics_nodes.html")]
+struct Nodes {
+    measures: Vec<(&'static str, Vec<Chart>)>,
+    /// The nodes that did not respond, each with the reason.
+    silent: Vec<(String, String)>,
+}
+
+#[derive(Deserialize)]
+#[serde(default)]
+struct Filter {
+    account: String,
+    period: String,
+    per: String,
+}
+
+impl Default for Filter {
+    fn default() -> Self {
+        Self { account: String::new(), period: "7d".to_owned(), per: "day".to_owned() }
+    }
+}
+
+impl Filter {
+    const ROWS: [(&'static str, &'static str); 3] = [("hour", "hour"), ("day", "day"), ("period", "account")];
+
+    fn periods(&self) -> &'static [Period] {
+        &PERIODS
+    }
+
+    fn rows(&self) -> &'static [(&'static str, &'static str)] {
+        &Self::ROWS
+    }
+}
+
+impl StatisticsPage {
+    fn has_columns_of_time(&self) -> bool {
+        self.found.per != "period"
+    }
+
+    fn failed_share(&self) -> String {
+        let (failed, all) = (self.found.transfers.failed as f64, self.found.transfers.count.max(1) as f64);
+        format!("{:.1} %", failed / all * 100.0)
+    }
+
+    /// The logs that have dropped entries within the period, each with the time from which it is complete.
+    fn missing(&self) -> Vec<(&'static str, jiff::Timestamp)> {
+        let kept = [("transfers", self.found.transfers_complete_since), ("events", self.found.events_complete_since)];
+        let within = kept.into_iter().filter_map(|(what, since)| Some((what, since?)));
+        within.filter(|(_, since)| *since > self.found.since).collect()
+    }
+}
+
+async fn show(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -> Answer {
+    let filter = filter.into_inner();
+    let (period, now) = (Period::of_value(&filter.period), from_ms(now_ms()));
+    let query = StatisticsQuery {
+        account: filled(&filter.account),
+        since: Some(from_ms(period.since_ms(now))),
+        until: None,
+        per: filled(&filter.per),
+    };
+    let account = query.account.clone();
+    let mut found = statistics::show(visitor.admin.clone(), visitor.read_of()?, web::Query(query)).await?.into_inner();
+    let rows = select(found.items.into_iter().rev(), &list.part(), |row, column| match column {
+        "account" => SortKey::Text(&row.account),
+        "files" => SortKey::Number(row.transfers.count),
+        "size" => SortKey::Number(row.transfers.bytes),
+        "failed" => SortKey::Number(row.transfers.failed),
+        _ => SortKey::Number(to_ms(row.begins_at)),
+    });
+    if list.is_table() {
+        let names = ["from", "account", "files", "bytes", "files_failed", "events", "events_failed"];
+        return table("statistics", names, rows.items.into_iter().map(cells));
+    }
+    let pager = list.pager("/console/statistics", "-time", rows.total);
+    found.items = rows.items;
+    let [arrivals, volume] = of_files(&visitor, account.as_deref(), period).await?;
+    let nodes = if visitor.is_delegate() { None } else { Some(read(&visitor, period).await?) };
+    let frame = visitor.frame("Statistics", Section::Statistics);
+    Ok(page(&StatisticsPage { frame, filter, found, pager, arrivals, volume, nodes }))
+}
+
+fn cells(StatisticsView { begins_at, account, transfers, events, .. }: StatisticsView) -> [String; 7] {
+    let numbers = [transfers.count, transfers.bytes, transfers.failed, events.published, events.failed];
+    let [files, bytes, files_failed, events, events_failed] = numbers.map(|number| number.to_string());
+    [begins_at.to_string(), account, files, bytes, files_failed, events, events_failed]
+}
+
+/// Charts of the files and bytes received, for one account or for all.
+pub(super) async fn of_files(visitor: &Visitor, account: Option<&str>, period: Period) -> Result<[Chart; 2], ApiError> {
+    let now = from_ms(now_ms());
+    let steps = (period.since_ms(now), period.step_ms);
+    let found = statistics::arrivals(&visitor.admin, visitor.read_of()?, account, steps).await?;
+    let subject = |title, unit| Subject { title, unit, period, now };
+    let bytes = found.iter().map(|(at_ms, one)| Point { at_ms: *at_ms, value: one.bytes as f64 });
+    let bytes = vec![Line { name: "received".to_owned(), points: bytes.collect() }];
+    Ok([
+        Chart::bars(subject("Files", Unit::Count), arrival_lines(&found)),
+        Chart::bars(subject("Volume", Unit::Bytes), bytes),
+    ])
+}
+
+pub(super) fn arrival_lines(found: &[(u64, Arrivals)]) -> Vec<Line> {
+    let line = |name: &str, value: fn(&Arrivals) -> u64| Line {
+        name: name.to_owned(),
+        points: found.iter().map(|(at_ms, one)| Point { at_ms: *at_ms, value: value(one) as f64 }).collect(),
+    };
+    vec![line("OK", |one| one.others), line("failed", |one| one.failed)]
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Which {
+    period: String,
+}
+
+async fn nodes_live(visitor: Visitor, which: web::Query<Which>) -> Answer {
+    Ok(page(&read(&visitor, Period::of_value(&which.period)).await?))
+}
+
+/// Requests individual samples for the last hour, and averages for longer periods.
+pub(super) fn wanted(period: Period) -> Wanted {
+    let now = from_ms(now_ms());
+    match period {
+        Period::HOUR => Wanted::Samples { since_ms: None },
+        _ => Wanted::means(period.since_ms(now), period.step_ms, to_ms(now)),
+    }
+}
+
+async fn read(visitor: &Visitor, period: Period) -> Result<Nodes, ApiError> {
+    visitor.read()?;
+    let found = history::of_nodes(&visitor.admin, visitor.admin.named_nodes(None), wanted(period)).await;
+    let silent = |node: &NodeHistory| node.failure.clone().map(|failure| (name_of(node, &found), failure));
+    Ok(Nodes { silent: found.nodes.iter().filter_map(silent).collect(), measures: measures(&found, period) })
+}
+
+/// For each measure, a small chart per node.
+fn measures(found: &History, period: Period) -> Vec<(&'static str, Vec<Chart>)> {
+    let now = from_ms(now_ms());
+    let measure = |title, unit, value: fn(&Sample) -> Option<f64>| {
+        (title, Chart::each(Subject { title, unit, period, now }, node_lines(found, value)))
+    };
+    vec![
+        measure("CPU", Unit::Processors, |one| Some(one.process?.processors)),
+        measure("Memory", Unit::Bytes, |one| Some(one.process?.resident_bytes as f64)),
+        measure("From partners", Unit::BytesPerSecond, |one| Some(one.bytes_in_per_s)),
+        measure("To partners", Unit::BytesPerSecond, |one| Some(one.bytes_out_per_s)),
+    ]
+}
+
+/// The charts of one node, each titled with its measure.
+pub(super) fn node_charts(found: &History, period: Period) -> Vec<Chart> {
+    let titled = |(title, charts): (&'static str, Vec<Chart>)| charts.into_iter().map(|chart| chart.titled(title));
+    measures(found, period).into_iter().flat_map(titled).collect()
+}
+
+/// One line per node for the given measure.
+pub(super) fn node_lines(found: &History, value: impl Fn(&Sample) -> Option<f64>) -> Vec<Line> {
+    let line = |node: &NodeHistory| Line { name: name_of(node, found), points: points(&node.samples, &value) };
+    found.nodes.iter().map(line).collect()
+}
+
+fn name_of(node: &NodeHistory, all: &History) -> String {
+    label(node.node, all.nodes.iter().map(|one| (one.node, one.name.as_str())))
+}
+
+/// The time series of one measure in the samples.
+pub(super) fn points(samples: &[Sample], value: impl Fn(&Sample) -> Option<f64>) -> Vec<Point> {
+    samples.iter().filter_map(|sample| Some(Point { at_ms: to_ms(sample.at), value: value(sample)? })).collect()
+}

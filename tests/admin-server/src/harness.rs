@@ -1,0 +1,416 @@
+//! A server with an in-memory log, and clients for it.
+
+use std::net::{SocketAddr, TcpListener};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use flotilla_api::nodes::{NodeAnswer, NodeOperations, NodeProblem, NodeRequest};
+use flotilla_api::{self as api, LinkStatus, NodeRole, NodeStatus, ReadyStatus};
+use flotilla_client::{Client, LocalToken, Login};
+use flotilla_credentials::{Limits, Passwords};
+use flotilla_model::{
+    AccountName, AdministratorRole, AdmitMember, ApiToken, Authority, Command, CreateApiToken, MemberRole, NodeId,
+    NodeStarted, SessionId,
+};
+use flotilla_pki::{
+    Alias, AuthorityParameters, ClusterSecret, Credentials, CredentialsHandle, CredentialsParts, Fingerprint,
+    IssueParameters, KeyAlgorithm, Purpose, RevokedSerials, SecretHandle, SecretSet, TrustStore,
+};
+use flotilla_replicated_log::{MemoryLog, ReplicatedLog};
+use flotilla_rest::{
+    Admin, AdminParts, AdminServer, ContentSource, ContentStream, NodeFacts, PeerFacts, SyncFacts, WantedContent,
+};
+use prometheus_client::metrics::gauge::ConstGauge;
+use prometheus_client::registry::Registry;
+
+pub const NOW_MS: u64 = 1_700_000_000_000;
+pub const SESSION: SessionId = SessionId(7);
+const DAY: Duration = Duration::from_secs(86_400);
+
+/// Makes all existing API tokens expire now. Their rows remain, because the log's time has not reached their expiry.
+pub fn expire_api_tokens(log: &MemoryLog) {
+    let tokens: Vec<_> = log.state().api_tokens.iter().map(|(hash, token)| (*hash, token.clone())).collect();
+    for (secret_hash, token) in tokens {
+        let ApiToken { name, owner, role, description, created_by, created_ms: now_ms, .. } = token;
+        log.apply(Command::RevokeApiToken { name: name.clone() });
+        let expires_ms = Some(now_ms);
+        log.apply(Command::CreateApiToken(CreateApiToken {
+            secret_hash,
+            name,
+            owner,
+            role,
+            description,
+            created_by,
+            expires_ms,
+            now_ms,
+        }));
+    }
+}
+
+/// A stub in which no node ever responds.
+struct NoNodes;
+
+#[async_trait]
+impl NodeOperations for NoNodes {
+    async fn ask(&self, node: NodeId, _: NodeRequest) -> Result<NodeAnswer, NodeProblem> {
+        Err(NodeProblem::unavailable(format!("node {node} is not reached")))
+    }
+}
+
+/// A stub without any file contents.
+struct NoContents;
+
+#[async_trait]
+impl ContentSource for NoContents {
+    async fn open(&self, _: &WantedContent) -> Result<ContentStream, String> {
+        Err("there are no files".to_owned())
+    }
+}
+
+struct FixedFacts;
+
+impl NodeFacts for FixedFacts {
+    fn status(&self) -> NodeStatus {
+        NodeStatus {
+            integration_problems: Vec::new(),
+            node: NodeId(1),
+            name: "node-1".to_owned(),
+            version: "0.1.0".to_owned(),
+            process_id: 42,
+            started_at: api::from_ms(NOW_MS),
+            uptime_ms: 5000,
+            process: Some(api::ProcessStatus {
+                cpu_ms_total: 700,
+                resident_bytes: 1 << 20,
+                memory_limit_bytes: Some(1 << 30),
+            }),
+            is_stopping: false,
+            consensus: api::ConsensusStatus {
+                role: NodeRole::Primary,
+                term: 3,
+                primary: Some(NodeId(1)),
+                quorum_heard_ms_ago: Some(12),
+                last_log_index: 120,
+                committed_index: 118,
+                applied_index: 118,
+                snapshot_index: 0,
+                snapshot_failure: None,
+                stored_event_bytes: 0,
+                digest: "00ff".to_owned(),
+                voters: vec![NodeId(1), NodeId(2)],
+                learners: vec![],
+                is_restored: false,
+            },
+            queue: api::QueueStatus::default(),
+            gmp: api::GmpStatus {
+                threads_max: 4,
+                workers: 4,
+                busy: 1,
+                completed_total: 9,
+                ..api::GmpStatus::default()
+            },
+            files: api::FilesStatus::default(),
+            gateway: api::GatewayStatus::default(),
+            certificate: api::CertificateStatus {
+                alias: "cluster".to_owned(),
+                fingerprint: "aa".to_owned(),
+                expires_at: api::from_ms(NOW_MS),
+                is_current: true,
+                failure: None,
+                renewal_at: None,
+                renewed_total: 2,
+                warnings: vec![api::CertificateWarning {
+                    name: "old".to_owned(),
+                    fingerprint: "bb".to_owned(),
+                    expires_at: api::from_ms(NOW_MS),
+                    within_days: 7,
+                    is_renewable: false,
+                    ports: vec!["partners".to_owned()],
+                }],
+                ports: Vec::new(),
+            },
+            actors: [("gmp-pool", "running"), ("certificates", "failed")]
+                .map(|(name, state)| api::ActorStatus {
+                    name: name.to_owned(),
+                    state: state.to_owned(),
+                    restarts: 2,
+                    waiting: 0,
+                    last_failure: Some("a test panicked it".to_owned()),
+                })
+                .to_vec(),
+        }
+    }
+
+    fn peers(&self) -> Vec<PeerFacts> {
+        vec![PeerFacts {
+            node: NodeId(2),
+            role: Some(NodeRole::Secondary),
+            term: Some(3),
+            applied_index: Some(100),
+            link: LinkStatus {
+                is_connected: true,
+                round_trip_us: Some(250),
+                heard_ms_ago: Some(10),
+                reconnects: 1,
+                failure: None,
+            },
+        }]
+    }
+
+    fn sync(&self) -> SyncFacts {
+        SyncFacts { parameters_index: 118, agreed: [(NodeId(2), (64, NOW_MS))].into(), ..SyncFacts::default() }
+    }
+
+    fn register(&self, registry: &mut Registry) {
+        registry.register("step_duration_seconds", "Of the node's parts", ConstGauge::new(7_u64));
+    }
+
+    fn ready(&self) -> ReadyStatus {
+        ReadyStatus { is_ready: false, reasons: vec!["no primary".to_owned()] }
+    }
+}
+
+pub struct Harness {
+    pub log: Arc<MemoryLog>,
+    pub address: SocketAddr,
+    pub credentials: CredentialsHandle,
+    pub secret: ClusterSecret,
+    pub secrets: SecretHandle,
+    pub token: LocalToken,
+    server: AdminServer,
+    _folder: tempfile::TempDir,
+}
+
+impl Harness {
+    /// Starts a cluster of two members (only the second is running), with an administrator, an operator and an auditor.
+    pub async fn start() -> Self {
+        let log = Arc::new(MemoryLog::default());
+        fill(&log);
+        Self::start_before(log.clone(), log)
+    }
+
+    /// Starts a server on another log; the in-memory log stays empty.
+    pub fn start_with(log: Arc<dyn ReplicatedLog>) -> Self {
+        Self::start_before(log, Arc::default())
+    }
+
+    fn start_before(served: Arc<dyn ReplicatedLog>, log: Arc<MemoryLog>) -> Self {
+        let credentials = credentials("node-1");
+        let folder = tempfile::tempdir().unwrap();
+        let token = LocalToken::load_or_create(folder.path()).unwrap();
+        let secret = ClusterSecret::generate().unwrap();
+        let secrets = SecretHandle::new(SecretSet::new(secret.clone()));
+        let server = serve(served, &credentials, &secrets, &token);
+        let address = server.address();
+        Self { log, address, credentials, secret, secrets, token, server, _folder: folder }
+    }
+
+    pub fn url(&self) -> String {
+        format!("https://127.0.0.1:{}", self.address.port())
+    }
+
+    pub fn client(&self, login: Login) -> Client {
+        let tls = flotilla_pki::https_client_config(&self.credentials).unwrap();
+        Client::new(&self.url(), tls, login).unwrap()
+    }
+
+    pub fn local(&self) -> Client {
+        self.client(Login::Local(self.token.clone()))
+    }
+
+    pub fn with_password(&self, name: &str, password: &str) -> Client {
+        self.client(Login::Password { name: name.to_owned(), password: password.to_owned().into() })
+    }
+
+    /// A plain HTTP client, for requests that the typed client cannot make.
+    pub fn raw(&self) -> reqwest::Client {
+        let tls = flotilla_pki::https_client_config(&self.credentials).unwrap();
+        reqwest::Client::builder().tls_backend_preconfigured(tls).no_proxy().build().unwrap()
+    }
+
+    /// The same session cookie, as if it had been issued `earlier_ms` earlier.
+    pub fn aged_cookie(&self, cookie: &str, earlier_ms: u64) -> String {
+        const CONTEXT: &[u8] = b"flotilla v1 session cookie";
+        let (name, value) = cookie.split_once('=').unwrap();
+        let key = self.secret.derive(Purpose::Cookies);
+        let mut plain = key.open(CONTEXT, &URL_SAFE_NO_PAD.decode(value).unwrap()).unwrap();
+        let given_ms = u64::from_be_bytes(plain[32..].try_into().unwrap());
+        plain[32..].copy_from_slice(&(given_ms - earlier_ms).to_be_bytes());
+        format!("{name}={}", URL_SAFE_NO_PAD.encode(key.seal(CONTEXT, &plain).unwrap()))
+    }
+
+    pub async fn stop(self) {
+        self.server.stop().await;
+    }
+}
+
+fn serve(
+    log: Arc<dyn ReplicatedLog>,
+    credentials: &CredentialsHandle,
+    secrets: &SecretHandle,
+    token: &LocalToken,
+) -> AdminServer {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let admin = Admin::new(AdminParts {
+        log,
+        facts: Arc::new(FixedFacts),
+        nodes: Arc::new(NoNodes),
+        contents: Arc::new(NoContents),
+        passwords: passwords(),
+        directories: None,
+        sign_ons: None,
+        edges: None,
+        credentials: credentials.clone(),
+        secrets: secrets.clone(),
+        local_token: token.clone(),
+        admin_url: "https://node-1:8444".to_owned(),
+        sftp_port: Some(8022),
+        ftps_port: None,
+    });
+    AdminServer::start(listener, 64, admin, flotilla_console::configure).unwrap()
+}
+
+/// Shared by all tests in the process, because creating an instance computes a password hash.
+pub fn passwords() -> Passwords {
+    static PASSWORDS: OnceLock<Passwords> = OnceLock::new();
+    PASSWORDS.get_or_init(|| Passwords::new(Limits::default()).unwrap()).clone()
+}
+
+pub const PASSWORD: &str = "correct horse battery";
+
+fn hash() -> String {
+    static HASH: OnceLock<String> = OnceLock::new();
+    let make = || {
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        runtime.block_on(passwords().hash(PASSWORD)).unwrap()
+    };
+    // Use a separate thread, because a runtime cannot be started inside another.
+    HASH.get_or_init(|| std::thread::spawn(make).join().unwrap()).clone()
+}
+
+pub fn authority(name: &str) -> flotilla_pki::Authority {
+    let parameters = AuthorityParameters {
+        common_name: format!("{name} CA"),
+        lifetime: 3650 * DAY,
+        algorithm: KeyAlgorithm::default(),
+    };
+    flotilla_pki::Authority::generate(&parameters).unwrap()
+}
+
+fn credentials(name: &str) -> CredentialsHandle {
+    let authority = authority(name);
+    let parameters = IssueParameters {
+        common_name: name.to_owned(),
+        names: vec![name.to_owned(), "127.0.0.1".to_owned()],
+        node_id: Some(1),
+        lifetime: 365 * DAY,
+        algorithm: KeyAlgorithm::default(),
+    };
+    let local = authority.issue("cluster".parse::<Alias>().unwrap(), &parameters).unwrap();
+    let mut trust = TrustStore::new();
+    trust.add(authority.certificate().clone()).unwrap();
+    let parts = CredentialsParts { local, trust, revoked: RevokedSerials::default() };
+    CredentialsHandle::new(Credentials::new(parts).unwrap())
+}
+
+fn fill(log: &MemoryLog) {
+    log.apply(Command::CreateCluster {
+        id: 0xabc,
+        name: "harbour".to_owned(),
+        parameters: flotilla_config::parameters::defaults(),
+        now_ms: NOW_MS,
+    });
+    log.apply(admit(None, "node-1"));
+    let secret_hash = flotilla_model::Sha256([1; 32]);
+    let token = Command::CreateJoinToken {
+        secret_hash,
+        expires_ms: NOW_MS + 1000,
+        created_by: "init".to_owned(),
+        now_ms: NOW_MS,
+    };
+    log.apply(token);
+    log.apply(admit(Some(secret_hash), "node-2"));
+    log.apply(started(2, SESSION));
+    for (name, role, must_change_password) in [
+        ("root", AdministratorRole::Administrator, false),
+        ("operator", AdministratorRole::Operator, false),
+        ("auditor", AdministratorRole::Auditor, false),
+        ("first", AdministratorRole::Administrator, true),
+    ] {
+        log.apply(Command::PutAdministrator {
+            name: AccountName::parse(name).unwrap(),
+            password_hash: Some(hash()),
+            role: Some(role),
+            must_change_password,
+            now_ms: NOW_MS,
+        });
+    }
+}
+
+pub fn started(node: u64, session: SessionId) -> Command {
+    Command::NodeStarted(NodeStarted {
+        node: NodeId(node),
+        session,
+        version: "0.1.0".to_owned(),
+        mesh_address: format!("node-{node}:44431"),
+        admin_url: format!("https://node-{node}:8444"),
+        transfer_url: format!("https://node-{node}:8443"),
+        now_ms: NOW_MS,
+    })
+}
+
+pub fn admit(token: Option<flotilla_model::Sha256>, name: &str) -> Command {
+    Command::AdmitMember(AdmitMember {
+        token,
+        name: name.to_owned(),
+        role: MemberRole::Full,
+        mesh_address: format!("{name}:44431"),
+        admin_url: format!("https://{name}:8444"),
+        transfer_url: format!("https://{name}:8443"),
+        authority: Authority {
+            fingerprint: Fingerprint::of(name.as_bytes()).to_string(),
+            certificate_pem: format!("PEM of {name}"),
+            node: None,
+            added_ms: NOW_MS,
+        },
+        now_ms: NOW_MS,
+    })
+}
+
+/// Polls until a condition holds. Panics with `what` after ten seconds.
+pub async fn wait_until(what: &str, mut holds: impl FnMut() -> bool) {
+    wait_for(what, async || holds().then_some(())).await;
+}
+
+/// Polls until `look` returns a value. Panics with `what` after ten seconds.
+pub async fn wait_for<T>(what: &str, mut look: impl AsyncFnMut() -> Option<T>) -> T {
+    let deadline = std::time::Instant::now() + Duration::from_secs(10);
+    loop {
+        if let Some(found) = look().await {
+            return found;
+        }
+        assert!(std::time::Instant::now() < deadline, "waited in vain until {what}");
+        // The polling interval.
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+}
+
+/// The code of a refusal.
+#[track_caller]
+pub fn code<T: std::fmt::Debug>(result: Result<T, flotilla_client::ClientError>) -> String {
+    let error = result.unwrap_err();
+    error.problem().unwrap_or_else(|| panic!("{error}")).code.clone()
+}
+
+/// Waits for an activity log row for `who` whose failure contains `reason` and whose credential contains `credential`.
+pub async fn wait_for_refusal(harness: &Harness, who: &str, reason: &str, credential: &str) {
+    let fits = |row: &flotilla_model::Activity| {
+        (row.who(), row.remote.as_str()) == (who, "127.0.0.1")
+            && row.failure.as_ref().is_some_and(|failure| failure.contains(reason))
+            && row.target.as_deref().unwrap_or_default().contains(credential)
+    };
+    wait_until(&format!("{who} is recorded with {reason:?}"), || harness.log.state().activity.values().any(fits)).await;
+}
