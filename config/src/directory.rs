@@ -92,7 +92,6 @@ pub fn check_dn(dn: &str) -> Result<(), Mismatch> {
     Err(Mismatch::new(format!("\"{dn}\" is not a DN"), "write something like CN=partners,OU=groups,DC=example,DC=org"))
 }
 
-/// The settings of a directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct DirectorySettings {

@@ -51,7 +51,7 @@ pub struct EdgeSettings {
     pub connections_max: u32,
     /// Maximum number of open connections per IPv4 address or IPv6 /64.
     pub connections_per_address_max: u32,
-    /// Age at which the keys between the nodes and the Edge are replaced.
+    /// Age at which the keys that the nodes and the Edge use with each other are replaced.
     pub renew_every_seconds: u32,
     /// When the keys were last generated. Set by the cluster.
     pub renewed_at_ms: u64,

@@ -84,7 +84,7 @@ fn known_variables(
     known
 }
 
-/// The node's classification of an environment variable.
+/// The result of matching an environment variable against the known keys.
 enum Meaning {
     Key,
     /// A misspelt key. Holds the closest key, if one is similar.

@@ -36,9 +36,9 @@ pub struct NodeConfig {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeSection {
     pub name: String,
-    /// Absolute if the path of the node file is.
+    /// Absolute if the node file's path is absolute.
     pub data_dir: PathBuf,
-    /// The folder with the programs for command steps. Absolute if the path of the node file is.
+    /// The folder with the programs for command steps. Absolute if the node file's path is absolute.
     pub commands_dir: Option<PathBuf>,
     /// The folder that contains all `file://` sites.
     pub sites_dir: Option<PathBuf>,
@@ -74,11 +74,12 @@ pub struct GatewaySection {
 pub struct SftpSection {
     /// `None` if SFTP is off.
     pub listen: Option<SocketAddr>,
-    /// Whether the node file sets this port or the legacy port. If it does not and the port is in use, the node runs without SFTP.
+    /// Whether the node file sets this port or the legacy port. If it sets neither and the default port is in use, the node runs without
+    /// SFTP.
     pub is_named: bool,
     /// Load balancers whose connections begin with the PROXY protocol.
     pub proxy_protocol: Vec<IpNet>,
-    /// The port for clients with weak algorithms, and its last day.
+    /// The port for clients with weak algorithms, and the last day on which it is open.
     pub legacy: Option<(SocketAddr, Date)>,
 }
 

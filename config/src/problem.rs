@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Why a text is not a valid value of the expected type.
+/// The reason why a string is not a valid value of the expected type.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mismatch {
     pub message: String,

@@ -39,8 +39,8 @@ impl TimeSpan {
         has_months(&self.0)
     }
 
-    /// Subtracts this duration from `now_ms`, saturating at 0. Months and years follow the calendar, so that no file is deleted days too
-    /// early.
+    /// Subtracts this duration from `now_ms`, saturating at 0. Months and years follow the calendar; a fixed length could cause files to be
+    /// deleted several days early.
     pub fn before_ms(&self, now_ms: u64) -> u64 {
         before_ms(&self.0, now_ms).unwrap_or(0)
     }

@@ -84,7 +84,7 @@ pub fn parse(text: &str) -> Result<Vec<Server>, ServersError> {
     if problems.is_empty() { Ok(servers) } else { Err(ServersError { problems }) }
 }
 
-/// The text of a `servers` file, which [`parse`] reads back.
+/// Renders a `servers` file in the format that [`parse`] accepts.
 pub fn render(servers: &[Server]) -> String {
     servers.iter().map(|server| format!("{}\t{}\n", server.host, server.admin_url)).collect()
 }

@@ -62,9 +62,10 @@ pub struct SiteSettings {
 pub struct ScannerSettings {
     /// Largest file that the scanner examines completely. Default: 25MB.
     pub max_size: Option<Size>,
-    /// Let a file pass, marked as not scanned, if it is too large or the scanner did not read all of it. By default it is quarantined.
+    /// Let a file pass, marked as not scanned, if it is too large or the scanner did not read all of it. By default such a file is
+    /// quarantined.
     pub pass_unscanned: bool,
-    /// Let files pass, marked as not scanned, while the scanner is down. By default they wait.
+    /// Let files pass, marked as not scanned, while the scanner is down. By default files wait for the scanner.
     pub pass_when_down: bool,
     /// Maximum concurrent connections per node. Default: 4.
     pub max_connections: Option<u32>,
@@ -113,7 +114,7 @@ pub struct StoreSettings {
     pub older_than: Option<TimeSpan>,
     /// Move contents of at least this size. If an age is also set, both conditions must be met.
     pub larger_than: Option<Size>,
-    /// How long the nodes keep their copies after the store has one. Default: 1h.
+    /// How long the nodes keep their copies after the contents have reached the store. Default: 1h.
     pub keep_local: Option<TimeSpan>,
 }
 

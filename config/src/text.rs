@@ -7,7 +7,7 @@ use thiserror::Error;
 use zeroize::Zeroizing;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
-/// Marks code blocks in chats and READMEs, and is often copied along with them.
+/// Delimits code blocks in chats and READMEs, and is often copied along with the code.
 const MARKDOWN_FENCE: &str = "```";
 
 /// Why the bytes could not be decoded as text.
@@ -86,7 +86,7 @@ fn first_line(text: &str) -> Result<&str, SecretTextError> {
     Ok(line)
 }
 
-/// Whether a character is invisible at the end of a line: spaces of all widths, joiners, direction marks.
+/// Whether a character is invisible at the end of a line, such as any kind of space, a joiner or a direction mark.
 fn is_blank(character: char) -> bool {
     character.is_whitespace() || matches!(character, '\u{ad}' | '\u{200b}'..='\u{200f}' | '\u{2060}' | BYTE_ORDER_MARK)
 }
@@ -115,7 +115,7 @@ fn plain(characters: impl Iterator<Item = char>, length_max_bytes: usize) -> Str
             // The preceding `\r` has already ended the line.
             '\n' if is_pair => {}
             '\r' => text.push('\n'),
-            // Concatenated files have a mark at the start of each part.
+            // Concatenated files have a byte-order mark at the start of each part.
             BYTE_ORDER_MARK if text.is_empty() || text.ends_with('\n') => {}
             other => text.push(other),
         }

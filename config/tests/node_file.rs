@@ -134,7 +134,7 @@ fn shipped_examples_are_valid_and_match_the_rendered_output() {
 }
 
 #[test]
-fn a_file_reads_the_same_however_it_was_saved() {
+fn a_file_parses_the_same_regardless_of_how_it_was_saved() {
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("flotilla.toml");
     let text = "[node]\nname = \"node-1\"\ndata_dir = \"Zürich 東京\"\n";

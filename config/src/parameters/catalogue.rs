@@ -184,7 +184,7 @@ const fn word(name: &'static str, kind: Kind, default: &'static str, help: &'sta
     Parameter { name, kind, default, unit: Unit::None, scope: Scope::Cluster, help }
 }
 
-/// Allows each node to have its own value.
+/// Marks the parameter as one that each node may override.
 const fn of_node(parameter: Parameter) -> Parameter {
     Parameter { scope: Scope::ClusterOrNode, ..parameter }
 }

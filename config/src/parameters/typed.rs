@@ -40,7 +40,7 @@ impl FailBack {
     }
 }
 
-/// The sizing mode of the GMP worker pool, which determines who sets the number of workers.
+/// Determines how the number of GMP workers is chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum GmpSizing {
     /// The operator sets the number.

@@ -88,7 +88,7 @@ fn parse(parameter: &Parameter, text: &str) -> Option<Value> {
         }
         Kind::Choice(words) => {
             let lower = text.to_lowercase();
-            // Accept the earlier spelling of the fail-back value.
+            // Also accept the old spelling of the fail-back value.
             let lower = if lower == "automatic" { "auto".to_owned() } else { lower };
             words.contains(&lower.as_str()).then_some(Value::Text(lower))
         }
@@ -176,7 +176,7 @@ mod tests {
             ("Files.maxSize", "5GB", "5000000000"),
             ("Gateway.allowedOrigins", "https://A.example/, http://[::1]:8080", "https://a.example http://[::1]:8080"),
             ("Files.repairRate", "50 MB/s", "50000000"),
-            // As `param list` prints them.
+            // Values in the form that `param list` prints.
             ("Files.maxSize", "1099511627776 bytes", "1099511627776"),
             ("Files.repairRate", "52428800 bytes/s", "52428800"),
             ("EventQueue.retryDelayInterval", "120 s", "120"),
