@@ -1,4 +1,4 @@
-//! Freed memory is no longer resident. There is only one test, because it measures the whole process.
+//! Checks that freed memory is no longer resident. This file has only one test, because the test measures the whole process.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 

@@ -3,10 +3,11 @@
 //! Expiries, locks, delays and timestamps are compared with the log's time, which follows the clocks of the majority of nodes. A single
 //! machine's clock may be hours off, and may jump. A node that relied on it would expire things too early or give them wrong timestamps.
 //!
-//! [`now_ms`] is therefore the only source of time. The node's ticker compares the clocks several times a second and corrects it. In
-//! between, it advances with the monotonic clock, which does not jump. `clippy.toml` forbids reading the machine's clock anywhere else.
+//! [`now_ms`] is therefore the only source of time. The node's ticker compares the clocks several times a second and corrects the cluster
+//! time. Between corrections, the time advances with the monotonic clock, which does not jump. `clippy.toml` forbids reading the machine's
+//! clock anywhere else.
 //!
-//! The clock is global to the process, like the machine's clock. With a second instance, sooner or later the wrong one would be used.
+//! The clock is global to the process, like the machine's clock. If there were two instances, the wrong one would be used sooner or later.
 
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,7 +1,8 @@
 //! Memory for direct disk I/O, which bypasses the page cache.
 //!
 //! The memory is block-aligned, as direct I/O requires, and backed by huge pages. A device is given the address of each page, and small
-//! pages are scattered: a virtual disk, which processes them one by one, takes twice as long for 256 KiB.
+//! pages are scattered in physical memory. A virtual disk processes pages one by one, so a 256 KiB request takes twice as long with small
+//! pages.
 
 use std::ffi::c_void;
 

@@ -33,7 +33,7 @@ pub struct LoopStatus {
     pub name: String,
     /// The loop panicked and is pausing before it runs again.
     pub is_restarting: bool,
-    /// How often the loop was restarted.
+    /// The number of times the loop was restarted.
     pub restarts: u64,
     /// The message of the last panic.
     pub last_failure: Option<String>,
@@ -60,7 +60,7 @@ struct Member {
 struct Pausing<'a>(&'a Member);
 
 impl Loops {
-    /// Runs the future from `make` to completion, and makes a new one after each panic. The loop is registered from this call until the
+    /// Runs the future that `make` returns to completion, and creates a new future after each panic. The loop stays registered until the
     /// returned future is dropped.
     pub fn keep<F, R>(&self, name: &str, mut make: F) -> impl Future<Output = ()> + use<F, R>
     where
@@ -76,7 +76,7 @@ impl Loops {
                     tokio::select! {
                         biased;
                         () = make() => {}
-                        () = member.fault.notified() => panic!("a test asked for this panic"),
+                        () = member.fault.notified() => panic!("panic injected by a test"),
                     }
                 });
                 let Err(panic) = run.catch_unwind().await else { return };

@@ -27,7 +27,7 @@ impl Pauses {
         Self { next: FIRST, longest: LONGEST_OF_THREAD }
     }
 
-    /// The pause after a run of this length. Each pause is twice as long as the previous one.
+    /// The pause after a run of the given duration. Each pause is twice as long as the previous one.
     pub(crate) fn after(&mut self, ran: Duration) -> Duration {
         if ran >= STABLE_AFTER {
             self.next = FIRST;

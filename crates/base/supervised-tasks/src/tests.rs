@@ -35,7 +35,7 @@ async fn a_panic_is_reported_during_the_pause_and_afterwards() {
     loops.make_panic("nothing of this name");
     loops.make_panic("probe");
     assert!(futures::poll!(&mut kept).is_pending());
-    let message = Some("a test asked for this panic".to_owned());
+    let message = Some("panic injected by a test".to_owned());
     assert_eq!(status(&loops), (0, true, message.clone()));
     assert!(tokio::time::timeout(std::time::Duration::from_secs(1), &mut kept).await.is_err());
     assert_eq!(status(&loops), (1, false, message.clone()));

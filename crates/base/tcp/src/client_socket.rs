@@ -1,4 +1,4 @@
-//! Socket options for client connections, which may be silent for hours.
+//! Socket options for client connections, which may be idle for hours.
 
 use std::io;
 use std::time::Duration;
@@ -6,8 +6,8 @@ use std::time::Duration;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::TcpStream;
 
-/// The limit on unsent bytes in the kernel, which accepts more once half of them have been sent. By default it would buffer megabytes and
-/// wait until a third had been sent, which takes a slow client longer than its stall timeout.
+/// The limit on unsent bytes in the kernel. The kernel accepts more data once half of them have been sent. By default it would buffer
+/// megabytes and wait until a third had been sent, and a slow client would hit its stall timeout before that.
 const NOT_SENT_BYTES_MAX: u32 = 128 << 10;
 
 /// A client that vanishes silently is detected after a minute and a half. Until then, its uploads and streams occupy slots.
@@ -15,7 +15,7 @@ const KEEP_ALIVE_IDLE: Duration = Duration::from_secs(60);
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(10);
 const KEEP_ALIVE_RETRIES: u32 = 3;
 
-/// Sets the options that detect a dead client on a stream that may be silent for hours.
+/// Sets the options that detect a dead client on a stream that may be idle for hours.
 pub fn prepare(stream: &TcpStream) -> io::Result<()> {
     // Responses are written in one piece, so waiting for more data would only delay them.
     stream.set_nodelay(true)?;

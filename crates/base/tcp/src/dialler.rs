@@ -34,7 +34,7 @@ impl Dialler {
         self.reach(host, candidates, lookup, port, limit).await.map(|(_, stream)| stream)
     }
 
-    /// Resolves a host name for a caller that connects by itself. The address that answers on this port comes first.
+    /// Resolves a host name for a caller that opens its own connection. The address that responds on this port comes first.
     pub async fn locate(&self, host: &str, port: u16, limit: Duration) -> io::Result<Vec<IpAddr>> {
         let (candidates, lookup) = self.names.candidates(host).await?;
         if let ([only], None) = (&candidates.addresses[..], &lookup) {
@@ -74,7 +74,7 @@ impl Dialler {
         self.names.proven().into_iter().collect()
     }
 
-    /// Signals every later change of [`Dialler::remembered`].
+    /// Returns a receiver that is notified of every future change to [`Dialler::remembered`].
     pub fn changes(&self) -> watch::Receiver<()> {
         self.names.changes()
     }

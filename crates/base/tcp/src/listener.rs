@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn the_unspecified_address_accepts_both_families() {
+    fn the_unspecified_address_accepts_both_ipv4_and_ipv6() {
         let listener = listen(local(Ipv6Addr::UNSPECIFIED, 0), 8).unwrap();
         listener.set_nonblocking(false).unwrap();
         let port = listener.local_addr().unwrap().port();

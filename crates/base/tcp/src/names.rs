@@ -1,8 +1,8 @@
 //! Name lookups, and the last working address of each name.
 //!
-//! The system's resolver always starts with the first name server, tries each for 5 s by default (resolv.conf(5)), and cannot be
-//! interrupted. Each name therefore has at most one lookup at a time. It continues if its caller gives up, and its result is kept for the
-//! next caller.
+//! The system's resolver always starts with the first name server, waits 5 s for each server by default (resolv.conf(5)), and cannot be
+//! interrupted. Each name therefore has at most one lookup at a time. The lookup continues if its caller gives up, and its result is kept
+//! for the next caller.
 
 use std::collections::HashMap;
 use std::io;
@@ -22,7 +22,7 @@ use crate::race::Candidates;
 pub(crate) const LOOKUP_TIMEOUT: Duration = Duration::from_secs(20);
 /// How long a lookup may take before previously known addresses are tried. A name server normally answers within milliseconds.
 const LOOKUP_PATIENCE: Duration = Duration::from_millis(250);
-/// The maximum number of remembered names. Beyond it, the least recently used name is dropped. Nodes mainly dial their peers.
+/// The maximum number of remembered names. When the cache is full, the least recently used name is dropped. Nodes mainly dial their peers.
 const NAMES_MAX: usize = 1024;
 
 /// Why a name could not be resolved.
@@ -156,7 +156,7 @@ impl Names {
                 entry.lookup = None;
                 if let Ok(found) = &found {
                     entry.found.clone_from(found);
-                    // The host has moved.
+                    // Forget the working address if the host has moved.
                     entry.proven = entry.proven.filter(|address| found.contains(address));
                 }
             });

@@ -1,5 +1,5 @@
-//! Tries several addresses of one host concurrently, following RFC 8305. The families alternate, the next attempt starts after [`STAGGER`]
-//! or as soon as one has failed, and the first connection wins.
+//! Tries several addresses of one host concurrently, following RFC 8305. The address families alternate. Each attempt starts after
+//! [`STAGGER`], or as soon as an earlier one has failed, and the first connection wins.
 
 use std::collections::VecDeque;
 use std::future::Future;
@@ -103,7 +103,7 @@ fn in_order(addresses: Vec<IpAddr>, proven: Option<IpAddr>) -> Vec<IpAddr> {
     ordered
 }
 
-/// Combines the errors of all addresses into one, with the kind that reveals most about the host.
+/// Combines the errors of all addresses into one, using the error kind that is most informative about the host.
 fn summary(mut failures: Vec<Failure>, proven: Option<IpAddr>) -> io::Error {
     // A missing local route for an address family reveals nothing about the remote host.
     let is_no_way = |error: &io::Error| {

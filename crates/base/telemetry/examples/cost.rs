@@ -1,4 +1,4 @@
-//! Measures the processor time that spans add to the traced work: `cargo run --release -p flotilla-telemetry --example cost`.
+//! Measures the CPU overhead of spans: `cargo run --release -p flotilla-telemetry --example cost`.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use tokio::runtime::Handle;
 const FILES_IN_QUEUE: u64 = 1600;
 const FILES: u64 = 100_000;
 
-/// An upload and a run with one step: five spans.
+/// Traces an upload and a one-step run, which produces five spans.
 fn trace_one(tracer: &Tracer, number: u64) {
     let blob = BlobId(u128::from(number));
     let mut upload = tracer.upload(&Upload {

@@ -37,8 +37,8 @@ struct Lines {
 }
 
 trait Sink: Write + Send {
-    /// Whether the output can accept [`CALL_BYTES_MAX`] within this time. It cannot if a program has stopped reading the pipe, or Ctrl-S
-    /// has paused the terminal.
+    /// Whether the output can accept [`CALL_BYTES_MAX`] bytes within `patience`. This is false if a program has stopped reading the pipe,
+    /// or if Ctrl-S has paused the terminal.
     fn is_ready(&self, patience: &Timespec) -> bool;
 }
 
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn lines_from_routes_are_written_together() {
+    fn route_log_lines_are_batched() {
         let calls = log(|output| {
             tracing::info!(target: ROUTE_TARGET, "one");
             tracing::info!(target: ROUTE_TARGET, "two");
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_that_is_not_from_a_route_flushes_the_buffer() {
+    fn a_line_from_another_component_flushes_buffered_route_lines() {
         let calls = log(|_| {
             tracing::info!(target: "node", "one");
             tracing::info!(target: ROUTE_TARGET, "two");

@@ -1,4 +1,4 @@
-//! Starting and stopping the export, and its counters.
+//! Starts and stops the span export, and counts its results.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use crate::export::{ExportConfig, ExportGate, Limits, Otlp, Sink, StartError, run};
 use crate::tracer::{Shared, Tracer};
 
-/// A process's tracing. If tracing is off, the tracer does nothing.
+/// The tracing state of a process. If tracing is off, the tracer does nothing.
 #[derive(Debug, Default)]
 pub struct Telemetry {
     tracer: Tracer,
@@ -43,7 +43,7 @@ impl Telemetry {
         Ok(Self { gate, ..Self::with_sink(sink, config, Limits::default(), runtime, loops) })
     }
 
-    /// From now on, spans are dropped while `check` fails. Only the first call counts.
+    /// Installs a check. Spans are dropped while `check` fails. Only the first call has any effect.
     pub fn ask_before_export(&self, check: impl Fn() -> Result<(), Isolated> + Send + Sync + 'static) {
         let _ = self.gate.0.set(Box::new(check));
     }

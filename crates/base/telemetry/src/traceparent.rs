@@ -5,7 +5,7 @@ use opentelemetry::propagation::{Extractor, TextMapPropagator};
 use opentelemetry::trace::{SpanContext, TraceContextExt};
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 
-/// In version 0, `version-trace-parent-flags` has 55 characters. A later version may have more, but not kilobytes.
+/// In version 0, `version-trace-parent-flags` has 55 characters. A later version may be longer, but not by kilobytes.
 const LENGTH_MAX: usize = 256;
 
 struct Header<'a>(&'a str);
@@ -20,7 +20,7 @@ impl Extractor for Header<'_> {
     }
 }
 
-/// The span context in the header, or `None` if the header is malformed, as the standard requires.
+/// The span context in the header. A malformed header is ignored, as the standard requires, and yields `None`.
 pub(crate) fn parse(header: &str) -> Option<SpanContext> {
     if header.len() > LENGTH_MAX {
         return None;

@@ -1,4 +1,4 @@
-//! The handle with which a node's components create spans.
+//! The handle that a node's components use to create spans.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::span::{EventRun, EventSpan, Publish, Span, Upload, UploadSpan};
 use crate::telemetry::{Counters, add};
 use crate::trace::Trace;
 
-/// Creates spans and passes them to the export. It is cheap to clone, and does nothing if there is no export.
+/// Creates spans and passes them to the exporter. It is cheap to clone, and does nothing if tracing is off.
 #[derive(Clone, Debug, Default)]
 pub struct Tracer(Option<Arc<Shared>>);
 
@@ -57,7 +57,7 @@ impl Tracer {
     }
 
     /// The shared state that spans need, if this trace is sampled. The decision depends only on the trace id, so all nodes with the same
-    /// sampling ratio decide alike.
+    /// sampling ratio make the same decision.
     pub(crate) fn sampled(&self, trace: Trace) -> Option<&Arc<Shared>> {
         let shared = self.0.as_ref()?;
         let sampled = shared.sampler.should_sample(None, trace.id(), "", &SpanKind::Internal, &[], &[]);

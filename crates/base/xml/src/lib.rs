@@ -1,8 +1,8 @@
 //! Parses untrusted XML with bounded stack, memory and time.
 //!
-//! The parser recurses for each level of nesting, and its work is quadratic in the number of an element's attributes, of namespaces in
-//! scope, and of adjacent CDATA sections. A non-recursive pass therefore measures the markup first. That pass does not check that the text
-//! is well-formed, but it splits the text in the same way as the parser up to the parser's first error. The caller limits the length of the
+//! The parser recurses for each level of nesting. Its work is quadratic in the number of attributes per element, of namespaces in scope,
+//! and of adjacent CDATA sections. A non-recursive pass therefore measures the markup first. That pass does not check that the text is
+//! well-formed, but up to the parser's first error it tokenises the text in the same way as the parser. The caller limits the length of the
 //! text.
 
 #[cfg(test)]
@@ -31,11 +31,11 @@ pub enum XmlError {
     TooManyAttributes,
     #[error("more than {NAMESPACES_MAX} namespaces are declared for an element")]
     TooManyNamespaces,
-    #[error("a namespace has more than {NAMESPACE_BYTES_MAX} bytes")]
+    #[error("a namespace is longer than {NAMESPACE_BYTES_MAX} bytes")]
     NamespaceTooLong,
-    #[error("a name has more than {NAME_BYTES_MAX} bytes")]
+    #[error("a name is longer than {NAME_BYTES_MAX} bytes")]
     NameTooLong,
-    #[error("a text has more than {CDATA_SECTIONS_MAX} CDATA sections")]
+    #[error("a text node has more than {CDATA_SECTIONS_MAX} CDATA sections")]
     TooManySections,
     #[error("document type and entity declarations are not allowed")]
     Declaration,
@@ -43,8 +43,8 @@ pub enum XmlError {
     Malformed(String),
 }
 
-/// Parses a document. `nodes_max` applies separately to the number of tags, of nodes and of attributes. It also limits the namespaces in
-/// scope, summed over all elements that declare a namespace.
+/// Parses a document. `nodes_max` applies separately to tags, nodes and attributes. It also limits the namespaces in scope, summed over all
+/// elements that declare a namespace.
 pub fn parse(text: &str, nodes_max: u32) -> Result<Document<'_>, XmlError> {
     measure(text, nodes_max)?;
     let options = ParsingOptions { allow_dtd: false, nodes_limit: nodes_max };

@@ -18,7 +18,7 @@ fn check_limit(limit: usize, error: XmlError, document: impl Fn(usize) -> String
 }
 
 #[test]
-fn nesting_cannot_be_hidden_by_markup() {
+fn markup_tricks_cannot_bypass_the_nesting_limit() {
     for level in [
         "<a>",
         "<a\n>",

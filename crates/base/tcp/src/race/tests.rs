@@ -51,7 +51,7 @@ async fn outcome(hosts: &[(&str, Host)], proven: Option<&str>) -> (Result<String
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_unresponsive_address_costs_a_quarter_of_a_second() {
+async fn an_unresponsive_address_delays_the_connection_by_only_250_ms() {
     let connects = |address: &str| Ok(address.to_owned());
     let (refused, late) = (Err(ErrorKind::ConnectionRefused), Err(ErrorKind::TimedOut));
     for (hosts, proven, expected) in [

@@ -62,7 +62,7 @@ pub(crate) async fn run(
     }
 }
 
-/// Waits until a batch is full or its first span has waited long enough. Returns `None` at the end.
+/// Waits until a batch is full or its first span has waited long enough. Returns `None` when there are no more spans.
 async fn next(queue: &mut mpsc::Receiver<SpanData>, limits: Limits, stop: &CancellationToken) -> Option<Vec<SpanData>> {
     let mut batch = Vec::new();
     let mut send_at: Option<Instant> = None;

@@ -12,7 +12,7 @@ use super::ring::RecentLines;
 use crate::output::ROUTE_TARGET;
 
 impl RecentLines {
-    /// A layer that keeps every line that reaches it, with a rate limit for routes. Install it behind the log's filter.
+    /// A layer that keeps every line that reaches it, with a rate limit for lines from routes. Install it behind the log's filter.
     pub fn layer<S: Subscriber>(&self) -> impl Layer<S> + use<S> {
         RecentLayer(self.clone())
     }
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_busy_route_leaves_room_for_the_nodes_own_lines() {
+    fn a_busy_route_does_not_evict_other_log_lines() {
         let recent = RecentLines::default();
         let subscriber = tracing_subscriber::registry().with(recent.layer());
         tracing::subscriber::with_default(subscriber, || {

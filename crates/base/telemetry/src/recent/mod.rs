@@ -1,7 +1,8 @@
-//! The most recent lines of this node's log, kept in memory so that they can be queried through any node, wherever the process's log goes.
+//! Keeps the most recent lines of this node's log in memory, so that they can be queried through any node regardless of where the log is
+//! written.
 //!
 //! The lines come from a `tracing` layer behind the same filter as standard error. Nothing is kept on disk, so they are lost when the
-//! process exits. The permanent log is wherever the service manager stores it.
+//! process exits. The service manager keeps the permanent log.
 
 mod allowance;
 mod layer;

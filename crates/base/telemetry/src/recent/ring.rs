@@ -9,8 +9,8 @@ use parking_lot::Mutex;
 use super::allowance::Allowance;
 use super::line::LogLine;
 
-/// An idle node logs a few lines an hour, and a node in trouble a few a second, so the ring holds hours of lines in a few megabytes. Beyond
-/// either limit, the oldest line is dropped and counted.
+/// An idle node logs a few lines an hour, and a node with problems logs a few a second, so the ring holds hours of lines in a few
+/// megabytes. When either limit is exceeded, the oldest line is dropped and counted.
 const LINES_MAX: usize = 10_000;
 const BYTES_MAX: usize = 4 << 20;
 /// The size limit of one response, so that it fits into a message between nodes.
@@ -61,7 +61,7 @@ pub struct Selection {
 }
 
 impl RecentLines {
-    /// Whether a route's next line is to be kept.
+    /// Whether the next line from a route should be kept.
     pub(super) fn takes_of_route(&self) -> bool {
         let second = since_epoch().as_secs();
         let mut ring = self.0.lock();

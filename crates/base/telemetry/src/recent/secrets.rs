@@ -1,5 +1,5 @@
-//! A second line of defence against logged secrets. No component should log one, but a mistake would matter more here: only the host's
-//! operators can read the node's log, whereas every administrator can read these lines.
+//! A second line of defence against secrets in the log. No component should log a secret, but a mistake would matter more here: only the
+//! host's operators can read the node's log, whereas every administrator can read these lines.
 
 use std::borrow::Cow;
 use std::sync::LazyLock;

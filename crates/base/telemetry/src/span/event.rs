@@ -1,4 +1,4 @@
-//! A worker's run of an event, and the steps in it.
+//! Spans for a worker's run of an event, and for each of its steps.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ pub struct EventRun<'a> {
     pub worker: WorkerId,
     /// The number of the attempt, starting at 1.
     pub attempt: u32,
-    /// The time from publishing to the first run.
+    /// The time between the event's publication and its first run.
     pub wait: Option<Duration>,
 }
 

@@ -1,4 +1,4 @@
-//! Spans. A span that is dropped ends automatically, so interrupted work is reported as cut off.
+//! Spans. Dropping a span ends it automatically, so interrupted work is reported as cut off.
 
 mod event;
 mod publish;
