@@ -101,8 +101,9 @@ impl Pebble {
         names.args(["-https01", "", "-tlsalpn01", "", "-management", &format!("127.0.0.1:{}", free_port()?)]);
         let mut authority = Command::new("pebble");
         authority.arg("-config").arg(self.path("config.json")).args(["-dnsserver", &name_server]);
-        // Pebble must validate immediately and for every order, because the tests are about whether challenges are answered. By default it
-        // also rejects some valid nonces to exercise retries, occasionally more often than the client retries.
+        // Pebble must validate immediately and for every order, because the tests check that challenges are answered. Nonce rejection is
+        // disabled too: by default, Pebble rejects some valid nonces to exercise retries, and occasionally exceeds the client's retry
+        // limit.
         authority.envs([("PEBBLE_VA_NOSLEEP", "1"), ("PEBBLE_AUTHZREUSE", "0"), ("PEBBLE_WFE_NONCEREJECT", "0")]);
         for (mut command, log) in [(names, "names.log"), (authority, "pebble.log")] {
             let log = std::fs::File::create(self.path(log))?;

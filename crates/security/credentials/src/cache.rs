@@ -1,8 +1,8 @@
 //! Caches successful password checks without storing the passwords.
 //!
 //! An entry is an HMAC of the name, the stored hash and the password, under a key that the process generates at start-up. Because it covers
-//! the stored hash, an entry is never matched again once the password changes or the account is removed. Only successes are cached, so a
-//! guesser pays the full cost each time and cannot evict valid entries.
+//! the stored hash, an entry is never matched again once the password changes or the account is removed. Only successes are cached, so an
+//! attacker pays the full cost for each guess and cannot evict valid entries.
 
 use std::collections::HashSet;
 

@@ -1,9 +1,9 @@
-//! Rate limits for guessing passwords and tokens: an initial burst of failures is allowed, then one more per period.
+//! Rate limits against password and token guessing: an initial burst of failures is allowed, then one more per period.
 //!
 //! Each key (a name or an address) has a leaky bucket. Clients can supply unlimited keys, so the table has two generations, and the old one
-//! is dropped when the young one is full. Keys are stored as hashes under a per-process key, which gives them a fixed size. A guesser gains
-//! nothing by filling the table, because each entry costs a password check. The limits are deliberately per node: they slow guessing down
-//! without locking anyone out.
+//! is dropped when the young one is full. Keys are stored as hashes under a per-process key, which gives them a fixed size. An attacker
+//! gains nothing by filling the table, because each entry costs a password check. The limits are deliberately per node: they slow guessing
+//! down without locking anyone out.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hash, RandomState};

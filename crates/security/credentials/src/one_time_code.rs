@@ -1,5 +1,5 @@
-//! One-time codes from a secret that a user's device and the cluster share (TOTP, RFC 6238). They use six digits, SHA-1 and 30 s steps,
-//! which every authenticator supports.
+//! One-time codes (TOTP, RFC 6238), derived from a secret that is shared between a user's device and the cluster. They use six digits,
+//! SHA-1 and 30 s steps, which every authenticator supports.
 
 use qrcode::QrCode;
 use qrcode::render::svg;
@@ -7,7 +7,7 @@ use totp_rs::{Algorithm, Builder, Totp};
 
 const DIGITS: u8 = 6;
 const STEP_S: u64 = 30;
-/// The number of steps before and after the current one whose codes are accepted, to allow for clock skew and typing time (RFC 6238, 5.2).
+/// Codes are accepted for this many steps before and after the current one, to allow for clock skew and typing time (RFC 6238, 5.2).
 const SKEW_STEPS: u16 = 1;
 /// The output length of the hash function that the codes use (RFC 4226, 4).
 pub const CODE_SECRET_BYTES: usize = 20;
@@ -21,7 +21,7 @@ pub struct Authenticator {
 }
 
 fn totp(secret: &[u8], name: &str, issuer: &str) -> Option<Totp> {
-    // A colon would end the issuer within the label.
+    // In the label, a colon separates the issuer from the name.
     let issuer = issuer.replace(':', " ");
     let builder = Builder::new().with_algorithm(Algorithm::SHA1).with_digits(DIGITS).with_step_duration(STEP_S);
     builder.with_skew(SKEW_STEPS).with_secret(secret).with_account_name(name).with_issuer(Some(issuer)).build().ok()

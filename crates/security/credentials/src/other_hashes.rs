@@ -94,7 +94,7 @@ fn sha_crypt(fields: &[&str]) -> Result<(), String> {
             (method, hash),
         ),
         [method, _, hash] => (5000, (method, hash)),
-        _ => return Err("salt or hash is missing".to_owned()),
+        _ => return Err("the salt or the hash is missing".to_owned()),
     };
     within("rounds", rounds, SHA_CRYPT_ROUNDS_MAX)?;
     let expected = if *length.0 == "6" { 86 } else { 43 };
@@ -107,7 +107,7 @@ fn yescrypt(fields: &[&str]) -> Result<(), String> {
             let is_known = YESCRYPT_COSTS.contains(costs);
             if is_known { Ok(()) } else { Err(format!("the yescrypt costs {costs:?} are not supported")) }
         }
-        _ => Err("salt or hash is missing".to_owned()),
+        _ => Err("the salt or the hash is missing".to_owned()),
     }
 }
 
@@ -117,7 +117,7 @@ fn yescrypt(fields: &[&str]) -> Result<(), String> {
 /// - `$pbkdf2-sha256$i=iterations,l=length$salt$key` (PHC)
 /// - `pbkdf2_sha256$iterations$salt$key` (Django)
 fn pbkdf2(fields: &[&str]) -> Result<Pbkdf2, String> {
-    let [method, costs, salt, key] = fields else { return Err("salt or hash is missing".to_owned()) };
+    let [method, costs, salt, key] = fields else { return Err("the salt or the hash is missing".to_owned()) };
     let (digest, length) = match method.rsplit(['-', '_']).next().unwrap_or_default() {
         "sha1" | "pbkdf2" => (pbkdf2::PBKDF2_HMAC_SHA1, 20),
         "sha256" => (pbkdf2::PBKDF2_HMAC_SHA256, 32),
@@ -129,7 +129,7 @@ fn pbkdf2(fields: &[&str]) -> Result<Pbkdf2, String> {
     within("iterations", iterations.get(), PBKDF2_ITERATIONS_MAX)?;
     let decode = |text: &str| {
         let decoded = STANDARD.decode(text).or_else(|_| STANDARD_NO_PAD.decode(text.replace('.', "+")));
-        decoded.map_err(|_| "salt or hash is not Base64")
+        decoded.map_err(|_| "the salt or the hash is not Base64")
     };
     // SFTPGo and Django store the salt unencoded and pad the key. The others encode both, without padding.
     let has_plain_salt = key.ends_with('=') && !method.contains("b64salt");
@@ -162,7 +162,7 @@ mod tests {
     ];
 
     #[test]
-    fn hashes_from_other_servers_verify_only_their_password() {
+    fn hashes_from_other_servers_accept_only_the_correct_password() {
         for hash in OF_CORRECT_HORSE {
             let read = OtherHash::read(hash).unwrap().unwrap();
             assert_eq!(read.matches(hash, "correct horse"), Ok(true), "{hash}");

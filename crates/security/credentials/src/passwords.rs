@@ -1,4 +1,4 @@
-//! Argon2id hashing and verification, with limits on memory, processors and waiting callers.
+//! Argon2id hashing and verification, with limits on memory use, CPU use and the number of waiting callers.
 
 use std::sync::Arc;
 
@@ -29,7 +29,9 @@ pub enum CredentialError {
     TooLong,
     #[error("the password is shorter than {0} characters")]
     TooShort(usize),
-    #[error("the password has fewer than {0} of these kinds: lower-case letters, capitals, digits, other characters")]
+    #[error(
+        "the password must use at least {0} of these character classes: lower-case letters, capitals, digits, other characters"
+    )]
     TooUniform(usize),
     #[error("the password hash is not accepted: {0}")]
     HashNotTaken(String),
@@ -127,7 +129,7 @@ pub fn check_hash(hash: &str) -> Result<(), CredentialError> {
     let refused = |reason: String| Err(CredentialError::HashNotTaken(reason));
     let hash = match PasswordHash::new(hash) {
         Ok(hash) if hash.salt.is_some() && hash.hash.is_some() => hash,
-        Ok(_) => return refused("salt or hash is missing".to_owned()),
+        Ok(_) => return refused("the salt or the hash is missing".to_owned()),
         Err(error) => return refused(error.to_string()),
     };
     if let Err(error) = Algorithm::try_from(hash.algorithm) {
@@ -256,7 +258,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_hash_verifies_only_its_password() {
+    async fn a_hash_accepts_only_the_correct_password() {
         let passwords = passwords(2, 8);
         let hash = passwords.hash("correct horse").await.unwrap();
         assert!(hash.starts_with("$argon2id$v=19$m=19456,t=2,p=1$"), "{hash}");
@@ -276,7 +278,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_burst_beyond_the_limit_is_shed() {
+    async fn requests_beyond_the_limit_are_rejected_as_busy() {
         let passwords = passwords(1, 0);
         let _permits = passwords.admit().await.unwrap();
         assert_eq!(passwords.verify("ann", None, "any password").await, Err(CredentialError::Busy));
@@ -293,7 +295,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_hash_from_another_server_verifies_its_password() {
+    async fn a_hash_from_another_server_accepts_the_correct_password() {
         // From the reference implementation: echo -n password | argon2 somesalt -t 2 -m 16 -p 4 -l 24
         let brought = "$argon2i$v=19$m=65536,t=2,p=4$c29tZXNhbHQ$RdescudvJCsgt3ub+b+dWRWJTmaaJObG";
         check_hash(brought).unwrap();

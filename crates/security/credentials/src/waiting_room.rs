@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 
-/// The number of unauthenticated connections that one address may have on any port, however busy it is.
+/// The number of unauthenticated connections that one address may always have on a port, even if the port is busy.
 pub const WAITING_BY_ADDRESS_MAX: usize = 64;
 
 #[derive(Clone, Default)]

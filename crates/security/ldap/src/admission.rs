@@ -73,8 +73,8 @@ impl Source<'_> {
         for _ in 0..TRIES {
             let (name, commands) = match side {
                 Side::Partners => match self.partner(&state, person) {
-                    // An earlier release may have created the account without the group's limits, and SSH keys and sessions would still
-                    // give access to it.
+                    // An earlier release may have created the account without the group's limits, and the account would still be
+                    // accessible through SSH keys and sessions.
                     Err(refusal @ Refusal::MissingGroup(_)) => {
                         let row = state.accounts.values().find(|row| self.is_of(&row.password_hash, &person.id));
                         record(log, row.and_then(|row| self.without_partner(row)).into_iter().collect()).await?;
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_partner_gets_the_limits_of_the_mapped_group_and_key_or_no_access() {
+    async fn a_partner_is_admitted_only_with_the_limits_of_the_mapped_group_and_the_key() {
         const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
         let [corp, ann, banks] = ["corp", "ann", "banks"].map(|name| AccountName::parse(name).unwrap());
         let log = MemoryLog::new(View::default());

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use tokio_util::codec::Framed;
 
-/// An entry with a large photo or thousands of groups would be larger, but neither is requested.
+/// Only an entry with a large photo or thousands of groups would exceed this, and neither attribute is requested.
 const MESSAGE_BYTES_MAX: usize = 1 << 20;
 const DIAL_TIMEOUT: Duration = Duration::from_secs(2);
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);

@@ -24,12 +24,13 @@ use crate::person::Person;
 
 /// The integration kind of directories.
 const KIND: &str = "directory";
-/// The maximum number of wrong passwords per person that reach the directory in 15 minutes. It is too low to trigger a lockout there.
+/// The maximum number of wrong passwords per person that are passed on to the directory in 15 minutes. It is low enough not to trigger a
+/// lockout there.
 pub const REFUSALS_MAX: u32 = 3;
 /// Successful logins are cached, because HTTP sends the password with each request.
 const REMEMBERED_FOR: Duration = Duration::from_secs(60);
 const REMEMBERED_MAX: usize = 10_000;
-/// The number of locks that serialise lookups by name. An occasional collision between names costs little.
+/// The number of locks that serialise lookups by name. If two names occasionally share a lock, the cost is small.
 const TURNS: usize = 64;
 
 /// The result of checking a name and password with a directory.
@@ -145,8 +146,8 @@ impl Directories {
         self.directory(name, row)
     }
 
-    /// Checks a partner's password with the directories. `typed` is the name as the person entered it, and `name` is its [`local_name()`].
-    /// `known` is the directory identity that the account of that name stores instead of a hash.
+    /// Checks a partner's password against the directories. `typed` is the name as the person entered it, and `name` is its
+    /// [`local_name()`]. `known` is the directory identity that the account stores in place of a password hash.
     pub async fn partner(
         &self,
         name: &AccountName,
@@ -157,7 +158,7 @@ impl Directories {
         self.check(Side::Partners, (name, typed), known, password).await
     }
 
-    /// Checks an administrator's password with the directories.
+    /// Checks an administrator's password against the directories.
     pub async fn administrator(
         &self,
         name: &AccountName,
@@ -263,7 +264,7 @@ impl Directories {
         }
     }
 
-    /// Refreshes a partner who has no matching key, in case a directory has one. Runs at most once a minute per name.
+    /// Refreshes a partner who has no matching SSH key, in case the key was added in a directory. Runs at most once a minute per name.
     pub async fn refresh_partner(&self, name: &AccountName, known: Option<&DirectoryPerson>) {
         let state = self.log.view().state;
         let fingerprint = self.fingerprint(Side::Partners, &state, name, "");

@@ -1,4 +1,4 @@
-//! The client for one directory and its servers, which finds people and checks passwords.
+//! The client for one directory and its servers. It finds people and checks passwords.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ const INVALID_CREDENTIALS: i64 = 49;
 /// An error that prevented the directory from returning a result.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum DirectoryError {
-    #[error("no server of the directory answered: {0}")]
+    #[error("none of the directory's servers responded: {0}")]
     Unavailable(String),
     #[error("the directory refused the cluster's login as {dn}: {reason}")]
     NotLetIn { dn: String, reason: String },
@@ -220,7 +220,7 @@ impl Directory {
         }))
     }
 
-    /// Runs a login's requests against each server, and reports each mapped group that admits nobody.
+    /// Runs the requests of a login against each server, and reports mapped groups through which nobody can log in.
     pub async fn test(&self) -> Vec<Check> {
         let mut checks = self.test_servers().await;
         for (server, check) in self.servers.iter().zip(&mut checks) {

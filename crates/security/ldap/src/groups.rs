@@ -70,7 +70,7 @@ async fn primary_group(connection: &mut Connection, entry: &Entry<'_>) -> Result
     }
 }
 
-/// The reason why a mapped group admits nobody, if any.
+/// The reason why nobody can log in through a mapped group, if any.
 pub(crate) async fn problem_of_group(
     connection: &mut Connection,
     settings: &DirectorySettings,

@@ -1,4 +1,4 @@
-//! Maps names from directories and providers that are not valid here, such as `sean.o'brien@example.org`, to local names.
+//! Maps directory and provider user names that are not valid here, such as `sean.o'brien@example.org`, to local names.
 
 use flotilla_model::AccountName;
 use ring::digest::{SHA256, digest};

@@ -99,11 +99,11 @@ impl<'a> Entry<'a> {
                 let expires = self.number("accountExpires").filter(|ticks| *ticks > 0);
                 let expires_ms = expires.map(|ticks| (ticks / TICKS_A_SECOND).saturating_sub(WINDOWS_EPOCH_S) * 1000);
                 if has("userAccountControl", DISABLED) {
-                    Some("the directory has disabled the person")
+                    Some("the user is disabled in the directory")
                 } else if expires_ms.is_some_and(|expires_ms| expires_ms <= now_ms()) {
-                    Some("the person has expired in the directory")
+                    Some("the user's directory account has expired")
                 } else if has("msDS-User-Account-Control-Computed", LOCKED) {
-                    Some("the directory has locked the person")
+                    Some("the user is locked out in the directory")
                 } else {
                     None
                 }
@@ -111,11 +111,11 @@ impl<'a> Entry<'a> {
             DirectoryKind::Ldap => {
                 let expires = self.number("shadowExpire").filter(|days| *days > 0);
                 if self.text("pwdAccountLockedTime").is_some() {
-                    Some("the directory has locked the person")
+                    Some("the user is locked out in the directory")
                 } else if self.text("nsAccountLock").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
-                    Some("the directory has disabled the person")
+                    Some("the user is disabled in the directory")
                 } else if expires.is_some_and(|days| days.saturating_mul(DAY_MS) <= now_ms()) {
-                    Some("the person has expired in the directory")
+                    Some("the user's directory account has expired")
                 } else {
                     None
                 }

@@ -32,10 +32,10 @@ pub(crate) fn person(settings: &SignOnSettings, claims: &Claims) -> Result<Perso
         let reason = "the person is in too many groups for a token: configure the provider to send only this application's groups";
         return Err(ProviderError::Answer(reason.to_owned()));
     }
-    let id = text(claims, "sub").ok_or_else(|| ProviderError::Answer("it has no claim sub".to_owned()))?;
+    let id = text(claims, "sub").ok_or_else(|| ProviderError::Answer("it has no sub claim".to_owned()))?;
     let name = text(claims, name_claim(settings)).ok_or_else(|| {
         let (wanted, present) = (name_claim(settings), claim_names(claims));
-        ProviderError::Answer(format!("it has no claim {wanted}: set the claim for names to one of {present}"))
+        ProviderError::Answer(format!("it has no {wanted} claim: set the name claim to one of {present}"))
     })?;
     Ok(Person {
         dn: String::new(),
@@ -64,6 +64,6 @@ mod tests {
             assert_eq!(missing_claim(&settings, claims.as_object().unwrap()), missing);
         }
         let error = person(&settings, json!({"sub": "1", "upn": "ann"}).as_object().unwrap()).unwrap_err();
-        assert!(error.to_string().ends_with("no claim preferred_username: set the claim for names to one of sub, upn"));
+        assert!(error.to_string().ends_with("no preferred_username claim: set the name claim to one of sub, upn"));
     }
 }

@@ -79,7 +79,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn another_node_can_read_the_cookie_for_15_minutes() {
+    fn any_node_can_read_the_cookie_until_it_expires() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let journey = Journey {
             provider: AccountName::parse("corp").unwrap(),

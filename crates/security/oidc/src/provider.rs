@@ -1,4 +1,4 @@
-//! The client for one provider: its endpoints and keys, and the exchange of codes for tokens.
+//! The client for one provider. It fetches the provider's endpoints and keys, and exchanges codes for tokens.
 
 use std::time::{Duration, Instant};
 
@@ -25,11 +25,11 @@ const KEYS_FETCHED_EVERY: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ProviderError {
-    #[error("the provider does not answer: {0}")]
+    #[error("the provider is not responding: {0}")]
     Unreachable(String),
     #[error("the provider refused: {0}")]
     Refused(String),
-    #[error("the provider's answer is not accepted: {0}")]
+    #[error("the provider's response was rejected: {0}")]
     Answer(String),
 }
 
@@ -163,7 +163,7 @@ impl Provider {
             let more = more.map_err(|error| {
                 let present = claim_names(&claims);
                 ProviderError::Answer(format!(
-                    "its ID token has no claim {missing}, only {present}; at UserInfo, {error}"
+                    "its ID token has no {missing} claim, only {present}; the UserInfo request failed: {error}"
                 ))
             })?;
             if more.get("sub") != claims.get("sub") {

@@ -264,12 +264,13 @@ impl SignOns {
         Some(Departure { location, cookies: logout_hint::cleared(side) })
     }
 
-    /// Handles a logout that the provider reports (OpenID Connect Back-Channel Logout), by ending all of that user's sessions on all nodes.
+    /// Handles a logout that the provider reports (OpenID Connect Back-Channel Logout). Ends all of the user's sessions on all nodes.
     pub async fn logged_out(&self, name: &AccountName, token: &str) -> Result<(), SignOnError> {
         let claims = self.provider(name)?.open(token).await?;
         let is_logout = claims.get("events").is_some_and(|events| events.get(BACK_CHANNEL).is_some());
         let subject = text(&claims, "sub").filter(|_| is_logout && !claims.contains_key("nonce"));
-        let subject = subject.ok_or_else(|| ProviderError::Answer("the token ends no session".to_owned()))?;
+        let subject =
+            subject.ok_or_else(|| ProviderError::Answer("the token does not identify a session to end".to_owned()))?;
         // The session may have just been opened through another node.
         let state = self.log.latest().await.map_err(|_| SignOnError::NotRecorded)?.state;
         for command in ends_of(&state, name, subject) {

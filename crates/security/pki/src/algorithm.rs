@@ -36,7 +36,7 @@ pub enum KeyAlgorithm {
     Rsa4096,
 }
 
-/// The text is not the name of a key type.
+/// The string is not the name of a key type.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{text:?} is not a key type; use ecdsa-p256, ecdsa-p384, ed25519, rsa-2048, rsa-3072, rsa-4096")]
 pub struct KeyAlgorithmError {
@@ -117,9 +117,9 @@ fn generate_rsa(bits: usize) -> Result<PrivateKey, AuthorityError> {
     Ok(PrivateKey::from_pkcs8(document.as_bytes().to_vec()))
 }
 
-/// The operating system's random generator failed.
+/// The operating system's random number generator failed.
 #[derive(Debug, thiserror::Error)]
-#[error("the operating system's random generator failed")]
+#[error("the operating system's random number generator failed")]
 pub(crate) struct Unavailable;
 
 /// Adapts ring's generator to the trait that the RustCrypto crates require.

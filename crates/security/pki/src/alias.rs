@@ -22,7 +22,6 @@ pub struct AliasError {
 }
 
 impl Alias {
-    /// The alias as text.
     pub fn as_str(&self) -> &str {
         &self.0
     }

@@ -27,7 +27,7 @@ impl fmt::Debug for AnyCertificate {
 }
 
 impl ClientCertVerifier for AnyCertificate {
-    /// A request makes a browser prompt its user for a certificate, so send one only when a certificate can be used.
+    /// A certificate request makes a browser prompt its user, so send the request only when a certificate can be used.
     fn offer_client_auth(&self) -> bool {
         (self.0)()
     }
@@ -53,7 +53,7 @@ impl ClientCertVerifier for AnyCertificate {
 }
 
 /// An HTTPS server configuration that requests an optional client certificate while `is_asked` returns true. Session resumption is
-/// disabled, because a session that started earlier would never be asked for a certificate.
+/// disabled, because a client that resumes an earlier session would never be asked for a certificate.
 pub fn asking_https_server_config(
     handle: &CredentialsHandle,
     is_asked: impl Fn() -> bool + Send + Sync + 'static,

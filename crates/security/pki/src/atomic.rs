@@ -46,7 +46,8 @@ fn write_synced(folder: &Path, path: &Path, bytes: &[u8], visibility: Visibility
     file.sync_all()
 }
 
-/// If root created a file in a service user's folder, makes that user its owner. The node runs as that user and must be able to read it.
+/// If root created a file in a service user's folder, makes that user the file's owner. The node runs as that user and must be able to read
+/// the file.
 pub fn give_to_owner(made: &File, folder: &Path) -> io::Result<()> {
     match heir(&made.metadata()?, folder)? {
         Some((user, group)) => fchown(made, Some(user), Some(group)),

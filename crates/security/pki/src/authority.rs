@@ -61,7 +61,7 @@ pub enum AuthorityError {
     #[error("{name:?} is neither a DNS name nor an IP address; host names must be in ASCII")]
     Name { name: String },
     /// The lifetime is zero or extends beyond the year 9999.
-    #[error("a lifetime of {lifetime_s} s is not possible")]
+    #[error("a lifetime of {lifetime_s} s is out of range")]
     Lifetime { lifetime_s: u64 },
     /// The certificate is unreadable or not a CA certificate.
     #[error(transparent)]
@@ -69,8 +69,8 @@ pub enum AuthorityError {
     /// The certificate and the key do not match.
     #[error("the CA's key does not belong to its certificate")]
     KeyMismatch,
-    /// The operating system's random generator failed.
-    #[error("the operating system's random generator failed")]
+    /// The operating system's random number generator failed.
+    #[error("the operating system's random number generator failed")]
     Random,
 }
 
@@ -128,7 +128,7 @@ impl Authority {
         let issuer = Issuer::from_ca_cert_der(&self.certificate, pair).map_err(AuthorityError::Sign)?;
         let mut certificate = parameters.to_rcgen()?;
         certificate.use_authority_key_identifier_extension = true;
-        // A certificate that outlives its CA would be rejected with an error that does not point to the cause.
+        // A certificate that outlives its CA would later be rejected with a misleading error.
         let ends = Duration::from_millis(CertificateInfo::read(&self.certificate)?.not_after_ms);
         let now = flotilla_clock::machine_time().duration_since(UNIX_EPOCH).unwrap_or_default();
         let left = ends.saturating_sub(now);
@@ -140,7 +140,6 @@ impl Authority {
         Ok(vec![signed.der().clone(), self.certificate.clone()])
     }
 
-    /// The CA's certificate.
     pub fn certificate(&self) -> &CertificateDer<'static> {
         &self.certificate
     }
@@ -150,7 +149,6 @@ impl Authority {
         to_pem(&self.certificate)
     }
 
-    /// The CA's private key.
     pub fn key(&self) -> &PrivateKey {
         &self.key
     }

@@ -134,7 +134,7 @@ fn read_pem(blocks: Vec<pem::Pem>, password: Option<&str>) -> Result<Found, Bund
             continue;
         }
         found.keys.push((None, read_key(block, password)?));
-        // Decrypting each key takes time, and more than one is rejected anyway.
+        // Stop early: decrypting each key takes time, and a file with more than one key is rejected anyway.
         if found.keys.len() > 1 {
             break;
         }
@@ -173,7 +173,7 @@ impl Found {
             let completed = key.completed_from(certificate);
             key_matches(vec![certificate.clone()], &completed).then(|| (certificate.clone(), completed))
         });
-        // If no certificate matches the key, use the first one; `check` then reports why it does not match.
+        // If no certificate matches the key, use the first certificate. `check` then reports the mismatch.
         let (own, key) = own.unwrap_or_else(|| (first.clone(), key.completed_from(first)));
         Ok(Bundle { name, chain: chain_of(own, &self.certificates)?, key })
     }

@@ -19,11 +19,11 @@ pub(crate) const CHAIN_LENGTH_MAX: usize = 64;
 /// The parsed fields of one certificate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct CertificateInfo {
-    /// Distinguished name of the holder.
+    /// Distinguished name of the subject.
     pub subject: String,
     /// Distinguished name of the issuer.
     pub issuer: String,
-    /// Serial number given by the issuer.
+    /// Serial number assigned by the issuer.
     pub serial: SerialNumber,
     /// SHA-256 of the certificate.
     pub fingerprint: Fingerprint,
@@ -61,10 +61,10 @@ pub enum CertificateError {
     /// The format is recognised but not supported.
     #[error(transparent)]
     Foreign(#[from] ForeignForm),
-    /// More certificates than a chain can sensibly have.
+    /// The file has more certificates than any real chain.
     #[error("the file contains more than {CHAIN_LENGTH_MAX} certificates")]
     TooMany,
-    /// A CA certificate was needed.
+    /// A CA certificate is required, but this is not one.
     #[error("{subject} is not a CA certificate (basic constraints)")]
     NotAuthority { subject: String },
     /// The certificate names two node ids, or an invalid one.
@@ -158,7 +158,7 @@ pub(crate) fn ip_address(bytes: &[u8]) -> Option<String> {
     <[u8; 16]>::try_from(bytes).ok().map(|octets| std::net::Ipv6Addr::from(octets).to_string())
 }
 
-/// Reads all certificates of a PEM text.
+/// Reads all certificates from PEM text.
 pub fn parse_chain_pem(text: &[u8]) -> Result<Vec<CertificateDer<'static>>, CertificateError> {
     let mut chain = Vec::new();
     for certificate in CertificateDer::pem_slice_iter(text) {

@@ -108,7 +108,7 @@ impl Credentials {
         let alias = parts.local.alias.clone();
         let info =
             parts.local.info().map_err(|source| CredentialsError::Certificate { alias: alias.clone(), source })?;
-        // Add the CA to the chain: a joining node trusts no CA yet, and recognises the cluster by the CA that is sent.
+        // Add the CA to the chain, because a joining node trusts no CA yet and recognises the cluster by the CA in the chain.
         let within_life_ms = (UnixTime::now().as_secs() * 1000).clamp(info.not_before_ms, info.not_after_ms);
         parts.trust.complete(&mut parts.local.chain, within_life_ms);
         let mismatch = || CredentialsError::KeyMismatch { alias: alias.clone() };
@@ -135,12 +135,10 @@ impl Credentials {
         &self.info
     }
 
-    /// The trusted CAs.
     pub fn trust(&self) -> &TrustStore {
         &self.parts.trust
     }
 
-    /// The revoked serial numbers.
     pub fn revoked(&self) -> &RevokedSerials {
         &self.parts.revoked
     }

@@ -1,8 +1,8 @@
-//! Checks whether a secret file is accessible to users other than the node's.
+//! Checks whether a secret file is accessible to users other than the node's user.
 //!
 //! Normally only the owner may access a secret. Some platforms assign a volume to a group at each mount: Kubernetes (`fsGroup`) makes every
-//! folder setgid and gives the group the owner's permissions. Such a group exists for this process, which is a member of it, so it does not
-//! count as exposure.
+//! folder setgid and gives the group the owner's permissions. Such a group exists only for the sake of this process, which is a member of
+//! it, so its access does not count as exposure.
 
 use std::fs::{self, Metadata};
 use std::io;

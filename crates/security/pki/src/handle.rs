@@ -1,4 +1,4 @@
-//! The published credentials, and the rustls hooks that read them at each handshake. One publisher replaces them.
+//! The published credentials, and the rustls hooks that read them at each handshake. Only one component publishes new credentials.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::credentials::Credentials;
 use crate::handshake::handshake_signatures;
 use crate::peer::{PeerCertificateError, PeerSide};
 
-/// A cheap handle to the active credentials. Level-triggered: a reader re-reads [`CredentialsHandle::current`].
+/// A cheap handle to the active credentials. Notifications are level-triggered: after one, read [`CredentialsHandle::current`] again.
 #[derive(Clone, Debug)]
 pub struct CredentialsHandle {
     shared: Arc<Shared>,
@@ -48,13 +48,13 @@ impl CredentialsHandle {
         self.shared.current.load_full()
     }
 
-    /// Signals new credentials. The value is the number of publications.
+    /// Returns a receiver that is notified of new credentials. Its value counts how often credentials were published.
     pub fn subscribe(&self) -> watch::Receiver<u64> {
         self.shared.generation.subscribe()
     }
 }
 
-/// Presents the current local certificate, on either side.
+/// Presents the current local certificate, as either client or server.
 #[derive(Debug)]
 pub(crate) struct LiveCertificate(pub(crate) CredentialsHandle);
 
@@ -92,7 +92,7 @@ pub(crate) struct LiveVerifier {
 
 impl ClientCertVerifier for LiveVerifier {
     fn root_hint_subjects(&self) -> &[DistinguishedName] {
-        // Hints only help clients with several certificates. Ours has one, and the trusted CAs change at run time.
+        // Hints only help clients that have several certificates. Our clients have only one, and the trusted CAs change at run time.
         &[]
     }
 

@@ -1,4 +1,4 @@
-//! Keys derived from the cluster secret, one per purpose, and their two uses: MACs and sealing.
+//! Keys derived from the cluster secret, one per purpose. They are used for MACs and for sealing.
 
 use std::fmt;
 
@@ -66,8 +66,8 @@ pub struct Key {
 /// Why sealing or opening failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
-    /// The operating system's random generator failed.
-    #[error("the operating system's random generator failed")]
+    /// The operating system's random number generator failed.
+    #[error("the operating system's random number generator failed")]
     Random,
     /// The value was sealed with another key or for another context, or was altered.
     #[error("cannot be opened: sealed under another cluster secret, or damaged")]
@@ -86,7 +86,7 @@ pub(crate) fn derive(secret: &[u8], purpose: Purpose) -> Key {
     let mut bytes = Zeroizing::new([0; 32]);
     let pseudo_random_key = Salt::new(HKDF_SHA256, b"flotilla cluster secret v1").extract(secret);
     let label = [purpose.label()];
-    // 32 bytes are one block of HKDF-SHA-256, which allows 255, so neither step can fail.
+    // 32 bytes are one HKDF-SHA-256 block, and the limit is 255 blocks, so neither step can fail.
     if let Ok(material) = pseudo_random_key.expand(&label, KeyLength) {
         let filled = material.fill(bytes.as_mut());
         assert!(filled.is_ok(), "one block of key material is always available");

@@ -1,4 +1,4 @@
-//! Converts other programs' keys for ring, and ring's keys for other programs.
+//! Converts keys from other programs into the form that ring needs, and back.
 //!
 //! Java's keytool omits the public half of an EC key. ring requires it in order to check the private half, so it is taken from the
 //! certificate. Conversely, ring adds the public half to an Ed25519 key (PKCS#8 version 2, RFC 5958), which OpenSSL before 3.2 cannot read.

@@ -130,7 +130,7 @@ impl fmt::Debug for PrivateKey {
 pub(crate) const ENCRYPTED_LABEL: &str = "ENCRYPTED PRIVATE KEY";
 /// The PBKDF2 iteration count for files that we write.
 const ITERATIONS: u32 = 100_000;
-/// The highest PBKDF2 iteration count accepted in files that we read; it takes a second or two.
+/// The highest PBKDF2 iteration count accepted in files that we read. This many iterations take a second or two.
 const ITERATIONS_MAX: u32 = 2_000_000;
 /// The memory limit for scrypt, which needs 128 bytes times cost times block size.
 const SCRYPT_MAX_BYTES: u64 = 64 * 1024 * 1024;
@@ -157,7 +157,7 @@ pub enum EncryptedKeyError {
         "the cipher of the private key is not supported; write it again with `openssl pkcs8 -topk8 -v2 aes-256-cbc`"
     )]
     Unsupported,
-    /// The operating system's random generator failed, or the cipher rejected its output.
+    /// The operating system's random number generator failed, or the cipher rejected its output.
     #[error("the private key cannot be encrypted")]
     Write,
 }
@@ -216,7 +216,7 @@ mod tests {
     use crate::{Purpose, algorithm::KeyAlgorithm};
 
     #[test]
-    fn a_key_file_opens_only_with_its_secret_and_its_own_name() {
+    fn a_key_file_opens_only_with_the_right_secret_and_file_name() {
         let private = KeyAlgorithm::EcdsaP256.generate().unwrap();
         let sealing = ClusterSecret::generate().unwrap().derive(Purpose::KeyFiles);
         let other = ClusterSecret::generate().unwrap().derive(Purpose::KeyFiles);

@@ -21,7 +21,7 @@ pub enum PeerCertificateError {
     /// The certificate's serial number is revoked.
     #[error("the certificate with serial {serial} is revoked")]
     Revoked { serial: String },
-    /// Unknown CA, expired, not yet valid, wrong use, bad signature.
+    /// The CA is unknown, or the certificate has expired, is not yet valid, has the wrong usage or has a bad signature.
     #[error("the certificate is not acceptable: {0}")]
     Refused(#[source] rustls::Error),
 }
@@ -78,7 +78,7 @@ pub enum PeerSide {
 }
 
 impl PeerCertificateError {
-    /// Converts to the TLS error whose alert informs the peer.
+    /// Converts to a TLS error, so that the peer receives a matching alert.
     pub(crate) fn into_tls(self) -> rustls::Error {
         match self {
             Self::Missing => rustls::Error::NoCertificatesPresented,

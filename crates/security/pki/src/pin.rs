@@ -1,12 +1,12 @@
 //! Two kinds of pinned trust.
 //!
 //! A joining node, which trusts no CA yet, recognises the cluster by the fingerprint of one CA. The server must send that CA in its chain,
-//! as ours do. The host name is not checked, because any holder of a certificate from the pinned CA is a member, and joins often use an
-//! address. That does not hold for a CA that the cluster does not trust, such as a public one, so in that case the server's own certificate
-//! is pinned.
+//! as our servers do. The host name is not checked, because any holder of a certificate from the pinned CA is a member, and joins often use
+//! an IP address. This does not apply to a CA that the cluster does not trust, such as a public CA, so in that case the server's own
+//! certificate is pinned.
 //!
-//! The command line recognises the node that owns a folder by its public key, regardless of the certificate's names, issuer or expiry. No
-//! certificate can therefore lock out the command line on the node's own host.
+//! The command line recognises the node that owns a folder by its public key, regardless of the certificate's names, issuer or expiry. As a
+//! result, no certificate can lock out the command line on the node's own host.
 
 use std::sync::Arc;
 

@@ -139,7 +139,8 @@ impl ReceiverVerifier {
                 Err(error) => refusal = error,
             }
         }
-        // For an unlisted self-signed certificate, as `openssl req -x509` creates it, the real problem is that it is not trusted.
+        // If a self-signed certificate (as created by `openssl req -x509`) is not in the list, report that it is untrusted, which is the
+        // real problem.
         let is_authority = CertificateInfo::read(end_entity).is_ok_and(|info| info.is_authority);
         Err(if is_authority { Refusal::UnknownIssuer.into() } else { refusal })
     }

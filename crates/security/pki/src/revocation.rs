@@ -24,7 +24,7 @@ impl SerialNumber {
 }
 
 impl From<String> for SerialNumber {
-    /// Accepts any spelling (upper case, colons, leading zeros) and normalises it.
+    /// Accepts any notation (upper case, colons, leading zeros) and normalises it.
     fn from(text: String) -> Self {
         let digits: String =
             text.chars().filter(|digit| *digit != ':').map(|digit| digit.to_ascii_lowercase()).collect();
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn different_spellings_of_a_serial_number_are_equal() {
+    fn different_notations_of_a_serial_number_are_equal() {
         let plain = SerialNumber::from_bytes(&[0, 0x0a, 0xbc]);
         assert_eq!(plain.as_str(), "abc");
         for spelling in ["0ABC", "0a:bc", "00:0A:BC"] {

@@ -7,7 +7,7 @@ use crate::key::{KeyError, Purpose};
 use crate::secret::{ClusterSecret, SecretSet};
 use crate::store::{Store, StoreError, remove_if_present};
 
-/// Distinguishes these sealed values from all others with the same key.
+/// Provides domain separation from other values that are sealed under the same key.
 const CONTEXT: &[u8] = b"flotilla v1 next cluster secret";
 
 impl SecretSet {
@@ -104,7 +104,7 @@ mod tests {
         }
         let read = store.load_authority().unwrap().unwrap();
         assert_eq!(read.fingerprint(), authority.fingerprint());
-        // The keys open with only the new secret, which is all that a node joining later has.
+        // The new secret alone opens the keys. A node that joins later has no other secret.
         fs::remove_file(store.retired_secret_path()).unwrap();
         assert!(store.load_authority().unwrap().is_some());
     }

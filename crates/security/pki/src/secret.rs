@@ -28,8 +28,8 @@ pub struct ClusterSecret {
 /// Why the bytes are not a valid cluster secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum SecretError {
-    /// The operating system's random generator failed.
-    #[error("the operating system's random generator failed")]
+    /// The operating system's random number generator failed.
+    #[error("the operating system's random number generator failed")]
     Random,
     /// Fewer than 32 or more than 4096 bytes.
     #[error(
@@ -150,14 +150,14 @@ impl SecretSet {
     }
 }
 
-/// The published secrets: cheap to clone, replaced live by a rotation.
+/// A handle to the published secrets. It is cheap to clone, and a rotation replaces the secrets while the node runs.
 #[derive(Clone, Debug)]
 pub struct SecretHandle {
     set: Arc<ArcSwap<SecretSet>>,
 }
 
 impl SecretHandle {
-    /// Publishes a first set.
+    /// Publishes the initial set.
     pub fn new(set: SecretSet) -> Self {
         Self { set: Arc::new(ArcSwap::from_pointee(set)) }
     }
@@ -196,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn the_secret_length_is_limited_in_both_directions() {
+    fn secrets_that_are_too_short_or_too_long_are_rejected() {
         for (length, accepted) in [(0, false), (31, false), (32, true), (4096, true), (4097, false)] {
             let made = ClusterSecret::from_bytes(Zeroizing::new(vec![7; length]));
             assert_eq!(made.is_ok(), accepted, "{length}");

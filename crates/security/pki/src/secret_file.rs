@@ -77,7 +77,7 @@ impl ClusterSecret {
         Self::parse(&bytes, path)
     }
 
-    /// Parses the contents of a secret file, tolerating the changes that mail and editors make. `path` is only used in errors.
+    /// Parses the contents of a secret file, tolerating the changes that mail programs and editors make. `path` is only used in errors.
     fn parse(file: &[u8], path: &Path) -> Result<Self, SecretFileError> {
         let format = || SecretFileError::Format { path: path.to_owned() };
         let text = Zeroizing::new(flotilla_config::text::decode(file).map_err(|_| format())?);
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn each_defect_of_the_file_has_its_own_error() {
+    fn each_file_defect_has_its_own_error() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("taeh");
         assert!(ClusterSecret::load(&path).unwrap_err().to_string().ends_with("or let the node join again"));

@@ -37,7 +37,7 @@ mod tests {
     use crate::authority::AuthorityParameters;
 
     #[test]
-    fn a_statement_verifies_only_against_its_signer() {
+    fn a_signed_statement_verifies_only_against_the_signing_ca() {
         let make = |algorithm: &str| {
             let (common_name, lifetime) = ("a CA".to_owned(), Duration::from_secs(60));
             let algorithm: KeyAlgorithm = algorithm.parse().unwrap();

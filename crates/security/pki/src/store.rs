@@ -42,7 +42,7 @@ use crate::usable::UnusableCertificate;
 pub use authorities::StoredAuthority;
 pub use locals::Replace;
 
-/// No valid file in the folder is larger. A larger file is not read into memory.
+/// The size limit for files in the folder. No valid file is larger, so a larger one is not read into memory.
 const FILE_MAX_BYTES: u64 = 1024 * 1024;
 
 /// A node's PKI folder. Clones share one lock, under which related files are read and written together. The lock on the node's folder keeps

@@ -1,7 +1,7 @@
-//! Checks whether a certificate can serve as a local certificate, and explains what is wrong if not. [`crate::Credentials`] separately
-//! checks whether the cluster trusts its issuer.
+//! Checks whether a certificate can serve as a local certificate, and if not, explains why. [`crate::Credentials`] separately checks
+//! whether the cluster trusts its issuer.
 //!
-//! This module also checks whether browsers and other HTTPS clients can use a certificate. Which CAs they trust is up to them.
+//! This module also checks whether browsers and other HTTPS clients can use a certificate. It does not check which CAs those clients trust.
 
 use jiff::Timestamp;
 use rustls::client::verify_server_name;

@@ -1,4 +1,4 @@
-//! Only usable credentials can be created.
+//! Checks that unusable credentials cannot be created.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -118,7 +118,7 @@ fn no_certificate_outlives_its_authority() {
 }
 
 #[test]
-fn a_revoked_node_still_updates_its_trust() {
+fn a_node_with_a_revoked_certificate_still_updates_its_trusted_cas() {
     let authority = authority("a");
     let mut parts = parts(local(&authority, 1), &[&authority]);
     parts.revoked = RevokedSerials::from_iter([parts.local.info().unwrap().serial]);

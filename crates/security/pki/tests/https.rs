@@ -1,4 +1,4 @@
-//! Certificates for HTTPS ports: which are acceptable, and which work in browsers.
+//! Tests which certificates are acceptable for HTTPS ports, and which work in browsers.
 
 #![allow(clippy::unwrap_used, reason = "test code")]
 
@@ -38,7 +38,7 @@ fn ed25519_keys_and_signatures_are_not_suitable_for_browsers() {
 }
 
 #[test]
-fn names_are_compared_as_clients_compare_them() {
+fn host_name_matching_follows_the_rules_of_tls_clients() {
     let local = issue(&authority("a"), KeyAlgorithm::default(), &["*.example.org", "192.0.2.1", "2001:db8::1"]);
     let chain = HttpsChain(&local.chain);
     for (host, is_its) in [

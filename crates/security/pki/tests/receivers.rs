@@ -41,7 +41,7 @@ fn a_cluster_ca_is_trusted_from_its_import_until_its_removal() {
 }
 
 #[test]
-fn a_step_can_trust_its_own_ca_or_the_receivers_certificate() {
+fn a_step_can_trust_a_custom_ca_or_the_receiver_certificate() {
     let (ours, company) = (authority("ours"), authority("company"));
     let trust = ReceiverTrust::new(handle(local(&ours, 1), &[&ours]));
     let certificate = local(&company, 1);

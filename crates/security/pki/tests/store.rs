@@ -126,7 +126,7 @@ fn renewing_an_authority_keeps_the_old_one_trusted_and_deletes_its_key() {
     let mut parts = parts(issued, &[]);
     parts.trust = trust;
     Credentials::new(parts.clone()).unwrap();
-    // The log also lists the old CA, under its fingerprint. It remains a single CA with its name until it is removed.
+    // The log also lists the old CA, under its fingerprint. The CA is still listed only once, under its name, until it is removed.
     store.import_authorities(old.certificate_pem().as_bytes()).unwrap();
     assert_eq!(store.list_authorities().unwrap().len(), 2);
     let found = store.find_authority(&listed[1].name).unwrap();
@@ -156,7 +156,7 @@ fn authorities_are_imported_atomically_and_removed_individually() {
 }
 
 #[test]
-fn a_crash_between_certificate_and_key_leaves_a_matching_pair() {
+fn a_crash_between_writing_the_certificate_and_the_key_leaves_a_matching_pair() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::open(folder.path()).unwrap();
     store.save_secrets(&ClusterSecret::generate().unwrap(), None).unwrap();

@@ -10,7 +10,7 @@ const ATTRIBUTES: &str = "Path=/; Secure; HttpOnly; SameSite=Strict";
 const CSRF_BYTES: usize = 16;
 const LENGTH: usize = 16 + CSRF_BYTES + 8;
 
-/// The sealed contents: the id (16 bytes), the CSRF token (16), the time of issue (8, milliseconds since 1970), big-endian.
+/// The sealed contents: the id (16 bytes), the CSRF token (16 bytes) and the time of issue (8 bytes, big-endian, milliseconds since 1970).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SessionCookie {
     pub id: LoginSessionId,

@@ -6,7 +6,8 @@ use crate::{Opened, SessionCookie};
 
 /// For this long after a login, a node that cannot find the session checks whether its own state is stale.
 const FRESH_MS: u64 = 10_000;
-/// A cookie is renewed after a tenth of the idle timeout: requests in between cost nothing, and a session ends at most a tenth early.
+/// A cookie is renewed after a tenth of the idle timeout. Requests in between need no new cookie, and a session ends at most a tenth of the
+/// timeout early.
 const RENEWALS_PER_IDLE_TIMEOUT: u32 = 10;
 
 impl SessionCookie {

@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_read_requests_pass_without_the_token() {
+    fn only_read_only_requests_are_allowed_without_the_csrf_token() {
         let cookie = SessionCookie { id: LoginSessionId(7), csrf: [3; 16], given_ms: 99 };
         let (token, strange) = (cookie.csrf_text(), SessionCookie { csrf: [4; 16], ..cookie }.csrf_text());
         for method in ["POST", "PUT", "PATCH", "DELETE", "PROPFIND", "get"] {

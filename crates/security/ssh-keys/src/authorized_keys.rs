@@ -18,7 +18,7 @@ pub struct AuthorizedKey {
     pub expires_ms: Option<u64>,
 }
 
-/// A line that cannot be imported with its intended meaning.
+/// The reason why a line cannot be imported without changing its meaning.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LineError {
     #[error("line {line}: {source}")]

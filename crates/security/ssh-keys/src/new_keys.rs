@@ -31,7 +31,7 @@ pub enum NewKeysError {
 }
 
 impl NewKeys<'_> {
-    /// Returns all the keys, or the reasons why some cannot be imported with their intended meaning.
+    /// Returns all the keys, or the reasons why some cannot be imported without changing their meaning.
     pub fn read(self) -> Result<Vec<SshKey>, NewKeysError> {
         let mut networks = Vec::new();
         // A list with only blank entries must be an error. Otherwise it would remove the restriction that it was meant to set.

@@ -16,7 +16,7 @@ const BCRYPT_ROUNDS_MAX: u32 = 1000;
 const ARGON2_KIB_MAX: u64 = 128 << 10;
 const ARGON2_WORK_KIB_MAX: u64 = 4 << 20;
 
-/// Why a text cannot be read as a private key.
+/// Why the input cannot be read as a private key.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LoginKeyError {
     #[error("this is a public key; provide the private key")]

@@ -7,7 +7,7 @@ const RSA_BITS_MIN: usize = 2048;
 const RFC_4716_BEGIN: &str = "---- BEGIN SSH2 PUBLIC KEY ----";
 const RFC_4716_END: &str = "---- END SSH2 PUBLIC KEY ----";
 
-/// Why a text is not a usable public key.
+/// Why the input is not a usable public key.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PublicKeyError {
     #[error("the text is empty: paste the line from the file that ends with .pub")]

@@ -69,7 +69,7 @@ impl<'a> Element<'a> {
             return Self { tag: OCTET_STRING, contents: concatenated(&parts) };
         }
         // In EncryptedContentInfo ::= SEQUENCE { OID, algorithm, [0] IMPLICIT OCTET STRING }, `[0]` holds the pieces of one string.
-        // Everywhere else in these formats, it holds the octet string as a separate element.
+        // Everywhere else in these formats, `[0]` holds the octet string as a separate element.
         if let [first, second, third] = parts.as_mut_slice()
             && tag == SEQUENCE
             && first.tag == OBJECT_IDENTIFIER
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn indefinite_lengths_and_split_strings_become_der() {
+    fn indefinite_lengths_and_split_strings_are_converted_to_der() {
         for (ber, der) in [
             // An indefinite-length SEQUENCE containing INTEGER 3.
             (&[0x30, 0x80, 2, 1, 3, 0, 0][..], &[0x30, 3, 2, 1, 3][..]),

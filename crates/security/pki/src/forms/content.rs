@@ -49,7 +49,7 @@ fn is_sequence(bytes: &[u8]) -> bool {
     bytes.first() == Some(&0x30)
 }
 
-/// Strips a line ending that a text tool has appended to a binary file. The file's real last byte may also look like one.
+/// Strips a line ending that a text tool has appended to a binary file. The file's real last byte may also look like a line ending.
 fn without_line_end(file: &[u8]) -> &[u8] {
     let shorter = file.trim_ascii_end();
     if shorter.len() < file.len() && to_der(file).is_none() && to_der(shorter).is_some() { shorter } else { file }

@@ -1,4 +1,4 @@
-//! Decrypts a container, only to find out how much further work its contents require.
+//! Decrypts a container, solely to estimate the cost of reading its contents.
 
 use cbc::cipher::block_padding::Pkcs7;
 use cbc::cipher::{BlockCipherDecrypt, BlockModeDecrypt, KeyInit, KeyIvInit};

@@ -12,8 +12,8 @@ use zeroize::Zeroizing;
 use super::{Pkcs12Error, container};
 use crate::forms::ber::to_der;
 
-/// The limit on iterations for the whole file. This many take a few seconds. OpenSSL writes 2048 to 600,000 for each of three items, and
-/// keytool 10,000.
+/// The limit on iterations for the whole file. This many iterations take a few seconds. OpenSSL uses 2048 to 600,000 for each of three
+/// items, and keytool uses 10,000.
 pub(super) const ITERATIONS_MAX: u64 = 4_000_000;
 /// The nesting limit, which bounds recursion. No real file is nested this deeply.
 const DEPTH_MAX: usize = 32;
@@ -44,7 +44,7 @@ pub(super) fn check(file: &[u8], password: &str) -> Result<(), Pkcs12Error> {
     let mut tally = Tally::default();
     tally.walk_all(file, 0)?;
     let mut opened = 0;
-    // Decrypting also has a cost, so it is counted first. The contents are then counted in turn.
+    // Count the cost of decrypting a container before decrypting it, and then count its contents.
     while let Some(container) = tally.containers.pop() {
         tally.check()?;
         opened += 1;
@@ -228,7 +228,7 @@ mod tests {
 
     #[test]
     fn octets_that_only_resemble_an_encoding_do_not_count_as_damage() {
-        // A salt of eight random bytes looks like this in one of 2000 files.
+        // In one file out of 2000, a salt of eight random bytes looks like this.
         for salt in [[0xa2, 6, 0xe6, 0xa2, 0xcf, 0xb8, 0xe4, 0xe3], [0x30, 6, 0x30, 0x7f, 1, 2, 3, 4]] {
             let work = sequence(&[&octets(&salt), &pbe(&[0x01, 0x86, 0xa0])]);
             assert_eq!(check(&work, "password"), Ok(()));

@@ -24,7 +24,7 @@ pub(crate) use plain::is_pfx;
 
 /// About ten times the size of a key with a chain of several certificates.
 pub(crate) const FILE_MAX_BYTES: usize = 64 * 1024;
-/// The minimum password length for exports, so that both OpenSSL and Java read them; shorter passwords protect nothing.
+/// The minimum password length for exports. Both OpenSSL and Java accept this length, and shorter passwords offer no protection.
 const PASSWORD_MIN: usize = 6;
 const PASSWORD_MAX: usize = 256;
 /// The iteration count for files that we write. The count that OWASP recommends for PBKDF2 with HMAC-SHA-256 would take Java seconds, and

@@ -1,8 +1,8 @@
 //! Prepares a PKCS#12 file for the parser: converts it to DER, verifies it, and decrypts its containers.
 //!
-//! The standard allows BER at each layer, and the MAC covers the contents as they were written. The file is therefore first rewritten to
-//! estimate its cost, then its MAC is verified over the original bytes, and only then are the containers decrypted, whose contents may
-//! again be BER. Keys stay encrypted for the parser to decrypt.
+//! The standard allows BER at each layer, and the MAC covers the contents as they were written. The file is therefore first converted to
+//! estimate its cost. Next, its MAC is verified over the original bytes. Only then are the containers decrypted; their contents may again
+//! be BER. Keys stay encrypted, and the parser decrypts them.
 
 use cms::encrypted_data::EncryptedData;
 use pkcs8::ObjectIdentifier;

@@ -1,8 +1,8 @@
 //! Replaces a certificate and its key together.
 //!
-//! Two files cannot be renamed atomically, and a node that crashes between two writes could not start with a mismatched key and
-//! certificate. The new key is therefore kept next to the old one until the certificate is written: first `x.key.next`, then `x.pem`, and
-//! then `x.key.next` is renamed to `x.key`. A reader uses the key that matches.
+//! Two files cannot be renamed atomically, and a crash between the two writes would leave a mismatched key and certificate, with which the
+//! node could not start. The new key is therefore kept next to the old one until the certificate is written. The steps are: write
+//! `x.key.next`, write `x.pem`, and rename `x.key.next` to `x.key`. A reader uses whichever key matches.
 
 use std::fs;
 use std::io;

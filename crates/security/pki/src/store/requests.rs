@@ -16,7 +16,7 @@ impl Store {
         if self.load_request(alias)?.is_some() {
             return Err(StoreError::RequestPending { alias: alias.clone() });
         }
-        // Write the key first. Otherwise a request could be sent and paid for although its key is lost.
+        // Write the key first. Otherwise a certificate could be ordered and paid for even though its key is lost.
         self.write_key(&format!("requests/{alias}.key"), &request.key)?;
         self.write_public(&format!("requests/{alias}.csr"), &request.request_pem)
     }

@@ -1,6 +1,7 @@
-//! `admin-port.pem` holds the certificate that the admin port presents. The command line on the node's host reads it to trust the node.
+//! `admin-port.pem` holds the certificate that the admin port presents. The command line on the node's host reads this file to recognise
+//! the node.
 //!
-//! The active certificate may not be in `local/`: it stays active if an unusable one has replaced it there.
+//! The active certificate is not always in `local/`: if an unusable certificate replaces it there, it still stays active.
 
 use rustls_pki_types::CertificateDer;
 

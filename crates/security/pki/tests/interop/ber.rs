@@ -17,7 +17,8 @@ fn check(bench: &Bench, local: &flotilla_pki::LocalCertificate) {
     assert_eq!(read.chain[0], local.chain[0]);
     assert_eq!(read.key.to_pem(), local.key.to_pem());
     assert_eq!(Bundle::read(&file, Some("changeit-8")).unwrap_err(), Pkcs12Error::WrongPassword.into());
-    // Modify the encrypted certificates, which only the MAC detects. Their pieces are interleaved with length fields.
+    // Modify the encrypted certificates, a change that only the MAC detects. The pieces of the ciphertext are interleaved with length
+    // fields.
     let altered = |position: usize| {
         let mut altered = file.clone();
         altered[position] ^= 1;

@@ -97,7 +97,7 @@ fn files_exported_by_openssl_can_be_read() {
 }
 
 #[test]
-fn each_defect_of_a_file_has_its_own_error() {
+fn each_file_defect_has_its_own_error() {
     let (_, local) = certificate(KeyAlgorithm::EcdsaP256);
     let (_, other) = certificate(KeyAlgorithm::EcdsaP256);
     let bench = Bench::new();
@@ -139,7 +139,7 @@ fn each_defect_of_a_file_has_its_own_error() {
 }
 
 #[test]
-fn encrypted_pem_is_exchanged_in_both_directions() {
+fn encrypted_pem_is_interoperable_with_openssl() {
     let (_, local) = certificate(KeyAlgorithm::Rsa2048);
     let bench = Bench::new();
     bench.write("out.pem", local.to_pem(Some(PASSWORD)).unwrap().as_bytes());
