@@ -58,10 +58,10 @@ impl OtherMembers {
     }
 }
 
-/// The polling interval. Views change thousands of times a second, which is too often to follow.
+/// The polling interval. The view changes thousands of times a second, which is too often to react to each change.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
-/// A receiver of the changing view.
+/// A receiver that is notified when the view changes.
 pub(crate) type Views = watch::Receiver<Arc<View>>;
 
 /// Writes every change to disk. Ends when the dialler is dropped.

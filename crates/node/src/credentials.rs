@@ -20,7 +20,7 @@ const LOOK_EVERY: Duration = Duration::from_secs(3);
 pub(crate) fn own_credentials(pki: &Store) -> Result<Credentials> {
     let aliases = pki.list_local()?;
     let (trust, revoked) = (pki.load_trust()?, pki.load_revoked()?);
-    // If all peers refused its certificate, the node could never learn of a better one.
+    // If all peers refused this node's certificate, the node could never find out which certificate to use instead.
     if let Some(good) = aliases.iter().find_map(|alias| assemble(pki, alias, trust.clone(), revoked.clone()).ok()) {
         return Ok(good);
     }

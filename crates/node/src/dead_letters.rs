@@ -1,8 +1,8 @@
 //! Logs a line for each event that becomes a dead letter, whatever the cause: a permanent step failure, too many attempts, or crashed
 //! workers.
 //!
-//! Every node follows the state but only the primary logs, so there is one line per cluster. The line may be missing if the primary dies
-//! right after the event. The queue and the metrics still show the dead letter.
+//! Every node follows the state, but only the primary logs, so the line appears only once in the cluster. The line may be missing if the
+//! primary dies right after the event. The queue and the metrics still show the dead letter.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use flotilla_consensus::{Consensus, Role};
 use flotilla_model::{EventId, EventRecord, EventState, NodeId, State, StepReport};
 
-/// The polling interval. Views change thousands of times a second, which is too often to follow.
+/// The polling interval. The view changes thousands of times a second, which is too often to react to each change.
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// Runs as long as the log does.

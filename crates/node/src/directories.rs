@@ -31,7 +31,7 @@ pub(crate) async fn keep(directories: Arc<Directories>, sign_ons: Arc<SignOns>, 
         }
         let every = Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone()));
         if consensus.status().leader != Some(node) {
-            // A new primary compares the users promptly, because a comparison may have been due on the previous one.
+            // A new primary rechecks the users promptly, because a check may have been due on the previous primary.
             compared = None;
         } else if is_due(compared, every.directories_refresh()) {
             directories.refresh_all().await;

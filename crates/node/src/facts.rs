@@ -236,7 +236,7 @@ impl Facts {
         };
         LinkStatus {
             is_connected,
-            // The last measurement of a link that is down is stale.
+            // If a link is down, its last measurement is stale.
             round_trip_us: view.round_trip_us.filter(|_| is_connected),
             heard_ms_ago: Some(if is_connected { 0 } else { machine_ms().saturating_sub(since_ms) }),
             reconnects: view.connects.saturating_sub(1),
@@ -295,7 +295,7 @@ impl NodeFacts for Facts {
     fn sync(&self) -> SyncFacts {
         let known = self.config_sync.get();
         SyncFacts {
-            // Each component reads its parameters from the view at every use.
+            // No parameter is ever pending, because each component reads its parameters from the view at every use.
             parameters_index: self.consensus.view().index,
             pending_parameters: Vec::new(),
             agreed: known.agreed.into_iter().map(|(node, one)| (node, (one.index, one.at_ms))).collect(),
@@ -306,7 +306,7 @@ impl NodeFacts for Facts {
     fn register(&self, registry: &mut Registry) {
         self.measured.register(registry);
         let error_s = self.ticker.get().clock_error_ms.unwrap_or(0) as f64 / 1000.0;
-        let help = "How far this node's clock is ahead of most other nodes' clocks, if more than a minute";
+        let help = "How far this node's clock is ahead of the majority's, if by more than a minute";
         registry.register("clock_error_seconds", help, ConstGauge::new(error_s));
     }
 
@@ -322,13 +322,13 @@ impl NodeFacts for Facts {
                 "the node is the primary but cannot reach a majority: nothing can be acknowledged",
             ),
             (!announced, "the start of this node is not in the log yet"),
-            // In a rolling upgrade, the next node must not stop yet, because the remaining nodes could not elect a primary.
+            // In a rolling upgrade, the next node must not be stopped yet, because the remaining nodes would be unable to elect a primary.
             (
                 status.is_restored,
                 "the node cannot vote until it has caught up: its data is from an earlier release or a copy",
             ),
             (is_witness, "the node is a witness: it serves no partners"),
-            (!is_witness && !self.gateway_open.load(Ordering::Relaxed), "the port for partners is not open"),
+            (!is_witness && !self.gateway_open.load(Ordering::Relaxed), "the partner port is not open"),
             (partners_elsewhere(&self.consensus).is_some(), "the cluster is passive and this node is on standby"),
             (self.health.is_draining(), "the node is stopping"),
             (status.fatal_error.is_some(), "the node's log has failed"),

@@ -11,7 +11,7 @@ use flotilla_consensus::Consensus;
 use flotilla_files::DiskProbe;
 use parking_lot::Mutex;
 
-/// How often the disk is probed with a small synced write, which is negligible even on an idle node.
+/// How often the disk is probed with a small synced write. The cost is negligible, even on an idle node.
 const PROBE_INTERVAL: Duration = Duration::from_secs(2);
 
 /// A healthy pool signals progress several times a second.

@@ -52,7 +52,7 @@ pub use data_dir::{DataDir, DataDirError, Identity, Seed};
 pub use run::{RunEnd, run};
 pub use signals::is_hang_up_ignored;
 
-/// Runs the process that guards the programs of `command` steps. A node starts it with [`GUARD_ARGUMENT`].
+/// Runs the guard process for programs that `command` steps start. A node starts this process with [`GUARD_ARGUMENT`].
 pub fn guard_commands() -> std::process::ExitCode {
     flotilla_steps::guard_commands(signals::Signals::new)
 }

@@ -77,9 +77,10 @@ fn is_refused_by_all(links: &Reachability) -> bool {
     !links.is_empty() && links.values().all(is_refusal)
 }
 
-/// Whether the peers' responses confirm the announced removal. Some peers may be down. A single peer that refuses this node as a former
-/// member is enough, because it has read that from the log. A node with its own CA fails earlier, at TLS. Since a certificate can also be
-/// rejected for other reasons, most peers must reject it. As long as one peer still admits the node, the removal may not have happened.
+/// Whether the peers' responses confirm the announced removal. Some peers may be down. If a single peer refuses this node as a former
+/// member, that is enough, because the peer has read the removal from the log. A node with its own CA is refused earlier, in the TLS
+/// handshake. A certificate can also be rejected for other reasons, so in that case most peers must reject it. As long as one peer still
+/// admits the node, the removal may not have happened.
 fn confirm_removal(links: &Reachability) -> bool {
     let is_barred = links.values().any(|level| matches!(level, PeerReachability::Barred { .. }));
     let refusals = links.values().filter(|level| is_refusal(level)).count();

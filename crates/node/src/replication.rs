@@ -28,12 +28,12 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use self::turns::Turns;
 
-/// A restarting node returns within this time, so its copies are not replaced.
+/// A node that is merely restarting returns within this time, so its copies need not be replaced.
 const LOSS_GRACE_MS: u64 = 3_000;
 /// The interval between rounds when no change is signalled.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
-/// The number of rounds with a full scan after a membership change. A returning node learns only gradually of the files that arrived in the
-/// meantime.
+/// The number of rounds that do a full scan after a membership change. A returning node only gradually learns about the files that arrived
+/// while it was away.
 const LOOKS_AFTER_CHANGE: u32 = 15;
 /// The interval between full scans while the membership is unchanged.
 const FULL_LOOK_INTERVAL: Duration = Duration::from_secs(60);
@@ -44,9 +44,9 @@ const SCRUB_BYTES: u64 = 64 << 20;
 const SWEEP_GRACE_MS: u64 = 600_000;
 /// The retry interval when no copy could be made, because the holders are down or have lost their copies too.
 const RETRY_INTERVAL: Duration = Duration::from_secs(10);
-/// The number of copies made before the next scan, since another node may have made the rest in the meantime.
+/// The number of copies to make before scanning again. Another node may have made the rest in the meantime.
 const COPIES_A_ROUND: usize = 256;
-/// The limit on lost copies reported in one proposal, and between two scans.
+/// The maximum number of lost copies that are reported in one proposal or between two scans.
 const STRUCK_AT_ONCE: usize = 512;
 const STRUCK_A_ROUND: usize = 16_384;
 
@@ -84,7 +84,8 @@ fn present(state: &State, now_ms: u64) -> BTreeSet<NodeId> {
     state.members.values().filter(|member| counts(member)).map(|member| member.id).collect()
 }
 
-/// The nodes whose copies count. A node that is about to be removed hands over its contents and receives no new ones.
+/// The nodes whose copies count towards the required number. A node that is about to be removed hands over its contents and receives no new
+/// ones.
 fn keepers(state: &State, present: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
     present.iter().copied().filter(|node| state.keeps_contents(*node)).collect()
 }
@@ -184,7 +185,7 @@ impl Replication {
         let (mut lost, mut surplus, mut is_hopeless) = (Vec::new(), Vec::new(), false);
         let (mut unusable, mut unusable_for_good) = (0, 0);
         for (blob, record) in state.blobs.iter() {
-            // Uploads share this thread, and there may be millions of blobs.
+            // Yield regularly, because uploads share this thread and there may be millions of blobs.
             tokio::task::consume_budget().await;
             // The loop `carried-contents` handles the contents that the state carries. Blobs without holders are in an object store.
             if record.holders.is_empty() || state.blobs.carried().contains(blob) {

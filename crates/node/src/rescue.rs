@@ -1,4 +1,4 @@
-//! Turns interrupted copies from the mesh into partial uploads that partners can resume.
+//! Turns copies whose transfer over the mesh was interrupted into partial uploads that partners can resume.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! Notifications to the service manager that started this process, as in `sd_notify(3)`: the node is ready, is alive, is stopping, or
-//! needs more time. Without a service manager nothing is sent.
+//! Notifications to the service manager that started this process, as in `sd_notify(3)`. They report that the node is ready, alive or
+//! stopping, or that it needs more time. Without a service manager, nothing is sent.
 
 use std::convert::Infallible;
 use std::ffi::OsStr;
@@ -96,7 +96,7 @@ impl ServiceManager {
 
     /// Reports that the process is stopping all components and will then restart without exiting.
     pub(crate) fn restarting(&self, budget: Duration) {
-        self.tell(&format!("STATUS=starting again with the state of the primary\n{}", more(budget)));
+        self.tell(&format!("STATUS=restarting with the primary's state\n{}", more(budget)));
     }
 }
 
@@ -130,7 +130,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_watchdog_of_another_process_is_ignored() {
+    fn watchdog_settings_for_another_process_are_ignored() {
         let text = |text: &str| Some(text.to_owned());
         let second = Some(Duration::from_secs(1));
         for (usec, process, expected) in [

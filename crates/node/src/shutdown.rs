@@ -19,7 +19,7 @@ const ACTOR_BUDGET: Duration = Duration::from_secs(2);
 /// Sending the pending spans takes a few requests. Spans that the receiver does not accept within this time are lost.
 const TRACES_BUDGET: Duration = Duration::from_secs(3);
 const PART_BUDGET: Duration = Duration::from_secs(5);
-/// An upper bound on the combined budgets of all phases except the first, whose budget is set by parameters.
+/// An upper bound on the combined budgets of all phases but the first. The first phase's budget comes from parameters.
 const OTHER_BUDGETS: Duration = Duration::from_secs(60);
 
 async fn phase(name: &str, budget: Duration, work: impl Future<Output = ()>) {

@@ -15,13 +15,13 @@ const SAME_ORDER: Duration = Duration::from_secs(1);
 enum Reaction {
     /// Stop gracefully. A second signal ends the process immediately.
     Stop,
-    /// The terminal was closed. Stop gracefully, however often the signal is sent.
+    /// The terminal was closed. Stop gracefully, even if the signal is repeated.
     StopOnce,
     /// Log the signal and continue. The default action would kill the process.
     GoOn,
 }
 
-/// `lxc-stop` sends this signal, as init does before a power failure.
+/// `lxc-stop` sends this signal, which normally announces a power failure.
 const POWER_FAILURE: SignalKind = SignalKind::from_raw(30);
 
 const REACTIONS: [(&str, SignalKind, Reaction); 7] = [

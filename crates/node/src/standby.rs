@@ -1,4 +1,4 @@
-//! Where partners are served while this node is on standby.
+//! Finds the address that partners should use while this node is on standby.
 
 use std::sync::Arc;
 

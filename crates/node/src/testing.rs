@@ -11,7 +11,7 @@ use flotilla_model::{Command, NodeId};
 pub(crate) struct Cluster {
     pub(crate) network: SimNetwork,
     pub(crate) disks: Vec<Arc<SimDisk>>,
-    /// The first is node 1, the primary.
+    /// The first entry is node 1, the primary.
     pub(crate) nodes: Vec<Consensus>,
 }
 

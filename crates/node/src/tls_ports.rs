@@ -56,8 +56,8 @@ impl PortCredentials {
 }
 
 impl Change<'_> {
-    /// Makes the HTTPS ports present the certificates of their aliases. A port whose certificate is unusable keeps its current one. Returns
-    /// the reasons for such failures.
+    /// Makes each HTTPS port present the certificate that its alias names. If that certificate is unusable, the port keeps its current one.
+    /// Returns the reasons for such failures.
     pub(crate) fn follow(&self, store: &Store, alias_of: impl Fn(TlsPort) -> String) -> Vec<String> {
         let (main, main_alias) = (self.ports.cluster.current(), alias_of(TlsPort::Cluster));
         let follow = |port: TlsPort| {

@@ -12,10 +12,10 @@ use flotilla_model::{Command, Feature, Release, State, parameter_names};
 
 use flotilla_steps::quoted_from;
 
-/// Polling is frequent enough, because an upgrade takes minutes.
+/// An upgrade takes minutes, so polling at this interval is enough.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 
-/// Finishes upgrades when they are due, and applies the consequences on this node. Runs until the node stops.
+/// Finishes upgrades when they are due, and adapts this node to the formats in use. Runs until the node stops.
 pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
     let mut looked = tokio::time::interval(LOOK_EVERY);
     let mut known = None;
@@ -30,7 +30,7 @@ pub(crate) async fn follow(consensus: Consensus, mesh: Mesh) {
         // A node with an earlier release would not respect the isolation.
         mesh.set_oldest_release(if state.is_isolated() { Release::newest() } else { formats });
         let is_finished_now = known.replace(formats).is_some_and(|former| former != formats);
-        // With a new snapshot, the previous release fails early with a clear error instead of reaching unreadable log entries.
+        // Take a new snapshot, so that the previous release fails early with a clear error instead of reaching unreadable log entries.
         if is_finished_now && let Err(error) = consensus.trigger_snapshot().await {
             tracing::warn!(%error, "cannot take a snapshot in the new formats yet");
         }
@@ -64,7 +64,7 @@ fn begin_quoting(state: &State, now_ms: u64) -> Command {
         name: parameter_names::QUOTED_KEYS_FROM.to_owned(),
         node: None,
         value: Some(first.to_string()),
-        // The parameter must not exist yet, so only one of two primaries can succeed.
+        // The parameter must not exist yet, so if two primaries propose this, only one succeeds.
         expected_version: Some(0),
         changed_by: "cluster".to_owned(),
         now_ms,
@@ -79,7 +79,7 @@ mod tests {
 
     const DAY_MS: u64 = 86_400_000;
 
-    /// A one-node cluster that was created with an earlier release and was upgraded to this release at 10 ms.
+    /// A one-node cluster that was created with an earlier release, and upgraded to this release at time 10 ms.
     fn upgraded() -> State {
         let mut state = State::default();
         let urls = || ("n1:1".to_owned(), "https://n1:2".to_owned(), "https://n1:3".to_owned());

@@ -1,6 +1,6 @@
 //! The load of this machine's processors, and the CPU time and memory that this process uses.
 //!
-//! Low-priority work counts as load too. Otherwise the pool would treat that time as idle and keep starting more such work.
+//! Low-priority work counts as load too. Otherwise the pool would treat that time as idle and keep starting more low-priority work.
 
 use std::time::{Duration, Instant};
 

@@ -115,7 +115,7 @@ impl Node {
         let partners = PartnerServers::start(&parts, partners).await?;
         let http_answers =
             acme_listener.map(|listener| HttpAnswers::start(listener, http_answers(consensus.clone()))).transpose()?;
-        tracing::info!(node = %id, after_ms = started.elapsed().as_millis() as u64, "the node serves");
+        tracing::info!(node = %id, after_ms = started.elapsed().as_millis() as u64, "the node is serving");
         Ok(Self {
             id,
             session: parts.ground.session,
@@ -187,7 +187,7 @@ async fn take_part(parts: &Parts) -> Result<()> {
 
 async fn failed(consensus: &Consensus, supervisor: &Supervisor) -> String {
     let log_failed = async {
-        // Do not watch the whole status, which changes several times per log entry.
+        // Do not watch the whole status, because it changes several times per log entry.
         let mut changes = consensus.watch_standing();
         let mut has_ended = false;
         loop {
@@ -260,7 +260,7 @@ mod tests {
         cluster.disks[0].set_faults(DiskFaults { fail_syncs: true, ..DiskFaults::default() });
         for is_new in [true, false] {
             let waiting = async {
-                // The response is not needed: the test is about the announcement, which never reaches the log.
+                // The result does not matter here. The test is about the node's announcement, which never reaches the log.
                 let proposal = consensus.propose(Command::Tick { now_ms: 1 });
                 drop(tokio::time::timeout(Duration::from_millis(100), proposal).await);
                 wait_announced(consensus, NodeId(1), SessionId(1)).await

@@ -145,7 +145,7 @@ impl Parts {
         Ok(Self { actors, facts, removal, rescues, logins, files, edges, history, recent_lines, dialler, core, ground })
     }
 
-    /// Starts the supervised loops that need not wait until the node is a member.
+    /// Starts the supervised loops that can run before the node is a member.
     pub(super) fn start_loops(&self) -> Vec<JoinHandle<()>> {
         let Self { core, facts, files, .. } = self;
         let (node, loops) = (facts.node, &facts.loops);

@@ -1,4 +1,5 @@
-//! Work that the cluster starts on its own. It runs on the primary, and each command is safe even if two nodes act as the primary.
+//! Work that the cluster starts on its own. It runs on the primary, and each command is safe even if two nodes briefly both act as the
+//! primary.
 
 mod feed;
 mod object_store;

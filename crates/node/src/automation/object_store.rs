@@ -31,7 +31,7 @@ const TASKS_MAX: usize = 1000;
 /// A round scans all files. The pause limits its cost to 1 % of a processor.
 const PAUSE_FACTOR: u32 = 100;
 const FAILURE_PAUSE: Duration = Duration::from_secs(10);
-/// The maximum length of an object's version, which the store chooses and the state keeps.
+/// The maximum length of an object's version string, which is chosen by the store and kept in the state.
 const VERSION_BYTES_MAX: usize = 1024;
 
 /// The path of a blob's object. It is specific to the cluster, because clusters may share a bucket.
@@ -49,7 +49,7 @@ impl ObjectReader {
         let path = &object_path(state, blob);
         let session = self.services.site(site)?.connect().await?;
         let object = session.stat(path).await?.with_context(|| format!("the object {path} is missing"))?;
-        // The reader verifies whole contents by their hash. A range can only be verified by the object's version.
+        // The reader verifies a complete content by its hash. A partial range can be verified only by the object's version.
         let is_whole = state.blobs.get(&blob).is_some_and(|row| range == (0..row.length));
         let verified = state.objects.get(&blob).and_then(|row| row.version.as_ref());
         ensure!(is_whole || verified.is_none_or(|version| *version == object.version), "the object {path} has changed");
@@ -234,7 +234,10 @@ impl Automation {
 
 async fn intact_version(session: &Session, path: &str, sha256: [u8; 32]) -> Result<Option<String>> {
     let Some(object) = session.stat(path).await? else { return Ok(None) };
-    ensure!(object.version.len() <= VERSION_BYTES_MAX, "the version of {path} has more than {VERSION_BYTES_MAX} bytes");
+    ensure!(
+        object.version.len() <= VERSION_BYTES_MAX,
+        "the version of {path} is longer than {VERSION_BYTES_MAX} bytes"
+    );
     let (mut chunks, mut hash) = (session.read(&object, 0..object.length), digest::Context::new(&digest::SHA256));
     while let Some(chunk) = chunks.try_next().await? {
         hash.update(&chunk);

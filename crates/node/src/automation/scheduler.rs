@@ -48,7 +48,8 @@ impl KnownTimes {
     }
 }
 
-/// The command that skips a permanently rejected firing, which would otherwise be retried every second ahead of other schedules.
+/// Builds the command that skips a permanently rejected firing. Otherwise the firing would be retried every second, ahead of other
+/// schedules.
 fn skip_of(command: Command, answer: &Result<Outcome, Rejection>) -> Option<Command> {
     let Command::FireSchedule { account, kind, firing: Firing::Due { after_ms, due_ms }, node, now_ms } = command
     else {

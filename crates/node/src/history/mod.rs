@@ -1,7 +1,7 @@
 //! This node's measurement history: samples of the last hour in memory, and averages of the last 30 days on disk.
 //!
-//! Metrics are meant to be stored by an external system. This history serves the console and the command line of clusters that are not
-//! scraped.
+//! Metrics are meant to be stored by an external system. This history provides data for the console and the command line when no such
+//! system scrapes the cluster.
 
 mod archive;
 mod reading;

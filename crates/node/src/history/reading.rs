@@ -1,4 +1,5 @@
-//! A reading of the node's counters and gauges at one instant, and the sample computed for the interval between two readings. Pure.
+//! A reading of the node's counters and gauges at one instant, and the sample computed for the interval between two readings. This module
+//! does no I/O.
 
 use flotilla_api::{
     FilesStatus, GatewayStatus, MachineSample, NodeStatus, ProcessSample, ProcessStatus, QueueStatus, Sample, from_ms,

@@ -1,4 +1,4 @@
-//! Partners' connections to each Edge, as the Edge has reported them to this node.
+//! Metrics for partner connections to each Edge, as reported to this node by the Edge.
 
 use flotilla_edge::Edges;
 use prometheus_client::metrics::counter::Counter;

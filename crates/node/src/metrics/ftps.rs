@@ -1,4 +1,4 @@
-//! Connections and files of FTPS clients.
+//! Metrics for FTPS connections and file transfers.
 
 use std::sync::Arc;
 

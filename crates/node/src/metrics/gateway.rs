@@ -59,7 +59,7 @@ impl GatewayMetrics {
             "Parts of resumable uploads that were interrupted and kept",
             interrupted,
         );
-        counter("gateway_uploads_resumable", "Resumable uploads that became a file", &metrics.uploads_resumable);
+        counter("gateway_uploads_resumable", "Resumable uploads that were completed", &metrics.uploads_resumable);
         counter(
             "gateway_slowed",
             "Uploads and proposals slowed down because the queue is nearly full",

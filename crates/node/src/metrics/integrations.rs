@@ -1,4 +1,4 @@
-//! Whether this node can reach the company's services.
+//! Metrics that show whether this node can reach the company's services.
 
 use std::sync::Arc;
 

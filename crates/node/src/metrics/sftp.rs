@@ -1,4 +1,4 @@
-//! The requests of SFTP clients.
+//! Metrics for SFTP connections and requests.
 
 use std::sync::Arc;
 

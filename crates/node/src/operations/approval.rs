@@ -28,8 +28,8 @@ impl Shown {
         ports.iter().try_for_each(|port| self.keeps_people(*port, HttpsChain(chain)))
     }
 
-    /// Checks the key of a new CA. If the certificates that browsers see were signed by node CAs (`internal`), the new CA will sign their
-    /// successors.
+    /// Checks the key of a new CA. If node CAs (`internal`) signed the certificates that browsers see, the new CA will sign their
+    /// replacements.
     pub(super) fn approve_authority(
         &self,
         request: &RenewAuthority,

@@ -8,7 +8,7 @@ use flotilla_model::{NodeId, State};
 
 use super::Operations;
 
-/// How many entries the next primary may lag behind. They are sent to it before it is asked to stand for election.
+/// How many entries the next primary may lag behind. It receives those entries before it is asked to start an election.
 const LAG_MAX: u64 = 1_000;
 /// A hand-over takes milliseconds, so it has failed if it takes this long.
 const DEADLINE: Duration = Duration::from_secs(3);

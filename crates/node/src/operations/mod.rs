@@ -1,4 +1,4 @@
-//! Operations that this node runs at its own request or another node's: one file for each subject.
+//! Operations that this node runs for itself or for another node. There is one file per subject.
 
 mod approval;
 mod doctor;
@@ -89,7 +89,7 @@ impl Operations {
         }
     }
 
-    /// Logs in at every server of an integration.
+    /// Logs in to every server of an integration.
     async fn test_integration(&self, name: &AccountName) -> NodeAnswer {
         let check = |server: String, result: Result<String, String>, took_ms: u64| IntegrationCheck {
             node: self.node,

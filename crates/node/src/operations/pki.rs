@@ -16,8 +16,8 @@ use super::approval::Shown;
 use crate::setup::pki::{Surroundings, carry_out};
 use crate::tls_ports::PortCredentials;
 
-/// How long to wait for the log to reflect a change, so that the caller sees it. This normally takes milliseconds, but longer without a
-/// quorum.
+/// How long to wait for the log to reflect a change, so that the caller sees it. This normally takes milliseconds, but takes longer if
+/// there is no quorum.
 const TOLD_WITHIN: Duration = Duration::from_secs(3);
 
 /// The key store and the node details that PKI operations need.

@@ -17,7 +17,7 @@ use super::{Replication, helpers, keepers, present};
 const INTERVAL: Duration = Duration::from_millis(250);
 /// Pause after a failure, such as a full disk.
 const PAUSE: Duration = Duration::from_secs(2);
-/// The limits for one round and for concurrent writes.
+/// The limits on the files per round and on concurrent writes.
 const ROUND_MAX: usize = 8192;
 const WRITES_MAX: usize = 1024;
 

@@ -289,7 +289,7 @@ async fn the_last_copy_is_kept_even_if_damaged() {
     scene.replication.consensus.shutdown().await;
 }
 
-/// A three-byte file that is carried in its command.
+/// A three-byte file whose contents are carried in the command.
 fn carried(blob: BlobId, holders: Vec<NodeId>) -> Command {
     let bytes = b"abc";
     let sha256 = ring::digest::digest(&ring::digest::SHA256, bytes);

@@ -66,7 +66,7 @@ pub(crate) fn random_number() -> Option<u128> {
     random_bytes().ok().map(u128::from_le_bytes).filter(|number| *number != 0)
 }
 
-/// Creates the first node. It reuses any secret and CA already in the folder, whether imported manually or left by an interrupted `init`.
+/// Creates the first node. Reuses any secret and CA already in the folder, whether imported manually or left by an interrupted `init`.
 pub async fn init(options: &InitOptions) -> Result<InitReport, InitError> {
     options.place.check().map_err(InitError::Name)?;
     let administrator = AccountName::parse(&options.administrator)?;

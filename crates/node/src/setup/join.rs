@@ -43,7 +43,7 @@ pub struct JoinReport {
     pub transfer_url: String,
 }
 
-/// Why `join` failed. It can be repeated with the same token and folder once the cause is fixed.
+/// Why `join` failed. The command can be repeated with the same token and folder once the cause is fixed.
 #[derive(Debug, thiserror::Error)]
 pub enum JoinError {
     #[error("--name: {0}")]

@@ -158,7 +158,7 @@ fn skew(theirs: SystemTime, ours: SystemTime) -> Option<Obstacle> {
     let seconds = |time: SystemTime| time.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
     let skew_s = seconds(theirs).abs_diff(seconds(ours));
     (skew_s > SKEW_MAX_S).then(|| Obstacle {
-        what: format!("the clocks of this host and of the primary are {skew_s} s apart"),
+        what: format!("this host's clock differs from the primary's by {skew_s} s"),
         mend: "run chrony or another NTP client on both",
     })
 }
@@ -226,12 +226,12 @@ mod tests {
     fn clocks_may_differ_by_up_to_a_minute() {
         let at = |seconds| UNIX_EPOCH + Duration::from_secs(seconds);
         assert_eq!(skew(at(1_000), at(1_060)), None);
-        assert!(skew(at(1_000), at(1_061)).unwrap().what.contains("61 s apart"));
-        assert!(skew(at(2_000), at(1_000)).unwrap().what.contains("1000 s apart"));
+        assert!(skew(at(1_000), at(1_061)).unwrap().what.contains("by 61 s"));
+        assert!(skew(at(2_000), at(1_000)).unwrap().what.contains("by 1000 s"));
     }
 
     #[test]
-    fn free_space_of_a_missing_folder_is_measured_at_its_ancestor() {
+    fn free_space_for_a_missing_folder_is_measured_at_its_nearest_ancestor() {
         assert_eq!(space(Path::new("/tmp/not/there/yet")), None);
     }
 }

@@ -15,7 +15,7 @@ pub enum FolderSecretError {
     DataDir(#[from] DataDirError),
     #[error(transparent)]
     Store(#[from] StoreError),
-    #[error("the secret to import: {0}")]
+    #[error("the secret cannot be imported: {0}")]
     Text(SecretFileError),
     #[error("{folder:?} has no secret that could be replaced: check --dir, or omit --replace")]
     NothingToReplace { folder: std::path::PathBuf },
@@ -36,8 +36,8 @@ pub fn export_secret(folder: &Path) -> Result<Zeroizing<String>, FolderSecretErr
     Ok(folder_secret(folder)?.to_text())
 }
 
-/// Stores a secret in the folder and returns its fingerprint. A replaced secret is kept for the values that are sealed with it. A missing
-/// folder is created, unless `replace` is set, which implies that the folder exists.
+/// Stores a secret in the folder and returns its fingerprint. A replaced secret is kept, so that values sealed with it can still be opened.
+/// The folder is created if it is missing, except with `replace`, which requires an existing folder.
 pub fn import_secret(folder: &Path, text: &str, replace: bool) -> Result<String, FolderSecretError> {
     let new = ClusterSecret::from_text(text).map_err(FolderSecretError::Text)?;
     if replace && !DataDir::new(folder).pki().exists() {

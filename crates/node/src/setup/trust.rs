@@ -12,7 +12,7 @@ use super::Place;
 
 const DAY: Duration = Duration::from_secs(86_400);
 pub(super) const AUTHORITY_LIFETIME: Duration = Duration::from_secs(10 * 365 * 86_400);
-/// The certificate is renewed automatically at two thirds of this lifetime.
+/// The certificate is renewed automatically after two thirds of this lifetime.
 pub(super) const CERTIFICATE_LIFETIME: Duration = Duration::from_secs(397 * DAY.as_secs());
 
 /// The alias of the first node's cluster certificate: the default of `Cluster.Crypto.Alias`.

@@ -23,7 +23,7 @@ use zeroize::Zeroizing;
 
 /// A reachable node applies the log within a heartbeat. A slower node can answer slightly later, because the CA retries.
 const ANSWERS_WITHIN: Duration = Duration::from_secs(10);
-/// A node that has sent no heartbeat for this long is assumed to be unreachable for the CA too.
+/// If a node has sent no heartbeat for this long, assume that the CA cannot reach it either.
 const SILENCE_MAX_MS: u64 = 5_000;
 /// The pause between attempts to record an issued certificate. The certificate counts towards the CA's rate limits, so it must not be lost.
 const TELL_AGAIN_AFTER: Duration = Duration::from_secs(2);
@@ -183,7 +183,7 @@ impl Keeping for KeptInLog<'_> {
             while !self.protocol.have_applied(index) && changes.next().await.is_some() {}
         };
         if tokio::time::timeout(ANSWERS_WITHIN, everywhere).await.is_err() {
-            tracing::warn!(alias = self.alias, "some node may not have the response to the CA's challenge yet");
+            tracing::warn!(alias = self.alias, "some nodes may not have the response to the CA's challenge yet");
         }
         Ok(())
     }

@@ -93,7 +93,7 @@ fn trusted(trust: &Trust) -> Result<TrustStore, String> {
 }
 
 impl NodeCredentials {
-    /// Runs work off the runtime's threads, because it reads files and generates keys.
+    /// Runs `job` on a blocking thread, because it reads files and generates keys.
     async fn blocking<T: Send + 'static>(
         &self,
         job: impl FnOnce(&Self) -> Result<T, String> + Send + 'static,
@@ -133,8 +133,8 @@ impl NodeCredentials {
         if refusals.is_empty() { Ok(report) } else { Err(refusals.join("; ")) }
     }
 
-    /// The fallback credentials while the configured certificate is unusable. The node keeps its current certificate unless that has
-    /// expired. It then picks another one that its peers accept, so that it stays in the cluster and can be given a new certificate.
+    /// The fallback credentials for when the configured certificate is unusable. The node keeps its current certificate. If that has
+    /// expired, the node picks another one that its peers accept, so that it stays in the cluster and can be given a new certificate.
     fn instead(
         &self,
         current: &Credentials,

@@ -188,7 +188,7 @@ impl MeshHandler {
 mod tests {
     use super::*;
 
-    /// Nodes of both releases send each other copies during an upgrade.
+    /// During an upgrade, nodes of different releases send each other copies.
     #[test]
     fn copy_headers_are_compatible_between_releases() {
         let (blob, length) = (BlobId(300), Some(5_u64));

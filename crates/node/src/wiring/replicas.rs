@@ -19,7 +19,7 @@ const TOGETHER: Duration = Duration::from_millis(20);
 const CODE_ABANDONED: u16 = 499;
 const CODE_NOT_FOUND: u16 = 404;
 
-/// The replicator over the mesh.
+/// Implements replication over the mesh.
 pub(crate) struct Replicas(pub(crate) Mesh);
 
 fn failure(error: CallError) -> ReplicaError {
@@ -99,7 +99,7 @@ mod tests {
     use flotilla_mesh::Limits;
 
     #[test]
-    fn the_mesh_allows_as_many_uploads_as_the_parameter_can_be_set_to() {
+    fn the_mesh_upload_limit_covers_the_maximum_of_the_parameter() {
         let Some(Kind::Integer { max, .. }) = find("Gateway.maxUploads").map(|parameter| parameter.kind) else {
             panic!("the parameter is a number");
         };

@@ -92,8 +92,8 @@ fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, S
             continue;
         }
         let Some(opened) = keys.iter().find_map(|key| key.open(&context, &factor.secret.0).ok()) else {
-            // As with webhooks, the value was lost before this rotation and must not block it.
-            tracing::warn!(%name, "the second factor cannot be opened: have another administrator reset it");
+            // As with webhook keys, the value was already lost before this rotation, so it must not block the rotation.
+            tracing::warn!(%name, "the second factor cannot be unsealed: have another administrator reset it");
             continue;
         };
         let secret = Sealed(current.seal(&context, &opened).map_err(|error| error.to_string())?);
@@ -103,7 +103,7 @@ fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, S
     Ok(commands)
 }
 
-/// Reseals the keys of certificates from public CAs, and of the ACME accounts.
+/// Reseals the private keys of ACME certificates and ACME accounts.
 fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
@@ -113,7 +113,10 @@ fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
         for former in row.sealed().filter(|sealed| current.open(&context, &sealed.0).is_err()) {
             let Some(opened) = keys.iter().find_map(|key| key.open(&context, &former.0).ok()) else {
                 // As with webhooks, this must not block the rotation. The next order creates new keys.
-                tracing::warn!(alias, "a key of a certificate from a public CA cannot be opened: order it again");
+                tracing::warn!(
+                    alias,
+                    "the key of a certificate from a public CA cannot be unsealed: order the certificate again"
+                );
                 continue;
             };
             let secret = Sealed(current.seal(&context, &opened).map_err(|error| error.to_string())?);
@@ -162,8 +165,8 @@ fn sealed_anew(context: &[u8], former: &Sealed, set: &SecretSet) -> Result<Optio
     }
     let keys = set.keys(Purpose::SealedValues);
     let Some(opened) = keys.iter().find_map(|key| key.open(context, &former.0).ok()) else {
-        // As with webhooks, the value was lost before this rotation and must not block it.
-        tracing::warn!(what = %String::from_utf8_lossy(context), "a sealed value cannot be opened: set it again");
+        // As with webhook keys, the value was already lost before this rotation, so it must not block the rotation.
+        tracing::warn!(what = %String::from_utf8_lossy(context), "a stored secret cannot be unsealed: set it again");
         return Ok(None);
     };
     current.seal(context, &opened).map(|sealed| Some(Sealed(sealed))).map_err(|error| error.to_string())
@@ -182,8 +185,8 @@ fn steps_anew(route: &Route, set: &SecretSet) -> Result<Option<Vec<Step>>, Strin
         }
         let opened = keys.iter().find_map(|key| key.open(WEBHOOK_KEY_CONTEXT, &sealed.0).ok());
         let Some(opened) = opened else {
-            // The key was lost before this rotation. An operator has to set it again, and it must not block the rotation.
-            tracing::warn!(url, "the key of a webhook cannot be opened: set its route again");
+            // The key was already lost before this rotation. An operator has to set it again, but that must not block the rotation.
+            tracing::warn!(url, "a webhook's key cannot be unsealed: set its route again");
             continue;
         };
         *sealed = Sealed(current.seal(WEBHOOK_KEY_CONTEXT, &opened).map_err(|error| error.to_string())?);

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 /// Shorter than the timeout for a node's response.
 const DEADLINE: Duration = Duration::from_secs(15);
 
-/// Only one scan runs at a time, however many operators run the doctor. Other calls wait until their deadline.
+/// Only one scan runs at a time, no matter how many operators run the doctor. Other calls wait for their turn, up to their deadline.
 static TURN: Semaphore = Semaphore::const_new(1);
 
 pub(super) async fn look_at(node: NodeId, consensus: Consensus, store: BlobStore) -> Result<ContentFacts, String> {

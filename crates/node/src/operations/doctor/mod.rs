@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use super::Operations;
 use crate::usage::process_usage;
 
-/// A disk that cannot complete a write within this time also delays everything else.
+/// A disk that cannot complete a write within this time is slow enough to delay all other work.
 const DISK_DEADLINE: Duration = Duration::from_secs(5);
 
 fn facts(alias: &str, info: &CertificateInfo) -> CertificateFacts {

@@ -75,7 +75,7 @@ pub(super) fn keep(
     told(local)
 }
 
-/// Rejects a certificate that is bound to another node: peers refuse it from any node but the one it names.
+/// Rejects a certificate that is bound to another node, because peers accept it only from the node that it names.
 fn check_bound(local: &LocalCertificate, around: &Surroundings<'_>) -> Result<(), NodeProblem> {
     let info = local.info().map_err(|error| of_store(StoreError::Import(error)))?;
     let Some(bound) = info.node_id.filter(|bound| around.node != Some(*bound)) else { return Ok(()) };

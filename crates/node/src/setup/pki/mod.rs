@@ -1,5 +1,5 @@
-//! Operations on a node's keys and certificates. They serve both a running node (over REST) and the manual setup before a node becomes a
-//! member (`--dir`).
+//! Operations on a node's keys and certificates. They are used both on a running node (over REST) and for the manual setup before a node
+//! becomes a member (`--dir`).
 
 mod authorities;
 mod certificates;
@@ -20,7 +20,7 @@ pub(crate) struct Surroundings<'a> {
     pub(crate) name: Option<String>,
     /// The nodes' CAs. This node's own CA may renew certificates that they issued.
     pub(crate) internal: Vec<Fingerprint>,
-    /// Must approve a certificate before it is stored.
+    /// A callback that must approve a certificate before it is stored.
     pub(crate) approve: &'a (dyn Fn(&LocalCertificate) -> Result<(), NodeProblem> + Sync),
     pub(crate) now_ms: u64,
 }

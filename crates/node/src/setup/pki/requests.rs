@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_that_omits_the_nodes_name_produces_a_warning() {
+    fn a_request_that_omits_the_node_name_produces_a_warning() {
         let around = Surroundings {
             node: Some(1),
             name: Some("ft1.example.org".to_owned()),

@@ -45,7 +45,7 @@ enum Supply {
     None(Loss),
 }
 
-/// The totals of the contents that the new node receives.
+/// Totals for the file contents that the new node receives.
 #[derive(Clone, Copy, Debug, Default, Serialize)]
 pub struct ContentTotals {
     pub from_folders: u64,
@@ -91,7 +91,7 @@ fn supply_from_entries(replayed: &Replayed, supplies: &mut BTreeMap<BlobId, Supp
 }
 
 impl Inventory {
-    /// Reads and verifies the copies in the folders and in the state. For the remaining blobs, checks whether the object exists in
+    /// Reads and verifies the copies in the folders and in the state. For each remaining blob, checks whether its object exists in
     /// `stores`. This call blocks.
     pub(super) fn take<'a>(
         replayed: &Replayed,

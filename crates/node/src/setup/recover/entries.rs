@@ -7,7 +7,7 @@ use flotilla_consensus::Replayed;
 use flotilla_model::Command;
 use serde::Serialize;
 
-/// The nesting limit. It is far above any nesting of commands that the state accepts.
+/// The nesting limit, which is far deeper than any command that the state accepts.
 const NESTING_MAX: usize = 8;
 
 /// A log entry in a report.

@@ -1,4 +1,4 @@
-//! The report of a recovery: how far the survivor's log reaches, and what the new cluster will lack.
+//! The recovery report: how far the surviving node's log goes, and what will be missing from the new cluster.
 
 use std::collections::BTreeSet;
 

@@ -51,7 +51,7 @@ pub struct RecoverOptions {
     pub new_node: RestoreOptions,
 }
 
-/// Why `recover` failed. The old folders are unchanged, so it can be repeated.
+/// Why `recover` failed. The old folders are unchanged, so the command can be repeated.
 #[derive(Debug, thiserror::Error)]
 pub enum RecoverError {
     #[error(transparent)]
@@ -101,7 +101,8 @@ fn remedy(error: &ReplayError) -> String {
 }
 
 /// Applies the survivor's log and discards the result. `begins` is called with the index of each entry before it is applied. Run this in a
-/// separate process, because an entry that exhausts the stack or memory kills the process instead of returning an error. This call blocks.
+/// separate process, because an entry that exhausts the stack or the heap kills the process instead of returning an error. This call
+/// blocks.
 pub fn rehearse_replay(survivor: &Path, stop_before: Option<u64>, begins: &mut dyn FnMut(u64)) {
     // The real replay reports any errors. Freeing a large state would only waste time.
     std::mem::forget(replay(&DataDir::new(survivor).raft(), stop_before, begins));

@@ -1,5 +1,5 @@
-//! The target folder of a restore or recovery. While it is marked as unfinished, no node can start from it, and either command may empty
-//! it.
+//! The target folder of a restore or recovery. While the folder is marked as unfinished, no node can start from it, and either command may
+//! empty it.
 
 use std::fs::{self, File};
 use std::io;
@@ -35,7 +35,7 @@ pub(crate) fn check_finished(dir: &DataDir) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// The free space for a new node's folder, and how much it needs.
+/// The available and required disk space for a new node's folder.
 #[derive(Clone, Copy, Debug, serde::Serialize)]
 pub struct Room {
     /// `None` if unknown.

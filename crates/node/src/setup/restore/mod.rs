@@ -55,7 +55,7 @@ pub struct RestoreOptions {
     pub counter_gap: Option<u64>,
 }
 
-/// The first node of a cluster that continues the state of a former one.
+/// The first node of a new cluster that takes over the state of a former cluster.
 #[derive(Clone, Debug, Serialize)]
 pub struct FirstNode {
     pub node: NodeId,
@@ -86,7 +86,7 @@ pub(super) struct Inheritance {
     pub(super) audit_row: Option<Command>,
 }
 
-/// Why `restore` failed. It can be repeated once the cause is fixed.
+/// Why `restore` failed. The command can be repeated once the cause is fixed.
 #[derive(Debug, thiserror::Error)]
 pub enum RestoreError {
     #[error("--name: {0}")]

@@ -1,4 +1,4 @@
-//! Proves that an archive can be restored, by reading all of it as a restore would without keeping anything.
+//! Verifies that an archive can be restored. It reads the whole archive as a restore would, but keeps nothing.
 
 use std::io::{self, Read};
 use std::path::PathBuf;
