@@ -1,4 +1,4 @@
-//! Importing many accounts in one request.
+//! Bulk import of accounts.
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

@@ -7,7 +7,7 @@ use utoipa::ToSchema;
 
 use super::certificate::Password;
 
-/// The method of proving to the CA that the cluster controls the names.
+/// The method by which the cluster proves to the CA that it controls the domain names.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub enum AcmeChallengeName {
     /// Uses the partner port, which the CA must reach as port 443.

@@ -9,7 +9,7 @@ use utoipa::{IntoParams, ToSchema};
 pub struct ActivityView {
     pub id: u64,
     pub at: Timestamp,
-    /// For a refusal, this may be an unknown name, an invalid name in quotes, or `administrator NAME`.
+    /// The account name. For a refusal, this may be an unknown name, an invalid name in quotes, or `administrator NAME`.
     pub account: String,
     /// `login`, `download`, `delete`, `rename`, `copy`, `make-folder`, `upload` or `refused-change`.
     pub kind: String,
@@ -18,7 +18,8 @@ pub struct ActivityView {
     pub remote: String,
     /// Empty for a login.
     pub path: String,
-    /// The new name, or the name of the copy. For a login, the key, token or certificate; for a refused change, the request.
+    /// The new name, or the name of the copy. For a login, this is the key, token or certificate that was used. For a refused change, it is
+    /// the request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub target: Option<String>,
     /// The number of bytes that the client received.

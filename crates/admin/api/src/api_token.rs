@@ -18,8 +18,8 @@ pub struct ApiTokenRequest {
     pub lifetime_s: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub description: Option<String>,
-    /// The administrator who owns the token. Allowed only with a node's local token, which belongs to nobody; otherwise the caller is the
-    /// owner.
+    /// The administrator who owns the token. This field is allowed only if the request uses a node's local token, which has no owner.
+    /// Otherwise the caller becomes the owner.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub owner: Option<String>,
 }
@@ -50,7 +50,7 @@ pub struct ApiTokenView {
     pub created_at: Timestamp,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expires_at: Option<Timestamp>,
-    /// The last use that the responding node has seen since it started.
+    /// When the token was last used, as seen by the responding node since it started.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub last_used_at: Option<Timestamp>,
 }

@@ -8,7 +8,7 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::to_ms;
 
-/// One change that someone made.
+/// One recorded change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AuditView {
     pub id: u64,

@@ -26,7 +26,7 @@ pub struct AuthorityView {
     pub key: String,
     /// Whether its node currently issues certificates with this CA.
     pub is_current: bool,
-    /// The number of unexpired member certificates that this CA has issued.
+    /// The number of unexpired certificates that this CA has issued to cluster members.
     pub live_certificates: u64,
     pub certificate_pem: String,
 }

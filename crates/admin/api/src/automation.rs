@@ -11,20 +11,20 @@ use super::{Deletions, StepView};
 pub struct ScheduleView {
     pub account: String,
     pub name: String,
-    /// The first step defines the times.
+    /// The first step defines when the schedule runs.
     pub steps: Vec<StepView>,
     /// Absent while the schedule is paused.
     pub next_run_at: Option<Timestamp>,
     /// The reason why the schedule cannot run.
     pub problem: Option<String>,
-    /// Present if the cron line is ambiguous, so that the schedule may not run when its author expects.
+    /// Present if the cron line is ambiguous, in which case the schedule may not run when its author expects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cron_warning: Option<String>,
     /// No step moves or deletes the selected files, so every run selects them again.
     pub repeats_files: bool,
     pub runs_total: u64,
     pub last_run: Option<ScheduleRunView>,
-    /// Present only in the response when a schedule that deletes files is started. A dry run shows the number in advance.
+    /// Present only in the response to starting a schedule that deletes files. A dry run shows the number of files in advance.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletes: Option<Deletions>,
 }

@@ -1,4 +1,4 @@
-//! Access to the data for a backup: `cluster/backup`.
+//! Access to the data that a backup needs: `cluster/backup`.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
@@ -37,7 +37,7 @@ pub struct BackupStateRequest {
 #[serde(deny_unknown_fields)]
 pub struct BackupContentsRequest {
     pub permission: String,
-    /// At most 1000 contents.
+    /// At most 1000 entries.
     pub contents: Vec<BackupContent>,
 }
 

@@ -1,4 +1,4 @@
-//! Local certificates: `certificates`. The path names a node, because each node stores its own certificates.
+//! Node certificates: `certificates`. The path includes a node, because each node stores its own certificates.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -271,7 +271,7 @@ pub struct RequestView {
     /// The requested DNS names and addresses.
     #[serde(default)]
     pub names: Vec<String>,
-    /// A warning about uses for which a certificate with these names will be unsuitable.
+    /// A warning if a certificate with these names will be unsuitable for some uses.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub warning: Option<String>,
 }
@@ -314,6 +314,6 @@ pub struct RevocationView {
     pub subject: String,
     pub reason: String,
     pub revoked_at: Timestamp,
-    /// The certificate's expiry, after which it is refused anyway.
+    /// The certificate's expiry time, after which it would be refused even without the revocation.
     pub not_after: Timestamp,
 }

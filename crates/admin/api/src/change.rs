@@ -1,4 +1,4 @@
-//! Live changes: the documents of the stream `changes`.
+//! Live change notifications: the documents of the `changes` stream.
 
 use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use utoipa::ToSchema;
 
 use super::{NodeRole, QueueStatus};
 
-/// A kind of resource that has changed, so the client must read it again.
+/// A kind of resource that has changed and that the client must read again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum ChangeKind {
@@ -54,8 +54,8 @@ impl ChangeKind {
 pub struct Change {
     /// The log index of the state that the responding node compared.
     pub log_index: u64,
-    /// The kinds of resource to read again. In a `present` event they may differ from the client's copy; in a `change` event they have
-    /// changed since the previous event.
+    /// The resource kinds to read again. A `present` event lists those that may differ from the client's copy. A `change` event lists those
+    /// that have changed since the previous event.
     pub kinds: Vec<ChangeKind>,
     /// Present if `kinds` includes `queue`.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,4 +1,4 @@
-//! The cluster as one node sees it, its primary, and the progress of an upgrade.
+//! Cluster status from one node's point of view, the primary, and upgrade progress.
 
 use flotilla_model::NodeId;
 use jiff::Timestamp;
@@ -19,7 +19,7 @@ pub enum NodeRole {
     Candidate,
     /// Replicates the log but does not vote.
     Learner,
-    /// Votes only, holds no files.
+    /// Votes, but holds no files.
     Witness,
     /// Declared lost or never started. Also used for an unreachable node while there is no majority to declare it lost.
     Down,
@@ -71,7 +71,7 @@ pub struct ClusterStatus {
     pub accounts: u64,
     pub files: u64,
     pub transfers: u64,
-    /// Certificates that a public CA currently refuses to issue, with its reasons.
+    /// Certificates that a public CA currently refuses to issue, with the CA's reasons.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub refused_certificates: Vec<AcmeCertificateView>,
 }
@@ -155,7 +155,7 @@ pub struct PrimaryView {
     pub order: Vec<PromotionView>,
 }
 
-/// A member in the order of promotion.
+/// A member's entry in the promotion order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct PromotionView {
     #[schema(value_type = u64)]
@@ -163,7 +163,7 @@ pub struct PromotionView {
     pub name: String,
     /// Whether the node could become the primary now.
     pub is_able: bool,
-    /// The reason why the node could not become the primary.
+    /// The reason why the node cannot become the primary now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -206,7 +206,7 @@ pub struct UpgradeView {
     pub finishes_at: Option<Timestamp>,
 }
 
-/// A node whose program does not support the newest formats.
+/// A node whose software does not support the newest formats.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct OlderNode {
     #[schema(value_type = u64)]

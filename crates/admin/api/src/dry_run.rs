@@ -24,7 +24,7 @@ pub struct DryRunRequest {
     /// The size of the hypothetical file. Default: 1 kB.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub size_bytes: Option<u64>,
-    /// The name of a schedule, to show the files that a run would select now.
+    /// The name of a schedule. The result shows the files that a run would select now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schedule: Option<String>,
     /// Steps to use instead of those of the saved route.
@@ -50,7 +50,7 @@ pub struct DryRun {
     pub deletes: Option<Deletions>,
 }
 
-/// The files that a run of a schedule would delete now, through `delete` or `deletes_original`.
+/// The files that a schedule would delete if it ran now, through `delete` or `deletes_original`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Deletions {
     pub files: u64,
@@ -82,7 +82,7 @@ pub struct DryStep {
     /// The text that the receiver would get, or the files that the step would process.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sends: Option<String>,
-    /// If true, a run with an unknown outcome is repeated automatically; otherwise an operator decides.
+    /// If true, the step is repeated automatically when its outcome is unknown. Otherwise an operator decides.
     pub is_repeatable: bool,
     /// The reason why the step would fail, as far as that can be predicted.
     #[serde(default, skip_serializing_if = "Option::is_none")]

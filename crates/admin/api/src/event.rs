@@ -88,7 +88,7 @@ pub struct CauseView {
     pub state: String,
     /// The latest event's reason.
     pub reason: String,
-    /// The step that failed: its kind, and the object that it works on.
+    /// The step that failed: its kind and its target.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<String>,
     pub count: u64,
@@ -161,8 +161,8 @@ pub struct RetryManyRequest {
     /// Replacement steps, which run from the beginning. If absent, each event continues at its failed step.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub steps: Option<Vec<StepChange>>,
-    /// Use the current version of each event's route. The event continues at the failed step if the steps before it are unchanged, and
-    /// otherwise starts again. An event that would repeat a delivery is refused. Cannot be combined with `steps`.
+    /// Use the current version of each event's route. An event continues at the failed step if the earlier steps are unchanged; otherwise
+    /// it restarts from the first step. An event that would repeat a delivery is refused. Cannot be combined with `steps`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub current_route: bool,
 }

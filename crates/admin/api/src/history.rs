@@ -14,7 +14,7 @@ pub const SAMPLE_EVERY_MS: u64 = 10_000;
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Sample {
     pub at: Timestamp,
-    /// The cluster's queue, as of the last log entry that the node had applied.
+    /// The state of the cluster's queue at the last log entry that the node had applied.
     pub queue: QueueStatus,
     /// For the whole cluster.
     pub published_per_s: f64,
@@ -74,7 +74,7 @@ pub struct NodeHistory {
 pub struct History {
     /// The interval between samples.
     pub every_ms: u64,
-    /// In the order of promotion.
+    /// In promotion order.
     pub nodes: Vec<NodeHistory>,
 }
 

@@ -68,7 +68,7 @@ pub struct IntegrationRequest {
     #[serde(default)]
     pub authorities_pem: String,
     /// The credential: the password that the cluster logs in with, a provider's client secret, a new Edge's code, or a service's password,
-    /// token or private key. If a site has both a password and a key, setting one keeps the other.
+    /// token or private key. If a site has both a password and a key, setting one leaves the other unchanged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub password: Option<Password>,
     /// Parts of the secret by name: `password`, `private_key`, `proxy_password`, `session_token`, and `client_certificate` with its key, as

@@ -21,7 +21,7 @@ pub struct JoinTokenAnswer {
     /// Identifies the token in logs without revealing it.
     pub id: String,
     pub expires_at: Timestamp,
-    /// The `--primary` URL to use with the token, which pins this node's CA.
+    /// The `--primary` URL to use with the token. The token pins this node's CA.
     pub url: String,
 }
 
@@ -66,7 +66,7 @@ impl std::fmt::Debug for JoinRequest {
 pub struct JoinAnswer {
     #[schema(value_type = u64)]
     pub node: NodeId,
-    /// Whether this is a repeat of an earlier join request, which gets the same response.
+    /// Whether the request repeated an earlier join request. A repeated request gets the same response.
     pub again: bool,
     /// 32 hexadecimal digits.
     pub cluster_id: String,

@@ -151,7 +151,7 @@ use utoipa::ToSchema;
 pub const BASE_PATH: &str = "/api/v2.0";
 /// Content type of a merge patch (RFC 7396).
 pub const MERGE_PATCH: &str = "application/merge-patch+json";
-/// The header that names the operating system user for the audit log, in requests with a node folder's credentials.
+/// The header that carries the operating system user name for the audit log. It is sent with credentials from a node's folder.
 pub const SYSTEM_USER_HEADER: &str = "x-flotilla-user";
 /// The header that gives the log index at which a backup's state was captured.
 pub const LOG_INDEX_HEADER: &str = "flotilla-log-index";

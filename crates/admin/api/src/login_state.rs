@@ -1,11 +1,11 @@
-//! The source of an account or administrator, and whether they can log in.
+//! The source and login state of accounts and administrators.
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// The system that checks a person's login.
+/// The system that authenticates a user.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LoginSource {
     pub kind: SourceKind,
@@ -22,7 +22,7 @@ pub enum SourceKind {
     Local,
     Directory,
     SignOn,
-    /// The directory or provider was removed from the integrations.
+    /// The directory or provider integration has been removed.
     Removed,
 }
 
@@ -34,7 +34,7 @@ pub enum LoginState {
     Disabled,
     /// The account or one of its groups has expired.
     Expired,
-    /// The directory or provider no longer admits the person.
+    /// The directory or provider no longer grants the user access.
     Gone,
     /// Logins are suspended for a while after too many wrong passwords.
     Locked,

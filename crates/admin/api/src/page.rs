@@ -1,4 +1,4 @@
-//! Pages of lists.
+//! Pagination of lists.
 
 use std::borrow::Cow;
 
@@ -16,7 +16,7 @@ pub struct Page<T> {
     pub next_cursor: Option<u64>,
 }
 
-/// Written by hand so that each kind of page gets its own name, which a derived schema would not provide.
+/// Implemented manually so that each page type gets its own schema name, which a derived schema would not provide.
 impl<T: ToSchema> PartialSchema for Page<T> {
     fn schema() -> RefOr<Schema> {
         let cursor = ObjectBuilder::new()

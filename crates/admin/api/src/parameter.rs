@@ -25,12 +25,12 @@ pub struct ParameterView {
     pub changed_by: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub changed_at: Option<Timestamp>,
-    /// The nodes that have their own value.
+    /// The nodes that override the cluster's value.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<NodeParameterView>,
 }
 
-/// One node's own value.
+/// A node-specific value.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct NodeParameterView {
     #[schema(value_type = u64)]
@@ -44,7 +44,7 @@ pub struct NodeParameterView {
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]
 pub struct ParameterQuery {
-    /// One node's value instead of the cluster's.
+    /// Use the given node's value instead of the cluster's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[param(value_type = Option<u64>)]
     pub node: Option<NodeId>,
@@ -73,7 +73,7 @@ pub struct ParametersChange {
 #[serde(deny_unknown_fields)]
 pub struct BulkParameterChange {
     pub name: String,
-    /// One node's value instead of the cluster's.
+    /// Change the given node's value instead of the cluster's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<u64>)]
     pub node: Option<NodeId>,

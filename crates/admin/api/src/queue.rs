@@ -46,7 +46,7 @@ pub struct RoomStatus {
     pub data_bytes_max: u64,
 }
 
-/// Response of `GET events/statistics`. Totals count from the creation of the cluster.
+/// Response of `GET events/statistics`. Totals are counted since the cluster was created.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct EventStatistics {
     pub queue: QueueStatus,
@@ -76,7 +76,7 @@ pub struct EventStatistics {
     pub results_stale_total: u64,
 }
 
-/// One lane. Events within a lane queue behind each other, and lanes share the workers by weight.
+/// One lane. Events within a lane wait in one queue, and lanes share the workers by weight.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LaneView {
     pub name: String,
@@ -102,7 +102,7 @@ pub struct LaneView {
     pub cancelled_total: u64,
 }
 
-/// Query of `GET lanes`, in order of creation.
+/// Query of `GET lanes`, which lists lanes in creation order.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 #[serde(deny_unknown_fields)]

@@ -38,7 +38,7 @@ fn contains_rule(name: &str) -> bool {
     })
 }
 
-/// Refuses folder names that were evidently meant as something other than a single folder, however the rule was entered.
+/// Rejects folder names that clearly were not meant as a single folder, regardless of how the rule was entered.
 pub fn check_rule_folder(folder: &str) -> Result<(), String> {
     if contains_rule(folder) {
         Err(format!("the folder {folder:?} contains another rule: give each folder its own rule"))
@@ -66,7 +66,7 @@ struct Statement<'a> {
     words: Vec<&'a str>,
 }
 
-/// Splits at line breaks, semicolons and commas. After a comma, a piece without `=` adds a right to the previous rule.
+/// Splits at line breaks, semicolons and commas. After a comma, an item without `=` adds a right to the previous rule.
 fn statements<'a>(text: &'a str, example: &str) -> Result<Vec<Statement<'a>>, String> {
     if text.matches('"').count() % 2 == 1 {
         return Err(format!("a closing quote is missing in {text:?}"));

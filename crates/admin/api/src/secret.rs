@@ -22,7 +22,7 @@ pub struct SecretView {
 pub struct RotationView {
     /// Fingerprint of the new secret.
     pub fingerprint: String,
-    /// Fingerprint of the secret that it replaces.
+    /// Fingerprint of the secret that is being replaced.
     pub previous: String,
     pub started_at: Timestamp,
     /// The time at which the previous secret stopped being accepted.

@@ -67,7 +67,7 @@ pub struct LogSourceView {
     /// Time of the oldest line kept. Earlier lines exist only in the log output of the process.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub oldest_at: Option<Timestamp>,
-    /// The reason why the node did not respond. Its lines are missing.
+    /// The reason why the node did not respond. If set, the node's lines are missing from the response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<String>,
 }
@@ -75,12 +75,12 @@ pub struct LogSourceView {
 /// Response of `GET serverLog`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServerLog {
-    /// Newest first, or oldest first with `after`.
+    /// Newest first, or oldest first if `after` is set.
     pub items: Vec<LogLineView>,
     /// Pass this as `cursor` to get older lines; absent on the last page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
-    /// Pass this as `after` to get the lines logged since.
+    /// Pass this as `after` to get the lines that were logged after this response.
     pub position: String,
     /// Every node that was queried.
     pub nodes: Vec<LogSourceView>,
@@ -109,7 +109,7 @@ pub struct ServerLogQuery {
     /// The `next_cursor` of the previous page.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cursor: Option<String>,
-    /// The `position` from an earlier response. Returns only the lines logged since, oldest first.
+    /// The `position` from an earlier response. Returns only the lines that were logged after that position, oldest first.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<String>,
 }

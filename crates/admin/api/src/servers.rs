@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-/// One entry of the `servers` list, which starts with the preferred primary and continues in order of promotion.
+/// One entry of the `servers` list. The list starts with the preferred primary and continues in promotion order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct ServerView {
     pub position: u64,
@@ -22,7 +22,7 @@ pub struct ServerView {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct LeavingView {
     pub since: Timestamp,
-    /// The number of contents that would have too few copies without the member.
+    /// The number of file contents that would have too few copies without the member.
     pub contents: u64,
     /// The number of events that the member is processing.
     pub events: u64,
@@ -52,7 +52,7 @@ pub struct ServerInvited {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ServerMove {
-    /// The new position; 0 is the first to be promoted.
+    /// The new position. The server at position 0 is promoted first.
     pub position: u32,
 }
 

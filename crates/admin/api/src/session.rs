@@ -46,7 +46,7 @@ pub struct CurrentSession {
     pub role: AdministratorRole,
     /// The token that modifying requests must send in the `X-CSRF-Token` header.
     pub csrf_token: String,
-    /// The time after which an idle session ends.
+    /// The idle time after which the session ends.
     pub idle_timeout_s: u64,
     pub must_change_password: bool,
 }

@@ -1,4 +1,4 @@
-//! Statistics on the files and events that accounts have sent, and their outcomes, by hour or day.
+//! Hourly and daily statistics on the files and events that accounts have sent, including their outcomes.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use utoipa::{IntoParams, ToSchema};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct StatisticsView {
     pub account: String,
-    /// The start of the hour or day in UTC, or of the whole period with `per=period`.
+    /// The start of the hour or day in UTC. With `per=period`, the start of the whole period.
     pub begins_at: Timestamp,
     pub transfers: TransferStatistics,
     pub events: EventCounts,

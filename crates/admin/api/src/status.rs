@@ -44,7 +44,7 @@ pub struct ProcessStatus {
     pub memory_limit_bytes: Option<u64>,
 }
 
-/// Thresholds in per cent of the memory limit. The first leaves time to add memory; the rules in `alerts.yml` use the same numbers.
+/// Thresholds as a percentage of the memory limit. The warning leaves time to add memory. The rules in `alerts.yml` use the same numbers.
 const MEMORY_WARNING_PERCENT: u64 = 70;
 const MEMORY_FAILED_PERCENT: u64 = 90;
 
@@ -89,7 +89,7 @@ pub struct ConsensusStatus {
     pub voters: Vec<NodeId>,
     #[schema(value_type = Vec<u64>)]
     pub learners: Vec<NodeId>,
-    /// The node started from a copy of its data, and has no vote until it has caught up with a primary.
+    /// The node started from a copy of its data, and cannot vote until it has caught up with a primary.
     #[serde(default)]
     pub is_restored: bool,
 }
@@ -109,7 +109,7 @@ impl ConsensusStatus {
         self.role == NodeRole::Primary && self.quorum_heard_ms_ago.is_none_or(|ago| ago > QUORUM_SILENCE_MAX_MS)
     }
 
-    /// Whether the node has no primary, or is a primary without a responding majority. No change can be made through such a node.
+    /// Whether the node has no primary, or is a primary that gets no response from a majority. No change can be made through such a node.
     pub fn is_without_quorum(&self) -> bool {
         self.primary.is_none() || self.has_lost_quorum()
     }
@@ -206,7 +206,7 @@ pub struct CertificateStatus {
     pub renewal_at: Option<Timestamp>,
     #[serde(default)]
     pub renewed_total: u64,
-    /// Warnings for stored certificates, and for the node's CA, that expire soon.
+    /// Warnings about stored certificates that expire soon, including the node's CA.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<CertificateWarning>,
     /// The certificate that each port presents. Older versions do not report this.
@@ -222,7 +222,7 @@ pub struct PortCertificate {
     pub alias: String,
     pub fingerprint: String,
     pub expires_at: Timestamp,
-    /// The alias that the parameters select. The port uses another one while this certificate is unusable.
+    /// The alias that the parameters select. While that certificate is unusable, the port presents another one.
     pub wanted_alias: String,
 }
 

@@ -10,7 +10,7 @@ use crate::settings::SettingError;
 /// All duration settings of release 0.8.
 const TIMES: [&str; 6] = ["every", "fetched_before", "keep_local", "older_than", "stable_for", "timeout"];
 
-/// Reads settings from the state. A stored `3M` becomes `3m`, so it keeps its meaning and can be saved again.
+/// Reads settings from the state. A stored `3M` is converted to `3m`, so that it keeps its meaning and can be saved again.
 pub fn read_stored<T: DeserializeOwned>(json: &str) -> Option<T> {
     fn lower_times(value: &mut Value) {
         for (name, value) in value.as_object_mut().into_iter().flatten() {

@@ -19,7 +19,7 @@ pub struct SyncView {
     pub agreed_index: Option<u64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub agreed_at: Option<Timestamp>,
-    /// The index since which the node's state has differed.
+    /// The log index at which the node's state began to differ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub differs_at_index: Option<u64>,
 }

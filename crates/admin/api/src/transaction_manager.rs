@@ -59,7 +59,7 @@ pub struct ManagerView {
     /// The time at which the Transaction Manager was stopped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped_at: Option<Timestamp>,
-    /// The deadline for draining. Events that are still running then go back to the queue.
+    /// The deadline for draining. Events that are still running at that time go back to the queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub drains_until: Option<Timestamp>,
     /// The reason why the state is unknown.

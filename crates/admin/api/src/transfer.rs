@@ -22,8 +22,8 @@ pub struct TransferView {
     /// The file's trace id: the same 128 bits as `blob`, in hexadecimal.
     #[serde(default)]
     pub trace: String,
-    /// `In progress`, `Processed`, `Failed`, `Failed subtransmission` or `Paused`. This is the worst state among the file's own route and
-    /// the runs that have selected the file.
+    /// `In progress`, `Processed`, `Failed`, `Failed subtransmission` or `Paused`. This is the worst state of the file's own route and of
+    /// any other run that has selected the file.
     pub state: String,
     /// The node that received the file.
     #[schema(value_type = u64)]
@@ -63,13 +63,13 @@ pub struct NameView {
     pub account: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub site: Option<String>,
-    /// The time of the delivery to the site. Absent while the file is not known to have arrived.
+    /// The time at which the file was delivered to the site. Absent until the delivery is confirmed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sent_at: Option<Timestamp>,
 }
 
 impl NameView {
-    /// Describes where the file with this name is. The text is displayed after the path.
+    /// Describes the location of the file with this name. The text is displayed after the path.
     pub fn place(&self) -> String {
         match (&self.site, self.sent_at) {
             (Some(site), Some(_)) => format!("sent to {site}"),

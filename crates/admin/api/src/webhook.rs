@@ -1,9 +1,9 @@
-//! The file notification that webhook receivers get. It is defined here because a dry run shows the exact text that the step sends.
+//! The file notification that is sent to webhook receivers. It is defined here because a dry run shows the exact text that the step sends.
 
 use flotilla_model::{AccountName, EventKind, FileSubject};
 use serde::Serialize;
 
-/// The body that receivers get.
+/// The request body of the webhook.
 #[derive(Serialize)]
 struct Notice<'a> {
     event: u64,

@@ -12,14 +12,14 @@ use flotilla_api::{
 
 /// The number of log entries by which a node may lag before it triggers an alert.
 const LAG_ENTRIES_MAX: u64 = 10_000;
-/// The free space below which a disk triggers a warning. The next constant is the level at which its node refuses uploads.
+/// The free disk space below which a warning is shown. The next constant is the level below which the node refuses uploads.
 const FREE_WARNING_BYTES: u64 = 2 << 30;
 const FREE_FAILED_BYTES: u64 = 192 << 20;
 
 /// The text of the most severe alert.
 pub const NO_MAJORITY: &str = "The cluster has no majority.";
 
-/// One thing that needs attention.
+/// A condition that needs attention.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alert {
     pub level: FindingLevel,
@@ -208,7 +208,7 @@ fn of_integrations(nodes: &[&NodeStatus]) -> Vec<Alert> {
     problems.into_values().map(of_problem).collect()
 }
 
-/// All nodes count from the same replicated state, so use the highest number.
+/// All nodes derive the count from the same replicated state, so take the maximum instead of the sum.
 fn of_copies(nodes: &[&NodeStatus]) -> Option<Alert> {
     let count = nodes.iter().map(|node| node.files.under_replicated).max().filter(|count| *count > 0)?;
     let text = counted(count, "file has", "files have");
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn alerts_are_sorted_by_severity_and_number_nodes_that_share_a_host() {
+    fn alerts_are_sorted_by_severity_and_identify_nodes_on_a_shared_host_by_number() {
         let mut found = cluster();
         found.nodes.iter_mut().for_each(|node| node.name = "127.0.0.1".to_owned());
         found.queue.dead = 1;

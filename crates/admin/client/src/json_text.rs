@@ -1,9 +1,9 @@
 //! Pretty-prints JSON text at any nesting depth, without changing the digits of numbers or the order of keys.
 
-/// Deeper levels are indented no further.
+/// Indentation stops growing at this depth.
 const INDENTED_LEVELS_MAX: usize = 40;
 
-/// Formats valid JSON, up to the given numbers of lines and bytes. The flag is true if the output is complete.
+/// Formats valid JSON, limiting the output to the given number of lines and bytes. The flag is true if the output is complete.
 pub fn lay_out(json: &str, lines_max: usize, bytes_max: usize) -> (String, bool) {
     let (mut text, mut lines, mut level) = (String::new(), 1, 0usize);
     let (mut in_string, mut is_escaped) = (false, false);

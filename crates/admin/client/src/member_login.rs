@@ -1,11 +1,11 @@
 //! Logs in to one member with the credentials in another member's folder. Commands use this on a host whose own node is down.
 //!
-//! Anyone who can read a member's folder may already administer through that member; see [`crate::LocalToken`]. To other members they
-//! present a statement that is valid for a few minutes, and that requires both the member's CA key and the cluster secret to create. A copy
-//! of the folder is therefore useless once the member is removed or the secret is rotated.
+//! Anyone who can read a member's folder can already administer the cluster through that member; see [`crate::LocalToken`]. To log in to
+//! other members, the client presents a signed statement that is valid for a few minutes. Creating it requires both the member's CA key and
+//! the cluster secret, so a copy of the folder is useless once the member is removed or the secret is rotated.
 //!
-//! The text is `flotilla-member1_` followed by base64 (URL alphabet, no padding) of the node id (8 bytes), the time (8, milliseconds since
-//! 1970), a MAC under the cluster secret (32) and the CA's signature.
+//! The text is `flotilla-member1_` followed by base64 (URL alphabet, no padding) of the node id (8 bytes), the time (8 bytes, milliseconds
+//! since 1970), a MAC under the cluster secret (32 bytes) and the CA's signature.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;

@@ -45,7 +45,7 @@ pub struct PlannedParameter {
 }
 
 impl PlannedParameter {
-    /// The change to send. It is refused if someone else has changed the parameter since.
+    /// The change to send. It is refused if someone else has changed the parameter in the meantime.
     pub fn change(&self) -> BulkParameterChange {
         BulkParameterChange {
             name: self.name.clone(),
@@ -57,7 +57,7 @@ impl PlannedParameter {
 }
 
 impl ParameterFile {
-    /// Builds a file from the values that differ from the defaults or, with `all`, from all values.
+    /// Builds a file from the values that differ from the defaults. If `all` is set, every value is included.
     pub fn of(rows: Vec<ParameterView>, all: bool) -> Self {
         let mut file = Self::default();
         for row in rows {

@@ -1,5 +1,5 @@
-//! Seals the cluster secret in a join response under a key derived from the token, in addition to TLS. A response that ends up in a traffic
-//! capture or a proxy's log is useless without the token.
+//! Seals the cluster secret in a join response under a key derived from the token, as a second layer of protection on top of TLS. A
+//! response that ends up in a traffic capture or a proxy's log is useless without the token.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -9,7 +9,7 @@ use zeroize::Zeroizing;
 
 use super::TokenSecret;
 
-/// Separates these sealed values from all others that use the same key.
+/// Provides domain separation from other values that are sealed under the same key.
 const CONTEXT: &[u8] = b"flotilla v1 join answer";
 
 /// The reason why the secret in a join response could not be unsealed.
@@ -36,7 +36,7 @@ pub fn open_secret(token: &TokenSecret, sealed: &str) -> Result<ClusterSecret, O
     ClusterSecret::from_text(text).map_err(|_| OpenError::Content)
 }
 
-/// A token's secret has the shape of a cluster secret, so keys are derived from it in the same way.
+/// A token's secret has the same format as a cluster secret, so keys are derived from it in the same way.
 fn key(token: &TokenSecret) -> Result<Key, SecretError> {
     let secret = ClusterSecret::from_bytes(Zeroizing::new(token.bytes().to_vec()))?;
     Ok(secret.derive(Purpose::SealedValues))

@@ -1,7 +1,7 @@
-//! The text of a join token: `flotilla1_` followed by base64 (URL alphabet, no padding) of the secret (32 bytes), the expiry time (8,
-//! milliseconds since 1970), the CA fingerprint (32) and a checksum (4).
+//! The text of a join token: `flotilla1_` followed by base64 (URL alphabet, no padding) of the secret (32 bytes), the expiry time (8 bytes,
+//! milliseconds since 1970), the CA fingerprint (32 bytes) and a checksum (4 bytes).
 //!
-//! The checksum (a truncated SHA-256) detects copying mistakes; it is no protection against attackers.
+//! The checksum (a truncated SHA-256) detects copying mistakes; it does not protect against attackers.
 
 use std::fmt;
 use std::str::FromStr;
@@ -23,7 +23,7 @@ const SECRET_LENGTH: usize = 32;
 const CHECKED_LENGTH: usize = SECRET_LENGTH + 8 + 32;
 const LENGTH: usize = CHECKED_LENGTH + 4;
 
-/// The reason why a text is not a valid join token.
+/// The reason why a string is not a valid join token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
 pub enum TokenError {
     #[error(
@@ -63,7 +63,7 @@ impl TokenSecret {
         self.hash().to_string().chars().take(12).collect()
     }
 
-    /// The form in which a join request carries the secret.
+    /// Encodes the secret for a join request.
     pub fn to_text(&self) -> String {
         URL_SAFE_NO_PAD.encode(self.0.as_ref())
     }
@@ -85,7 +85,7 @@ impl fmt::Debug for TokenSecret {
     }
 }
 
-/// A time-limited permission for one node to join.
+/// A token that allows one node to join within a limited time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JoinToken {
     pub secret: TokenSecret,

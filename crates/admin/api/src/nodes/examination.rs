@@ -1,4 +1,4 @@
-//! The facts that a node collects about itself and its surroundings. `crate::doctor` evaluates them.
+//! The facts that a node collects about itself and its environment. `crate::doctor` evaluates them.
 
 use crate::ProcessStatus;
 use flotilla_model::NodeId;
@@ -20,7 +20,7 @@ pub struct Examination {
     pub disk: DiskFacts,
     /// Every server, including this node, and every integration that the cluster connects to.
     pub targets: Vec<TargetFacts>,
-    /// The certificates of all members, including its own, as validated by this node's TLS. Older versions do not report them.
+    /// The certificates of all members, including this node, as validated by this node's TLS layer. Older versions do not report them.
     #[serde(default)]
     pub members: Vec<MemberCertificate>,
     /// The certificates that the administration and partner ports present. Older versions do not report them.
@@ -37,7 +37,7 @@ pub struct Examination {
     pub snapshot_failure: Option<String>,
     #[serde(default)]
     pub process: Option<ProcessStatus>,
-    /// The error says why the check did not finish.
+    /// Holds an error message if the check did not finish.
     #[serde(default)]
     pub contents: Option<Result<ContentFacts, String>>,
 }
@@ -45,7 +45,7 @@ pub struct Examination {
 /// Files whose contents are missing. Each group is described by a count and the first few names.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ContentFacts {
-    /// Files for which the state records no holder.
+    /// Files that no node holds, according to the state.
     pub nowhere: Option<String>,
     /// Files whose only copy should be on this node, but is missing or damaged.
     pub only_copy_lost: Option<String>,
@@ -128,8 +128,8 @@ pub struct TargetFacts {
     pub reverse: Result<String, String>,
     /// The time to connect, in microseconds, or the error. For an HTTPS integration, this includes the handshake.
     pub connected: Result<u64, String>,
-    /// The host and port of the proxy for an integration. If set, `addresses` are those of the proxy, and for an integration without TLS
-    /// the check proves only that the proxy responds.
+    /// The host and port of the integration's proxy. If set, `addresses` are the proxy's addresses. For an integration without TLS, the
+    /// check then proves only that the proxy responds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub proxy: Option<String>,
     /// The target responds, but its certificate is refused.

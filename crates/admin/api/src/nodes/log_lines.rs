@@ -1,4 +1,4 @@
-//! The request for the latest lines of a node's log, and its response.
+//! The request and response types for reading a node's recent log lines.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,7 @@ pub struct LogRequest {
     /// Overrides `before_us`.
     #[serde(default)]
     pub after_us: Option<u64>,
-    /// Excludes earlier lines, regardless of the order.
+    /// Excludes lines before this time, in either sort order.
     #[serde(default)]
     pub since_us: Option<u64>,
     /// The minimum severity.

@@ -1,7 +1,7 @@
-//! Requests to one specific node, about its own process or disk. A request for another node is forwarded over the mesh, so every operation
-//! works through any node.
+//! Requests that concern the process or disk of one specific node. A request for another node is forwarded over the mesh, so every
+//! operation works through any node.
 //!
-//! Requests are encoded as JSON, so that fields can be added and an older node can name the unknown request that it refuses.
+//! Requests are encoded as JSON, so that fields can be added and an older node can report the name of a request that it does not support.
 
 mod examination;
 mod log_lines;

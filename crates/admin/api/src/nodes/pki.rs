@@ -40,11 +40,11 @@ pub enum PkiRequest {
 }
 
 impl PkiRequest {
-    /// Stores a key and its chain (PEM) under an alias, replacing any existing entry. Ports that use the alias present the certificate from
-    /// the next connection on. A certificate that would cut anyone off is refused.
+    /// Stores a key and its chain (PEM) under an alias, replacing any existing entry. Ports that use the alias present the certificate on
+    /// all new connections. A certificate that would lock out a node or a client is refused.
     ///
-    /// Sending this to each node in turn renews a shared certificate. The cluster also uses it to install certificates that it has ordered
-    /// itself.
+    /// Sending this request to each node in turn renews a shared certificate. The cluster also uses it to install certificates that it has
+    /// ordered itself.
     pub fn put(alias: &str, pem: Hidden) -> Self {
         let alias = Some(alias.to_owned());
         Self::Import(ImportCertificate { alias, node: None, file: pem, password: None, replace: true })

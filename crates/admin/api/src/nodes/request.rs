@@ -14,7 +14,7 @@ pub enum NodeRequest {
     HandOver { to: Option<NodeId> },
     /// Asks for the status of the node's worker pool.
     Workers,
-    /// Tells the node that it is about to be removed from the cluster, or (`false`) that the removal is cancelled.
+    /// Notifies the node that it is about to be removed from the cluster. `false` means that the removal is cancelled.
     ExpectRemoval { is_expected: bool },
     /// Asks for the digests of the node's state at the latest log indexes.
     Digests,
@@ -28,7 +28,7 @@ pub enum NodeRequest {
     LogLines(LogRequest),
     /// Asks for performance samples from the last hour, or since a time in milliseconds since the Unix epoch.
     History { since_ms: Option<u64> },
-    /// Asks for averages of those samples over a longer period, up to 30 days.
+    /// Asks for averaged performance samples over a longer period, up to 30 days.
     Trend { since_ms: u64, every_ms: u64 },
     /// Asks for the node's full status.
     Status,

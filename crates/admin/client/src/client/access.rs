@@ -31,7 +31,7 @@ impl Client {
         self.read(self.request(Method::DELETE, &format!("sessions/{}", segment(id)))).await
     }
 
-    /// Unlocks an administrator who was locked after too many failed logins.
+    /// Unlocks an administrator who was locked out after too many failed logins.
     pub async fn unlock_administrator(&self, name: &str) -> Result<Done, ClientError> {
         self.read(self.request(Method::POST, &format!("administrators/{}/operations/unlock", segment(name)))).await
     }
@@ -62,7 +62,7 @@ impl Client {
         Ok(page.items)
     }
 
-    /// Adds all the keys or none. Returns the account's keys afterwards.
+    /// Adds all of the keys or none of them. Returns the account's resulting keys.
     pub async fn add_ssh_keys(&self, account: &str, request: &SshKeysRequest) -> Result<Vec<SshKeyView>, ClientError> {
         let path = format!("accounts/{}/ssh-keys", segment(account));
         let page: Page<SshKeyView> = self.send(Method::POST, &path, request, None).await?;

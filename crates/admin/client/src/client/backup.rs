@@ -18,7 +18,7 @@ use flotilla_api::{BackupContentsRequest, BackupPermission, BackupStateRequest, 
 
 /// The timeout for a whole response. It is long because files may be large and the link slow.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(7 * 86_400);
-/// The timeout for the next bytes of a response.
+/// The maximum wait for more bytes of a response.
 const STALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A streaming response, to be read on a thread that may block. Reading fails if the response is cut short.
@@ -48,7 +48,7 @@ impl Client {
         self.read(self.request(Method::POST, "cluster/backup")).await
     }
 
-    /// Returns the log index at which the state was captured, and the state.
+    /// Returns the state and the log index at which it was captured.
     pub async fn back_up_state(&self, request: &BackupStateRequest) -> Result<(u64, AnswerReader), ClientError> {
         let response = self.open("cluster/backup/state", request).await?;
         let index = response.headers().get(LOG_INDEX_HEADER).and_then(|value| value.to_str().ok()?.parse().ok());

@@ -248,8 +248,8 @@ impl Client {
 
     /// Changes an existing administrator, and never creates one.
     pub async fn change_administrator(&self, name: &str, change: &AdministratorChange) -> Result<Done, ClientError> {
-        // An administrator who must change their password may do so only with `PUT`. The caller certainly exists, so `PUT` cannot create
-        // anyone.
+        // An administrator who must change their password can do so only with `PUT`. The caller is known to exist, so `PUT` cannot create
+        // a new administrator here.
         if matches!(&self.login, Login::Password { name: own, .. } if own == name) {
             return self.put_administrator(name, change).await;
         }
@@ -267,7 +267,7 @@ impl Client {
         Ok(page.items)
     }
 
-    /// Without a kind, returns the route for files.
+    /// If `kind` is `None`, returns the route for received files.
     pub async fn route(&self, account: &str, kind: Option<&str>) -> Result<RouteView, ClientError> {
         self.query(&format!("routes/{}", segment(account)), &route_query(kind)).await
     }

@@ -97,7 +97,7 @@ impl Client {
         self.send(Method::POST, "certificateAuthorities/renew", request, None).await
     }
 
-    /// Trusts the CAs in a PEM text.
+    /// Adds the PEM-encoded CAs to the cluster's trusted CAs.
     pub async fn import_authorities(&self, certificates_pem: &str) -> Result<Vec<AuthorityView>, ClientError> {
         let body = ImportAuthorities { certificates_pem: certificates_pem.to_owned(), file: None };
         let page: Page<AuthorityView> = self.send(Method::POST, "certificateAuthorities/import", &body, None).await?;

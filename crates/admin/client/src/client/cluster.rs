@@ -108,7 +108,7 @@ impl Client {
 }
 
 impl Client {
-    /// Returns lines newest first or, with `after`, the lines logged since then, oldest first.
+    /// Returns lines newest first. If `after` is set, returns the lines after that position, oldest first.
     pub async fn server_log(&self, query: &ServerLogQuery) -> Result<ServerLog, ClientError> {
         self.query("serverLog", query).await
     }

@@ -13,7 +13,7 @@ use super::finder::Finder;
 
 /// The timeout for connecting to one address, including the TLS handshake. Name resolution has its own timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A change may have to wait for the cluster, but even an election is far shorter than this.
+/// A change may have to wait for the cluster, but even an election takes far less time than this.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The addresses of the nodes, and the timeout for each.
@@ -43,7 +43,7 @@ impl Endpoints {
         }
     }
 
-    /// Sets the operating system user, which is sent with a node folder's credentials for the audit log.
+    /// Sets the operating system user name for the audit log. It is sent with credentials from a node's folder.
     #[must_use]
     pub fn for_user(mut self, user: Option<String>) -> Self {
         self.user = user;
@@ -90,7 +90,7 @@ impl Endpoints {
     }
 }
 
-/// The nodes, and the one that responded last.
+/// The node list, which remembers the node that responded last.
 pub(super) struct Nodes {
     urls: Vec<String>,
     bases: Vec<Url>,

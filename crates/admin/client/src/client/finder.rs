@@ -1,6 +1,6 @@
-//! Resolves the addresses of nodes. The HTTP client has a single timeout for everything from the lookup to the TLS handshake, which a
-//! silent name server would use up. Addresses are therefore resolved beforehand with their own timeout, and the client reads them from
-//! here.
+//! Resolves the addresses of nodes. The HTTP client has a single timeout for everything from the lookup to the TLS handshake, and an
+//! unresponsive name server would use all of it. Addresses are therefore resolved beforehand with a separate timeout, and the client reads
+//! them from here.
 
 use std::collections::HashMap;
 use std::io;

@@ -179,7 +179,7 @@ impl Client {
         let request = request.build().map_err(|source| ClientError::Request { source })?;
         let mut failed = Vec::new();
         for index in self.nodes.in_turn() {
-            // Only a streaming body cannot be sent twice, and no request here has one.
+            // A request can be cloned unless its body is a stream, and no request here has a streaming body.
             let Some(mut request) = self.nodes.addressed(&request, index) else { break };
             self.log_in_elsewhere(&mut request, index);
             match self.ask(request, index).await {
@@ -202,7 +202,8 @@ impl Client {
         index == 0 && matches!(self.login, Login::Folder { .. })
     }
 
-    /// Switches credentials for other nodes, because a folder's token is valid only for its own node, which is the first.
+    /// Switches credentials when the request goes to another node. A folder's token is valid only for the folder's own node, which is first
+    /// in the list.
     fn log_in_elsewhere(&self, request: &mut Request, index: usize) {
         let Login::Folder { elsewhere, .. } = &self.login else { return };
         if index == 0 {
@@ -250,7 +251,7 @@ async fn collect(mut response: Response) -> Result<Option<Vec<u8>>, reqwest::Err
     Ok(Some(body))
 }
 
-/// Turns a refusal into an error with the node's reason.
+/// Converts an error response into an error that carries the node's reason.
 fn success(answer: Answer) -> Result<Answer, ClientError> {
     if answer.status.is_success() {
         return Ok(answer);

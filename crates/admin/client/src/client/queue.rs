@@ -57,8 +57,8 @@ impl Client {
         self.send(Method::POST, &format!("events/{id}/operations/resolve"), request, None).await
     }
 
-    /// Retries up to [`CHANGED_EVENTS_MAX`](flotilla_api::CHANGED_EVENTS_MAX) events. If steps are given, they run from the beginning instead
-    /// of the events' own.
+    /// Retries up to [`CHANGED_EVENTS_MAX`](flotilla_api::CHANGED_EVENTS_MAX) events. If steps are given, they replace the events' own
+    /// steps and run from the beginning.
     pub async fn retry_events(
         &self,
         ids: &[u64],
