@@ -137,7 +137,7 @@ async function send(form, button) {
     for (const reason of reasons) complain(form, reason.dataset.field, reason.querySelector(".reason").textContent, reason.dataset.code);
     focusFirst(form);
   } catch {
-    complain(form, "", "The node did not answer. Check whether the change was made before you repeat it.");
+    complain(form, "", "The node did not respond. Check whether the change was made before you repeat it.");
   } finally {
     if (button) button.disabled = false;
     clearTimeout(slow);
@@ -267,7 +267,7 @@ function showNoConnection(part) {
   seen.delete(part);
   part.querySelector(".health").className = "health bad";
   part.querySelector("ul").replaceChildren();
-  element("li", part.querySelector("ul"), "This node does not answer. Any other node has the same console.", "muted");
+  element("li", part.querySelector("ul"), "This node is not responding. You can use the console on any other node.", "muted");
   const summary = part.querySelector("summary");
   summary.replaceChildren();
   element("span", summary, "", "dot bad");
