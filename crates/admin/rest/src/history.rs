@@ -53,7 +53,8 @@ pub(crate) async fn of_nodes(admin: &Admin, nodes: Vec<(NodeId, String)>, wanted
     History { every_ms: wanted.every_ms(), nodes: join_all(nodes.into_iter().map(ask)).await }
 }
 
-/// Cluster-wide samples from a single node: this node or, if it started recently, the node that covers most of the last hour.
+/// Cluster-wide samples from a single node. Uses this node unless it started recently; in that case, uses the node whose samples cover most
+/// of the last hour.
 pub(crate) async fn longest(admin: &Admin) -> Vec<Sample> {
     let own = admin.parts().facts.status().node;
     let begin = |samples: &[Sample]| samples.first().map(|sample| to_ms(sample.at));

@@ -7,7 +7,7 @@ use crate::error::ApiError;
 /// The maximum number of rows in a CSV export, about 15 MB.
 pub(crate) const TABLE_ROWS_MAX: usize = 100_000;
 
-/// Selects a range of rows from a list.
+/// Specifies a range of rows in a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Part {
     pub(crate) skip: usize,
@@ -88,7 +88,7 @@ pub(crate) fn table<const N: usize>(
     table.into_inner().map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// Names supplied by partners must not become formulas. A leading apostrophe makes spreadsheets treat them as text.
+/// Prevents spreadsheets from interpreting partner-supplied names as formulas. A leading apostrophe marks a cell as text.
 fn as_text(cell: String) -> String {
     if cell.starts_with(['=', '+', '-', '@', '\t', '\r']) { format!("'{cell}") } else { cell }
 }

@@ -1,4 +1,4 @@
-//! Turns the refusal of a node into an error of the REST API.
+//! Converts a node's refusal into a REST API error.
 
 use flotilla_api::nodes::NodeProblem;
 
@@ -24,7 +24,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn problems_keep_their_code_between_nodes() {
+    fn a_problem_from_another_node_keeps_its_code() {
         let problem = NodeProblem::wrong_state("it is not the primary").mend("ask the primary");
         let sent: NodeProblem = serde_json::from_slice(&serde_json::to_vec(&problem).unwrap()).unwrap();
         let error = ApiError::from(sent);

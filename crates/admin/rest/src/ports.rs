@@ -33,7 +33,7 @@ pub struct SyncFacts {
     pub differs: BTreeMap<NodeId, u64>,
 }
 
-/// The status that the actors publish about themselves and the other members. Methods return immediately, from published values.
+/// The status that the actors publish about themselves and the other members. Methods read the published values and never block.
 pub trait NodeFacts: Send + Sync + 'static {
     fn status(&self) -> NodeStatus;
 

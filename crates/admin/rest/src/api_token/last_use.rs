@@ -31,7 +31,7 @@ mod tests {
 
     use super::*;
 
-    /// A state with one token, whose hash consists of ones.
+    /// A state with one token, whose hash is all ones.
     fn state() -> State {
         let name = |text: &str| AccountName::parse(text).unwrap();
         let role = AdministratorRole::Auditor;

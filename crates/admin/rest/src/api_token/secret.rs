@@ -32,7 +32,7 @@ impl ApiTokenSecret {
         format!("{PREFIX}{}", URL_SAFE_NO_PAD.encode(self.0.as_ref()))
     }
 
-    /// The hash that the cluster stores in place of the secret. 256 random bits need neither a slow hash nor a key.
+    /// The hash that the cluster stores in place of the secret. The secret has 256 random bits, so a fast, unkeyed hash is enough.
     pub(crate) fn hash(&self) -> Sha256 {
         let mut hash = Sha256([0; 32]);
         hash.0.copy_from_slice(digest(&SHA256, self.0.as_ref()).as_ref());

@@ -1,7 +1,7 @@
-//! The parts of a backup, served to the client that makes it: the state, and the file contents that the state refers to.
+//! Serves the parts of a backup to the backup client: the state, and the file contents that the state refers to.
 //!
-//! The client has to read every partner's files. An administrator is authorised once, with a row in the audit log, and gets a permission
-//! that is valid on every node for as long as the backup of a large cluster takes.
+//! The client has to read every partner's files. An administrator is authorised once, which is recorded in the audit log, and receives a
+//! permission. The permission is valid on every node, and lasts long enough to back up a large cluster.
 
 mod parts;
 mod permission;

@@ -6,7 +6,7 @@ use flotilla_pki::{KeyError, Purpose, SecretSet};
 
 /// One week, which is enough for tens of terabytes over a gigabit link.
 pub(crate) const LIFETIME_MS: u64 = 7 * 86_400_000;
-/// Separates these sealed values from all others that use the same key.
+/// Provides domain separation from other values that are sealed under the same key.
 const CONTEXT: &[u8] = b"flotilla v1 backup permission";
 
 pub(crate) fn permit(secrets: &SecretSet, name: &str, expires_ms: u64) -> Result<String, KeyError> {

@@ -1,4 +1,5 @@
-//! The check before a member is removed. Its CAs are removed with it, which would cut off any node that presents a certificate from them.
+//! Checks that a member can be removed safely. Its CAs are removed with it, which would cut off any node that presents a certificate from
+//! those CAs.
 
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::{NodeId, State};

@@ -1,5 +1,5 @@
-//! Evaluation of the certificates that nodes report: whether the cluster accepts a certificate, which port presents which, and whether
-//! switching an alias or removing a member would cut off a node or its operators.
+//! Evaluation of the certificates that nodes report: whether the cluster accepts a certificate, which certificate each port presents, and
+//! whether switching an alias or removing a member would cut off a node or its operators.
 
 mod departure;
 mod switch;

@@ -1,6 +1,6 @@
-//! The check before a certificate alias is switched. Every node must have a usable certificate under the new alias, and on the cluster port
-//! all other nodes must accept it. Otherwise the switch would cut the node off, and the command to switch back could not reach it. Users
-//! who can reach a port now must still be able to reach it afterwards, with the same host name and browser.
+//! Checks that a certificate alias can be switched safely. Every node must have a usable certificate under the new alias, and on the
+//! cluster port all other nodes must accept it. Otherwise the switch would cut the node off, and the command to switch back could not reach
+//! it. Users who can reach a port now must still be able to reach it afterwards, with the same host name and browser.
 
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::{Member, NodeId, ParameterChange, State};

@@ -125,5 +125,5 @@ pub(super) fn alias_by(state: &State, node: NodeId, port: TlsPort, value: impl F
     Parameters(value).crypto_alias(port, is_witness)
 }
 
-/// The time to keep a revocation if the certificate's expiry is unknown. This exceeds the lifetime of any certificate that we issue.
+/// How long a revocation is kept if the certificate's expiry is unknown. This exceeds the lifetime of any certificate that we issue.
 pub(crate) const UNKNOWN_END: Duration = Duration::from_secs(10 * 366 * 86_400);

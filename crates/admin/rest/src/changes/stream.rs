@@ -73,8 +73,8 @@ pub(crate) fn stream(
     })
 }
 
-/// The first event of a stream, which tells the client what to read. Equal log indexes mean equal states on any node. Changes between two
-/// indexes are not kept, so a client that last saw a different index must read everything again.
+/// The first event of a stream, which tells the client what to read. The same log index means the same state on every node. Changes between
+/// two indexes are not kept, so a client that last saw a different index must read everything again.
 fn present(watched: &Watched, view: &View, seen: Option<u64>) -> String {
     let kinds = if seen == Some(view.index) { vec![ChangeKind::Nodes] } else { ChangeKind::ALL.to_vec() };
     let change = Change { log_index: view.index, kinds, queue: Some(queue(view)), nodes: Some(watched.nodes.clone()) };

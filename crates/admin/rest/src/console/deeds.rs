@@ -1,4 +1,4 @@
-//! Turns rows of the audit log into sentences.
+//! Turns audit log rows into sentences.
 
 use flotilla_api::AuditView;
 

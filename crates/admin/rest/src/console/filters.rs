@@ -1,13 +1,13 @@
 //! Template filters that format values. Settings appear in the largest unit that is exact (`12 h`, `1 TiB`), and forms accept the same
 //! notation.
 
-#![expect(unreachable_pub, reason = "the filter macro makes parts public that this module does not")]
+#![expect(unreachable_pub, reason = "the filter macro generates public items, but this module is private")]
 
 use askama::Values;
 use askama::filters::Safe;
 use jiff::Timestamp;
 
-/// A number behind any number of references, which templates add implicitly.
+/// A number behind any depth of references. Templates add references implicitly.
 pub(super) trait Number {
     fn number(&self) -> u64;
 }
@@ -38,13 +38,13 @@ pub(super) fn or_dash<T: std::fmt::Display>(value: &Option<T>, _: &dyn Values) -
     Ok(value.as_ref().map_or_else(|| "–".to_owned(), ToString::to_string))
 }
 
-/// `12,345,678`
+/// Groups the digits, as in `12,345,678`.
 #[askama::filter_fn]
 pub(super) fn number<T: Number>(count: T, _: &dyn Values) -> askama::Result<String> {
     Ok(grouped(count.number()))
 }
 
-/// `350 ms`, `4.2 s`, `12 min`, `3 h`, `5 d`
+/// Formats a duration, such as `350 ms`, `4.2 s`, `12 min`, `3 h` or `5 d`.
 #[askama::filter_fn]
 pub(super) fn span<T: Number>(ms: T, _: &dyn Values) -> askama::Result<String> {
     Ok(match ms.number() {
@@ -84,7 +84,7 @@ pub(super) fn event_state(state: &str, _: &dyn Values) -> askama::Result<String>
     Ok(state_name(state).to_owned())
 }
 
-/// `0.42 ms`
+/// Formats microseconds, such as `0.42 ms`.
 #[askama::filter_fn]
 pub(super) fn micros<T: Number>(us: T, _: &dyn Values) -> askama::Result<String> {
     Ok(match us.number() {
@@ -137,7 +137,7 @@ pub(super) fn shown(value: &str, unit: &str) -> String {
     }
 }
 
-/// The accepted values of a setting, `0 to 86400 s`, in the same units.
+/// Formats a setting's range, such as `0 to 86400 s`, in the same units as its values.
 pub(super) fn range(range: &str, unit: &str) -> String {
     let ends = range.strip_suffix(unit).and_then(|numbers| numbers.trim_end().split_once(" to "));
     match ends {

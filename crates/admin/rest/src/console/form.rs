@@ -24,7 +24,7 @@ use crate::error::ApiError;
 use crate::problems::Code;
 use crate::server::{Credential, Precondition, identify_with, read_body};
 
-/// The fields of a form with a valid CSRF token.
+/// The fields of a form whose CSRF token has been verified.
 pub(super) struct Form<T> {
     pub(super) visitor: Visitor,
     pub(super) fields: T,
@@ -56,7 +56,7 @@ pub(super) async fn visitor_of(request: &HttpRequest, fields: &str) -> Result<Vi
     let Signature { csrf } = read(fields)?;
     let caller = identify_with(request, csrf.as_bytes()).await;
     let caller = caller.map_err(|error| Refusal::of_page(request, error))?;
-    // A browser adds Basic credentials automatically, even to a form from another site. Only sessions have a CSRF token.
+    // A browser adds Basic credentials automatically, even when another site submits the form. Only sessions have a CSRF token.
     if !matches!(caller.credential, Credential::Session(_)) {
         return Err(ApiError::new(Code::CsrfTokenWrong, "console forms require a login session").into());
     }
@@ -105,7 +105,7 @@ pub(super) fn draw_key() -> Result<String, ApiError> {
 /// The precondition of a form that creates a resource: version 0, so that an existing resource is not changed by mistake.
 pub(super) const ONLY_NEW: Precondition = Precondition(Some(0));
 
-/// Rewords a failed [`ONLY_NEW`] precondition for a form, whose user never set a precondition.
+/// Rewords the error for a failed [`ONLY_NEW`] precondition, because the user of a form never set a precondition.
 pub(super) fn name_taken(error: ApiError) -> ApiError {
     if error.code != Code::VersionConflict {
         return error;
@@ -146,7 +146,7 @@ pub(super) fn filled(text: &str) -> Option<String> {
 /// The name of a form's only file field.
 const FILE_FIELD: &str = "file";
 
-/// The fields and the file of a form with a valid CSRF token.
+/// The fields and the file of a form whose CSRF token has been verified.
 pub(super) struct Upload<T> {
     pub(super) visitor: Visitor,
     pub(super) fields: T,

@@ -85,7 +85,7 @@ pub(super) const MENU: [(&str, &[Entry]); 6] = [
     ),
 ];
 
-/// The menu for delegates has only pages about accounts; delegates see nothing else of the cluster.
+/// The menu for delegates has only account pages, because delegates may not see the rest of the cluster.
 const MENU_OF_DELEGATES: [(&str, &[Entry]); 2] = [
     (
         "Transfers",

@@ -137,13 +137,13 @@ impl Pager {
         (self.page < self.pages()).then(|| self.link(self.page + 1))
     }
 
-    /// `51–100 of 4812`
+    /// The page's position, such as `51–100 of 4812`.
     pub(super) fn place(&self) -> String {
         let first = (self.page - 1) * ROWS_SHOWN + 1;
         format!("{first}–{} of {}", (self.page * ROWS_SHOWN).min(self.total).max(first), self.total)
     }
 
-    /// `1 file`, `18 files`
+    /// The total with its noun, such as `1 file` or `18 files`.
     pub(super) fn counted(&self, one: &str, many: &str) -> String {
         format!("{} {}", filters::grouped(self.total as u64), if self.total == 1 { one } else { many })
     }

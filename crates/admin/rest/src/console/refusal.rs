@@ -1,7 +1,7 @@
-//! Responses that replace the requested page. A logged-in administrator keeps the menu and the form's input.
+//! Responses that replace the requested page. For a logged-in administrator, they keep the menu and the form's input.
 //!
 //! The script moves the error messages from this page to the fields of the original form. Without scripts, the page shows the invalid
-//! fields again and carries the others as hidden fields.
+//! fields again and includes the others as hidden fields.
 
 use actix_web::body::{BoxBody, MessageBody};
 use actix_web::dev::{ServiceRequest, ServiceResponse};
@@ -118,7 +118,7 @@ impl ResponseError for Refusal {
     }
 }
 
-/// Rewords an API error for a form, whose user does not deal with preconditions or resources.
+/// Rewords an API error for a form, because console users never see terms such as precondition or resource.
 pub(super) fn in_words(error: &ApiError) -> ApiError {
     match error.code {
         Code::VersionConflict => {
@@ -164,7 +164,7 @@ const NAMES_IN_FORMS: [(&str, &str); 8] = [
     ("lifetime_s", "hours"),
 ];
 
-/// Fields whose values never return to the browser.
+/// Fields whose values are never sent back to the browser.
 const SECRETS: [&str; 11] = [
     "password",
     "old",

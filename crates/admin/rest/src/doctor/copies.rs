@@ -1,4 +1,4 @@
-//! Findings about restored clusters: the isolation of a copy, and Edges that two clusters dial.
+//! Findings about restored clusters: whether a copy is isolated, and whether two clusters connect to the same Edge.
 
 use flotilla_api::{Finding, IntegrationProblem};
 use flotilla_model::{NodeId, State};

@@ -6,7 +6,7 @@
 //! | `storage` | findings about one node: memory, snapshots, files without contents |
 //! | `agreement`, `states`, `chains` | comparisons between nodes |
 //! | `public_certificates` | orders from public CAs |
-//! | `copies` | the isolation of a restored copy, and Edges that two clusters dial |
+//! | `copies` | the isolation of a restored copy, and Edges that two clusters connect to |
 //! | `rules` | stored folder rules that have no effect |
 //! | `schedules` | stored cron lines that are ambiguous |
 //! | `sites` | sites whose last use has failed |
@@ -38,7 +38,7 @@ use flotilla_api::nodes::Examination;
 pub(crate) struct Examined {
     pub(crate) node: NodeId,
     pub(crate) found: Result<Examination, String>,
-    /// This node's clock at the midpoint of the request. The time of the response is accurate to half the round trip.
+    /// This node's clock at the midpoint of the request. It differs from the time of the response by at most half the round trip.
     pub(crate) asked_ms: u64,
     pub(crate) round_trip_ms: u64,
     /// Aliases of the certificates that the cluster renews through a public CA. Some of them are valid for only a few days.

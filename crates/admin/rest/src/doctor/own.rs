@@ -12,7 +12,7 @@ const SKEW_WARNING_MS: u64 = 2_000;
 const SKEW_FAILED_MS: u64 = 60_000;
 /// Each acknowledged change waits for a sync.
 const SYNC_WARNING_US: u64 = 50_000;
-/// Uploads are refused when 192 MiB are left.
+/// Uploads are refused when free space falls to 192 MiB.
 const FREE_FAILED_BYTES: u64 = 192 << 20;
 const FREE_WARNING_BYTES: u64 = 2 << 30;
 const EXPIRY_WARNING_DAYS: u64 = 14;

@@ -48,7 +48,7 @@ pub(super) fn judge(node: NodeId, targets: &[TargetFacts], findings: &mut Vec<Fi
     findings.extend(targets.iter().filter_map(|target| back_of_integration(node, target)));
 }
 
-/// This is never a warning, because services behind aliases and load balancers rarely resolve back to their own names.
+/// This is never a warning, because the reverse lookup of a service behind an alias or a load balancer rarely returns the service's name.
 fn back_of_integration(node: NodeId, target: &TargetFacts) -> Option<Finding> {
     let is_named =
         target.kind == TargetKind::Integration && target.proxy.is_none() && target.host.parse::<IpAddr>().is_err();

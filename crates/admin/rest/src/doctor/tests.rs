@@ -95,7 +95,7 @@ fn examined(node: u64, found: Result<Examination, String>) -> Examined {
     Examined { node: NodeId(node), found, asked_ms: NOW_MS, round_trip_ms: 10, renewed_aliases: Vec::new() }
 }
 
-/// The findings when `change` is applied to node 1, and nodes 2 and 3 are healthy.
+/// The findings for a cluster in which `change` is applied to node 1 while nodes 2 and 3 are healthy.
 fn with(change: impl FnOnce(&mut Examination)) -> Vec<Finding> {
     let mut first = well();
     change(&mut first);
@@ -263,7 +263,7 @@ fn a_certificate_that_no_node_accepts_is_reported_once() {
 }
 
 #[test]
-fn facts_that_an_older_node_omits_are_tolerated() {
+fn missing_facts_from_an_older_node_are_tolerated() {
     let mut sent = serde_json::to_value(well()).unwrap();
     sent.as_object_mut().unwrap().remove("members");
     let read: Examination = serde_json::from_value(sent).unwrap();

@@ -159,7 +159,7 @@ fn described(mut operation: Operation, components: &mut Components) -> Described
     described
 }
 
-/// Operations that refuse with the same codes share a description: `409.account-in-use`.
+/// Operations that return the same error codes share a response definition, named like `409.account-in-use`.
 fn refusal_name(status: StatusCode, codes: &BTreeSet<Code>) -> String {
     let names: Vec<&str> = codes.iter().map(|code| code.name()).collect();
     format!("{}.{}", status.as_str(), names.join("."))

@@ -59,7 +59,7 @@ impl Operation {
         operation
     }
 
-    /// Whether the operation changes anything, and so can fail in more ways than a read.
+    /// Whether the operation changes anything. If it does, it can fail in more ways than a read.
     pub(crate) fn changes(&self) -> bool {
         !self.method.is_safe()
     }
@@ -119,7 +119,7 @@ impl Operation {
         self.answers_with(status, content_type, description, ContentBuilder::new().schema(Some(RefOr::T(text))).build())
     }
 
-    /// Adds a streaming response, which has no schema as a whole.
+    /// Adds a streaming response. No schema describes the stream as a whole.
     pub(crate) fn answers_stream(&mut self, content_type: &str, description: &str) -> &mut Self {
         self.is_stream = true;
         self.answers_with(StatusCode::OK, content_type, description, ContentBuilder::new().build())

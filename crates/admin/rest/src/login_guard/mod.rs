@@ -1,8 +1,8 @@
-//! Protection against password guessing: first this node's own rate limits, then the count of failures in the log.
+//! Protection against password guessing, in two layers: this node's own rate limits, and a failure count in the replicated log.
 //!
-//! The limits apply to each name that is tried, whether it exists or not, and to each address. They bound the number of failures. Failures
-//! for existing names are counted in the log, at most one entry a second from each node, and lock the name on all nodes. A successful login
-//! does not count against the limits. Every refusal goes to the activity log.
+//! The rate limits bound the number of failures for each address and for each name that is tried, whether or not the name exists. Failures
+//! for existing names are also counted in the log, with at most one entry per second from each node, and lock the name on all nodes. A
+//! successful login does not count against the limits. Every refusal is recorded in the activity log.
 
 mod reports;
 
@@ -22,7 +22,7 @@ use reports::Reports;
 
 /// The limit per name. It allows more failures than it takes to lock the name, so that the lockout comes first.
 const OF_NAME: Rate = Rate { burst: 30, recover: Duration::from_secs(5) };
-/// The limit per address, which many people may share.
+/// The limit per address. Many people may share one address.
 const OF_ADDRESS: Rate = Rate { burst: 100, recover: Duration::from_secs(1) };
 
 pub(crate) struct LoginGuard {
@@ -69,7 +69,8 @@ impl LoginGuard {
         Err(error.mend("the credentials were not checked; wait a minute"))
     }
 
-    /// Records a wrong password or code. `counted` is the administrator to count it against, or `None` for an unknown or locked name.
+    /// Records a wrong password or code. `counted` is the administrator that the failure counts against, or `None` for an unknown or locked
+    /// name.
     pub(crate) fn refused(&self, tried: &str, counted: Option<&AccountName>, remote: &str, reason: &str) {
         let now = Instant::now();
         self.record(Some(tried), remote, reason, None);

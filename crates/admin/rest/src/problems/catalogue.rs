@@ -61,11 +61,11 @@ codes! {
         "`detail` lists the nodes that the switch would cut off, and why: give each a suitable certificate, then switch",
         see "how-to/certificates.md";
     AuthorityInUse "authority-in-use" [CONFLICT] "The CA is in use",
-        "a member uses this CA or certificates issued by it: run `flotilla ca renew`, or remove it with `--force`", see "how-to/certificates.md";
+        "a member uses this CA or a certificate issued by it: run `flotilla ca renew`, or remove the CA with `--force`", see "how-to/certificates.md";
     BadCredentials "bad-credentials" [UNAUTHORIZED] "Name or password is wrong",
         "check the name and password; repeated failures lock a name for a while: run `flotilla admin list` with a node's own \
-         folder, then `flotilla admin unlock NAME`; an API token may have been revoked, expired, or ended with its owner or their \
-         role; a local token is valid for its own node only", see "how-to/administrators.md";
+         folder, then `flotilla admin unlock NAME`; an API token may have expired or been revoked, or its owner may have been removed or \
+         demoted; a local token is valid for its own node only", see "how-to/administrators.md";
     BodyTooLarge "body-too-large" [PAYLOAD_TOO_LARGE] "The body is too large", "the body must not exceed 256 KiB";
     BodyTooSlow "body-too-slow" [REQUEST_TIMEOUT] "The body arrived too slowly", "send the body within 15 s";
     CertificateExpired "certificate-expired" [BAD_REQUEST] "The certificate is not valid at this time",
@@ -98,7 +98,7 @@ codes! {
     MethodNotAllowed "method-not-allowed" [METHOD_NOT_ALLOWED] "The resource does not support this method",
         "see the `Allow` header of the response", see "reference/rest.md";
     NameTaken "name-taken" [CONFLICT] "The name is taken",
-        "choose another name; a member keeps its name and cluster address even while it is down: replace that member",
+        "choose another name; a member keeps its name and cluster address even while it is down, so replace that member to reuse them",
         see "how-to/remove-or-replace-a-node.md";
     NoCredentials "no-credentials" [UNAUTHORIZED] "Credentials are needed",
         "send name and password, an API token, or a local token", see "how-to/administrators.md";
@@ -152,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_unique_sorted_and_found() {
+    fn names_are_unique_and_sorted_and_can_be_looked_up() {
         let names: Vec<&str> = Code::ALL.iter().map(|code| code.name()).collect();
         assert!(names.is_sorted_by(|left, right| left < right), "{names:?}");
         assert!(Code::ALL.iter().all(|code| Code::of_name(code.name()) == Some(*code)));

@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::Code;
 
-const HEAD: &str = "# Problems of REST
+const HEAD: &str = "# REST problem codes
 
 This page lists each `code` of the problem documents (RFC 9457) that `/api/v2.0/` returns, with its remedy. A document's `type` links to
 the same text on the responding node, at `/api/v2.0/problems/CODE`: HTML for a browser, plain text otherwise. For general terms, gateway

@@ -1,6 +1,6 @@
 //! Template filters for the texts of the OpenAPI document.
 
-#![expect(unreachable_pub, reason = "the filter macro makes parts public that this module does not")]
+#![expect(unreachable_pub, reason = "the filter macro generates public items, but this module is private")]
 
 use askama::filters::Safe;
 use askama::{Template, Values};

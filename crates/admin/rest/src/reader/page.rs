@@ -1,4 +1,4 @@
-//! The parts that all reader pages share.
+//! The parts that all API reference pages share.
 
 use askama::Template;
 

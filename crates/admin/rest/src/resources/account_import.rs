@@ -73,7 +73,7 @@ async fn create(
     let (parts, finish) = NewAccount::commands(&accounts, u128::from_le_bytes(random_bytes()?), now_ms())?;
     for part in parts {
         admin.parts().log.propose(part).await.map_err(|error| match error {
-            // An incomplete import creates no accounts, whether or not this part has reached the log.
+            // An incomplete import creates no accounts, so it does not matter whether this part reached the log.
             ProposalError::Unknown { reason } => ProposalError::NotDone { reason },
             other => other,
         })?;

@@ -108,7 +108,7 @@ async fn patch(
     change_row(&admin, &caller, &name, expected_version, &change, password_hash).await
 }
 
-/// Changes an existing administrator, provided that the row still has the version from which the unchanged fields were read.
+/// Changes an existing administrator, provided that the row has not changed since its other fields were read.
 async fn change_row(
     admin: &Admin,
     caller: &Caller,
@@ -132,7 +132,7 @@ impl Patch for AdministratorChange {
 }
 
 /// Everyone may change their own password; other changes require the administrator role. A user with a temporary password must replace it
-/// first, and only someone else can waive that.
+/// first, and only another administrator can lift that requirement.
 fn require(state: &State, caller: &Caller, name: &AccountName, change: &AdministratorChange) -> Result<(), ApiError> {
     let AdministratorChange { password, role, must_change_password, accounts } = change;
     let sets_password = password.is_some() && role.is_none() && accounts.is_none();

@@ -86,7 +86,7 @@ async fn export(
     query: web::Query<AuditExportQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let limit = checked_limit(query.limit.unwrap_or(EXPORTED_ROWS_MAX), EXPORTED_ROWS_MAX)?;
-    // Include everything that any node has acknowledged so far, because rows missing from the end would go unnoticed.
+    // Include everything that any node has acknowledged so far, because missing rows at the end of an export would go unnoticed.
     let state = admin.fresh_view().await?.state;
     let first = AuditId(query.after.map_or(0, |after| after.saturating_add(1)));
     let written = web::block(move || {

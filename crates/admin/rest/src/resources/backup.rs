@@ -34,8 +34,8 @@ pub(super) fn add(routes: &mut Routes) {
         .post("/cluster/backup/contents", contents)
         .named("backUpContents", "The contents of files, as a tar archive")
         .explained(
-            "Each content is one member named `contents/ID-SHA256`, in the order of the request. Contents that no node can currently supply are \
-            omitted. An interrupted response is valid up to its last complete member; request the rest of the next one with `from`.",
+            "Each file's content is one archive member named `contents/ID-SHA256`, in the order of the request. Contents that no node can currently supply \
+            are omitted. An interrupted response is valid up to its last complete member; use `from` to request the rest of the next member.",
         )
         .answers_as(StatusCode::OK, PARTS, "The contents");
 }

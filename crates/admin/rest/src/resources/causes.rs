@@ -12,7 +12,7 @@ use crate::error::ApiError;
 use crate::interface::Routes;
 use crate::server::{ReadOf, Scope};
 
-/// The maximum number of events examined. If there are more, the group counts are too low.
+/// The maximum number of events examined. If there are more, the group counts are underestimates.
 const EVENTS_MAX: usize = 100_000;
 /// A number with at least this many digits is assumed to be case-specific, such as a time, a port or an order number.
 const DIGITS_MIN: usize = 4;
@@ -43,7 +43,7 @@ pub(crate) async fn all(admin: &Admin, ReadOf(scope): ReadOf) -> Result<Vec<Grou
     web::block(move || groups(&state, &scope)).await.map_err(|error| ApiError::internal(error.to_string()))
 }
 
-/// The ids of one group's events, from an up-to-date view. `reason` is the reason of any event in the group.
+/// The ids of one group's events, from an up-to-date view. `reason` may be the failure reason of any event in the group.
 pub(crate) async fn ids(
     admin: &Admin,
     ReadOf(scope): ReadOf,
@@ -117,7 +117,7 @@ pub(super) fn cause(reason: &str) -> String {
         digits.clear();
         cause.push(character);
     }
-    // Remove the character that was appended to end the last number.
+    // Remove the sentinel character that was appended to terminate the last number.
     cause.pop();
     cause
 }

@@ -159,7 +159,7 @@ fn find(state: &State, name: &str) -> Result<AuthorityView, ApiError> {
     let is_it =
         |view: &AuthorityView| view.fingerprint == plain || (view.name == name && view.name.starts_with("ca-old-"));
     views(state).into_iter().find(is_it).ok_or_else(|| {
-        ApiError::not_found(format!("the cluster does not trust a CA {name}"))
+        ApiError::not_found(format!("the cluster has no trusted CA named {name}"))
             .mend("identify the CA by its fingerprint: flotilla ca list")
     })
 }

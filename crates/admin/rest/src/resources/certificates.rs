@@ -295,7 +295,7 @@ pub(crate) async fn revoke(
     Ok(done(&admin.change(&caller, command).await?))
 }
 
-/// Uses the fingerprint as the version, so that renewing or replacing the certificate changes it.
+/// Uses the fingerprint as the version, so that the version changes when the certificate is renewed or replaced.
 fn tagged(certificate: CertificateView) -> Tagged<CertificateView, String> {
     Tagged { version: certificate.fingerprint.clone(), document: certificate }
 }
@@ -385,8 +385,8 @@ pub(super) async fn ask(admin: &Admin, node: NodeId, request: PkiRequest) -> Res
     }
 }
 
-/// Records an operation on a node's store in the audit log. Always call this before the operation, so that no operation goes unrecorded,
-/// and so that nothing has been done if the request fails for lack of a majority.
+/// Records an operation on a node's store in the audit log. Always call this before the operation: no operation then goes unrecorded, and a
+/// request that fails for lack of a majority has no effect.
 pub(super) async fn note(
     admin: &Admin,
     caller: &Caller,

@@ -14,7 +14,7 @@ use crate::ports::PeerFacts;
 use crate::server::Read;
 use crate::{Admin, acme};
 
-/// The `lanes` resource lists the rest.
+/// Only this many are shown; the `lanes` resource lists all of them.
 const PAUSED_LANES_SHOWN: usize = 20;
 
 pub(super) fn add(routes: &mut Routes) {
@@ -110,7 +110,7 @@ fn node(member: &Member, own: &NodeStatus, peers: &[PeerFacts], committed_index:
     }
 }
 
-/// The primary is the node that this node follows. For other nodes, their own report takes precedence over the log.
+/// The primary is whichever node this node follows. For any other node, its own report takes precedence over the log.
 fn role(member: &Member, own: &NodeStatus, peer: Option<&PeerFacts>) -> NodeRole {
     let is_witness = member.role == MemberRole::Witness;
     if member.id == own.node {

@@ -73,5 +73,5 @@ async fn ask(admin: &Admin, node: NodeId) -> Examined {
     Examined { node, found, asked_ms: begun_ms + took_ms, round_trip_ms: ROUND_TRIP_MS.min(took_ms), renewed_aliases }
 }
 
-/// An upper bound on the time that a response takes between nodes of one cluster.
+/// An upper bound on the response time between two nodes of a cluster.
 const ROUND_TRIP_MS: u64 = 500;

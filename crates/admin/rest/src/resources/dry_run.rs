@@ -131,7 +131,7 @@ impl Subject {
         (!selector.matches(&self.arrival(state)?)).then(|| "this file would not take the route".to_owned())
     }
 
-    /// A hypothetical file that has not been sent.
+    /// A hypothetical file, which has not actually been uploaded.
     fn made_up(account: &AccountName, path: &str, length: u64) -> Result<Self, ApiError> {
         let path = FilePath::parse(path).map_err(|error| ApiError::invalid("path", error.to_string()))?;
         let file = FileSubject { path, blob: BlobId(0), length, sha256: Sha256([0; 32]), transfer: MADE_UP };
@@ -251,7 +251,7 @@ impl Subject {
     }
 }
 
-/// The effect, the request, and the reason for a failure.
+/// The step's effect, the request that it would send, and the reason why it would fail.
 type Rehearsed = (String, Option<String>, Option<String>);
 
 fn without_file(does: &str) -> Rehearsed {

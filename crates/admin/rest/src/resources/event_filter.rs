@@ -104,7 +104,7 @@ pub(super) fn all<'a>(state: &'a State, filter: &'a EventFilter) -> impl Iterato
     candidates(state, filter, EventId(0)).filter(|row| filter.matches(state, row))
 }
 
-/// A superset of the matching events, starting at `from`, and as small as the indexes allow.
+/// The smallest superset of the matching events that the indexes can provide, starting at `from`.
 fn candidates<'a>(state: &'a State, filter: &EventFilter, from: EventId) -> Rows<'a> {
     let lane = match &filter.lane {
         None => None,

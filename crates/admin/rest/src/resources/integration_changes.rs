@@ -89,7 +89,7 @@ fn merge(target: &mut Value, patch: Map<String, Value>) {
     }
 }
 
-/// Removes the secrets from a request and returns them. Only sites distinguish the part `password` from an unnamed secret.
+/// Removes the secrets from a request and returns them. Only sites distinguish between the `password` part and an unnamed secret.
 pub(super) fn take_secrets(request: &mut IntegrationRequest) -> NewSecrets {
     let (mut unnamed, mut parts) = (request.password.take(), std::mem::take(&mut request.secrets));
     let is_given = matches!(parts.get(&SecretPart::Password), Some(Some(text)) if !text.as_str().is_empty());

@@ -45,7 +45,7 @@ pub(super) fn add(routes: &mut Routes) {
         .delete("/integrations/{name}", remove)
         .named("deleteIntegration", "Removes an integration")
         .refuses(&[Code::WrongState])
-        .explained("Accounts and administrators that came from a directory stay. Their passwords no longer work; SSH keys and API tokens do, until the account or administrator is disabled.");
+        .explained("Accounts and administrators that came from a directory are kept. Their passwords stop working, but their SSH keys and API tokens work until the account or administrator is disabled.");
     routes
         .post("/integrations/{name}/test", test)
         .named("testIntegration", "Tests the login from every node to every server of an integration");
@@ -258,7 +258,7 @@ async fn check_endpoint(state: &Arc<State>, name: &AccountName, new: &Service) -
     Ok(())
 }
 
-/// A route, an account or a store that would stop working without the integration.
+/// Finds a route, an account or a store that would stop working without the integration.
 fn user_of(state: &State, name: &AccountName) -> Option<String> {
     let mut routes = state.routes.iter().chain(state.kind_routes.iter().map(|((account, _), route)| (account, route)));
     let is_meant =
@@ -272,7 +272,7 @@ fn user_of(state: &State, name: &AccountName) -> Option<String> {
     let groups = state.partner_groups.iter().map(|(group, row)| (group, state.options_of_group(row)));
     let mut holders = groups.chain(state.accounts.iter().map(|(account, _)| (account, state.options_of(account))));
     if let Some((holder, _)) = holders.find(|(_, options)| options.hold_until_scanned() == Some(name)) {
-        return Some(format!("uploads of {holder} are held for it"));
+        return Some(format!("uploads of {holder} are held until it has scanned them"));
     }
     let is_store =
         |row: &Integration| matches!(Service::of(row), Some(Service::Store(store)) if store.site == name.as_str());

@@ -1,7 +1,7 @@
 //! `POST cluster/join`: admits a new member. Any client with a valid join token may call it.
 //!
-//! The token is looked up in the state before anything is proposed, so guessing creates no log entries, and a rate limit protects this
-//! node. If the same node repeats the request with the same token, it gets the same response until it has run for the first time.
+//! The token is looked up in the state before anything is proposed, so guessing creates no log entries. A rate limit protects this node.
+//! Until the joining node has started for the first time, it can repeat the request with the same token and gets the same response.
 
 use std::time::Instant;
 
@@ -60,7 +60,8 @@ async fn join(
     answer(&admin, &secret, node, again).map(web::Json)
 }
 
-/// Returns a clear error if a node joins manually with a different cluster secret, from which it cannot derive a valid permission.
+/// Returns a clear error if a node joins manually with the wrong cluster secret, because it could not derive a valid permission from that
+/// secret.
 fn check_fingerprint(admin: &Admin, theirs: &str) -> Result<(), ApiError> {
     let secrets = admin.parts().secrets.current();
     let ours = secrets.current().fingerprint();
@@ -86,7 +87,7 @@ fn by_hand(error: ApiError, name: &str) -> ApiError {
     ApiError::new(error.code, detail).at("name").mend(format!("on a member: flotilla servers add {name}"))
 }
 
-/// Checks against the latest state, because another node may have just created the token or started with it.
+/// Checks against the latest state, because another node may have only just created the token, or used it and started.
 async fn check_token(admin: &Admin, secret: &TokenSecret) -> Result<(), ApiError> {
     let state = admin.fresh_view().await?.state;
     check_row(&state, secret).inspect_err(|error| {

@@ -56,15 +56,15 @@ pub(crate) async fn create(
     Ok(web::Json(answer))
 }
 
-/// The expiry time of a join permission. The log checks it against its own time, which can be ahead of all clocks if a node once started
-/// with a wrong clock.
+/// The expiry time of a join permission. The log compares it with the log's own time, which can be ahead of all clocks if a node once
+/// started with a wrong clock.
 pub(super) fn expiry_ms(state: &State, now_ms: u64, lifetime_s: u64) -> u64 {
     now_ms.max(state.clock_ms()).saturating_add(lifetime_s * 1000)
 }
 
-/// The fingerprint by which a joining node recognises this server. Normally this is the CA at the end of the presented chain, taken from
-/// the trust store if the certificate's file had none. If the cluster does not trust that CA, anybody may hold a certificate from it, so
-/// the server's own certificate is used instead.
+/// The fingerprint by which a joining node recognises this server. Normally this is the fingerprint of the CA at the end of the presented
+/// chain; if the certificate file contained no CA, it is taken from the trust store. If the cluster does not trust that CA, anybody might
+/// hold a certificate from it, so the server's own certificate is used instead.
 fn authority(admin: &Admin) -> Result<Fingerprint, ApiError> {
     let credentials = admin.parts().credentials.current();
     let chain = &credentials.parts().local.chain;

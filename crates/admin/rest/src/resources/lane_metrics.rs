@@ -1,4 +1,4 @@
-//! Metrics of the event queue: its totals, and those of the busiest lanes.
+//! Metrics for the event queue as a whole and for its busiest lanes.
 
 use std::cmp::Reverse;
 
@@ -127,8 +127,8 @@ fn add(a: LaneCounts, b: LaneCounts) -> LaneCounts {
     }
 }
 
-/// Registers a counter for the shown lanes only. That set changes, so a counter for all other lanes could decrease, which a scraper would
-/// mistake for a restart. Their total is the queue's counter minus the sum of these.
+/// Registers a counter for the shown lanes only. The set of shown lanes changes, so a combined counter for the other lanes could decrease,
+/// which a scraper would mistake for a restart. To get their total, subtract the shown lanes from the queue's counter.
 fn lane_counter(registry: &mut Registry, name: &str, help: &str, lanes: &[&Lane], of: fn(&LaneTotals) -> u64) {
     let family = Family::<LaneLabels, Counter>::default();
     for lane in lanes {

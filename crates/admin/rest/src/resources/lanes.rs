@@ -99,7 +99,7 @@ fn lane_in_path(text: &str) -> Result<LaneName, ApiError> {
 
 fn no_such_lane(name: &LaneName) -> ApiError {
     ApiError::not_found(format!("there is no lane {name}"))
-        .mend("a lane is named after its account, or has the name that a route gives it")
+        .mend("a lane is named after its account, unless a route gives it another name")
 }
 
 fn describe(state: &State, id: LaneId, lane: &Lane, counts: LaneCounts) -> LaneView {

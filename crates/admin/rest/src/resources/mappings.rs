@@ -26,7 +26,7 @@ pub(super) fn check(state: &State, partners: &[PartnerMapping], roles: &[RoleMap
         return Err(error.mend("create it first with 'flotilla group set'"));
     }
     if partners.is_empty() && roles.is_empty() {
-        let error = ApiError::invalid("partners", "nobody could log in");
+        let error = ApiError::invalid("partners", "nobody would be able to log in");
         return Err(error.mend("name a group whose members are partners or administrators"));
     }
     Ok(())

@@ -96,7 +96,7 @@ fn node(registry: &mut Registry, status: &NodeStatus, is_ready: bool) {
     gauge(registry, "log_last_index", "Last entry in the log of this node", consensus.last_log_index);
     gauge(registry, "log_committed_index", "Last entry known to be committed", consensus.committed_index);
     gauge(registry, "log_applied_index", "Last entry applied on this node", consensus.applied_index);
-    let help = "Data of waiting events that this node keeps in files";
+    let help = "Size of the waiting events' data that this node keeps in files";
     gauge(registry, "queue_data_stored_bytes", help, consensus.stored_event_bytes);
     let help = "1 if this node's last snapshot failed";
     gauge(registry, "snapshot_failing", help, u64::from(consensus.snapshot_failure.is_some()));

@@ -174,7 +174,7 @@ fn changed(applied: &Committed) -> Versioned<Done> {
 const AMENDS_MAX: usize = 8;
 
 /// Updates a row based on its current value. `make` builds the command from a state, and also returns the row's version in that state. If
-/// the row changes in the meantime, the update is retried, unless the caller specified a version.
+/// the row changes in the meantime, the update is retried unless the caller specified a version.
 async fn amend(
     admin: &Admin,
     caller: &Caller,
@@ -202,7 +202,7 @@ fn if_version(row: VersionedRow, expected_version: Option<u64>, command: Command
     }
 }
 
-/// The maximum numbers of rows returned and examined per page. A filter with few matches can therefore produce a short page.
+/// The limits on the rows returned and the rows examined per page. A filter with few matches can therefore produce a short page.
 const PAGE_ROWS_MAX: usize = 1000;
 const PAGE_ROWS_DEFAULT: usize = 50;
 const SCANNED_ROWS_MAX: usize = 20_000;

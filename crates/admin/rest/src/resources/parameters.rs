@@ -152,7 +152,7 @@ pub(crate) async fn history(
     Ok(web::Json(Page { items: items.collect(), next_cursor: None }))
 }
 
-/// Most parameters have to be equal on all nodes.
+/// Most parameters must have the same value on all nodes.
 fn check_node(parameter: &Parameter, node: Option<NodeId>) -> Result<(), ApiError> {
     if node.is_none() || parameter.scope == Scope::ClusterOrNode {
         return Ok(());

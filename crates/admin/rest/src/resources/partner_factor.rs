@@ -1,4 +1,4 @@
-//! `accounts/NAME/second-factor`: one-time codes that follow a partner's key or password in an SFTP login.
+//! `accounts/NAME/second-factor`: one-time codes that a partner enters after the key or password in an SFTP login.
 
 use actix_web::web;
 use flotilla_api::{Done, PartnerFactorEnrolment, SecondFactorConfirmation};

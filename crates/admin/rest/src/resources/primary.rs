@@ -1,4 +1,4 @@
-//! `cluster/primary`: the current primary, and the handover of its role.
+//! `cluster/primary`: shows the current primary and hands its role over.
 
 use actix_web::web;
 use flotilla_api::{HandOverAnswer, HandOverRequest, NodeStatus, PrimaryView, PromotionView};

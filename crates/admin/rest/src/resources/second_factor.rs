@@ -1,4 +1,4 @@
-//! `administrators/NAME/second-factor`: one-time codes in addition to the password.
+//! `administrators/NAME/second-factor`: one-time codes that are required in addition to the password.
 
 use actix_web::web;
 use flotilla_api::{Done, SecondFactorConfirmation, SecondFactorEnrolment};

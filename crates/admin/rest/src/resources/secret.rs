@@ -1,4 +1,4 @@
-//! `cluster/secret`: its fingerprint, export, and rotation while the cluster is running.
+//! `cluster/secret`: shows the secret's fingerprint, exports the secret, and rotates it while the cluster is running.
 
 use actix_web::web;
 use flotilla_api::{Done, RotationFinish, RotationRequest, RotationView, SecretExport, SecretView, from_ms};
@@ -96,7 +96,7 @@ pub(crate) async fn finish(
     let row = state.secret_rotations.values().next_back().filter(|row| row.finished_ms.is_none());
     let fingerprint = row
         .map(|row| row.fingerprint.clone())
-        .ok_or_else(|| ApiError::new(Code::WrongState, "no change of the cluster secret is under way"))?;
+        .ok_or_else(|| ApiError::new(Code::WrongState, "no rotation of the cluster secret is in progress"))?;
     let command = Command::FinishRotation { fingerprint, force: request.force, now_ms: now_ms() };
     Ok(done(&admin.change(&caller, command).await?))
 }

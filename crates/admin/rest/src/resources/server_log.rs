@@ -33,8 +33,8 @@ pub(super) fn add(routes: &mut Routes) {
         .named("followServerLog", "Streams the nodes' logs as they are written")
         .explained(
             "Server-sent events. The data of each `line` is a `LogLineView`. A `nodes` event lists the responding nodes as `LogSourceView`s, \
-            at the start and whenever they change. The id is a `position`: with `Last-Event-ID`, any node continues the stream after it. The \
-            stream ends after five minutes, when the credential is no longer valid, or when the node stops; clients then reconnect \
+            at the start and whenever they change. The event id is a `position`: send it as `Last-Event-ID` to resume the stream on any node. \
+            The stream ends after five minutes, when the credential is no longer valid, or when the node stops; clients then reconnect \
             automatically.",
         )
         .takes_header("Last-Event-ID", "The id of the last event received")
@@ -74,7 +74,7 @@ async fn follow(
     let (level, contains) = (query.level.as_deref(), query.contains.as_deref());
     let wanted = wanted(&admin, query.node, level, contains, STREAMED_LINES_MAX)?;
     let place = admin.changes_place().ok_or_else(|| {
-        let detail = format!("{STREAMS_MAX} clients are already following changes and logs on this node");
+        let detail = format!("{STREAMS_MAX} clients are already streaming changes or logs from this node");
         ApiError::new(Code::TooManyRequests, detail).mend("close one, or use another node")
     })?;
     // If the id is not a valid position, for example because it comes from another cluster, the stream starts at the current time.

@@ -39,7 +39,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Servers);
     routes
         .get("/servers", list)
-        .named("listServers", "The order of promotion, and the remaining data of leaving members")
+        .named("listServers", "The members in promotion order, with the data that remains on leaving members")
         .answers_json::<Page<ServerView>>(StatusCode::OK, "The members in order of promotion")
         .answers_as(StatusCode::OK, SERVERS_FILE, "The members in order of promotion")
         .answers_header(StatusCode::OK, "ETag", "The version of the order, for `If-Match`");
@@ -201,8 +201,8 @@ async fn set_leaving(admin: &Admin, caller: &Caller, node: NodeId, is_leaving: b
     admin.change(caller, Command::SetMemberLeaving { node, is_leaving, now_ms: now_ms() }).await
 }
 
-/// Demotes a voter while it is still present: if one of two voters were already gone, the other could not change the membership alone.
-/// Returns whether this started the member's departure.
+/// Demotes a voter before it is removed. If one of two voters were already gone, the other could not change the membership alone. Returns
+/// whether this call started the member's departure.
 async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeId) -> Result<bool, ApiError> {
     let votes = || admin.parts().facts.status().consensus.voters.contains(&node);
     if !votes() || !state.members.get(&node).is_some_and(Member::is_up) {
@@ -227,8 +227,8 @@ async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeI
     Ok(has_begun)
 }
 
-/// Refuses a removal that would eventually fail, before the primary role and the vote are moved. In addition to the log's own checks, a
-/// live member must stay while it holds contents whose other copies are unreachable. A dead member is exempt, because it cannot hand
+/// Refuses a removal that would fail later, before the member gives up the primary role and its vote. In addition to the log's own checks,
+/// a live member must stay while it holds contents whose other copies are unreachable. A dead member is exempt, because it cannot hand
 /// anything over.
 fn check_removal(state: &State, node: NodeId) -> Result<(), ApiError> {
     // Try the command on a cheap copy of the state.
@@ -257,7 +257,7 @@ async fn remove_one(admin: &Admin, caller: &Caller, node: NodeId) -> Result<web:
     if admin.parts().facts.status().consensus.primary == Some(node)
         && let Err(error) = admin.ask(node, NodeRequest::HandOver { to: None }).await
     {
-        // The other nodes elect a new primary when this one exits; a handover would only have been smoother.
+        // The other nodes elect a new primary when this one exits. A handover would merely have been less disruptive.
         tracing::info!(%node, detail = %error.detail, "the primary role could not be handed over before the removal");
     }
     let has_begun = give_up_vote(admin, caller, &state, node).await?;

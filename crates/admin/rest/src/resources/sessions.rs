@@ -132,7 +132,8 @@ fn code_needed(rejection: &Rejection) -> ApiError {
         .mend("send the code that the authenticator shows now, or a recovery code")
 }
 
-/// Handles a rejection by the log: after the password was checked, the name may have been locked, the password changed or the code used.
+/// Handles a rejection by the log. Since the password was checked, the name may have been locked, the password may have been changed, or
+/// the code may have been used.
 fn told(
     admin: &Admin,
     row: &Administrator,

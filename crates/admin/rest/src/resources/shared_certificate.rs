@@ -19,7 +19,8 @@ pub(super) fn sharers(state: &State, node: NodeId, alias: &str) -> Vec<NodeId> {
     state.members.iter().map(|(other, _)| *other).filter(is_its).collect()
 }
 
-/// Copies a node's renewed certificate to other nodes. An unreachable node fetches it by itself when the old one is due for renewal.
+/// Copies a node's renewed certificate to other nodes. An unreachable node fetches the certificate itself when its old one is due for
+/// renewal.
 pub(super) async fn hand_on(
     admin: &Admin,
     caller: &Caller,

@@ -1,4 +1,4 @@
-//! `statistics`: the files and events that accounts have sent, and their outcomes, by hour or day.
+//! `statistics`: hourly and daily counts of the files and events that accounts have sent, with their outcomes.
 
 use actix_web::web;
 use flotilla_api::{Statistics, StatisticsQuery, from_ms, to_ms};
@@ -17,7 +17,7 @@ pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Logs);
     routes
         .get("/statistics", show)
-        .named("getStatistics", "The files and events that accounts have sent, and their outcomes, by hour or day")
+        .named("getStatistics", "Hourly or daily counts of the files and events that accounts have sent, with their outcomes")
         .explained(
             "The figures are computed on request from the transfer log and the journal of application events. Entries that have been dropped \
             are not counted, and the response gives the time since which the data is complete. A file counts at the time it was stored, and \
@@ -46,7 +46,7 @@ pub(crate) async fn show(
     })
 }
 
-/// The files received since a given time, per step, for one account or for all.
+/// Counts the files received in each time step since a given time, for one account or for all.
 pub(crate) async fn arrivals(
     admin: &Admin,
     ReadOf(scope): ReadOf,

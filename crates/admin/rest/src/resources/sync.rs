@@ -181,7 +181,7 @@ pub(crate) async fn repair(
     let from = before.nodes.iter().filter(|one| good(one)).max_by_key(|one| primary == Some(one.node));
     let from = from
         .map(|one| one.node)
-        .ok_or_else(|| ApiError::new(Code::WrongState, "no other node has a good state to repair it from"))?;
+        .ok_or_else(|| ApiError::new(Code::WrongState, "no other node has a correct state to copy for the repair"))?;
     let found = before.nodes.iter().find(|one| one.node == node).and_then(|one| one.digest.clone());
     let noted = Command::RecordOperation {
         operation: "sync.repair".to_owned(),

@@ -38,7 +38,7 @@ pub(super) fn add(routes: &mut Routes) {
         .refuses(&[Code::TooManyRequests]);
 }
 
-/// Events with their positions. A gap has the position of its last entry.
+/// The events, each with its position. A gap event has the position of the last entry in the gap.
 fn events(state: &State, after: Option<u64>, limit: usize) -> Vec<(u64, Value)> {
     let (cluster, next) = (format!("{:032x}", state.cluster().id), after.unwrap_or(0).saturating_add(1));
     let lineage = Lineage::new(&cluster, state);
@@ -99,8 +99,7 @@ async fn follow(
     query: web::Query<FeedQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let full = || {
-        ApiError::new(Code::TooManyRequests, "too many clients are following streams on this node")
-            .mend("use another node")
+        ApiError::new(Code::TooManyRequests, "too many clients have streams open on this node").mend("use another node")
     };
     let (limit, place) = (page_size(query.limit)?, admin.changes_place().ok_or_else(full)?);
     let seen = request.headers().get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());

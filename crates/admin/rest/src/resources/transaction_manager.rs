@@ -68,7 +68,7 @@ async fn describe(admin: &Admin, state: &State, member: &Member) -> ManagerView 
     view
 }
 
-/// A pool that is still claiming has not seen the stop yet, so its report may not include the work that it started last.
+/// A pool that is still claiming has not seen the stop yet, so its report may omit its most recent work.
 fn state_of(is_stopped: bool, is_claiming: bool, is_drained: bool) -> ManagerState {
     match (is_stopped, is_claiming, is_drained) {
         (true, false, true) => ManagerState::Stopped,

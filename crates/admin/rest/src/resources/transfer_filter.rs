@@ -8,7 +8,7 @@ use crate::server::Scope;
 
 /// A shorter hexadecimal string is treated as part of a name, not as a hash.
 const HASH_DIGITS_MIN: usize = 8;
-/// Shorter words are searched only in names, because almost every failure text contains them.
+/// Shorter words are matched only against names, because almost every failure text would contain them.
 const DETAIL_WORD_MIN: usize = 3;
 
 /// All conditions of the query must hold.

@@ -24,7 +24,7 @@ pub(super) fn add(routes: &mut Routes) {
         .post("/logs/transfers/{id}/operations/resubmit", resubmit)
         .named("resubmitTransfer", "Runs the account's route on the file again, from the beginning")
         .explained("Uses the current version of the route. A dead letter starts again; a finished transfer gets a new event if its contents still \
-            exist. Receivers may get a repeat of an earlier delivery, under a different idempotency key.")
+            exist. Receivers may get the same delivery again, with a different idempotency key.")
         .refuses(&[Code::WrongState]);
 }
 
@@ -107,7 +107,7 @@ pub(crate) async fn resubmit(
 ) -> Result<web::Json<Resubmitted>, ApiError> {
     let (transfer, node) = (TransferId(*id), admin.parts().facts.status().node);
     if admin.view().state.transfers.get(&transfer).is_some_and(Transfer::is_run) {
-        let error = ApiError::new(Code::WrongState, format!("transfer {id} is a run of a schedule, and has no file"));
+        let error = ApiError::new(Code::WrongState, format!("transfer {id} is a scheduled run, and has no file"));
         return Err(error.mend("retry its event, or run the schedule"));
     }
     let applied = admin.change(&caller, Command::ResubmitTransfer { transfer, node, now_ms: now_ms() }).await?;

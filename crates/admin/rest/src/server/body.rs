@@ -31,7 +31,7 @@ use crate::problems::Code;
 const JSON: &str = "application/json";
 /// The largest body is a route with 32 steps, or a CA certificate.
 const BODY_BYTES_MAX: usize = 256 * 1024;
-/// The timeout covers the whole body, so that a trickling client cannot hold its connection open.
+/// The timeout covers the whole body, so that a client cannot hold its connection open by sending very slowly.
 const BODY_TIMEOUT: Duration = Duration::from_secs(15);
 const LARGE_BODY_BYTES_MAX: usize = 32 << 20;
 const LARGE_BODY_TIMEOUT: Duration = Duration::from_secs(120);
@@ -147,7 +147,7 @@ fn invalid(detail: String) -> ApiError {
     ApiError::new(Code::InvalidBody, detail)
 }
 
-/// Four times the limit of any handler except the import. A larger body is not worth draining.
+/// Four times the largest body that any handler except the import accepts. A larger body is not worth draining.
 const UNREAD_BYTES_MAX: usize = 1024 * 1024;
 /// A small body usually arrives with its headers. The timeout stops a slow sender from delaying the response.
 const UNREAD_TIMEOUT: Duration = Duration::from_secs(2);

@@ -37,7 +37,7 @@ impl Acceptor {
         Self { tls: TlsAcceptor::from(Arc::new(tls)), room: WaitingRoom::default(), connections_max }
     }
 
-    /// An error closes the connection.
+    /// If this returns an error, the connection is closed.
     pub(super) async fn accept(self, stream: TcpStream) -> Result<(Connection, Protocol, Option<SocketAddr>), ()> {
         let peer = stream.peer_addr().map_err(drop)?;
         let Some(place) = self.room.enter_https(peer.ip(), self.connections_max) else {

@@ -54,7 +54,7 @@ pub struct AdminParts {
     pub ftps_port: Option<u16>,
 }
 
-/// A cheap handle to the parts; one per process.
+/// A cheaply cloneable handle to the parts, of which each process has one set.
 #[derive(Clone)]
 pub struct Admin {
     shared: Arc<Shared>,
@@ -128,7 +128,7 @@ impl Admin {
         &self.shared.statuses
     }
 
-    /// Reserves a slot for a client that follows a stream. Returns `None` if all slots are taken.
+    /// Reserves a slot for a streaming client. Returns `None` if all slots are taken.
     pub(crate) fn changes_place(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.shared.changes).try_acquire_owned().ok()
     }
@@ -146,12 +146,12 @@ impl Admin {
         self.shared.parts.log.view()
     }
 
-    /// A view that includes everything that any node has acknowledged so far.
+    /// A view that includes every change that any node has acknowledged so far.
     pub(crate) async fn fresh_view(&self) -> Result<View, ApiError> {
         Ok(self.shared.parts.log.latest().await?)
     }
 
-    /// The latest state of the log, for use after a node has acted. Without a majority, falls back to this node's local view.
+    /// The latest state of the log, for reading the result of a node's operation. Without a majority, falls back to this node's local view.
     pub(crate) async fn latest_view(&self) -> View {
         self.fresh_view().await.unwrap_or_else(|_| self.view())
     }

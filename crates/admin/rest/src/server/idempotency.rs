@@ -20,7 +20,7 @@ use crate::problems::Code;
 
 const HEADER: &str = "Idempotency-Key";
 const KEY_BYTES_MAX: usize = 255;
-/// Separates these sealed values from all others that use the same key.
+/// Provides domain separation from other values that are sealed under the same key.
 const CONTEXT: &[u8] = b"flotilla v1 answer to a request";
 
 /// The key that the client sent, if any.
@@ -67,7 +67,7 @@ impl Input for IdempotencyKey {
     }
 }
 
-/// A creation that is applied at most once. `operation` and `request` identify what is requested.
+/// A create request that is applied at most once. `operation` and `request` identify what is requested.
 pub(crate) struct Making<'a, R> {
     pub(crate) key: &'a IdempotencyKey,
     pub(crate) operation: &'static str,

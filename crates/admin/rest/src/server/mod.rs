@@ -2,7 +2,7 @@
 //!
 //! Any node can serve any request; changes reach all nodes through the log. Every resource below `/api/v2.0/` requires an administrator or
 //! the node's own token, except `cluster/join`, which requires a join token. `/livez` and `/readyz` report only health and need no
-//! credentials; `/metrics` does.
+//! credentials. `/metrics` requires credentials.
 //!
 //! | file | subject |
 //! |---|---|

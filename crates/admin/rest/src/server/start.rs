@@ -31,7 +31,7 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 /// The time that a client has to read the last response on a connection.
 const DISCONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 const KEEP_ALIVE: Duration = Duration::from_secs(60);
-/// Requests are short, so any that are still running this long after shutdown begins are aborted.
+/// Requests are short, so shutdown aborts those that are still running after this time.
 const SHUTDOWN_TIMEOUT_S: u64 = 5;
 /// The time allowed for recording the last refused logins.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);

@@ -8,7 +8,8 @@ use flotilla_model::NodeId;
 
 use flotilla_api::nodes::{LogLines, NodeLogLine};
 
-/// A position in the merged log. It is unique per line, because a node never uses a timestamp twice. As text: `1795861442838123-2`.
+/// A position in the merged log. It is unique per line, because a node never uses a timestamp twice. Its text form looks like
+/// `1795861442838123-2`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Cursor {
     pub(crate) at_us: u64,

@@ -8,7 +8,7 @@ use flotilla_model::NodeId;
 /// The maximum number of nodes in a position, which is the maximum size of a cluster.
 const NODES_MAX: usize = 100;
 
-/// The time of the last line seen from each node, in microseconds since the Unix epoch. As text: `1-1795861442838123_2-…`.
+/// The time of the last line seen from each node, in microseconds since the Unix epoch. Its text form looks like `1-1795861442838123_2-…`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Position(BTreeMap<NodeId, u64>);
 

@@ -17,7 +17,7 @@ use super::{Position, Wanted, since};
 use crate::Admin;
 use crate::server::{Caller, now_ms};
 
-/// Log lines come with no change notifications, so the nodes are polled.
+/// Nodes send no notifications for new log lines, so they are polled.
 const ASK_EVERY: Duration = Duration::from_secs(1);
 /// The interval of keep-alive lines, which let each side detect that the other has disconnected.
 const SIGN_OF_LIFE_EVERY: Duration = Duration::from_secs(15);

@@ -1,4 +1,4 @@
-//! Totals of transfers and events, to which single rows or other totals can be added.
+//! Totals of transfers and events. They accumulate single rows or other totals.
 
 use flotilla_api::{EventCounts, TransferStatistics};
 use flotilla_model::{EventEnd, JournalEntry, Transfer, TransferState};

@@ -1,5 +1,5 @@
 //! Statistics computed from the transfer log and the event journal. No separate counters are stored, so the results cover only the entries
-//! that are still retained. Each result states the time from which it is complete.
+//! that are still retained. Each result states how far back its data is complete.
 
 mod arrivals;
 mod counts;
@@ -31,7 +31,7 @@ impl Per {
         }
     }
 
-    /// The start of the row that contains an instant.
+    /// The start of the interval that contains the given time.
     fn begin_ms(self, at_ms: u64, since_ms: u64) -> u64 {
         match self {
             Self::Hour => at_ms - at_ms % 3_600_000,

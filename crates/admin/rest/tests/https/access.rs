@@ -147,7 +147,7 @@ async fn names_reserved_for_the_audit_log_are_refused() {
 }
 
 #[actix_web::test]
-async fn administrators_cannot_waive_their_own_password_change() {
+async fn administrators_cannot_waive_their_own_required_password_change() {
     let harness = Harness::start().await;
     let request = ApiTokenRequest {
         name: "ci".to_owned(),

@@ -91,7 +91,7 @@ async fn invalid_accounts_are_refused() {
 }
 
 #[actix_web::test]
-async fn a_route_round_trips_without_its_key_and_can_be_removed() {
+async fn a_route_is_read_back_without_its_key_and_can_be_removed() {
     let harness = Harness::start().await;
     let client = harness.local();
     for name in ["ann", "bob"] {

@@ -78,7 +78,7 @@ async fn a_token_cannot_create_credentials_that_outlive_it() {
 }
 
 #[actix_web::test]
-async fn a_token_stops_working_when_revoked_or_its_owner_is_removed_or_demoted() {
+async fn a_token_stops_working_after_revocation_or_removal_or_demotion_of_its_owner() {
     let harness = Harness::start().await;
     let local = harness.local();
     let revoked = token(&harness, "operator", "one", Operator).await;
@@ -98,7 +98,7 @@ async fn a_token_stops_working_when_revoked_or_its_owner_is_removed_or_demoted()
 }
 
 #[actix_web::test]
-async fn a_disabled_administrator_gets_no_working_token() {
+async fn no_token_is_created_for_a_disabled_administrator() {
     let harness = Harness::start().await;
     let local = harness.local();
     let of_operator = |name: &str| ApiTokenRequest { owner: Some("operator".to_owned()), ..request(name, Operator) };

@@ -110,7 +110,7 @@ async fn a_dry_run_gives_the_same_refusals_and_changes_nothing() {
 }
 
 #[actix_web::test]
-async fn version_0_means_that_the_row_does_not_exist() {
+async fn expected_version_0_means_that_the_row_must_not_exist() {
     let harness = Harness::start().await;
     let client = harness.local();
     let own = Some(NodeId(1));

@@ -218,7 +218,7 @@ async fn a_certificate_in_use_is_revoked_only_by_force() {
 }
 
 #[actix_web::test]
-async fn a_ca_with_live_certificates_is_removed_only_by_force() {
+async fn a_ca_with_unexpired_certificates_is_removed_only_by_force() {
     let harness = Harness::start().await;
     start_first(&harness);
     let client = harness.with_password("root", PASSWORD);

@@ -261,7 +261,7 @@ async fn the_site_form_changes_parts_of_the_secret_individually() {
 }
 
 #[actix_web::test]
-async fn a_schedule_that_deletes_files_needs_confirmation_to_be_saved_or_run() {
+async fn saving_or_running_a_schedule_that_deletes_files_needs_confirmation() {
     let harness = crate::partner_settings::upgraded().await;
     add_account(&harness.log, "ann");
     let store = |blob: u128| {

@@ -55,7 +55,7 @@ fn request(harness: &Harness, method: &Method, path: &str) -> reqwest::RequestBu
 }
 
 #[actix_web::test]
-async fn exactly_the_described_operations_are_served() {
+async fn the_served_operations_match_the_described_ones() {
     let harness = Harness::start().await;
     let document = document(&harness).await;
     let described = operations(&document);

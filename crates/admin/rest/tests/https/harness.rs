@@ -231,7 +231,7 @@ impl Harness {
         reqwest::Client::builder().tls_backend_preconfigured(tls).no_proxy().build().unwrap()
     }
 
-    /// The same session cookie, as if it had been issued `earlier_ms` earlier.
+    /// The same session cookie, backdated by `earlier_ms`.
     pub(crate) fn aged_cookie(&self, cookie: &str, earlier_ms: u64) -> String {
         const CONTEXT: &[u8] = b"flotilla v1 session cookie";
         let (name, value) = cookie.split_once('=').unwrap();

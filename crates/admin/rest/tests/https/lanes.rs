@@ -33,7 +33,7 @@ async fn a_lane_can_be_paused_resumed_and_reweighted() {
 }
 
 #[actix_web::test]
-async fn an_unused_lane_can_be_configured_unless_its_name_is_unknown() {
+async fn an_unused_lane_can_be_configured_only_if_its_name_is_known() {
     let harness = Harness::start().await;
     let client = harness.local();
     add_account(&harness.log, "ann");
@@ -104,7 +104,7 @@ async fn lanes_are_paginated_and_can_be_filtered_by_whether_they_have_events() {
 }
 
 #[actix_web::test]
-async fn metrics_name_the_deepest_lanes_and_aggregate_the_rest() {
+async fn metrics_list_the_busiest_lanes_and_aggregate_the_rest() {
     let harness = Harness::start().await;
     let log = &harness.log;
     for number in 0..205 {

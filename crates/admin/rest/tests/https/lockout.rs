@@ -23,7 +23,7 @@ async fn guess(harness: &Harness, name: &str) -> String {
 }
 
 #[actix_web::test]
-async fn failures_lock_a_name_without_revealing_the_lock() {
+async fn repeated_failures_lock_a_name_without_revealing_the_lock() {
     let harness = start().await;
     let local = harness.local();
     local.set_parameter("Access.maxLoginFailures", Some("3"), None).await.unwrap();

@@ -21,7 +21,7 @@ fn name(number: u64) -> String {
     format!("partner-{number:06}")
 }
 
-/// Creates as many accounts with routes as transfers, and half as many events. Every hundredth event is a dead letter.
+/// Creates equal numbers of transfers and of accounts with routes, and half as many events. Every hundredth event is a dead letter.
 fn fill(log: &MemoryLog) {
     for number in 0..ROWS {
         add_account(log, &name(number));

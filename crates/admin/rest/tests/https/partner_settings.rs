@@ -53,7 +53,7 @@ async fn a_limit_that_would_have_no_effect_is_refused() {
 }
 
 #[actix_web::test]
-async fn names_are_stored_in_nfc_unless_a_share_matches_an_existing_folder() {
+async fn names_are_stored_in_nfc_unless_a_shared_folder_already_exists_in_another_form() {
     let harness = upgraded().await;
     let client = harness.local();
     client.put_account("bank", &document(json!({"password": PASSWORD})), None).await.unwrap();

@@ -17,7 +17,7 @@ fn upgrade(harness: &Harness) {
 }
 
 #[actix_web::test]
-async fn every_kind_of_credential_is_recorded_without_its_secret() {
+async fn refused_credentials_of_every_kind_are_recorded_without_their_secrets() {
     let harness = Harness::start().await;
     upgrade(&harness);
     let (local, root) = (harness.local(), harness.with_password("root", PASSWORD));

@@ -51,7 +51,7 @@ async fn a_member_with_the_last_reachable_copy_is_not_removed() {
 }
 
 #[actix_web::test]
-async fn a_bulk_removal_is_refused_entirely_if_one_member_must_stay() {
+async fn a_bulk_removal_is_refused_if_any_member_cannot_be_removed() {
     let harness = scene().await;
     harness.log.apply(started(3, SessionId(3)));
     add_publisher(&harness.log, "ann", None);

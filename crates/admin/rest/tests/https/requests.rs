@@ -129,13 +129,13 @@ async fn a_stopped_server_accepts_no_connections() {
 }
 
 #[tokio::test]
-async fn idle_connections_from_one_address_leave_room_for_other_addresses() {
+async fn idle_connections_from_one_address_do_not_block_other_addresses() {
     let harness = Harness::start().await;
     let status = async |client: &reqwest::Client| {
         let request = client.get(format!("{}{BASE_PATH}/accounts", harness.url())).bearer_auth(harness.token.expose());
         request.send().await.map(|response| response.status().as_u16())
     };
-    // Open more than half of the port's 64 connections; they no longer count towards the limit once authenticated.
+    // Open more than half of the port's 64 connections. Authenticated connections do not count towards the limit.
     let clients: Vec<_> = (0..33).map(|_| harness.raw()).collect();
     for client in &clients {
         assert_eq!(status(client).await.unwrap(), 200);

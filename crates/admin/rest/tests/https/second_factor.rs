@@ -81,7 +81,7 @@ async fn codes_and_recovery_codes_work_only_once() {
 }
 
 #[actix_web::test]
-async fn enrolment_requires_the_owner_and_reset_requires_another_administrator() {
+async fn only_the_owner_can_enrol_and_only_another_administrator_can_reset() {
     let harness = Harness::start().await;
     let (root, local) = (harness.with_password("root", PASSWORD), harness.local());
     assert_eq!(code(root.enrol_second_factor("operator").await), "forbidden");

@@ -163,7 +163,7 @@ async fn sessions_are_listed_and_ended() {
 }
 
 #[actix_web::test]
-async fn sessions_end_when_the_password_or_role_changes_or_the_user_is_removed() {
+async fn sessions_end_on_a_password_change_a_role_change_or_user_removal() {
     let harness = Harness::start().await;
     let local = harness.local();
     let change = |password: Option<&str>, role| AdministratorChange {
@@ -272,7 +272,7 @@ async fn an_expired_session_is_refused_before_its_row_is_removed() {
 }
 
 #[actix_web::test]
-async fn page_scripts_get_no_basic_challenge() {
+async fn requests_from_page_scripts_get_no_basic_auth_challenge() {
     let harness = Harness::start().await;
     let challenge = async |mode: Option<&str>| {
         let request = harness.raw().get(format!("{}{BASE_PATH}/sessions/current", harness.url()));

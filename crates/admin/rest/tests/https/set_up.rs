@@ -76,7 +76,7 @@ async fn the_secret_is_revealed_only_by_an_audited_export() {
 }
 
 #[actix_web::test]
-async fn an_invitation_to_join_manually_is_time_limited() {
+async fn an_invitation_for_a_manual_join_is_time_limited() {
     let harness = Harness::start().await;
     let client = harness.local();
     let invited = client.invite_server("ft9.example.org", Some(600)).await.unwrap();

@@ -1,5 +1,5 @@
 //! Charts, rendered on the server so that they appear immediately and need no script. Each chart comes with a table of the same values,
-//! from which the script reads the value under the pointer.
+//! which the script uses to show the value under the mouse pointer.
 
 mod period;
 mod scale;
@@ -39,7 +39,7 @@ pub(super) struct Subject {
     pub(super) now: Timestamp,
 }
 
-/// Lines or bars over a period, on one scale.
+/// A line or bar chart that covers one period and has one scale.
 #[derive(Template)]
 #[template(path = "chart.html")]
 pub(super) struct Chart {

@@ -24,7 +24,7 @@ impl Unit {
         }
     }
 
-    /// `1.2 MB/s`
+    /// Formats a value with its unit, such as `1.2 MB/s`.
     pub(in crate::console) fn text(self, value: f64) -> String {
         match self {
             Self::Count => short(value),
@@ -53,7 +53,7 @@ impl Unit {
 /// Formats a value with about three significant digits.
 fn short(value: f64) -> String {
     const UNITS: [(&str, f64); 3] = [("G", 1e9), ("M", 1e6), ("k", 1e3)];
-    // 999.96 would be written as 1000.0.
+    // Switch to the next unit slightly early; otherwise 999.96 would be shown as 1000.0.
     match UNITS.into_iter().find(|(_, size)| value >= size * 0.999_5) {
         Some((unit, size)) => format!("{} {unit}", digits(value / size)),
         None => digits(value),

@@ -1,4 +1,4 @@
-//! *Needs attention*: failed events and those with an unknown outcome, by partner and cause.
+//! *Needs attention*: events that have failed or have an unknown outcome, grouped by partner and cause.
 
 use actix_web::web;
 use askama::Template;
@@ -31,7 +31,7 @@ struct Live {
     csrf: String,
 }
 
-/// A group of events, with the digest that represents their ids in a form.
+/// A group of events. A form refers to them by a digest of their ids.
 pub(super) struct Cause {
     pub(super) view: CauseView,
     pub(super) counted: String,

@@ -39,7 +39,7 @@ impl AuditPage {
         deeds::deed(row)
     }
 
-    /// The nouns of all operations, for a drop-down list. Selecting a noun matches every operation on it.
+    /// The noun part of every operation name, for a drop-down list. Selecting a noun matches all operations with that noun.
     fn nouns(&self) -> Vec<&'static str> {
         let mut nouns: Vec<_> = deeds::operations().filter_map(|name| Some(name.split_once('.')?.0)).collect();
         nouns.sort_unstable();

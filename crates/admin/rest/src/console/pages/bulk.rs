@@ -15,8 +15,8 @@ use crate::error::ApiError;
 use crate::resources::{causes, event_operations, events};
 use crate::server::Body;
 
-/// The maximum number of events per form, which the log takes about a minute to process. Larger sets need another submission or the command
-/// line.
+/// The maximum number of events per form submission. The log takes about a minute to process this many. Larger sets need another submission
+/// or the command line.
 const EVENTS_MAX: usize = 100_000;
 const REFUSED_SHOWN: usize = 20;
 
@@ -256,7 +256,7 @@ async fn change(visitor: &Visitor, deed: Deed, part: &[u64]) -> Result<EventsCha
     Ok(done?.into_inner())
 }
 
-/// A digest that represents the ids, because a form cannot hold 100,000 of them.
+/// A digest of the ids, used because a form cannot hold 100,000 ids.
 pub(super) fn digest(ids: &[u64]) -> String {
     let mut context = Context::new(&SHA256);
     ids.iter().for_each(|id| context.update(&id.to_be_bytes()));

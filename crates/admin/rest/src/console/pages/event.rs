@@ -52,7 +52,7 @@ async fn show(visitor: Visitor, id: web::Path<u64>) -> Answer {
     Ok(page(&EventPage { frame, event, data }))
 }
 
-/// Far more than hand-written data needs. Deeply nested data could grow to a hundred times its size when indented.
+/// Far more than any hand-written data needs. Deeply nested data could grow to a hundred times its size when indented.
 const INDENTED_BYTES_MAX: usize = 1 << 20;
 
 /// Indents an event's data. If the result would be too long, the data is shown unchanged.

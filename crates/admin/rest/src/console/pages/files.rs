@@ -36,7 +36,7 @@ struct Filter {
     until: String,
 }
 
-/// Value, name and milliseconds.
+/// Each entry has the form value, the label and the duration in milliseconds.
 const WITHIN: [(&str, &str, u64); 4] = [
     ("", "any time", 0),
     ("24h", "last 24 hours", 86_400_000),
@@ -50,7 +50,7 @@ impl Filter {
         fields.into_iter().all(String::is_empty) && !self.has_more()
     }
 
-    /// Whether any of the filter fields that are collapsed by default is set.
+    /// Whether any field in the collapsed part of the filter is set.
     fn has_more(&self) -> bool {
         let fields = [&self.remote, &self.sha256, &self.since, &self.until];
         !fields.into_iter().all(String::is_empty)

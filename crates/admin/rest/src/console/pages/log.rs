@@ -40,7 +40,7 @@ struct LogPage {
 }
 
 impl LogPage {
-    /// Value and name.
+    /// The form value and the label of each level.
     fn levels(&self) -> [(&'static str, &'static str); 5] {
         [
             ("", "any level"),

@@ -1,4 +1,4 @@
-//! The page for the visitor's own login: the password, and whether a second factor is required.
+//! The page where visitors manage their own password and second factor.
 
 use actix_web::web;
 use askama::Template;
@@ -38,7 +38,7 @@ struct NewPassword {
     again: String,
 }
 
-/// Changing the password ends all of the administrator's sessions, including this one, so the login page follows.
+/// Changing the password ends all of the administrator's sessions, including this one, so the browser is sent to the login page.
 async fn change(Form { visitor, fields }: Form<NewPassword>) -> Answer {
     if fields.password != fields.again {
         return Err(ApiError::invalid("again", "The passwords differ").into());

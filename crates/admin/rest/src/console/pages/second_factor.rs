@@ -1,4 +1,5 @@
-//! Enrolment of the visitor's own second factor: the secret is shown once, and takes effect when a code from it is confirmed.
+//! Enrolment of the visitor's own second factor. The secret is shown once, and takes effect when the visitor confirms a code generated from
+//! it.
 
 use actix_web::web;
 use askama::Template;

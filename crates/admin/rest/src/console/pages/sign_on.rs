@@ -25,8 +25,8 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .service(web::resource("/sso/{name}/logout").post(logged_out));
 }
 
-/// A page that forwards the browser to another one. Browsers send a new session's cookie only with requests from our own pages, and do not
-/// follow a form's redirect to another site.
+/// A page that forwards the browser to another page. An HTTP redirect would not work: browsers send a new session's cookie only with
+/// requests from our own pages, and do not follow a form's redirect to another site.
 #[derive(Template)]
 #[template(path = "forward.html")]
 struct ForwardPage<'a> {

@@ -79,7 +79,7 @@ impl StatisticsPage {
         format!("{:.1} %", failed / all * 100.0)
     }
 
-    /// The logs that have dropped entries within the period, each with the time from which it is complete.
+    /// The logs that have dropped entries within the period, each with the time since which no entries are missing.
     fn missing(&self) -> Vec<(&'static str, jiff::Timestamp)> {
         let kept = [("transfers", self.found.transfers_complete_since), ("events", self.found.events_complete_since)];
         let within = kept.into_iter().filter_map(|(what, since)| Some((what, since?)));

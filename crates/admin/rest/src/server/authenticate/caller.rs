@@ -156,7 +156,7 @@ impl Caller {
         }
     }
 
-    /// Whether the caller is this administrator, logged in directly or through a session rather than as a program.
+    /// Whether the caller is this administrator in person, using a password or a session rather than a program's credential.
     pub(crate) fn is_in_person(&self, name: &AccountName) -> bool {
         let is_program = matches!(self.credential, Credential::ApiToken(_) | Credential::Certificate(_));
         !is_program && !self.is_local() && self.name == name.as_str()
@@ -180,7 +180,7 @@ impl Caller {
             }
             Credential::Certificate(fingerprint) => certificate::is_of(state, fingerprint, &row.name),
             Credential::Session(id) => state.login_sessions.get(id).is_some_and(|session| session.expires_ms > now_ms),
-            // Any change to the row revokes access; a caller whose credentials are still valid reconnects.
+            // Any change to the row revokes access. A caller whose credentials are still valid simply reconnects.
             _ => Some(row.version) == self.row_version,
         }
     }

@@ -50,7 +50,7 @@ fn refused(detail: &str) -> ApiError {
 }
 
 /// A browser presents the certificate with every request, like a cookie, but it also reports which site made a modifying request. A browser
-/// without Fetch Metadata at least sends the origin. Programs send neither header.
+/// without Fetch Metadata at least sends the `Origin` header. Other programs send neither header.
 fn require_own_site(request: &HttpRequest) -> Result<(), ApiError> {
     if request.method().is_safe() {
         return Ok(());

@@ -50,7 +50,7 @@ fn extract<T: 'static>(request: &HttpRequest, make: fn(Caller, &State) -> Result
 macro_rules! guard {
     ($($guard:ident takes $access:expr, made by $make:expr;)*) => {$(
         impl $guard {
-            /// Applies the guard to a caller who was identified by other means than the request's headers.
+            /// Applies the guard to a caller who was not identified from the request's headers.
             pub(crate) fn of(caller: Caller, state: &State) -> Result<Self, ApiError> {
                 let make: fn(Caller, &State) -> Result<Self, ApiError> = $make;
                 make(caller, state)

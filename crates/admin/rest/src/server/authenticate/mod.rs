@@ -42,7 +42,7 @@ pub(crate) use session::{RenewedCookie, idle_timeout, session_of};
 const DISABLED: &str = "the administrator is disabled";
 pub(crate) const LOCKED: &str = "the administrator is locked after failed logins";
 
-/// The address at the other end of the request's connection.
+/// The remote address of the request's connection.
 pub(crate) fn remote_address(request: &HttpRequest) -> String {
     request.peer_addr().map_or_else(String::new, |address| address.ip().to_canonical().to_string())
 }

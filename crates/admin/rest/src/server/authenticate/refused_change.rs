@@ -1,4 +1,4 @@
-//! Records forbidden changes by authenticated callers in the activity log, whichever handler refuses them.
+//! When a handler forbids a change by an authenticated caller, records the refusal in the activity log.
 
 use actix_web::body::MessageBody;
 use actix_web::dev::{ServiceRequest, ServiceResponse};

@@ -90,7 +90,7 @@ struct AccountPage {
     keys: Vec<SshKeyView>,
     sessions: Vec<PartnerSessionView>,
     uploads: Vec<UploadView>,
-    /// Unlike most other actions, ending sessions and setting the password are also open to delegates.
+    /// Whether the visitor may end sessions and set the password. Delegates may do this, unlike most other actions.
     may_change: bool,
     /// Used by template parts that are shared with other pages.
     may_operate: bool,

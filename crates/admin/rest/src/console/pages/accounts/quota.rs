@@ -14,7 +14,7 @@ pub(in crate::console::pages) fn megabytes_of(bytes: &Option<u64>) -> String {
     bytes.map_or_else(String::new, megabytes)
 }
 
-/// `1500`, `0.25`
+/// Formats bytes as megabytes, such as `1500` or `0.25`.
 pub(in crate::console::pages) fn megabytes(bytes: u64) -> String {
     let (whole, rest) = (bytes / MEGABYTE, bytes % MEGABYTE);
     if rest == 0 { whole.to_string() } else { format!("{whole}.{rest:06}").trim_end_matches('0').to_owned() }

@@ -46,7 +46,7 @@ struct Addition {
 }
 
 async fn add(Upload { visitor, fields, file }: Upload<Addition>) -> Answer {
-    // Refuse a file combined with pasted text: only one would be used, and the user could not tell which.
+    // Refuse a form that has both a file and pasted text: only one would be used, and the user could not tell which.
     let certificate_pem = match (file.is_empty(), filled(&fields.text)) {
         (false, None) => match text_of(&file) {
             // Pass the text on unchanged, so that a private key in it is reported.

@@ -1,4 +1,4 @@
-//! Expiry dates of certificates and CAs, drawn as bars on one scale: fine at the start, where days matter, and coarse at the end.
+//! Expiry dates of certificates and CAs, drawn as bars on a non-linear scale. The scale is finest at the start, where single days matter.
 
 use flotilla_api::{AuthorityView, CertificateView};
 

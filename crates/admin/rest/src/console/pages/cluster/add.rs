@@ -81,7 +81,7 @@ async fn invite(Form { visitor, fields }: Form<Invitation>) -> Answer {
     Ok(page(&AddPage { frame: visitor.frame("Add node", Section::Nodes), key: draw_key()?, invited }))
 }
 
-/// Parses the host and the number of seconds during which it may join.
+/// Parses the host name and the time limit for joining, in seconds.
 fn read(host: &str, hours: &str) -> Result<(String, Option<u64>), Refusal> {
     let mut checks = Checks::default();
     let (host, lifetime_s) = (checks.take(host_of(host)), checks.take(seconds("hours", hours, HOUR_S)));

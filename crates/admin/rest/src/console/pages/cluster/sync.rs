@@ -1,4 +1,4 @@
-//! *Synchronisation* runs continuously. This page verifies it and repairs a node whose state differs.
+//! *Synchronisation*: verifies the continuous synchronisation, and repairs a node whose state differs.
 
 use actix_web::web;
 use askama::Template;
@@ -69,7 +69,7 @@ async fn live(visitor: Visitor) -> Answer {
 #[derive(Deserialize)]
 struct Nothing {}
 
-/// Verification changes nothing, so the response is the page itself and a reload verifies again.
+/// Verification changes nothing, so the page is returned without a redirect. Reloading it runs the verification again.
 async fn verify(Form { visitor, fields: Nothing {} }: Form<Nothing>) -> Answer {
     let found = sync::verify(visitor.admin.clone(), visitor.operate()?).await?.into_inner();
     with(&visitor, Some(found), None).await

@@ -57,7 +57,7 @@ async fn compare(Upload { visitor, fields, file }: Upload<Import>) -> Answer {
     let text = if file.is_empty() { fields.text } else { text_of(&file)? };
     let (count, plan, mut problems) = planned(&visitor, &text).await?;
     if problems.is_empty() && !plan.is_empty() {
-        // The final check needs the cluster's state, which has the members and their certificates.
+        // The final check needs the members and their certificates from the cluster's state.
         if let Err(error) = change(&visitor, changes(&plan), true).await {
             problems.push(error.detail);
         }
@@ -83,7 +83,7 @@ async fn change(visitor: &Visitor, changes: Vec<BulkParameterChange>, dry_run: b
     parameters::change_many(visitor.admin.clone(), visitor.administer()?, body).await.map(|_| ())
 }
 
-/// The changes exactly as previewed. They are not recomputed from the file; each one names the version that it was compared with.
+/// The changes exactly as previewed. They are not recomputed from the file, and each carries the version that the preview was based on.
 #[derive(Deserialize)]
 struct Application {
     changes: String,

@@ -1,5 +1,5 @@
-//! *Set-up*: the set-up procedure, as familiar from other file-transfer servers. Each step shows its status and links to the page where it
-//! is done.
+//! *Set-up*: the set-up procedure that users know from other file-transfer servers. Each step shows its status and links to the page where
+//! it is carried out.
 
 mod facts;
 mod steps;
@@ -34,7 +34,7 @@ struct Live {
     names: Names,
 }
 
-/// The state of the step that the page shows above its live part.
+/// The status of the step that appears above the live-updating part of the page.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 struct Names {
