@@ -12,7 +12,7 @@ use crate::ports::{CertificateOrders, Changes, Clock, OrderRefusal, RaftControl,
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 use crate::ticker::clock_error_ms;
 
-/// The tick catches orders that become due over time; a state change wakes the actor immediately.
+/// The tick catches orders that become due as time passes. A state change wakes the actor immediately.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
 /// CAs respond within seconds, and take a few minutes at most to validate a name.
 const ORDER_TIMEOUT: Duration = Duration::from_secs(900);

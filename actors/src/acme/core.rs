@@ -12,7 +12,7 @@ const MINUTE_MS: u64 = 60_000;
 /// ACME, but the series stays below the Let's Encrypt limit of five failures per hour and name.
 const PAUSES_MS: [u64; 6] =
     [MINUTE_MS, 5 * MINUTE_MS, 15 * MINUTE_MS, 60 * MINUTE_MS, 180 * MINUTE_MS, 720 * MINUTE_MS];
-/// No CA applies a rate limit over a longer period. A retry time further away than this was recorded with a wrong clock.
+/// No CA's rate limit lasts longer than this. A retry time further in the future must have been recorded with a wrong clock.
 const PAUSE_MAX_MS: u64 = 7 * 24 * 60 * MINUTE_MS;
 /// The pause after a failure that could not be recorded in the log.
 const UNTOLD_PAUSE_MS: u64 = 5 * MINUTE_MS;

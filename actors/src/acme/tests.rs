@@ -100,7 +100,7 @@ fn retry_pauses_respect_ca_rate_limits() {
 }
 
 #[test]
-fn a_certificate_is_renewed_at_two_thirds_of_its_lifetime_or_when_settings_change() {
+fn renewal_is_due_at_two_thirds_of_the_lifetime_or_after_a_settings_change() {
     let mut cluster = Cluster::new(1);
     want(&mut cluster, "a.example");
     issue(&mut cluster, "a.example", "f1", DAY_MS);

@@ -64,7 +64,7 @@ pub(super) fn after_renewal_ms(life_ms: u64) -> u64 {
     (life_ms / 10).min(3_600_000)
 }
 
-/// The time that all running nodes need to trust a new CA once the log lists it.
+/// How long it takes for all running nodes to trust a new CA once the log lists it.
 pub(super) fn settling_ms(life_ms: u64) -> u64 {
     (life_ms / 20).min(2_000)
 }

@@ -130,7 +130,7 @@ impl CertificatesCore {
     /// Handles the result of a publication.
     pub fn on_published(&mut self, answer: Result<CredentialReport, String>, now: Now) {
         let Some(trust) = self.jobs.publishing.take() else { return };
-        // Whether an issuer is known depends on the trusted CAs.
+        // The trusted CAs determine which issuers are known, so the store must be read again.
         self.must_inspect = true;
         match answer {
             Ok(report) => {
@@ -145,7 +145,7 @@ impl CertificatesCore {
             Err(error) => {
                 self.must_publish = true;
                 self.publishing.failed(PUBLISH, now);
-                // Changed settings are not subject to the back-off of the previous ones.
+                // New settings do not inherit the back-off of the previous settings.
                 if self.wanted.as_ref() != Some(&trust) {
                     self.publishing = Attempts::default();
                 }

@@ -23,7 +23,7 @@ pub(super) struct Life {
 /// How close a certificate is to expiry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 pub struct Expiry {
-    /// The threshold that was crossed: 30, 14, 7 or 1 days before expiry, or 0 at expiry.
+    /// The threshold that was crossed, in days before expiry: 30, 14, 7 or 1, or 0 at expiry.
     pub within_days: u64,
     /// Whole days left.
     pub days_left: u64,

@@ -42,6 +42,6 @@ pub(super) fn turn(state: &State, node: NodeId, own: &StoredCertificate, now_ms:
     holders.push(node);
     let issuer = own.record.authority.as_ref().and_then(|authority| state.authorities.get(authority)?.node);
     let chosen = issuer.filter(|issuer| holders.contains(issuer)).or_else(|| holders.into_iter().min());
-    // The chosen node may be down, and a separate certificate is better than none.
+    // The chosen node may be down, and it is better for this node to issue its own certificate than to have none.
     if chosen == Some(node) || is_late { Turn::Issue } else { Turn::Wait }
 }

@@ -43,8 +43,8 @@ pub struct CertificatesStatus {
     pub renewal_failures: u64,
     /// The last renewal error. Cleared on success.
     pub last_renewal_failure: Option<String>,
-    /// The last error in reading the store. Cleared on success.
+    /// The last error from reading the store. Cleared on success.
     pub last_store_failure: Option<String>,
-    /// The last error in reporting the store to the log. Cleared on success.
+    /// The last error from reporting the store's contents to the log. Cleared on success.
     pub last_report_failure: Option<String>,
 }

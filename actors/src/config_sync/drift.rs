@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn digests_are_compared_regardless_of_which_node_reaches_the_index_first() {
+    fn digests_are_compared_whichever_node_reaches_the_index_first() {
         let mut detector = DriftDetector::default();
         assert_eq!(detector.on_other(NodeId(2), checkpoint(100, 7)), None, "not there ourselves");
         assert_eq!(detector.on_own(checkpoint(100, 7)), []);
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_repaired_while_the_log_is_idle_matches_again() {
+    fn a_repaired_node_matches_again_even_if_the_log_is_idle() {
         let mut detector = DriftDetector::default();
         detector.on_own(checkpoint(37, 1));
         assert_eq!(detector.on_other(NodeId(2), checkpoint(37, 2)).map(|drift| drift.index), Some(37));

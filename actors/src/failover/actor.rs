@@ -14,8 +14,8 @@ use crate::parameters::Cached;
 use crate::ports::{Changes, Clock, FitnessSource, LinkLevel, LinkView, MeshLinks, RaftControl, ReplicatedLog};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 
-/// Four heartbeats fit into the default connection timeout, so a single late one has no effect. Each heartbeat wakes all nodes, so other
-/// actors tick at the same moments.
+/// Four heartbeats fit into the default connection timeout, so a single late one has no effect. Each heartbeat wakes all nodes, so the
+/// other actors time their ticks to coincide with it.
 const HEARTBEAT_EVERY: Duration = Duration::from_millis(250);
 
 /// The dependencies of the failure detector.

@@ -10,7 +10,7 @@ pub(crate) struct Candidate {
     pub(crate) node: NodeId,
     pub(crate) last_log_index: u64,
     pub(crate) fitness: Fitness,
-    /// The round-trip time to the node's nearest majority; see [`super::round_trips`].
+    /// The round-trip time from the node to the nearest majority of voters; see [`super::round_trips`].
     pub(crate) majority_round_trip_us: Option<u64>,
 }
 

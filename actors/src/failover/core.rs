@@ -63,7 +63,7 @@ pub enum Effect {
     },
     /// This node is the successor: stand for election now.
     Campaign,
-    /// Propose that a process is gone, which frees its leases.
+    /// Propose a command that declares the process lost, which frees its leases.
     ProposeLost {
         node: NodeId,
         /// The process that is gone.
@@ -88,9 +88,9 @@ const STEADY_MS: u64 = 10_000;
 
 /// The other voters, compared with this node as candidates for the primary role.
 struct Others {
-    /// The next node in order that is fit to be the primary.
+    /// The next node in promotion order that is fit to be the primary.
     fitter: Option<NodeId>,
-    /// The next node in order whose links are much faster than this node's.
+    /// The next node in promotion order whose links are much faster than this node's.
     nearer: Option<NodeId>,
     /// The voters whose links are slow compared with this node's.
     farther: Vec<NodeId>,
@@ -325,7 +325,7 @@ impl FailoverCore {
             let Some(session) = member.session else { continue };
             let reason = match healths.get(&member.id) {
                 Some(Health::Gone) => "its process is gone",
-                // Until it is fenced, the node may still be working on events that other nodes would restart.
+                // Until it is fenced, the node may still be working on events that other nodes would run again.
                 Some(Health::Lost) if fenced.contains(&member.id) => "it has been silent for too long",
                 _ => continue,
             };

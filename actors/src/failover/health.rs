@@ -38,7 +38,7 @@ pub(crate) struct Track {
     reached_ms: u64,
     /// The session of the peer's last known process.
     session: Option<SessionId>,
-    /// This node has been connected to the peer since it started.
+    /// Whether this node has been connected to the peer at any time since this node started.
     was_connected: bool,
 }
 
@@ -82,7 +82,7 @@ impl Track {
         matches!(self.level, LinkLevel::Gone { .. } | LinkLevel::Left { .. })
     }
 
-    /// Restarts the timing of earlier observations, because this node was paused while its peers kept running.
+    /// Restarts the timers of earlier observations, because this node was paused while its peers kept running.
     pub(crate) fn on_woken(&mut self, now_ms: u64) {
         (self.seen_ms, self.reached_ms) = (now_ms, now_ms);
     }
@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_peer_is_dead_immediately_on_evidence_or_after_the_silence_timeout() {
+    fn a_peer_is_dead_as_soon_as_there_is_evidence_or_its_silence_times_out() {
         let since_ms = 0;
         for (level, after_ms, expected) in [
             (LinkLevel::Connected { since_ms }, 0, Health::Alive),

@@ -1,4 +1,5 @@
-//! Measures how close a node is to the majority that would have to sync its writes if it were the primary. Pure.
+//! Measures a node's round-trip time to a majority of the voters. If the node were the primary, each write would wait for that majority.
+//! Pure.
 
 use flotilla_model::NodeId;
 
@@ -39,7 +40,7 @@ mod tests {
     }
 
     #[test]
-    fn the_round_trip_to_a_majority_is_that_of_its_farthest_voter() {
+    fn the_farthest_voter_of_a_majority_determines_the_round_trip_time() {
         let links =
             [link(2, Some(900), true), link(3, Some(100), true), link(4, Some(500), true), link(5, Some(700), true)];
         assert_eq!(of_node_1(1, &links), None, "alone");
@@ -51,7 +52,7 @@ mod tests {
     }
 
     #[test]
-    fn a_round_trip_is_slow_only_if_it_is_long_and_much_longer_than_the_alternative() {
+    fn a_round_trip_is_slow_only_if_it_is_long_in_absolute_and_relative_terms() {
         assert!(is_slow(Some(100_000), Some(25_000)));
         assert!(!is_slow(Some(99_999), Some(100)), "near enough");
         assert!(!is_slow(Some(400_000), Some(100_001)), "not worth it");

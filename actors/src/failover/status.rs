@@ -32,7 +32,7 @@ pub struct FailoverStatus {
     pub next_primary: Option<NodeId>,
     /// Whether this node is fit to be the primary.
     pub fit: bool,
-    /// Elections that this node stood for because the primary was dead.
+    /// How often this node has stood for election because the primary was dead.
     pub campaigns: u64,
     /// How often this node has handed over the primary role.
     pub hand_overs: u64,

@@ -7,7 +7,7 @@ use flotilla_model::NodeId;
 pub(super) struct Steady(Option<(NodeId, u64)>);
 
 impl Steady {
-    /// Returns the node once it has been passed in every call for `after_ms`.
+    /// Returns `node` once every call in the last `after_ms` has passed the same node.
     pub(super) fn look(&mut self, node: Option<NodeId>, after_ms: u64, now_ms: u64) -> Option<NodeId> {
         let since_ms = match (node, self.0) {
             (Some(node), Some((same, since_ms))) if node == same => since_ms,

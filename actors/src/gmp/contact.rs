@@ -66,13 +66,13 @@ impl Contact {
         }
     }
 
-    /// When the fence closes unless there is further contact.
+    /// The time at which the fence closes unless there is further contact.
     pub(crate) fn closes_ms(&self, after_ms: u64) -> u64 {
         self.asked_ms.map_or(0, |asked_ms| asked_ms + after_ms)
     }
 }
 
-/// The fencing instructions for a pool's shell after each decision.
+/// The fencing instructions that the pool's shell receives after each decision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FenceOrder {
     /// The monotonic time at which the fence closes unless there is further contact.
@@ -127,7 +127,7 @@ mod tests {
         contact.on_answer(None, &config, 10_250);
         assert_eq!(contact.closes_ms(1_500), 11_500, "nobody has answered");
         assert!(!contact.begins_to_ask(at(10_250)), "a question that fails immediately is not repeated immediately");
-        // An entry counts as contact once the view shows it, as of the time it was proposed.
+        // Once the view shows an entry, the time of its proposal counts as the last contact.
         contact.on_entry(cluster.view.index + 1, 10_300);
         contact.on_entry(cluster.view.index + 9, 10_900);
         contact.follow(&cluster.view, &config);

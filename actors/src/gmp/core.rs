@@ -31,8 +31,8 @@ const LONGEST_PAUSE_MS: u64 = 2_000;
 /// maximum. Without it, the claim would be repeated as fast as the log responds.
 const FIRST_BARREN_PAUSE_MS: u64 = 5;
 const LONGEST_BARREN_PAUSE_MS: u64 = 250;
-/// The workers count as tied up in long work when none has taken an event for this multiple of the steal delay. With a smaller factor,
-/// events would bounce between workers that start and finish together.
+/// The workers count as tied up in long-running work when none has taken an event for this multiple of the steal delay. With a smaller
+/// factor, events would bounce between workers that start and finish together.
 const STANDSTILL_FACTOR: u64 = 5;
 
 /// The identity of the pool's node and process, and the delay before it steals events.
@@ -101,7 +101,7 @@ pub struct PoolCore {
     looked_at_leases_ms: u64,
     /// The leases of workers that have exceeded their step's timeout. These are not renewed.
     overdue: BTreeSet<(EventId, u32)>,
-    /// All workers are tied up in long work, so prefetched events would wait here while other nodes have capacity.
+    /// All workers are tied up in long-running work, so prefetched events would wait here while other nodes have capacity.
     stands_still: bool,
     pub(crate) sizer: Sizer,
     pub(crate) pace: Pace,
@@ -166,7 +166,7 @@ impl PoolCore {
     }
 
     /// Handles a restart of the shell, which loses pending responses and incomplete hand-overs. `known` lists the leases that the workers
-    /// have.
+    /// hold.
     pub fn on_restart(&mut self, known: &BTreeSet<(EventId, u32)>) {
         for round in std::mem::take(&mut self.rounds).into_values() {
             self.leases.take_back(round.results());
@@ -288,7 +288,7 @@ impl PoolCore {
             return 0;
         }
         let supply = Supply::read(&view.state, &self.config, now);
-        // The view still shows events as ready if they were claimed at a later index.
+        // Events that were claimed at an index beyond the view still appear as ready.
         let claimed = claiming + self.leases.granted() as u32;
         let unclaimed = supply.own.saturating_sub(claimed);
         // Only one claim for other nodes' events runs at a time, because the number that may be stolen is unknown.

@@ -16,7 +16,7 @@ use crate::supervision::{ActorHandle, Observer, Policy, SpawnError, StopError, S
 /// The interval at which an otherwise idle pool handles renewals, retries and delayed steals.
 const TICK: Duration = Duration::from_millis(250);
 
-/// The extra time after its deadline that a stopping pool gets to return recalled events. It allows for one log entry and one retry.
+/// A stopping pool gets this much time beyond its deadline to return recalled events: enough for one log entry and one retry.
 const GIVING_BACK: Duration = Duration::from_secs(3);
 
 /// The dependencies of the pool.
@@ -40,7 +40,7 @@ pub struct Gmp {
 }
 
 impl Gmp {
-    /// Starts the pool. Its size follows changes to the `…GeneralMessageProcessing` parameters live. Workers are spread over `threads`
+    /// Starts the pool. It is resized at run time when the `…GeneralMessageProcessing` parameters change. Workers are spread over `threads`
     /// Arbiters, which only supervise: steps run on the shared runtime.
     pub fn start(
         supervisor: &Supervisor,
@@ -71,7 +71,7 @@ impl Gmp {
         Ok(Self { pool, queue })
     }
 
-    /// The pool's status, for console, metrics and tests.
+    /// The pool's status, for the console, metrics and tests.
     pub fn status(&self) -> &Observer<PoolStatus> {
         self.pool.status()
     }

@@ -59,7 +59,7 @@ pub(crate) struct Leases {
 }
 
 impl Leases {
-    /// The number of events that workers have or are about to receive.
+    /// The number of events that workers hold or are about to receive.
     pub(crate) fn taken(&self) -> usize {
         self.held.len() + self.granted()
     }
@@ -82,7 +82,7 @@ impl Leases {
         self.results.len()
     }
 
-    /// Arranges for incomplete hand-overs to be repeated. `known` lists the leases that the workers have.
+    /// Arranges for incomplete hand-overs to be repeated. `known` lists the leases that the workers hold.
     pub(crate) fn on_restart(&mut self, known: &BTreeSet<(EventId, u32)>) {
         self.held.retain(|event, attempt| known.contains(&(*event, *attempt)));
         self.compared = None;

@@ -8,11 +8,11 @@
 /// The prefetch limit. It bounds memory use and the number of events that a lost node delays.
 const PREFETCH_MAX: u32 = 512;
 /// How long a prefetched event may wait just to smooth the load: workers that start together also finish together, and all need an event at
-/// the same time. This is half the time for which an event is reserved for its own node in any case.
+/// the same time. This is half as long as an event is reserved for the node that received it.
 const PATIENCE_US: f64 = 100_000.0;
 /// The weight of the newest measurement.
 const NEWEST: f64 = 0.1;
-/// The work time assumed before the first measurement, chosen so that long work is not prefetched by mistake.
+/// The work time assumed before the first measurement, chosen so that long-running events are not prefetched by mistake.
 const FIRST_WORK_US: f64 = 20_000.0;
 const FIRST_ROUND_US: f64 = 5_000.0;
 
@@ -57,7 +57,7 @@ impl Pace {
         let slow_round_us = self.round_us + 2.0 * self.round_deviation_us;
         let ended = f64::from(workers) * 2.0 * slow_round_us / self.work_us;
         let spare = f64::from(workers) * (PATIENCE_US / self.work_us).min(1.0);
-        // `as` saturates; a ratio below one means that the work is long.
+        // `as` saturates. A ratio below one means that the events are long-running.
         (ended.max(spare) as u32).min(PREFETCH_MAX)
     }
 }
@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn short_work_is_prefetched_and_long_work_is_not() {
+    fn only_quick_events_are_prefetched() {
         for (work_us, round_us, workers, expected) in [
             (1_000.0, 5_000.0, 4, 40),
             (5_000.0, 5_000.0, 4, 8),

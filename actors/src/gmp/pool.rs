@@ -46,7 +46,7 @@ pub(crate) struct Pool {
     settings: Cached<Settings>,
     /// The target number of workers.
     target: u32,
-    /// The target for which workers were last started or retired; `None` if a worker has left since.
+    /// The target size at the last resize; `None` if a worker has left since.
     sized_for: Option<u32>,
     stopping: bool,
     alarm_ms: Option<u64>,
@@ -147,7 +147,7 @@ impl Pool {
         target
     }
 
-    /// A stopped Transaction Manager returns queued events immediately, and running events if they do not finish in time.
+    /// A stopped Transaction Manager returns queued events immediately. It also returns running events that do not finish in time.
     fn drain(&mut self, is_halted: bool, drain_ms: u64, now: Now) {
         if !is_halted {
             self.halted_ms = None;
@@ -330,8 +330,8 @@ impl Supervised for Pool {
     }
 }
 
-/// Workers run steps that partners and operators configured, so they may fail often, and each failure already counts against its event.
-/// Workers are therefore always restarted, with back-off.
+/// Workers run steps that partners and operators have configured, so they may fail often, and each failure already counts against its
+/// event. Workers are therefore always restarted, with back-off.
 fn worker_policy(group: &str) -> Policy {
     Policy::ordinary(group)
         .with_restart(RestartPolicy {

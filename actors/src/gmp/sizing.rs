@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn the_pool_grows_by_half_every_quarter_second_up_to_its_maximum() {
+    fn the_pool_grows_in_steps_of_fifty_percent_up_to_its_maximum() {
         let (mut sizer, mut size, mut sizes) = (Sizer::default(), 4, Vec::new());
         for round in 0..50 {
             let next = sizer.decide(BOUNDS, short(size), 1_000 + round * 100);
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn the_pool_shrinks_after_a_while_to_peak_demand_plus_a_quarter() {
+    fn the_pool_eventually_shrinks_to_a_quarter_above_peak_demand() {
         let mut sizer = Sizer::default();
         sizer.decide(Bounds { min: 80, ..BOUNDS }, calm(80), 0);
         let mut changes = Vec::new();

@@ -132,7 +132,7 @@ impl Slot {
         }
     }
 
-    /// Stops the current run if it has this event and attempt.
+    /// Stops the current run if it belongs to this event and attempt.
     pub(crate) fn revoke(&self, event: EventId, attempt: u32) {
         if let Some(job) = self.job.lock().as_mut().filter(|job| job.is_lease(event, attempt)) {
             job.is_revoked = true;

@@ -27,7 +27,7 @@ pub(crate) struct WorkerEntry {
     pub(crate) handle: ActorHandle<()>,
 }
 
-/// Where an event is, from its hand-over until its result is collected.
+/// Tracks where an event is between its hand-over and the collection of its result.
 enum Place {
     Queued,
     /// The event is queued, but must be skipped.
@@ -200,7 +200,7 @@ impl WorkQueue {
         self.workers.lock().values().for_each(|worker| worker.slot.interrupt());
     }
 
-    /// Leases of workers that make no progress.
+    /// The leases of stalled workers.
     pub(crate) fn overdue(&self, now: Instant) -> BTreeSet<(EventId, u32)> {
         self.workers.lock().values().filter_map(|worker| worker.slot.overdue(now)).collect()
     }

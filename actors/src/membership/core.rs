@@ -44,9 +44,9 @@ pub enum Effect {
     /// Former members, whose connections are refused.
     SetBarred(Vec<NodeId>),
     SetPromotionOrder(Vec<NodeId>),
-    /// Propose that this process is running. Ends with [`MembershipCore::on_announced`].
+    /// Propose a command that announces this process. The result goes to [`MembershipCore::on_announced`].
     Announce(Box<Command>),
-    /// Start replicating to a member. This effect and the following ones end with [`MembershipCore::on_changed`].
+    /// Start replicating to a member. The results of this and the following effects go to [`MembershipCore::on_changed`].
     AddLearner(Peer),
     /// Make these nodes the voters.
     ChangeVoters(Vec<NodeId>),

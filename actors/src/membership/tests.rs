@@ -101,7 +101,7 @@ fn new_members_become_learners_and_then_voters() {
 }
 
 #[test]
-fn a_primary_without_a_vote_regains_it() {
+fn a_non_voting_primary_regains_its_vote() {
     let cluster = Cluster::new(3);
     let mut raft = leading(&[2, 3], &[1]);
     raft.replicated_index.remove(&NodeId(1));
@@ -151,7 +151,7 @@ fn a_removed_primary_hands_over() {
 }
 
 #[test]
-fn a_leaving_node_gives_up_the_primary_role_and_its_vote() {
+fn a_departing_node_gives_up_the_primary_role_and_its_vote() {
     let mut cluster = Cluster::new(3);
     let mut core = told(&cluster);
     let leave = |node| Command::SetMemberLeaving { node: NodeId(node), is_leaving: true, now_ms: 1 };
@@ -177,7 +177,7 @@ fn a_secondary_does_not_change_the_membership() {
 }
 
 #[test]
-fn a_new_primary_completes_the_voter_change_of_its_predecessor() {
+fn a_new_primary_completes_an_interrupted_voter_change() {
     let cluster = Cluster::new(4);
     let nodes = |ids: [u64; 3]| ids.map(NodeId).to_vec();
     // The primary keeps its own vote.

@@ -76,7 +76,7 @@ mod tests {
     use super::*;
 
     fn standing(text: &str) -> Vec<Standing> {
-        // One letter per member: V votes, v votes and is long gone, C has caught up, c has not.
+        // One letter per member: `V` is a voter, `v` a long-absent voter, `C` a learner that has caught up, and `c` one that has not.
         let one = |(index, letter): (usize, char)| Standing {
             node: NodeId(index as u64 + 1),
             votes: letter.eq_ignore_ascii_case(&'v'),

@@ -59,7 +59,7 @@ pub struct StoredCertificate {
     pub ends_ms: u64,
     /// Whether this node can renew the certificate: it was issued by an internal CA, and this node has one.
     pub is_renewable: bool,
-    /// The certificate names no node, so several nodes may hold it.
+    /// Whether the certificate is not tied to one node, so that several nodes may hold it.
     pub is_shared: bool,
 }
 

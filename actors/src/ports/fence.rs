@@ -21,8 +21,8 @@ use tokio::sync::Notify;
 
 use super::clock::Clock;
 
-/// How much longer than `Cluster.connectionTimeout` a node works without a majority. This allows for an election after the primary dies
-/// silently.
+/// A node without a majority keeps working for `Cluster.connectionTimeout` plus this much, which allows for an election after the primary
+/// dies silently.
 const CLOSES_LATER_MS: u64 = 500;
 /// A margin for scheduling delays and clock drift.
 const MARGIN_MS: u64 = 250;
@@ -37,7 +37,7 @@ pub(crate) fn taken_after_ms(connection_timeout_ms: u64) -> u64 {
     closes_after_ms(connection_timeout_ms) + MARGIN_MS
 }
 
-/// The gate that lets steps start until it closes. All runs share it with the pool, which sets the closing time.
+/// A gate that stops steps from starting once it closes. All runs share it with the pool, which sets the closing time.
 #[derive(Clone)]
 pub struct Fence {
     clock: Arc<dyn Clock>,

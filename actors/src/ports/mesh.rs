@@ -62,7 +62,7 @@ pub struct LinkView {
     pub last_error: Option<String>,
 }
 
-/// The measures that determine whether a node is fit to be the primary.
+/// The metrics that determine whether a node is fit to be the primary.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Fitness {
     /// How long the oldest pending log write has been waiting for the disk.
@@ -81,7 +81,7 @@ pub trait FitnessSource: Send + Sync + 'static {
     fn fitness(&self) -> Fitness;
 }
 
-/// The status message that nodes exchange on the liveness lane. Fields are only added, at the end.
+/// The status message that nodes exchange on the liveness lane. Fields may only be added, and only at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Heartbeat {
     /// The sender.

@@ -21,7 +21,7 @@ pub struct WorkOutcome {
     pub end: WorkEnd,
 }
 
-/// Runs the steps of events. Panics, hangs and leaks are dealt with by the caller.
+/// Runs the steps of events. The caller handles panics, hangs and leaks.
 #[async_trait]
 pub trait StepRunner: Send + Sync + 'static {
     /// Runs the event's steps, starting at `next_step`. The start and end of each step are recorded in `progress`, so that a run that never

@@ -1,4 +1,4 @@
-//! Decides the next step in rotating the cluster secret. Pure; level-triggered: it compares the state with this node's secrets.
+//! Decides the next step in rotating the cluster secret. Pure and level-triggered: it compares the state with this node's secrets.
 
 use flotilla_model::{NodeId, SecretRotation, State};
 

@@ -9,7 +9,7 @@ use serde::Serialize;
 use super::context::Ctx;
 use crate::ports::Changes;
 
-/// Why an actor has a turn.
+/// The reason for an actor's turn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     /// The incarnation is starting. The jobs and pending changes of the previous one are gone.

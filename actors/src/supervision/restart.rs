@@ -49,8 +49,8 @@ impl Budget {
         Self { policy, failures_ms: VecDeque::new() }
     }
 
-    /// Decides how to respond to a failure at `now_ms`. `jitter`, in 0..1, spreads the restarts of actors that failed together over half of
-    /// the delay.
+    /// Decides how to respond to a failure at `now_ms`. `jitter`, in 0..1, shortens the delay by up to half, so that actors that failed
+    /// together do not restart together.
     pub(super) fn on_failure(&mut self, now_ms: u64, jitter: f64) -> Decision {
         let window_ms = u64::try_from(self.policy.window.as_millis()).unwrap_or(u64::MAX);
         while self.failures_ms.front().is_some_and(|at_ms| now_ms.saturating_sub(*at_ms) >= window_ms) {

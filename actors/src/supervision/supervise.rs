@@ -93,7 +93,7 @@ impl<A: Supervised> Supervision<A> {
         self.life.change(|life| life.state = state);
     }
 
-    /// Handles an exhausted restart budget. An ordinary actor is suspended for one window and then started again.
+    /// Handles an exhausted restart budget. An ordinary actor is suspended for the length of the restart window and then started again.
     fn give_up(&self, name: &str, failure: &Failure) {
         self.set_state(ActorState::Failed);
         let (restarts, window) = (self.policy.restart.restarts_in_window, self.policy.restart.window);

@@ -54,7 +54,7 @@ pub struct TickerCore {
 }
 
 impl TickerCore {
-    /// The time to propose in a tick now, if a tick is needed. `now` comes from this machine's clock.
+    /// Returns the time to propose, if a tick is needed. `now` comes from this machine's clock.
     pub fn on_look(&mut self, observed: &Observed, now: Now) -> Option<u64> {
         let heard_ms = time_for_log(now.unix_ms, &observed.others_ms, observed.voters, observed.log_clock_ms);
         self.time.look(heard_ms, observed.log_clock_ms, now.monotonic_ms);
@@ -79,7 +79,7 @@ impl TickerCore {
         let is_due = observed.next_deadline_ms.is_some_and(|deadline_ms| deadline_ms <= time_ms);
         let is_old = is_ahead || clock_ms.saturating_sub(observed.log_clock_ms) >= IDLE_EVERY_MS;
         let is_unswept = now.monotonic_ms.saturating_sub(swept_ms) >= SWEEP_EVERY_MS;
-        // After the cluster was stopped or its machines were suspended, all nodes are waiting for the current time.
+        // After a cluster shutdown or a suspension of its machines, all nodes are waiting for the log to reach the current time.
         let is_far = clock_ms > observed.log_clock_ms.saturating_add(CLOCK_TOLERANCE_MS);
         self.is_proposing = ((is_due || is_far) && since_last_ms >= LOOK_EVERY_MS)
             || (is_old && since_last_ms >= IDLE_EVERY_MS)

@@ -117,7 +117,7 @@ fn expired_rows_are_swept_even_under_steady_traffic() {
 }
 
 #[test]
-fn the_time_of_a_wrong_clock_is_not_written_to_the_log() {
+fn a_wrong_clock_does_not_affect_the_log_time() {
     let mut core = TickerCore::default();
     let observed = Observed { others_ms: vec![210_000, 210_001], voters: 3, ..primary(None, 200_000) };
     assert_eq!(core.on_look(&observed, at(900_000)), Some(210_001));

@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_is_wrong_if_it_differs_from_most_others() {
+    fn a_clock_is_wrong_if_it_differs_from_most_other_clocks() {
         let ahead = NOW_MS + HOUR_MS;
         assert_eq!(clock_error_ms(ahead, &[NOW_MS, NOW_MS + 9]), Some((HOUR_MS - 9) as i64));
         assert_eq!(clock_error_ms(NOW_MS, &[ahead, ahead]), Some(-(HOUR_MS as i64)));

@@ -83,7 +83,7 @@ fn the_actix_supervisor_does_not_survive_a_panic() {
 }
 
 #[test]
-fn a_flooded_mailbox_starves_the_actors_timers() {
+fn a_flooded_mailbox_starves_timers() {
     System::new().block_on(async {
         let flood_until = Some(Instant::now() + Duration::from_millis(100));
         let plain = Plain { flood_until, ..Plain::default() };

@@ -70,7 +70,7 @@ async fn an_actor_may_finish_by_itself() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn names_are_unique_and_statuses_serialise() {
+async fn names_are_unique_and_statuses_are_serialisable() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy());
     let twin = supervisor.spawn("probe", policy(), factory(&orders));

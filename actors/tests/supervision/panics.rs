@@ -75,7 +75,7 @@ async fn a_failure_in_the_factory_or_the_first_turn_causes_a_restart() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_ordinary_actor_is_suspended_for_a_while_when_it_runs_out_of_restarts() {
+async fn an_ordinary_actor_is_suspended_when_it_runs_out_of_restarts() {
     let supervisor = supervisor();
     let restart = RestartPolicy { window: Duration::from_secs(2), ..quick() };
     let (handle, orders) = spawn(&supervisor, "probe", policy().with_restart(restart));

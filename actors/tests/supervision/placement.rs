@@ -20,7 +20,7 @@ async fn actors_run_on_the_named_thread_of_their_group() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_thread_and_its_other_actors_survive_a_panic() {
+async fn a_panic_does_not_affect_other_actors_on_the_same_thread() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy());
     let (neighbour, others) = spawn(&supervisor, "neighbour", policy());

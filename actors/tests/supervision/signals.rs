@@ -66,7 +66,7 @@ async fn a_stopped_actor_no_longer_watches_for_changes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hang_and_the_recovery_from_it_are_both_reported() {
+async fn hangs_and_recoveries_are_both_reported() {
     let supervisor = supervisor();
     let liveness = Liveness { ping_every: Duration::from_millis(5), answer_within: Duration::from_millis(20) };
     let (handle, orders) = spawn(&supervisor, "probe", policy().with_liveness(liveness));

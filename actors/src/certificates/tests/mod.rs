@@ -116,7 +116,7 @@ fn running(cluster: &mut Cluster, stored: &StoredCredentials, now: Now) -> Certi
     core
 }
 
-/// A core with this certificate active.
+/// Creates a core whose active certificate is the one in `report`.
 fn published(cluster: &Cluster, report: CredentialReport, now: Now) -> CertificatesCore {
     let mut core = CertificatesCore::new(CONFIG);
     assert_eq!(publications(&core.decide(cluster.state(), now)).len(), 1);
@@ -130,7 +130,7 @@ fn nothing_is_published_before_the_members_are_known() {
 }
 
 #[test]
-fn a_view_without_this_process_is_ignored_as_stale() {
+fn a_view_that_does_not_show_this_process_is_ignored_as_stale() {
     let mut cluster = Cluster::new(2);
     cluster.start(1, SessionId(999));
     let mut core = CertificatesCore::new(CONFIG);
@@ -147,7 +147,7 @@ fn a_view_without_this_process_is_ignored_as_stale() {
 }
 
 #[test]
-fn trust_alias_and_revocations_follow_the_state() {
+fn the_published_credentials_follow_the_state() {
     let mut cluster = Cluster::new(1);
     let mut core = running(&mut cluster, &store(0, 365), at_day(0));
     cluster.admit(2);
@@ -213,7 +213,7 @@ fn rejected_credentials_are_retried_and_the_old_ones_stay_active() {
 }
 
 #[test]
-fn changed_settings_skip_the_back_off_of_the_previous_ones() {
+fn changed_settings_are_published_without_back_off() {
     let mut cluster = Cluster::new(1);
     let stored = store(0, 365);
     let mut core = running(&mut cluster, &stored, at_day(0));
@@ -250,7 +250,7 @@ fn reverting_the_settings_cancels_the_retry_of_a_failed_publication() {
 }
 
 #[test]
-fn the_store_and_a_new_authority_are_reported_to_the_log() {
+fn stored_certificates_and_new_cas_are_reported_to_the_log() {
     let mut cluster = Cluster::new(2);
     let mut stored = store(0, 365);
     let mut core = running(&mut cluster, &stored, at_day(0));

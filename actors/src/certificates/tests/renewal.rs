@@ -27,7 +27,7 @@ fn a_certificate_is_renewed_at_two_thirds_of_its_lifetime() {
 }
 
 #[test]
-fn a_certificate_that_lasts_seconds_is_renewed_in_its_last_third() {
+fn a_short_lived_certificate_is_renewed_in_the_last_third_of_its_lifetime() {
     let mut cluster = Cluster::new(1);
     let mut stored = store(0, 365);
     stored.certificates = vec![certificate(ALIAS, 0, 10_000), certificate("lies in wait", 0, 9_000)];
@@ -120,7 +120,7 @@ fn one_node_renews_a_shared_certificate_and_the_others_adopt_it() {
 }
 
 #[test]
-fn a_ca_is_renewed_first_and_used_once_all_nodes_have_had_time_to_trust_it() {
+fn a_renewed_ca_is_used_only_after_all_nodes_have_had_time_to_trust_it() {
     let mut cluster = Cluster::new(2);
     let mut stored = store(0, 30);
     stored.authority = Some(own_authority("ca-1", 0, 30 * DAY_MS));

@@ -122,14 +122,14 @@ fn the_successor_campaigns_immediately_when_the_primary_is_gone() {
 }
 
 #[test]
-fn a_later_node_defers_to_the_successor() {
+fn a_lower_priority_node_defers_to_the_successor() {
     let mut scene = Scene::new(3, 1);
     scene.links.insert(1, GONE);
     assert_eq!(scene.at(10), [suspect(1, 2)]);
 }
 
 #[test]
-fn a_later_node_campaigns_if_the_successor_is_dead_or_far_behind() {
+fn a_lower_priority_node_campaigns_if_the_successor_is_dead_or_far_behind() {
     let mut dead = Scene::new(3, 1);
     dead.links.extend([(1, GONE), (2, GONE)]);
     assert_eq!(dead.at(10), [suspect(1, 3), Effect::Campaign]);
@@ -141,7 +141,7 @@ fn a_later_node_campaigns_if_the_successor_is_dead_or_far_behind() {
 }
 
 #[test]
-fn a_restarted_primary_is_not_mistaken_for_its_dead_process() {
+fn a_restarted_primary_is_not_mistaken_for_its_previous_process() {
     let mut scene = Scene::new(3, 2);
     // The link still shows the old process as gone, because it is only redialled after a pause.
     scene.links.insert(2, GONE);
@@ -160,7 +160,7 @@ fn a_restarted_primary_is_not_mistaken_for_its_dead_process() {
 }
 
 #[test]
-fn a_primary_that_sends_heartbeats_is_kept_even_if_its_address_does_not_resolve() {
+fn heartbeats_prove_a_primary_alive_even_if_its_address_does_not_resolve() {
     let mut scene = Scene::new(2, 1);
     // The node has just started, and DNS does not resolve the primary's address.
     scene.core = FailoverCore::new(FailoverConfig { node: NodeId(2), session: SessionId(2001) });
@@ -240,7 +240,7 @@ fn a_paused_primary_does_not_declare_nodes_lost() {
 }
 
 #[test]
-fn evidence_of_a_failure_that_persists_after_a_pause_is_acted_on() {
+fn a_paused_node_acts_on_failure_evidence_that_persists_after_the_pause() {
     let mut scene = Scene::new(2, 1);
     scene.at(100);
     scene.links.insert(1, GONE);
@@ -344,7 +344,7 @@ fn an_unfit_primary_hands_over_to_the_first_fit_node() {
 }
 
 #[test]
-fn a_primary_hands_over_if_its_workers_hang_or_most_peers_receive_nothing_from_it() {
+fn a_primary_hands_over_if_its_workers_hang_or_its_outgoing_links_fail() {
     let reason = "this node is not fit to be the primary";
     let mut hung = Scene::new(1, 1);
     hung.fitness.work_stalled_ms = 10 * TIMEOUT_MS - 1;

@@ -75,7 +75,7 @@ fn claim_all(cluster: &mut Cluster, pool: &mut PoolCore, now: Now) -> Vec<EventI
 }
 
 #[test]
-fn own_events_are_claimed_immediately_in_one_command() {
+fn local_events_are_claimed_immediately_in_one_command() {
     let mut cluster = Cluster::new(2);
     let mut pool = pool(1, 4);
     assert!(pool.decide(&cluster.view, at(10)).is_empty(), "nothing is ready");
@@ -274,7 +274,7 @@ fn a_result_is_kept_and_proposed_again_if_there_is_no_quorum() {
 }
 
 #[test]
-fn a_lost_lease_revokes_the_work_and_its_result_is_dropped() {
+fn a_lost_lease_revokes_the_work_and_drops_its_result() {
     let mut cluster = Cluster::new(2);
     let mut pool = pool(1, 2);
     let (running, ended) = (cluster.upload(1, 10), cluster.upload(1, 10));
@@ -324,7 +324,7 @@ fn leases_are_renewed_after_a_third_of_their_timeout() {
 }
 
 #[test]
-fn the_lease_of_a_worker_that_makes_no_progress_is_not_renewed() {
+fn the_lease_of_a_stalled_worker_is_not_renewed() {
     let mut cluster = Cluster::new(1);
     cluster.set("EventQueue.leaseTimeout", Some("60"));
     let mut pool = pool(1, 2);

@@ -80,7 +80,7 @@ async fn a_blocking_step_is_abandoned_and_its_late_result_is_ignored() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_step_that_leaks_keeps_its_result_and_the_worker_is_replaced() {
+async fn a_leaking_step_keeps_its_result_but_its_worker_is_replaced() {
     let bench = Bench::start(1, |_| {});
     *bench.runner.next.lock() = Some(Mishap::Leak);
     bench.runner.gate.add_permits(1000);

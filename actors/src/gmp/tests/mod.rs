@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `deciding`, `fencing` | the pure core; the fence's timeouts in a seeded simulation |
 //! | `bench` | a pool with real actors, an in-memory log and fake steps |
-//! | `running`, `mishaps`, `resizing`, `speed` | that pool at work, with failing steps, with a changing size, under load |
+//! | `running`, `mishaps`, `resizing`, `speed` | that pool in normal operation, with failing steps, during resizing and under load |
 
 mod bench;
 mod deciding;

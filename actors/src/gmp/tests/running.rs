@@ -79,7 +79,7 @@ async fn losing_the_session_stops_the_work() {
     bench.log.change_cluster(|cluster| cluster.lose(1));
     within(bench.gmp.status().wait_for(|status| status.busy == 0)).await;
     assert_eq!(bench.log.view().state.totals().events_completed, 0);
-    // The process announces itself again: the event comes back with a higher attempt.
+    // The process announces itself again, and the event is handed out again with a higher attempt number.
     bench.runner.gate.add_permits(1000);
     bench.log.change_cluster(|cluster| cluster.start(1, SessionId(1000)));
     bench.completed(1).await;

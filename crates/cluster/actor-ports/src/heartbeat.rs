@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn heartbeats_from_0_1_are_decoded_and_newer_fields_are_ignored() {
+    fn heartbeats_from_older_and_newer_versions_are_decoded() {
         let heartbeat = Heartbeat {
             node: NodeId(2),
             session: SessionId(7),
