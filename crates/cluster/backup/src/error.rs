@@ -1,4 +1,4 @@
-//! Errors in reading or writing an archive.
+//! Errors from reading or writing an archive.
 
 use std::io;
 use std::path::PathBuf;
@@ -24,7 +24,7 @@ pub enum ArchiveError {
     PasswordNeeded,
     #[error("{path:?} contains no backup")]
     EmptyFolder { path: PathBuf },
-    #[error("the archive lacks the contents of {count} files, starting with {first}")]
+    #[error("the archive lacks the contents of {count} files; the first is {first}")]
     ContentsMissing { count: u64, first: String },
 }
 

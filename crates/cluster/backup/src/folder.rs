@@ -1,4 +1,4 @@
-//! Stores contents as files in a folder, next to the archives that refer to them. Contents that already exist are not written again.
+//! Stores blobs as files in a folder, next to the archives that refer to them. A blob that already exists is not written again.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, Read, Write};

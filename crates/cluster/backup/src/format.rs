@@ -37,13 +37,13 @@ pub struct End {
     /// The log index at which the state was captured.
     pub log_index: u64,
     pub finished_at: String,
-    /// The number of contents that the state refers to. The next field is their total size.
+    /// The number of blobs that the state refers to. The next field is their total size.
     pub contents: u64,
     pub content_bytes: u64,
-    /// The ids of contents that the state refers to but no node could supply.
+    /// The ids of blobs that the state refers to but no node could supply.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
-    /// Summaries of the other parts, except contents, which have their checksum in their name.
+    /// Summaries of the other parts. Content parts are omitted, because their names include their checksums.
     pub parts: BTreeMap<String, PartSummary>,
 }
 
@@ -73,7 +73,7 @@ impl ContentName {
         Some(Self { id: id.parse().ok()?, sha256: Sha256::parse(sha256)? })
     }
 
-    /// The name of this content's part in the archive.
+    /// The name of the archive part that holds this blob.
     pub fn part(&self) -> String {
         format!("{CONTENTS}/{self}")
     }

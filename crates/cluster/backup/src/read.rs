@@ -21,7 +21,7 @@ use crate::{ArchiveError, StateFile};
 const BUFFER_BYTES: usize = 1 << 20;
 /// Far larger than any real document.
 const DOCUMENT_BYTES_MAX: u64 = 16 << 20;
-/// The end document lists the missing contents; this leaves room for seven million.
+/// The end document lists the missing blobs; this limit leaves room for seven million.
 const END_BYTES_MAX: u64 = 256 << 20;
 
 /// The input from which an archive is read.
@@ -75,7 +75,7 @@ impl Read for Metered<'_> {
     }
 }
 
-/// Everything in an archive except the contents. All parts have been verified against their checksums, and every content that the state
+/// Everything in an archive except the file contents. All parts have been verified against their checksums. Every blob that the state
 /// refers to was present, except those that the end document lists as missing.
 pub struct Restorable {
     pub beginning: Beginning,
@@ -170,7 +170,7 @@ struct Reading<'a> {
     scratch: &'a Path,
     contents: &'a mut dyn Contents,
     meter: &'a Meter,
-    /// The contents read so far.
+    /// The blobs read so far.
     seen: HashMap<BlobId, Sha256>,
     parts: Vec<(String, PartSummary)>,
     found: Found,
@@ -245,7 +245,7 @@ impl Reading<'_> {
         Ok(Restorable { beginning, end, secrets, state })
     }
 
-    /// Checks that every content that the state refers to is in the archive or next to it.
+    /// Checks that every blob that the state refers to is in the archive or next to it.
     fn check_contents(
         &mut self,
         state: &StateFile,

@@ -125,7 +125,7 @@ impl Head {
         let part = |at: usize| std::array::from_fn(|index| bytes[at + index]);
         let version = u16::from_le_bytes([bytes[8], bytes[9]]);
         if bytes[..8] != MAGIC || version != VERSION {
-            return Err(wrong("this version does not support the archive's encryption: use a newer one"));
+            return Err(wrong("this version does not support the archive's encryption: use a newer version"));
         }
         let work = Work { memory_kib: number(10), passes: number(14), lanes: number(18) };
         if work.memory_kib > MOST.memory_kib || work.passes > MOST.passes || work.lanes > MOST.lanes {

@@ -47,7 +47,7 @@ impl<R: Read> Read for Counted<'_, R> {
 }
 
 impl StateFile {
-    /// Reads a state to its end. `scratch` is a folder with room for it.
+    /// Reads a serialised state from `from` until end of input. The folder `scratch` must have enough space for it.
     pub fn read(from: &mut dyn Read, scratch: &Path) -> Result<Self, ArchiveError> {
         let written = |source| ArchiveError::Write { path: scratch.to_owned(), source };
         let mut file = tempfile::tempfile_in(scratch).map_err(written)?;

@@ -166,7 +166,7 @@ fn errors_describe_the_problem() {
     let (own, other) = (password("own"), password("other"));
     let sealed = written(&beginning(), Some(&own), None, &files());
     let plain = written(&beginning(), None, None, &files());
-    // The state and the end are the last parts.
+    // The state and the end document are the last parts.
     let in_state = plain.len() - 1024 - 2048;
     let newer = Beginning { format_version: FORMAT_VERSION + 1, ..beginning() };
     for (archive, password, said) in [
