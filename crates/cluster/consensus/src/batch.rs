@@ -30,7 +30,7 @@ pub enum BatchError {
     /// The encoding is invalid.
     #[error("malformed batch")]
     Malformed(#[from] postcard::Error),
-    /// A command nested in a user's command comes from a later version.
+    /// A command that is nested in a user's command was written by a newer version.
     #[error("the batch contains a nested command unknown to this version: update this node")]
     Unreadable,
     /// There are bytes after the last command.

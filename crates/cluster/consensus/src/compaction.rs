@@ -19,7 +19,7 @@ use crate::types::Raft;
 
 /// Caps the number of entries to replay at this multiple of the usual number, however small the entries are.
 const ENTRIES_FACTOR_MAX: u64 = 10;
-/// A snapshot is no longer delayed once the log reaches this multiple of its usual length, however fast it grows.
+/// Once the log reaches this multiple of its usual length, the snapshot is no longer delayed, however fast the log grows.
 const HURRY_FACTOR: u64 = 4;
 
 /// Raft drops a snapshot request while it considers another snapshot unfinished. The request is repeated after this pause.

@@ -34,7 +34,7 @@ pub struct Config {
     pub snapshot_bytes: u64,
     /// Minimum time between snapshots, unless the log reaches four times one of the thresholds above.
     pub snapshot_pause: Duration,
-    /// Number of entries kept after a snapshot covers them, for followers that lag slightly.
+    /// Number of entries that are kept even though a snapshot covers them, so that a slightly lagging follower can catch up.
     pub kept_entries: u64,
     /// Size of the pieces in which a snapshot is sent; at most 4 MiB.
     pub snapshot_piece_bytes: u64,
@@ -72,7 +72,7 @@ impl Config {
     }
 
     /// How long a follower honours a silent leader, and how long a leader acts without responses from a quorum. Slightly shorter than the
-    /// minimum election timeout. A response extends the lease from the time its heartbeat was sent, so the lease must cover two round
+    /// minimum election timeout. A response extends the lease from the time that the heartbeat was sent, so the lease must cover two round
     /// trips.
     pub(crate) fn leader_lease_ms(&self) -> u64 {
         self.election_timeout_min_ms - LEASE_MARGIN_MS

@@ -1,4 +1,4 @@
-//! The public handle to the consensus.
+//! The public handle to the consensus layer.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -117,12 +117,12 @@ impl Consensus {
         replaced.map_err(|_| ReplaceError::Shutdown)?
     }
 
-    /// Reads the state that another node wrote, for [`Consensus::replace_state`]. Blocks.
+    /// Reads the state that another node wrote, for [`Consensus::replace_state`]. This call blocks.
     pub fn read_state(&self, reader: &mut dyn std::io::Read) -> Result<State, flotilla_model::SnapshotError> {
         self.inner.payloads.read_state(reader)
     }
 
-    /// Bytes of event data that this node reads from files because they are not held in memory (`EventQueue.memoryBytes`).
+    /// The size in bytes of the event data that this node keeps in files instead of memory (`EventQueue.memoryBytes`).
     pub fn stored_payload_bytes(&self) -> u64 {
         self.inner.payloads.bytes()
     }
@@ -133,7 +133,7 @@ impl Consensus {
         status::status(&inner.raft, !inner.right.is_full(), inner.log.syncs(), inner.log.failure())
     }
 
-    /// Why snapshots are failing on this node, if they are. The node keeps the previous snapshot and the log, and retries.
+    /// The reason why snapshots are failing on this node, if any. The node keeps the previous snapshot and the log, and retries.
     pub fn snapshot_failure(&self) -> Option<String> {
         self.inner.published.snapshot_failure()
     }
@@ -148,9 +148,9 @@ impl Consensus {
         StandingWatch::new(&self.inner.raft)
     }
 
-    /// Why this node cannot follow the primary, if it cannot: it has applied entries that the primary's log lacks, because its data or that
-    /// of the other nodes was restored from a copy. The node can only continue with an empty directory, which it then fills from the
-    /// primary.
+    /// The reason why this node cannot follow the primary, if any. This happens when the node has applied entries that the primary's log
+    /// lacks, because its own data or the other nodes' data was restored from a copy. The node can only continue with an empty directory,
+    /// which it then fills from the primary.
     pub fn divergence(&self) -> Option<String> {
         self.inner.divergence.reason()
     }

@@ -98,7 +98,7 @@ impl Machine {
         View { index, term, digest: self.state.digest(), state: Arc::new(self.state.clone()) }
     }
 
-    /// `payloads` manages the event data, which can be read from `log` later. After an error, the entry may be partly applied and the state
+    /// `payloads` manages the event data, which can be read from `log` later. After an error, the entry may be partly applied, so the state
     /// must not be used.
     pub(crate) fn apply(
         &mut self,

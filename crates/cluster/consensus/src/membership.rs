@@ -13,7 +13,7 @@ use crate::restored::ask_for_votes;
 use crate::transport::Transport;
 use crate::types::{PeerAddress, Raft, TypeConfig};
 
-/// How long a change waits for the previous change and for the voters that it needs.
+/// How long a change waits for the previous change to finish and for the required voters to respond.
 const TURN_TIMEOUT: Duration = Duration::from_secs(5);
 const RETRY_DELAY: Duration = Duration::from_millis(10);
 
@@ -96,9 +96,9 @@ fn voters(raft: &Raft) -> BTreeSet<NodeId> {
 
 /// Waits until all responding `voters` are able to vote and form a majority.
 ///
-/// The new voters count as soon as the primary has written them to its log. If it died at that point while the other nodes had lost their
-/// vote along with their data, no node could become primary: those nodes need a primary to catch up with, and the former voters lack an
-/// entry.
+/// The new voters count as soon as the primary has written them to its log. Suppose that the primary dies at that point, and that the other
+/// new voters have lost their data and with it their right to vote. No node could then become primary: the new voters need a primary to
+/// catch up from, and the former voters lack an entry.
 async fn wait_for_votes(
     raft: &Raft,
     transport: &dyn Transport,
@@ -169,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_waits_for_the_votes_that_it_needs() {
+    fn a_change_waits_for_the_required_votes() {
         // The primary is node 1. `V` can vote, `c` has to catch up first, and `-` does not respond.
         for (others, missing) in [
             ("", None),

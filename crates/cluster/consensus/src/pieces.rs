@@ -13,8 +13,8 @@ const COPY_MAX_BYTES: usize = 16 << 10;
 pub(crate) struct Pieces(Arc<[Bytes]>);
 
 impl Pieces {
-    /// Wraps a part of a message that will be kept for a long time. A small part is copied, or it would keep the whole receive buffer
-    /// alive.
+    /// Wraps a part of a message that will be kept for a long time. A small part is copied, because it would otherwise keep the whole
+    /// receive buffer alive.
     pub(crate) fn apart(part: Bytes) -> Self {
         if part.len() <= COPY_MAX_BYTES { Bytes::copy_from_slice(&part).into() } else { part.into() }
     }
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn the_offset_of_a_part_is_found_from_its_address() {
+    fn the_offset_of_a_slice_is_derived_from_its_address() {
         let pieces = [&b"abcab"[..], b"abc"].map(Bytes::copy_from_slice);
         let both = Pieces(pieces.clone().into());
         let part = |piece: usize, range| both.place_of(&pieces[piece].slice(range));

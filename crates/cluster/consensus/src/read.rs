@@ -106,7 +106,7 @@ async fn read_index(raft: &Raft, node: NodeId, transport: &dyn Transport, deadli
     }
 }
 
-/// Asks `leader` for a read index. It only returns one if it can confirm that it is the primary.
+/// Asks `leader` for a read index. That node returns one only if it can confirm that it is the primary.
 pub(crate) async fn ask(leader: NodeId, transport: &dyn Transport, deadline: Instant) -> Option<u64> {
     let time_left = deadline.saturating_duration_since(Instant::now());
     let message = vec![Bytes::copy_from_slice(&wire::head(Kind::ReadIndex))];

@@ -1,4 +1,4 @@
-//! Assembles and starts the consensus.
+//! Assembles and starts the consensus layer.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ pub enum StartError {
     /// A configuration value is out of range.
     #[error("the consensus configuration is invalid: {reason}")]
     Config {
-        /// The value and its range.
+        /// The invalid value and its allowed range.
         reason: String,
     },
     /// The log is damaged, incomplete or unreadable.

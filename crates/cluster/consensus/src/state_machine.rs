@@ -132,12 +132,12 @@ impl Published {
         }
     }
 
-    /// The failure of this node's last snapshot, until one succeeds.
+    /// The error of this node's last failed snapshot. Cleared when a snapshot succeeds.
     pub(crate) fn failed_snapshot(&self) -> Option<Failure> {
         self.snapshots.failure()
     }
 
-    /// Why this node failed to build a snapshot or to store one from the primary, if it did.
+    /// The error, if this node failed to build a snapshot or to store one from the primary.
     pub(crate) fn snapshot_failure(&self) -> Option<String> {
         let applied = self.view().index;
         // A node that needs the primary's snapshot applies nothing until it has one.

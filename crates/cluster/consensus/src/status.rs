@@ -35,7 +35,7 @@ pub struct PeerProgress {
     pub lag: u64,
 }
 
-/// State of a node's consensus, for the console, the metrics and tests.
+/// A node's consensus status, for the console, the metrics and tests.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Status {
     pub node: NodeId,

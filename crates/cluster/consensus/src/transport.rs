@@ -19,10 +19,10 @@ pub enum Lane {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TransportError {
     /// The peer definitely did not receive the request: the connection was refused or reset before sending, or the peer is unknown.
-    #[error("node cannot be reached: {reason}")]
+    #[error("the node cannot be reached: {reason}")]
     Unreachable { reason: String },
     /// The peer may have received the request and acted on it: the call timed out, or the connection was lost.
-    #[error("no answer from node: {reason}")]
+    #[error("no response from the node: {reason}")]
     Unknown { reason: String },
 }
 

@@ -1,6 +1,7 @@
-//! The interface to the replicated log that all parts of a node use: they propose commands and read views of the state.
+//! The interface to the replicated log. All parts of a node use it to propose commands and to read views of the state.
 //!
-//! The consensus implements [`ReplicatedLog`]. Tests run on a [`MemoryLog`]. All ports record refused logins through a [`RefusalLog`].
+//! The consensus layer implements [`ReplicatedLog`]. Tests run on a [`MemoryLog`]. All ports record refused logins through a
+//! [`RefusalLog`].
 
 mod memory;
 mod refusals;
@@ -95,8 +96,8 @@ pub trait ReplicatedLog: Send + Sync + 'static {
     /// command has its own result.
     async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError>;
 
-    /// Like [`ReplicatedLog::propose_many`], for statements that hold only while this node is the primary. Fails immediately if no majority
-    /// is responding to this node, since the commands would otherwise wait and reach the next primary.
+    /// Like [`ReplicatedLog::propose_many`], for commands that are valid only while this node is the primary. Fails immediately if no
+    /// majority is responding to this node, since the commands would otherwise wait and reach the next primary.
     async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError>;
 
     /// Proposes one command and waits until this node has applied it.

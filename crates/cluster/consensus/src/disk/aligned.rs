@@ -33,7 +33,7 @@ impl Aligned {
     }
 }
 
-/// Whether a device can write from this memory as fast as from a copy in an [`Aligned`], because it spans only one or a few pages.
+/// Whether this memory spans so few pages that a device can write from it as fast as from a copy in an [`Aligned`] buffer.
 pub(super) fn is_quick(bytes: &[u8]) -> bool {
     let border = if bytes.len() > SMALL_BYTES { HUGE_PAGE_BYTES } else { BLOCK_BYTES };
     bytes.as_ptr().align_offset(border) == 0

@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn background_work_runs_at_low_priority_and_a_panic_becomes_an_error() {
+    async fn background_work_runs_at_low_priority_and_reports_panics_as_errors() {
         let folder = tempfile::tempdir().unwrap();
         let disk = DirectoryDisk::open(folder.path()).unwrap();
         let name_and_niceness = || Ok((thread::current().name().map(str::to_owned), niceness()));

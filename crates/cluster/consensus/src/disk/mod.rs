@@ -60,7 +60,7 @@ pub trait Disk: Send + Sync + 'static {
     /// Makes creations, renames and removals durable.
     fn sync_directory(&self) -> io::Result<()>;
 
-    /// Where calls run; queried once per batch.
+    /// Determines where disk calls run. Queried once per batch.
     fn pace(&self) -> Pace {
         Pace::Threads
     }
@@ -135,7 +135,7 @@ pub(crate) fn read_all(file: &dyn DiskFile) -> io::Result<Vec<u8>> {
     read_exact_at(file, 0, length)
 }
 
-/// Replaces a small file so that a crash leaves the old contents or the new ones.
+/// Replaces a small file atomically: a crash leaves either the old or the new contents.
 pub(crate) fn replace_file(disk: &dyn Disk, name: &str, bytes: &[u8]) -> io::Result<()> {
     let temporary = format!("{name}.new");
     let file = disk.create(&temporary)?;

@@ -97,7 +97,7 @@ mod tests {
             let contents = read_all(file.as_ref()).unwrap();
             assert!(contents.len().is_multiple_of(BLOCK_BYTES) && contents.starts_with(&expected));
             assert!(contents[expected.len()..].iter().all(|byte| *byte == 0));
-            // The same holds after a restart and in the next file.
+            // The same is true after a restart and in the next file.
             let used = Blocks { bytes: piece, start: 7, sectors: None };
             assert_eq!(used.begin(Sectors::of_zeros(0)).end(), 0);
             let mut resumed = Blocks::default();

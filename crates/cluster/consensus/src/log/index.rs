@@ -203,7 +203,7 @@ impl Index {
     }
 }
 
-/// The number of bytes that an entry counts against the cache's limit.
+/// The number of bytes that an entry contributes to the cache size.
 fn cost(entry: &Entry) -> usize {
     const OVERHEAD_BYTES: usize = 128;
     match &entry.payload {

@@ -26,7 +26,7 @@ pub(crate) struct LogReader {
 
 /// The location of an entry's payload on disk.
 pub(crate) enum Located {
-    /// The payload is at `offset` in `file`, of which `end` bytes are written. The segment is not reused while a reference to `file`
+    /// The payload is at `offset` in `file`, which has been written up to `end`. The segment is not reused while a reference to `file`
     /// exists.
     There { file: Arc<dyn DiskFile>, offset: u64, end: u64 },
     /// The entry is being written.
@@ -128,7 +128,7 @@ impl RaftLogReader<TypeConfig> for LogReader {
 
     async fn limited_get_log_entries(&mut self, start: u64, end: u64) -> Result<Vec<Entry>, io::Error> {
         let entries = self.read(start, end, CHUNK_BYTES)?;
-        // A replication stream that a snapshot has overtaken asks for purged entries. Do not send later entries in their place.
+        // If a snapshot has overtaken a replication stream, the stream requests purged entries. Do not send later entries in their place.
         Ok(if entries.first().is_some_and(|first| first.log_id.index == start) { entries } else { Vec::new() })
     }
 

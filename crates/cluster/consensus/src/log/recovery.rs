@@ -120,8 +120,8 @@ fn keep_used(disk: &dyn Disk, names: &[String]) -> Result<Vec<String>, LogError>
     Ok(used)
 }
 
-/// Drops an unused newest segment. After a crash, its head (a single write) may be incomplete, or may still belong to the segment that used
-/// the file before. Nothing in such a segment was acknowledged, or the manifest would name it.
+/// Drops the newest segment if it is unused. After a crash, its head (a single write) may be incomplete, or may be left over from the
+/// file's previous use. Nothing in such a segment was acknowledged; otherwise the manifest would name it.
 fn drop_unused(disk: &dyn Disk, numbers: &mut Vec<u64>, manifest: Option<u64>) -> Result<(), LogError> {
     let Some(newest) = numbers.last().copied() else { return Ok(()) };
     if manifest.is_some_and(|known| newest <= known) {
@@ -367,7 +367,7 @@ mod tests {
     use crate::types::log_id;
 
     #[test]
-    fn a_commit_position_past_the_log_end_falls_back_to_the_last_known_commit() {
+    fn a_commit_position_beyond_the_log_falls_back_to_the_last_known_commit() {
         let id = |(term, index)| log_id(term, index);
         for (before, committed, last, expected) in [
             (None, None, None, None),

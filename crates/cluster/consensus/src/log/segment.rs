@@ -150,7 +150,7 @@ fn with_checksum(mut bytes: Vec<u8>) -> Vec<u8> {
 /// Returns `None` if no log was ever created.
 pub(super) fn read_manifest(disk: &dyn Disk) -> Result<Option<Manifest>, LogError> {
     let Some(manifest) = read_known(disk, MANIFEST_NAME)? else { return Ok(None) };
-    // Ignore the end marker if a release that does not write it has begun newer segments since.
+    // Ignore the end marker if newer segments have since been started by a release that does not write it.
     let end = read_known(disk, END_NAME)?.filter(|end| end.newest == manifest.newest);
     Ok(Some(Manifest { frames: end.map_or(0, |end| end.frames).max(manifest.frames), ..manifest }))
 }

@@ -43,7 +43,7 @@ pub(super) enum Zeros {
 }
 
 impl Zeros {
-    /// Chooses the zeroing method for a log that grew by `bytes` in the period `lasted`.
+    /// Chooses the zeroing method for a log that grew by `bytes` during the time `lasted`.
     pub(super) fn after(bytes: u64, lasted: Duration) -> Self {
         let is_slow = (bytes as f64) < WRITTEN_BELOW_BYTES_PER_S as f64 * lasted.as_secs_f64();
         if is_slow { Self::Written } else { Self::Promised }

@@ -167,7 +167,7 @@ impl Writer {
         open.file.sync()?;
         self.shared.count_sync();
         let newest = open.number;
-        // The manifest must name this segment, so that the next start requires the data that was just synced.
+        // The manifest must name this segment, so that the next startup detects a loss of the data that was just synced.
         if self.manifest.is_none_or(|manifest| manifest.newest != newest) {
             write_manifest(self.disk.as_ref(), newest)?;
             self.manifest = Some(Manifest { newest, frames: 0 });

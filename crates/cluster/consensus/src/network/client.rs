@@ -46,7 +46,7 @@ impl RaftNetworkFactory<TypeConfig> for PeerClients {
     }
 }
 
-/// The client for one peer. The transport takes care of reaching it.
+/// The client for one peer. The transport handles the connection.
 pub(crate) struct PeerClient {
     clients: PeerClients,
     peer: NodeId,

@@ -31,7 +31,7 @@ const PACE: Duration = Duration::from_millis(5);
 const COMMIT_WAITS: Duration = Duration::from_millis(4);
 /// Extra requests are sent only while fewer bytes than this are in flight. On a slow link, more would only queue up.
 const BYTES_ON_THE_WAY: usize = 4 << 20;
-/// An upper bound on requests in flight. It is more than can be sent within the response timeout.
+/// An upper bound on requests in flight. It exceeds the number that can be sent within the response timeout.
 const ON_THE_WAY_MAX: usize = 512;
 
 type Answer = Result<StreamAppendResult<TypeConfig>, RpcError>;
@@ -127,7 +127,8 @@ where
     })
 }
 
-/// Returns the request, or a later one if new entries arrive soon. openraft accepts the later one's response for both.
+/// Returns the request, or a later one if new entries arrive soon. openraft treats the response to the later request as the response to
+/// both.
 async fn with_entries<S>(
     mut request: AppendEntriesRequest<TypeConfig>,
     requests: &mut S,
@@ -194,7 +195,7 @@ mod tests {
     use crate::types::{Entry, Vote, log_id};
 
     #[test]
-    fn a_request_after_an_acknowledged_one_cannot_conflict() {
+    fn a_request_cannot_conflict_if_its_predecessor_was_acknowledged() {
         let id = log_id(3, 7);
         let conflict = following(Ok(Err(StreamAppendError::Conflict(id))));
         assert!(matches!(conflict, Err(RPCError::Network(_))), "{conflict:?}");
@@ -217,7 +218,7 @@ mod tests {
         }
     }
 
-    /// Offers an empty request, then one with an entry after `later`. Returns the number of entries sent and the delay.
+    /// Offers an empty request and, after the delay `later`, a request with one entry. Returns the number of entries sent and the delay.
     async fn commit_alone(later: Duration, awaited: impl Future<Output = ()>) -> (usize, Duration) {
         let request = |entries: &[u64]| AppendEntriesRequest {
             vote: Vote { leader_id: crate::types::LeaderId { term: 3, voted_for: 1 }, committed: true },
@@ -235,7 +236,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_commit_waits_briefly_for_entries_unless_the_follower_needs_it() {
+    async fn a_commit_notice_waits_briefly_for_entries_unless_the_follower_needs_it() {
         let (soon, nobody) = (COMMIT_WAITS / 2, std::future::pending::<()>);
         assert_eq!(commit_alone(soon, nobody()).await, (1, soon));
         assert_eq!(commit_alone(COMMIT_WAITS * 9, nobody()).await, (0, COMMIT_WAITS));
@@ -243,7 +244,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn requests_after_the_first_two_are_paced_and_limited() {
+    async fn only_the_first_two_requests_are_sent_without_pacing() {
         let gate = |bytes| Gate {
             slots: Arc::new(Semaphore::new(SLOTS)),
             bytes: Arc::new(AtomicUsize::new(bytes)),

@@ -26,7 +26,7 @@ pub(crate) struct RaftServer {
     terms: Terms,
     right: Arc<VotingRight>,
     history: History,
-    /// Held while a piece is written or a snapshot is installed, so that only one runs at a time.
+    /// Held while a piece is written or a snapshot is installed, so that these operations never overlap.
     incoming: Arc<Mutex<Incoming>>,
 }
 
@@ -128,7 +128,7 @@ impl RaftServer {
         if self.right.follows(vote.leader_id.term) { Ok(()) } else { Err(NoVote) }
     }
 
-    /// Rejects a candidacy or a leadership transfer in another node's name.
+    /// Rejects a candidacy or a leadership transfer that is made on behalf of another node.
     fn check_candidate(&self, from: NodeId, vote: &Vote) -> Result<(), WireError> {
         if vote.leader_id.voted_for != from.0 {
             return Err(WireError::InvalidField { field: "vote" });
@@ -139,7 +139,9 @@ impl RaftServer {
 
 /// The refusal that a node sends if it may have lost acknowledged data.
 #[derive(Debug, thiserror::Error)]
-#[error("this node started from a copy of its data: it cannot vote, and first asks its peers which primary to follow")]
+#[error(
+    "this node started from a copy of its data: it cannot vote, and must first ask its peers which primary to follow"
+)]
 struct NoVote;
 
 enum Checked {

@@ -16,8 +16,8 @@ use crate::wire::{self, SnapshotPiece, SnapshotPieceAnswer};
 
 /// The base timeout after which a piece is sent again.
 const PIECE_TIMEOUT: Duration = Duration::from_secs(3);
-/// The timeout is extended by the time needed to read, verify and install the whole snapshot at this slow rate, because the last piece is
-/// only answered after that.
+/// The timeout is extended by the time needed to read, verify and install the whole snapshot at this slow rate, because the receiver does
+/// all that before it responds to the last piece.
 const INSTALL_BYTES_PER_SECOND: u64 = 8 << 20;
 /// How many times the receiver may request the same piece again, which happens when another transfer intervenes.
 const REPEATS_MAX: u32 = 8;

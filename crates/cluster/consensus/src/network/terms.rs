@@ -19,7 +19,8 @@ impl Terms {
         if vote.leader_id.term > reachable { Err(WireError::InvalidField { field: "term" }) } else { Ok(()) }
     }
 
-    /// Rejects a snapshot that this leader cannot have. openraft would treat it as proof that this node's disk is damaged, and stop.
+    /// Rejects a snapshot that this leader cannot possibly hold. openraft would treat it as proof that this node's disk is damaged, and
+    /// stop.
     pub(super) fn check_snapshot(&self, leader: &Vote, meta: &SnapshotMeta) -> Result<(), WireError> {
         let is_possible = |last: LogId| {
             let contradicts = |committed| last > committed && last.index <= committed.index;

@@ -16,7 +16,7 @@ const BLOCK: u64 = BLOCK_BYTES as u64;
 
 pub(super) struct DataFile {
     file: Arc<dyn DiskFile>,
-    /// Length of the whole blocks that no longer change. The log's last block is rewritten with each frame.
+    /// The length of the prefix of whole blocks that no longer change. The log's last block is rewritten with each frame.
     fixed: AtomicU64,
     ahead: Mutex<Ahead>,
     /// Total bytes of event data that are served from files.
@@ -101,7 +101,7 @@ impl Ahead {
 /// The file's temporary name, until it is unlinked.
 const NAME: &str = "payloads.spool";
 
-/// An unlinked file for data that is read from another source, so that a crash leaves nothing behind.
+/// A file for data that is read from another source. It is unlinked, so that a crash leaves nothing behind.
 pub(super) struct Spool<'a> {
     reader: &'a mut dyn Read,
     file: Arc<dyn DiskFile>,

@@ -67,7 +67,7 @@ impl PayloadStore {
         State::decode_snapshot_placing(&mut reader, &mut place)
     }
 
-    /// Reads a state from another source, and spools the input to a file that then serves the event data. Blocks.
+    /// Reads a state from another source, and spools the input to a file that then serves the event data. This call blocks.
     pub(crate) fn read_state(&self, reader: &mut dyn Read) -> Result<State, SnapshotError> {
         let spool = Spool::new(self.disk.as_ref(), reader, &self.bytes)?;
         let kept = spool.kept();

@@ -161,7 +161,7 @@ async fn data_is_read_from_the_log_even_after_its_entries_are_purged() {
 }
 
 #[tokio::test]
-async fn a_segment_with_readers_is_kept_after_a_restart() {
+async fn a_segment_that_is_still_in_use_is_kept_after_a_restart() {
     let mut bench = Bench::new().await;
     bench.publish(5).await;
     bench.restart().await;

@@ -18,12 +18,12 @@ use crate::transport::{Lane, Transport, TransportError};
 use crate::types::{Payload, Raft};
 use crate::wire::{self, Kind};
 
-/// The delay before retrying a node that has just refused.
+/// The delay before retrying a node that has just refused a batch.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 /// If no known primary accepts a group for this long, the node asks its peers for the leader, and repeats the query at this interval. An
 /// election takes less time than this.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(1);
-/// An attempt is not started with less time left than this, because it could turn a definite "nothing was changed" into "unknown".
+/// No attempt starts if less time than this is left, because it could turn a definite "nothing was changed" into "unknown".
 const TIME_TO_TRY: Duration = Duration::from_millis(100);
 /// A former primary that is still running may yet respond, because it receives the entry from its successor after a hand-over. This timeout
 /// allows for a few round trips on a high-latency link.

@@ -21,7 +21,7 @@ pub(crate) use write::{WriteFailure, write};
 pub struct Applied {
     /// The index of the command's log entry.
     pub index: u64,
-    /// The state machine's result; a rejection is final, too.
+    /// The state machine's result. Like a success, a rejection is final.
     pub outcome: Result<Outcome, Rejection>,
 }
 

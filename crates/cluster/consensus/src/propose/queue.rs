@@ -21,9 +21,9 @@ const QUEUE_PROPOSALS: usize = 8192;
 const QUEUE_BYTES: usize = 16 << 20;
 /// Enough groups in flight to keep the disk busy while responses are in transit.
 const GROUPS_IN_FLIGHT: usize = 8;
-/// While other groups are in flight, the next one is sent when one of them is answered, or this long after the previous one was sent. Every
-/// group costs each node about the same CPU time, so a few large groups are cheaper than many small ones. On high-latency links, this
-/// interval sets the rate.
+/// While other groups are in flight, the next group is sent as soon as one of them gets a response, or this long after the previous group
+/// was sent. Every group costs each node about the same CPU time, so a few large groups are cheaper than many small ones. On high-latency
+/// links, this interval sets the rate.
 const PACE: Duration = Duration::from_millis(2);
 
 type Answer = Result<Vec<Applied>, ProposeError>;

@@ -28,10 +28,10 @@ pub enum ReplayError {
     /// A file cannot be opened, or a newer release wrote it.
     #[error("{reason}")]
     Unreadable {
-        /// The file and the cause.
+        /// The file name and the cause.
         reason: String,
     },
-    /// No readable snapshot reaches the start of the log.
+    /// No readable snapshot covers the entries before the start of the log.
     #[error("the log begins at entry {first}, and no readable snapshot has the entries before it{}", listed(damage))]
     NoSnapshot {
         /// The first entry of the log.
@@ -60,7 +60,7 @@ pub enum ReplayError {
     Damaged {
         /// The first entry that is lost.
         index: u64,
-        /// The file and the damage.
+        /// The file name and a description of the damage.
         reason: String,
     },
     /// An entry is malformed, or applying its commands causes a panic.
@@ -82,7 +82,7 @@ pub struct Replayed {
     pub state: State,
     /// The index of the last applied entry.
     pub index: u64,
-    /// Entries that were applied although the node had not seen them committed.
+    /// Entries that were applied although the node had not recorded them as committed.
     pub unconfirmed: Range<u64>,
     /// Entries of the log that were not applied.
     pub left_out: Range<u64>,
@@ -102,7 +102,7 @@ impl Replayed {
 }
 
 /// Applies the log in `directory` to its snapshot, up to the end or to the entry before `stop_before`. `begins` is called with each entry's
-/// index before the entry is applied. Blocks.
+/// index before the entry is applied. This call blocks.
 pub fn replay(
     directory: &Path,
     stop_before: Option<u64>,

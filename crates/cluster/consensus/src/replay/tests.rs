@@ -95,7 +95,7 @@ fn files(folder: &TempDir) -> BTreeMap<PathBuf, (Vec<u8>, SystemTime)> {
     paths.map(|path| (path.clone(), (fs::read(&path).unwrap(), path.metadata().unwrap().modified().unwrap()))).collect()
 }
 
-/// Changes the file whose name begins with `prefix` and that holds the marker of an entry. `change` gets the marker's offset.
+/// Modifies the file that contains an entry's marker and whose name begins with `prefix`. `change` receives the marker's offset.
 fn change_at(folder: &TempDir, prefix: &str, index: u64, change: impl FnOnce(&mut [u8], usize)) {
     let needle = marker(index);
     let found = files(folder).into_iter().find_map(|(path, (bytes, _))| {
@@ -121,7 +121,7 @@ async fn entries_past_the_known_commit_are_applied_and_reported() {
 }
 
 #[tokio::test]
-async fn a_torn_tail_and_leftovers_stay_in_the_directory() {
+async fn replay_does_not_remove_a_torn_tail_or_leftover_files() {
     let folder = History::default().write().await;
     fs::remove_file(folder.path().join("log-end")).unwrap();
     fs::remove_file(folder.path().join("in-use.lock")).unwrap();
@@ -176,7 +176,7 @@ async fn the_error_names_the_panicking_entry_and_the_runbook() {
 }
 
 #[tokio::test]
-async fn replaying_the_intact_part_of_a_damaged_log_must_be_requested() {
+async fn a_damaged_log_is_partially_replayed_only_on_request() {
     let folder = History { snapshot: Some(30), ..History::default() }.write().await;
     // The snapshot covers the first damaged entry.
     damage(&folder, "log-0", 3);

@@ -121,7 +121,7 @@ pub(crate) async fn confirm_divergence(
             right.suspend();
             let reason = format!(
                 "this node has applied changes that the log of the primary, node {leader}, does not have: its data is from a \
-                 different point in time than that of the other nodes"
+                 different point in time than the other nodes' data"
             );
             *divergence.found.lock() = Some(reason);
             divergence.changed.notify_waiters();

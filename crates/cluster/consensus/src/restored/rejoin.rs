@@ -33,7 +33,7 @@ const SKIPPED_TERMS: u64 = 1 << 16;
 /// No node has this id.
 const NOBODY: u64 = 0;
 
-/// The task by which a restored node regains its right to vote.
+/// The task that regains a restored node's right to vote.
 pub(crate) struct Rejoin {
     pub(crate) node: NodeId,
     pub(crate) raft: Raft,
@@ -43,7 +43,7 @@ pub(crate) struct Rejoin {
     pub(crate) disk: Arc<dyn Disk>,
     pub(crate) contact: Arc<Contact>,
     pub(crate) right: Arc<VotingRight>,
-    /// Whether the log had any entries at startup. An empty log has none that other nodes could mistake for their own.
+    /// Whether the log had any entries at startup. Entries of a copy could be mistaken for other nodes' entries, but an empty log has none.
     pub(crate) had_log: bool,
 }
 
@@ -52,8 +52,8 @@ impl Rejoin {
     pub(crate) async fn run(self) {
         if self.had_log {
             tracing::warn!(
-                "this data directory is a copy, or comes from a build that could not detect copies: the node votes again when \
-                 it has caught up with a primary"
+                "this data directory is a copy, or comes from a build that could not detect copies: the node will vote \
+                 again once it has caught up with a primary"
             );
         }
         let (begun, mut has_skipped) = (Instant::now(), false);

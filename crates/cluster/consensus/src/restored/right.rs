@@ -1,4 +1,4 @@
-//! Tracks whether this node may vote, and which primaries it follows while it may not.
+//! Tracks whether this node may vote and, if it may not, which primaries it follows.
 
 use parking_lot::Mutex;
 
@@ -7,9 +7,9 @@ use crate::types::LogId;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Right {
     Full,
-    /// The node may have lost data it acknowledged, so a primary elected with its vote could lack that data. It also must not give a
-    /// majority to a former primary that it had already abandoned, so it only follows primaries from this term onwards, or none while the
-    /// term is unknown.
+    /// The node may have lost data that it acknowledged, so a primary elected with its vote could lack that data. The node must also not
+    /// give a majority to a former primary that it had already abandoned. It therefore only follows primaries from this term onwards, and
+    /// follows none while the term is unknown.
     Suspended {
         follows_from: Option<u64>,
     },

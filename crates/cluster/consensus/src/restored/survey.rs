@@ -85,8 +85,8 @@ pub(super) enum Verdict {
     NewestLog { last: Option<LogId>, term: u64 },
 }
 
-/// `answers` holds the responses of the queried nodes and of this node, `node`. Until `is_complete` is set, the verdict may be to wait for
-/// missing responses.
+/// `answers` holds the responses of the queried nodes and of this node, `node`. Unless `is_complete` is set, the verdict may be to wait for
+/// the missing responses.
 pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_complete: bool) -> Verdict {
     // The node with the newest log has the most recent membership.
     let Some(newest) = answers.values().max_by_key(|situation| situation.last) else { return Verdict::Wait };

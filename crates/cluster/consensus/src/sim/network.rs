@@ -204,13 +204,13 @@ impl Transport for SimTransport {
         let answer = tokio::select! {
             biased;
             answer = &mut handled => answer.map_err(|_| unknown("the peer failed"))?,
-            () = sleep_until(deadline) => return Err(unknown("no answer in time")),
+            () = sleep_until(deadline) => return Err(unknown("no response in time")),
         };
         if !self.network.is_current(to, start) {
             return Err(unknown("connection reset"));
         }
         if !self.network.passes(to, self.node) {
-            return silence("the answer was lost").await;
+            return silence("the response was lost").await;
         }
         sleep(self.network.delay()).await;
         Ok(answer)

@@ -159,7 +159,7 @@ impl SnapshotFile {
         Ok((meta, state))
     }
 
-    /// Verifies that a starting node would find `meta` and a state with this digest in the file.
+    /// Verifies that a node starting up from this file would find `meta` and a state with this digest.
     pub(super) fn read_back(&self, meta: &SnapshotMeta, digest: u64) -> Result<(), SnapshotError> {
         let reason = match self.read_with(|reader, _| State::check_snapshot(reader)) {
             Ok((found, _)) if found != *meta => "its log position or membership differs".to_owned(),
@@ -170,7 +170,7 @@ impl SnapshotFile {
         Err(SnapshotError::NotReadBack { reason })
     }
 
-    /// `read_state` also gets the offset at which the state begins.
+    /// `read_state` also receives the offset at which the state begins.
     fn read_with<T>(
         &self,
         read_state: impl FnOnce(&mut dyn Read, u64) -> Result<T, flotilla_model::SnapshotError>,

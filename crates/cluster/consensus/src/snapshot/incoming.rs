@@ -38,7 +38,7 @@ pub(crate) enum Received {
 }
 
 impl Incoming {
-    /// Stores a piece. `id` identifies the snapshot, and `length` is its total length. Blocks.
+    /// Stores a piece. `id` identifies the snapshot, and `length` is its total length. This call blocks.
     pub(crate) fn take(
         &mut self,
         disk: &dyn Disk,

@@ -73,7 +73,7 @@ impl SnapshotStore {
         self.current.lock().clone()
     }
 
-    /// The failure of the last attempt, until a snapshot succeeds. Does not block.
+    /// The error of the last failed attempt. Cleared when a snapshot succeeds. Does not block.
     pub(crate) fn failure(&self) -> Option<Failure> {
         self.failure.lock().clone()
     }

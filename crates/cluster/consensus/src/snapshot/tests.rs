@@ -122,7 +122,7 @@ fn read_back_detects_damage_and_state_mismatches() {
 }
 
 #[test]
-fn a_bad_snapshot_does_not_replace_one_of_the_same_name() {
+fn a_bad_snapshot_does_not_replace_a_good_one_with_the_same_name() {
     let disk = Arc::new(SimDisk::new());
     let (store, _) = open(&disk).unwrap();
     store.build(&meta(5), &state(5)).unwrap();
@@ -132,7 +132,7 @@ fn a_bad_snapshot_does_not_replace_one_of_the_same_name() {
 }
 
 #[test]
-fn a_failure_survives_a_crash_and_is_not_cleared_by_older_snapshots() {
+fn a_recorded_failure_survives_a_crash_and_is_not_cleared_by_older_snapshots() {
     let disk = Arc::new(SimDisk::new());
     let failure = open(&disk).unwrap().0.give_up(9, "no luck".to_owned());
     disk.crash();

@@ -1,4 +1,4 @@
-//! The envelope around every message: version, and kind or status.
+//! The envelope around every message: the version, followed by the request kind or the response status.
 
 use bytes::Bytes;
 use serde::Serialize;

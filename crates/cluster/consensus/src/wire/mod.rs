@@ -24,16 +24,16 @@ pub(crate) const MESSAGE_BYTES_MAX: usize = 8 << 20;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum WireError {
     /// The message exceeds the maximum size.
-    #[error("message of {length} bytes is too long")]
+    #[error("a message of {length} bytes is too long")]
     TooLong { length: usize },
     /// The message ends too early.
-    #[error("message is truncated")]
+    #[error("the message is truncated")]
     Truncated,
     /// There are bytes after the end of the message.
     #[error("{count} bytes follow the end of the message")]
     TrailingBytes { count: usize },
     /// The peer uses a different protocol version.
-    #[error("message has version {found}; this node supports version {VERSION}")]
+    #[error("the message has version {found}; this node supports version {VERSION}")]
     UnknownVersion { found: u8 },
     /// The request kind is unknown.
     #[error("unknown kind of message: {found}")]

@@ -9,7 +9,7 @@ use flotilla_model::NodeId;
 use crate::harness::{Cluster, NODES, set, time, value, wait_until};
 
 #[tokio::test(start_paused = true)]
-async fn every_node_accepts_proposals_and_sees_its_own_writes() {
+async fn every_node_accepts_proposals_and_reads_its_own_writes() {
     let cluster = Cluster::formed(|_| ()).await;
     for node in NODES {
         let name = format!("from-{node}");

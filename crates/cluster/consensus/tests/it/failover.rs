@@ -32,7 +32,7 @@ async fn the_next_node_takes_over_immediately_when_the_primary_is_known_to_be_de
 }
 
 #[tokio::test(start_paused = true)]
-async fn failover_needs_only_one_survivor_to_detect_the_dead_primary() {
+async fn failover_starts_even_if_only_one_survivor_detects_the_dead_primary() {
     let mut cluster = Cluster::formed(|_| ()).await;
     cluster.crash(NodeId(1)).await;
     cluster.node(2).suspect_dead(NodeId(1), Some(NodeId(2))).await;
@@ -138,7 +138,7 @@ async fn an_isolated_primary_acknowledges_nothing_and_rejoins_as_a_follower() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn writes_forwarded_to_a_silent_primary_do_not_block_writes_to_the_new_one() {
+async fn writes_stuck_on_a_silent_primary_do_not_block_writes_to_its_successor() {
     let cluster = Cluster::formed(|_| ()).await;
     cluster.node(3).propose(set("before", 1)).await.unwrap();
     cluster.network.isolate(NodeId(1), NODES);
@@ -158,7 +158,7 @@ async fn writes_forwarded_to_a_silent_primary_do_not_block_writes_to_the_new_one
 }
 
 #[tokio::test(start_paused = true)]
-async fn statements_from_an_isolated_primary_do_not_reach_its_successor() {
+async fn a_primary_only_proposal_is_not_forwarded_to_the_next_primary() {
     let cluster = Cluster::formed(|_| ()).await;
     let old = cluster.node(1);
     let tick = |now_ms| [Command::Tick { now_ms }];

@@ -48,7 +48,7 @@ async fn a_lone_proposal_is_not_delayed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn one_callers_commands_share_an_entry_and_keep_their_order() {
+async fn commands_from_one_caller_share_an_entry_and_keep_their_order() {
     let cluster = Cluster::formed(|_| ()).await;
     let commands: Vec<_> = (0..100).map(|number| set("counter", number)).collect();
     let applied = cluster.node(2).propose_many(&commands).await.unwrap();

@@ -29,7 +29,7 @@ async fn garbage_from_a_peer_changes_nothing() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_batch_that_cannot_be_read_never_reaches_the_log() {
+async fn an_unreadable_batch_never_reaches_the_log() {
     let cluster = Cluster::formed(|_| ()).await;
     let last = cluster.node(1).status().last_log_index;
     for body in [&[1, 16][..], &[1, 16, 1, 1, 0xff], &[1, 16, 9, 0], &[1, 16, 1, 0xff, 0xff, 0xff, 0x7f]] {
@@ -69,7 +69,7 @@ async fn followers_reject_a_malformed_batch() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_snapshot_that_the_sender_could_not_have_made_is_rejected() {
+async fn an_impossible_snapshot_is_rejected() {
     let cluster = Cluster::formed(|_| ()).await;
     cluster.node(1).transfer_leadership(NodeId(2)).await.unwrap();
     wait_until("node 2 leads", || cluster.primary() == Some(NodeId(2))).await;

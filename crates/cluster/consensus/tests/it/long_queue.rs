@@ -45,7 +45,7 @@ async fn prepare(cluster: &Cluster) {
     }
 }
 
-/// Publishes events that get the ids `numbers` on a fresh queue.
+/// Publishes events. On a fresh queue, their ids are `numbers`.
 async fn publish(cluster: &Cluster, numbers: std::ops::RangeInclusive<u64>) {
     for number in numbers {
         let event = NewEvent::new(KindName::parse("order.created").unwrap(), Payload::new(&data(number)));

@@ -43,7 +43,7 @@ async fn a_learner_can_be_promoted_to_voter_and_then_removed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_lone_voter_does_not_wait_for_a_successor_that_cannot_lead() {
+async fn a_sole_voter_does_not_wait_for_an_ineligible_successor() {
     let mut cluster = Cluster::begin(|_| ()).await;
     for node in NODES {
         cluster.start(node).await;

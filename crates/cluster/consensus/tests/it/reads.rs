@@ -13,7 +13,7 @@ use flotilla_model::NodeId;
 use crate::forged::{READ_INDEX_REQUEST, read_index_answer};
 use crate::harness::{Cluster, set, time, wait_until};
 
-/// Once armed, responds to one read like a new primary with a long uncommitted log, by returning the index of that primary's first entry.
+/// Once armed, responds to one read as a new primary with a long uncommitted log would: with the index of that primary's first entry.
 struct LongLog {
     network: Arc<SimTransport>,
     is_armed: AtomicBool,
@@ -30,7 +30,7 @@ impl Transport for LongLog {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_read_completes_even_if_the_entry_it_waits_for_is_replaced() {
+async fn a_read_completes_even_if_the_awaited_entry_is_replaced() {
     let mut cluster = Cluster::formed(|_| ()).await;
     cluster.crash(NodeId(3)).await;
     let network = Arc::new(cluster.network.transport(NodeId(3)));

@@ -77,7 +77,7 @@ async fn the_newest_copy_starts_last(configure: fn(&mut Config)) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_node_restored_from_a_newer_copy_than_its_peers_discards_its_state() {
+async fn a_node_restored_from_a_newer_backup_than_the_others_discards_its_state() {
     the_newest_copy_starts_last(|_| ()).await;
 }
 
@@ -142,7 +142,7 @@ async fn a_node_that_lost_acknowledged_data_cannot_help_elect_a_stale_primary() 
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_older_copy_catches_up_with_the_running_cluster() {
+async fn a_node_restored_from_an_older_copy_catches_up_with_the_cluster() {
     for configure in [|_: &mut Config| (), small_log] {
         let mut cluster = Cluster::formed(configure).await;
         cluster.crash(NodeId(3)).await;

@@ -47,7 +47,7 @@ async fn a_node_that_is_far_behind_catches_up_from_a_snapshot() {
 /// The primary waits up to half a second between attempts to reach a node. The snapshot can overtake such an attempt, which then resumes in
 /// a purged part of the log.
 #[tokio::test(start_paused = true)]
-async fn an_empty_node_catches_up_after_its_snapshot_regardless_of_start_time() {
+async fn an_empty_node_catches_up_from_a_snapshot_whenever_it_starts() {
     for phase in (0..500).step_by(100) {
         let mut cluster = Cluster::formed(|config| {
             config.snapshot_entries = 1_000_000;
@@ -138,7 +138,7 @@ fn garble(cluster: &Cluster, file: Option<&'static str>) {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_unreadable_new_snapshot_leaves_the_previous_one_and_the_log_in_place() {
+async fn the_old_snapshot_and_the_log_are_kept_if_a_new_snapshot_is_unreadable() {
     let mut cluster = Cluster::formed(small_log).await;
     write(&cluster, 0..50).await;
     cluster.wait_converged().await;

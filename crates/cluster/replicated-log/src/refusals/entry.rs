@@ -106,7 +106,7 @@ impl Entry {
     }
 }
 
-/// The start of a text, with escapes for line breaks, terminal controls and invisible characters.
+/// Truncates a text and escapes its line breaks, terminal controls and invisible characters.
 fn printable(text: &str, characters_max: usize) -> String {
     let (mut shown, mut characters) = (String::new(), text.chars());
     for character in characters.by_ref().take(characters_max) {

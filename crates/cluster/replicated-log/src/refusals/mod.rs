@@ -53,7 +53,7 @@ impl RefusalLog {
         self.add(Entry::new(attempt, &self.log.view().state));
     }
 
-    /// Records a browser login that stops after the password, unless the one-time code arrives soon. The code may be sent to another node,
+    /// Records a browser login as refused if the password is not soon followed by the one-time code. The code may be sent to another node,
     /// so `has_code` checks in the state whether it was used.
     pub fn record_unless_code_follows(
         self: &Arc<Self>,
@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn a_login_is_recorded_only_if_its_code_never_arrives() {
+    async fn a_login_is_recorded_as_refused_only_if_its_code_never_arrives() {
         let (log, refusals) = cluster(Release::newest());
         refusals.record_unless_code_follows(attempt("finished"), |_| true);
         refusals.record_unless_code_follows(attempt("abandoned"), |_| false);

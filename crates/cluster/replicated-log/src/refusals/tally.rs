@@ -1,6 +1,6 @@
 //! Decides which refusals get their own row. The rest are counted, and the counts become rows at a limited rate.
 //!
-//! No refusal is dropped. As space runs out, counts lose detail: first the address or the unknown name, then both.
+//! No refusal is dropped. As space runs out, counts lose detail: first either the address or the unknown name, then both.
 
 use std::collections::{HashMap, VecDeque};
 use std::net::IpAddr;
@@ -19,7 +19,7 @@ const ROWS_OF_ADDRESS_MAX: usize = 250;
 const ROWS_MAX: usize = 1000;
 /// The maximum number of simultaneous counts at each [`Detail`] level.
 const COUNTS_MAX: usize = 25;
-/// Counts are written after this time, or after one second per pending count if that is longer.
+/// Counts are written after this time, or after one second for each pending count if that adds up to more.
 const COUNTED_FOR: Duration = Duration::from_secs(5);
 /// How many rows may queue up while the cluster accepts no changes. Further refusals are only counted.
 const WAITING_MAX: usize = 2000;

@@ -43,7 +43,7 @@ fn refuses_each_flipped_bit(disk: &Arc<SimDisk>, name: &str, positions: impl Ite
 }
 
 #[tokio::test]
-async fn a_flipped_bit_anywhere_in_the_middle_is_rejected() {
+async fn a_flipped_bit_in_the_middle_of_the_log_is_rejected() {
     let disk = Arc::new(SimDisk::new());
     filled(&disk, 20).await;
     let name = segment_name(1);
@@ -147,7 +147,7 @@ async fn an_oversized_frame_gets_a_longer_segment() {
 }
 
 #[tokio::test]
-async fn records_missing_after_a_clean_close_are_reported_as_damage() {
+async fn missing_records_are_reported_as_damage_after_a_clean_close() {
     let disk = Arc::new(SimDisk::new());
     filled(&disk, 20).await;
     let name = segment_name(1);
@@ -220,7 +220,7 @@ async fn a_torn_tail_is_truncated_and_writing_continues() {
 }
 
 #[tokio::test]
-async fn entries_in_a_torn_first_write_of_a_segment_do_not_count_as_committed() {
+async fn entries_are_not_committed_if_the_first_write_to_a_segment_is_torn() {
     let disk = Arc::new(SimDisk::new());
     let mut log = open(&disk).unwrap();
     let mut manifest = Vec::new();
