@@ -67,7 +67,8 @@ impl BufferPool {
         Buffer { storage, length: 0, pool: Arc::clone(self) }
     }
 
-    /// Splits a new page and returns one buffer. The rest join the pool even if that exceeds its limit, since the page is allocated anyway.
+    /// Splits a new huge page into buffers and returns one of them. The rest join the pool even if that exceeds its limit, since the page
+    /// is allocated anyway.
     fn split_page(&self, class: usize) -> BytesMut {
         let capacity = SMALLEST_BUFFER << class;
         let mut page = huge_pages(HUGE_PAGE_BYTES);
@@ -233,7 +234,7 @@ mod tests {
     }
 
     #[test]
-    fn a_buffer_fills_up_to_its_capacity_and_is_padded_with_zeros() {
+    fn a_buffer_is_filled_to_capacity_and_padded_with_zeros() {
         let pool = BufferPool::new(0);
         let mut buffer = pool.take(1);
         assert_eq!(buffer.fill_from(&vec![7; 70_000]), 65_536);

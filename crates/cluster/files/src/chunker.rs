@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn pieces_become_growing_chunks_in_order() {
+    fn pieces_are_gathered_in_order_into_chunks_of_increasing_size() {
         let mut chunker = Chunker::new(BufferPool::new(0));
         let source: Vec<u8> = (0..2_000_000u32).map(|number| (number % 251) as u8).collect();
         let mut chunks = Vec::new();

@@ -62,7 +62,7 @@ pub struct FilesConfig {
     pub replica_patience: Duration,
     /// Chunks queued for one replica. Two keep the link busy; more would only use memory.
     pub replica_queue_chunks: usize,
-    /// Looks up small contents that were carried in the log and that their holders have not written to disk yet.
+    /// Looks up small files that were carried in the log and that their holders have not yet written to disk.
     pub carried: Arc<dyn Fn(BlobId) -> Option<Payload> + Send + Sync>,
     /// The fallback when no node can serve a blob.
     pub objects: Option<Arc<dyn crate::ObjectSource>>,

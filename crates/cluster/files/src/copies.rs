@@ -29,7 +29,8 @@ impl<'a> Copies<'a> {
         Self { files, blob, digest, open, confirmations: confirmations.into_iter().collect(), good: vec![files.node] }
     }
 
-    /// Returns the nodes that hold the blob, starting with this one. There are `wanted` nodes, or as many as could be reached.
+    /// Returns the nodes that hold the blob, starting with this one. The list has `wanted` entries, or fewer if not enough nodes could be
+    /// reached.
     pub(crate) async fn settle(mut self, spare: Vec<NodeId>, wanted: usize) -> Vec<NodeId> {
         let mut spare = spare.into_iter();
         let mut patience_ends = Instant::now() + self.files.config.replica_patience;

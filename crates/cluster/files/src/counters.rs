@@ -27,7 +27,7 @@ counters! {
     /// Small blobs appended to segments, and the syncs needed for them.
     segment_appends,
     segment_syncs,
-    /// Large blobs finished, and the syncs of their directory.
+    /// Large blobs that were completed, and the directory syncs needed for them.
     large_finishes,
     directory_syncs,
     bytes_read,

@@ -29,11 +29,11 @@ pub enum StoreError {
     NoSpace { free_bytes: u64, needed_bytes: u64 },
     #[error("the contents of blob {blob} do not match what was announced")]
     Mismatch { blob: BlobId, expected: BlobDigest, actual: BlobDigest },
-    #[error("the bytes of blob {blob} differ from those that its sender hashed")]
+    #[error("the bytes of blob {blob} differ from those that the sender hashed")]
     Unsealed { blob: BlobId },
     #[error("blob {blob} is damaged on the disk")]
     Corrupt { blob: BlobId },
-    #[error("range is beyond the {length} bytes of the blob")]
+    #[error("the range extends beyond the blob's {length} bytes")]
     InvalidRange { length: u64 },
     #[error("cannot {step}")]
     Io { step: &'static str, source: Arc<io::Error> },
@@ -63,22 +63,22 @@ impl StoreError {
 /// A request to another node failed.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ReplicaError {
-    #[error("node cannot be reached: {0}")]
+    #[error("the node cannot be reached: {0}")]
     Unreachable(String),
-    #[error("node stopped responding")]
+    #[error("the node stopped responding")]
     Stalled,
-    #[error("node does not have the blob")]
+    #[error("the node does not have the blob")]
     NotFound,
     #[error("node refused: {0}")]
     Refused(String),
-    #[error("node stored bytes that differ from those sent")]
+    #[error("the node stored bytes that differ from those sent")]
     Mismatch,
 }
 
 /// A chunk stream was interrupted.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum StreamError {
-    #[error("source gave up: {0}")]
+    #[error("the source aborted: {0}")]
     Aborted(String),
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -93,7 +93,7 @@ pub enum StreamError {
 pub enum UploadError {
     #[error("{wanted} nodes must hold the file, but only {reached} can")]
     TooFewNodes { wanted: usize, reached: usize },
-    #[error("more than the allowed {limit_bytes} bytes")]
+    #[error("the upload exceeds the limit of {limit_bytes} bytes")]
     TooLarge { limit_bytes: u64 },
     #[error("received {actual} bytes, but {announced} were announced")]
     WrongLength { announced: u64, actual: u64 },
@@ -108,7 +108,7 @@ pub enum UploadError {
 /// No node could serve the bytes.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
-    #[error("range is beyond the {length} bytes of the file")]
+    #[error("the range extends beyond the file's {length} bytes")]
     InvalidRange { length: u64 },
     #[error("none of the {tried} holders could serve the file")]
     NoHolder { tried: usize },
@@ -119,9 +119,9 @@ pub enum ReadError {
 /// A lost or damaged copy could not be repaired.
 #[derive(Debug, thiserror::Error)]
 pub enum RepairError {
-    #[error("none of the holders could serve the blob; last: node {node}: {source}")]
+    #[error("none of the holders could serve the blob; the last error came from node {node}: {source}")]
     NoHolder { node: NodeId, source: StreamError },
-    #[error("no holder to fetch from")]
+    #[error("there is no holder to fetch the blob from")]
     NoCandidate,
     #[error(transparent)]
     Store(#[from] StoreError),

@@ -26,7 +26,7 @@ pub struct Files {
 }
 
 impl Files {
-    /// `runtime` runs the transfers to other nodes, which must not share a single thread with a gateway's connections.
+    /// `runtime` runs the transfers to other nodes. They must not run on a single-threaded runtime together with a gateway's connections.
     pub fn new(
         node: NodeId,
         store: BlobStore,

@@ -52,7 +52,7 @@ pub(crate) async fn scrub(files: &Files, mut after: Option<BlobId>, limit_bytes:
     }
 }
 
-/// Verifies a blob, which counts as lost only if a second read fails too, as with a bad sector. Other failures, such as too many open
+/// Verifies a blob. It counts as lost only if a second read fails too, as it would with a bad sector. Other failures, such as too many open
 /// files, do not indicate damage to the blob.
 async fn verify(files: &Files, blob: BlobId) -> Result<BlobDigest, StoreError> {
     let pace = Some(&*files.background);
@@ -69,12 +69,14 @@ async fn verify(files: &Files, blob: BlobId) -> Result<BlobDigest, StoreError> {
     }
 }
 
-/// The grace period allows for an upload this slow to reach its command, because its first copy can be complete long before the last one.
+/// The grace period allows an upload this slow to finish and propose its command, because its first copy can be complete long before the
+/// last one.
 const SLOWEST_BYTES_PER_MS: u64 = 1_000;
 /// For smaller blobs, the extra time is negligible.
 const LARGE_BYTES: u64 = 8 << 20;
 
-/// Large blobs that a sweep has seen referenced. Their upload is complete, so they need no extra time once they become unreferenced.
+/// Large blobs that an earlier sweep found to be referenced. Their upload is complete, so they need no extra time once they become
+/// unreferenced.
 pub(crate) type Named = Mutex<BTreeSet<BlobId>>;
 
 pub(crate) async fn sweep(

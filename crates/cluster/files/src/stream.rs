@@ -19,7 +19,8 @@ pub struct BlobDigest {
     pub length: u64,
 }
 
-/// Digest and checksum that the sender of a copy has computed. The receiver compares the checksum, which is cheap, and stores the digest.
+/// The digest and checksum that the sender of a copy has computed. The receiver verifies the checksum, which is cheap, and stores the
+/// digest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Seal {
     pub digest: BlobDigest,

@@ -124,7 +124,7 @@ struct Outlet<'a> {
     first: Option<Bytes>,
 }
 
-/// The last chunk of a body. The nodes already have the first `ahead` bytes of it.
+/// The last chunk of a body. The other nodes already have its first `ahead` bytes.
 struct Last {
     chunk: Option<Bytes>,
     ahead: usize,

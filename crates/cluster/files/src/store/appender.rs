@@ -113,7 +113,7 @@ impl Appenders {
         answer.await.map_err(|_| StoreError::Closed)?
     }
 
-    /// Seals any of these segments that are open, so that their space can be freed. Blocks.
+    /// Seals any of these segments that are open, so that their space can be freed. This call blocks.
     pub(crate) fn seal(&self, shared: &Shared, numbers: &[u32]) {
         for open in &self.open_segments {
             let taken = open.lock().take_if(|segment| numbers.contains(&segment.number()));
@@ -121,7 +121,7 @@ impl Appenders {
         }
     }
 
-    /// Finishes pending appends, seals the segments and stops the threads. Blocks.
+    /// Finishes pending appends, seals the segments and stops the threads. This call blocks.
     pub(crate) fn close(&self) {
         drop(self.queue.lock().take());
         for thread in mem::take(&mut *self.threads.lock()) {

@@ -1,4 +1,4 @@
-//! Feeds a blob's batches to a value, such as a hasher or a file, on a blocking thread. The thread is released while no batch is queued.
+//! Feeds a blob's batches to a consumer, such as a hasher or a file, on a blocking thread. The thread is released while no batch is queued.
 
 use std::{collections::VecDeque, sync::Arc};
 
@@ -26,7 +26,7 @@ pub(super) struct AtWork<T: Work> {
 }
 
 struct Inner<T> {
-    /// `None` while a thread is using the value.
+    /// `None` while a thread is using the consumer.
     value: Option<Box<T>>,
     waiting: VecDeque<Batch>,
     failure: Option<StoreError>,
@@ -59,7 +59,7 @@ impl<T: Work> AtWork<T> {
         Ok(())
     }
 
-    /// Waits for all batches and returns the value.
+    /// Waits for all batches and returns the consumer.
     pub(super) async fn settle(&self) -> Result<Box<T>, StoreError> {
         let _all = self.room.acquire_many(BATCHES_MAX).await.map_err(|_| StoreError::Closed)?;
         let mut inner = self.inner.lock();
@@ -102,7 +102,7 @@ fn work_off<T: Work>(shared: &Mutex<Inner<T>>, mut value: Box<T>) {
                 }
             }
         };
-        // The last batch keeps its permit until the value has been put back, so that `settle` finds it.
+        // The last batch keeps its permit until the consumer has been put back, so that `settle` finds it.
         drop(done.take());
         if let Err(failure) = value.take(&batch.chunks) {
             shared.lock().fail(failure);
@@ -115,7 +115,7 @@ impl<T: Work> Drop for AtWork<T> {
     fn drop(&mut self) {
         let mut inner = self.inner.lock();
         inner.waiting.clear();
-        // Removing a large file blocks, so use a blocking thread. A value that is in use is dropped by the thread that uses it.
+        // Removing a large file blocks, so use a blocking thread. A consumer that is in use is dropped by the thread that uses it.
         if let Some(value) = inner.value.take() {
             self.runtime.spawn_blocking(move || drop(value));
         }

@@ -16,12 +16,12 @@ pub(crate) fn checksums_length(length: u64) -> u64 {
     length.div_ceil(PIECE_BYTES) * CHECKSUM_BYTES
 }
 
-/// Extends a range to whole pieces, within a blob of this length.
+/// Extends a range to piece boundaries, without exceeding the blob's `length`.
 pub(crate) fn pieces_around(part: &Range<u64>, length: u64) -> Range<u64> {
     part.start - part.start % PIECE_BYTES..part.end.next_multiple_of(PIECE_BYTES).min(length)
 }
 
-/// Reads the stored checksums for a range of whole pieces, from a blob of this length.
+/// Reads the stored checksums for a range of whole pieces. `length` is the blob's length.
 pub(crate) fn read_checksums(file: &File, length: u64, pieces: &Range<u64>) -> io::Result<Vec<u8>> {
     let mut checksums = vec![0; checksums_length(pieces.end - pieces.start) as usize];
     file.read_exact_at(&mut checksums, length + checksums_length(pieces.start))?;

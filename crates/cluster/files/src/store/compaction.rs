@@ -51,7 +51,8 @@ fn is_worth_rewriting(segment: &SegmentUse, moved_per_freed: u64) -> bool {
     segment.sealed && (is_sparse || segment.dead_bytes * moved_per_freed >= segment.live_bytes)
 }
 
-/// A failure in one segment does not stop the others, which may make room for it. The first error is returned at the end.
+/// A failure in one segment does not stop the compaction of the others, which may free the space that it needs. The first error is returned
+/// at the end.
 pub(crate) async fn compact(parts: &Arc<StoreParts>, limit: usize) -> Result<CompactionReport, StoreError> {
     let _alone = parts.compacting.lock().await;
     let (shared, mut report) = (&parts.shared, CompactionReport::default());
@@ -127,7 +128,7 @@ async fn rewrite(parts: &StoreParts, number: u32, report: &mut CompactionReport)
     remove(parts, number, report).await
 }
 
-/// Removes a group of at least one row from the end, and returns it.
+/// Removes a group of one or more rows from the end, and returns it.
 fn take_group(rows: &mut Vec<IndexRow>) -> Vec<IndexRow> {
     let mut bytes = 0;
     let has_room = |row: &&IndexRow| {

@@ -14,7 +14,7 @@ use parking_lot::Mutex;
 
 use crate::{DiskGate, StoreError};
 
-/// The log and other writers share the disk, but cannot use up the reserve within this interval.
+/// The log and other writers share the disk, but they cannot exhaust the reserve in so short a time.
 const LOOK_INTERVAL: Duration = Duration::from_millis(100);
 /// Bytes that may be reserved before free space is measured again: a blob's disk usage is not exactly its length.
 const LOOK_BYTES: u64 = 8 << 20;

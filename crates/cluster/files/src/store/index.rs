@@ -10,7 +10,7 @@ use super::record::{content_blocks, record_span};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Place {
-    /// A record in a segment, by the offset of its header.
+    /// A record in a segment, identified by the offset of its header.
     Segment { number: u32, offset: u32 },
     /// A separate file, whose name contains the checksum.
     Large { sha256: Box<Sha256> },

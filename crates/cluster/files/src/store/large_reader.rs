@@ -31,7 +31,8 @@ pub(crate) struct LargeReader {
     entry: Entry,
     file: File,
     direct: bool,
-    /// The same file, read through the page cache, where one page holds the checksums for 256 MiB. `None` if an older build wrote the file.
+    /// A second handle that reads the checksums through the page cache, where one page covers 256 MiB of contents. `None` if an older build
+    /// wrote the file.
     checksums: Option<File>,
 }
 

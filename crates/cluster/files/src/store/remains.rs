@@ -13,7 +13,7 @@ use crate::{ChunkStream, StoreError, StreamError};
 
 pub struct Remains {
     pub blob: BlobId,
-    /// A whole number of pieces, and at least one byte less than was received.
+    /// Always a whole number of pieces, and at least one byte less than the amount received.
     pub length: u64,
     pub(super) file: Arc<File>,
     pub(super) checksums: Vec<u8>,

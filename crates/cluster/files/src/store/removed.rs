@@ -6,7 +6,8 @@ use std::collections::VecDeque;
 use flotilla_model::BlobId;
 use parking_lot::Mutex;
 
-/// More removals than can happen while one append waits for its sync. If one is forgotten too early, the sweep removes the copy.
+/// Exceeds the number of removals that can happen while one append waits for its sync. If a removal is forgotten too early, the sweep
+/// removes the copy.
 const REMEMBERED_MAX: usize = 4096;
 
 #[derive(Default)]

@@ -6,7 +6,7 @@ use crate::support::*;
 use flotilla_files::*;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_flipped_bit_is_found_and_repaired_from_a_holder() {
+async fn a_flipped_bit_is_detected_and_repaired_from_another_holder() {
     let fleet = fleet(3);
     let files = fleet.files(1);
     for (blob, size) in [(10_u128, 5_000), (11, 800_000)] {
@@ -54,7 +54,7 @@ async fn a_transient_error_does_not_count_as_damage() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_corrupted_repair_is_rejected() {
+async fn a_repair_from_corrupted_data_is_rejected() {
     let fleet = fleet(3);
     let bytes = bytes_of(400_000, 1);
     fleet.files(2).upload(fleet.request(5, 2, &[3]), body(&bytes, 50_000)).await.unwrap();

@@ -122,7 +122,7 @@ async fn uploaded_bytes_cannot_pass_for_segment_records() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_empty_or_headless_segment_is_removed() {
+async fn a_segment_without_a_valid_header_is_removed() {
     let directory = tempfile::tempdir().unwrap();
     drop(open(directory.path()));
     fs::write(directory.path().join("segments/00000007.segment"), b"").unwrap();
@@ -136,7 +136,7 @@ async fn an_empty_or_headless_segment_is_removed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn only_complete_records_survive_from_an_unsynced_batch() {
+async fn only_the_complete_records_of_an_unsynced_batch_survive() {
     let directory = tempfile::tempdir().unwrap();
     let (live, copy) = (directory.path().join("live"), directory.path().join("copy"));
     let disk = std::sync::Arc::new(FaultyDisk::default());

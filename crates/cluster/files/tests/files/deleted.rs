@@ -39,7 +39,7 @@ async fn assert_holds_exactly(store: &BlobStore, blobs: impl Iterator<Item = u12
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_open_segment_is_removed_with_its_last_blob() {
+async fn an_open_segment_is_removed_when_its_last_blob_is_deleted() {
     for length in [0, 100, 250_000] {
         let directory = tempfile::tempdir().unwrap();
         let store = open_with(directory.path(), Arc::new(OpenGate), 0);
@@ -52,7 +52,7 @@ async fn an_open_segment_is_removed_with_its_last_blob() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_punched_segment_survives_a_crash_and_the_loss_of_its_index() {
+async fn a_segment_with_holes_survives_a_crash_and_the_loss_of_its_index() {
     let (directory, length) = (tempfile::tempdir().unwrap(), 250_000);
     let place = directory.path().join("running");
     let store = open_with(&place, Arc::new(OpenGate), 0);
@@ -76,7 +76,7 @@ async fn a_punched_segment_survives_a_crash_and_the_loss_of_its_index() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nothing_is_punched_before_the_index_is_replaced() {
+async fn no_holes_are_punched_before_the_index_is_replaced() {
     let (directory, disk) = (tempfile::tempdir().unwrap(), Arc::new(FaultyDisk::default()));
     let store = open_with(directory.path(), disk.clone(), 0);
     fill(&store, 20, 100_000).await;
@@ -128,7 +128,7 @@ async fn a_segment_is_rewritten_if_punching_holes_does_not_help() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn compaction_on_a_full_disk_rewrites_a_segment_larger_than_the_reserve() {
+async fn a_segment_larger_than_the_reserve_can_be_compacted_on_a_full_disk() {
     let (directory, length, reserve_bytes) = (tempfile::tempdir().unwrap(), 4_000, 4 * MIB);
     let store = open_with(directory.path(), Arc::new(OpenGate), 0);
     fill(&store, 2_000, length).await;

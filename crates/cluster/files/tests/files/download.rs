@@ -30,7 +30,7 @@ async fn any_node_serves_any_file() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_download_continues_midway_from_the_next_holder() {
+async fn an_interrupted_download_resumes_from_the_next_holder() {
     let bytes = bytes_of(3_000_000, 3);
     for mood in [Mood::Unreachable, Mood::FailsAfter(1_200_000), Mood::HangsAfter(700_000)] {
         let (fleet, request) = fleet_with(&bytes).await;
@@ -54,7 +54,7 @@ async fn a_holder_that_fails_after_delivering_bytes_is_tried_again() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn corruption_in_transit_is_detected_before_the_last_bytes() {
+async fn corruption_in_transit_is_detected_before_the_last_bytes_are_returned() {
     let bytes = bytes_of(3_000_000, 3);
     let (fleet, request) = fleet_with(&bytes).await;
     fleet.node(2).set(Mood::Garbles);
@@ -92,7 +92,7 @@ async fn damaged_bytes_of_a_large_copy_are_never_served() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn reading_an_unavailable_blob_gives_a_clear_error() {
+async fn reading_an_unavailable_blob_returns_a_clear_error() {
     let bytes = bytes_of(100, 3);
     let (fleet, request) = fleet_with(&bytes).await;
     fleet.node(2).set(Mood::Unreachable);

@@ -132,7 +132,7 @@ async fn a_hanging_probe_ties_up_only_one_thread() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_announced_length_that_would_use_the_reserve_is_refused_early() {
+async fn an_upload_that_would_eat_into_the_reserve_is_refused_early() {
     let directory = tempfile::tempdir().unwrap();
     let store = open(directory.path());
     let free = store.free_bytes().unwrap();

@@ -90,7 +90,7 @@ fn lost(state: &State) -> MissingFiles {
 }
 
 #[test]
-fn every_reference_to_a_blob_without_a_row_is_listed() {
+fn every_reference_to_an_unrecorded_blob_is_listed() {
     let mut state = cluster();
     store(&mut state, 1);
     append(&mut state, 2);

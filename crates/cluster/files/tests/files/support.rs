@@ -116,7 +116,7 @@ pub(crate) async fn wait_until(what: &str, mut predicate: impl FnMut() -> bool) 
     }
 }
 
-/// Fails chosen operations of a disk.
+/// Makes selected disk operations fail.
 #[derive(Default)]
 pub(crate) struct FaultyDisk {
     pub(crate) failing: Mutex<Option<(DiskOperation, io::ErrorKind)>>,
@@ -167,7 +167,8 @@ impl SmallDisk {
     }
 }
 
-/// Records the disk usage of each file under a folder, by inode: a file may vanish meanwhile, or move to a folder visited later.
+/// Records the disk usage of each file under a folder. Files are keyed by inode, because they may vanish during the walk or move to a
+/// folder that is visited later.
 fn measure(directory: &Path, files: &mut BTreeMap<u64, u64>) {
     use std::os::unix::fs::MetadataExt;
     for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {

@@ -111,7 +111,7 @@ async fn an_interrupted_copy_keeps_its_verified_bytes_but_leaves_no_file() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn contents_carried_in_the_log_are_read_from_the_log() {
+async fn small_files_can_be_read_directly_from_the_log() {
     let fleet = fleet(2);
     let bytes = bytes_of(5_000, 4);
     let carried = Payload::new(&bytes);
