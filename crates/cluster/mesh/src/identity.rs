@@ -13,7 +13,7 @@ pub enum PeerRole {
     Member,
     /// A member that votes but stores no files.
     Witness,
-    /// A node outside the cluster that terminates partners' protocols.
+    /// A node outside the cluster that terminates partners' connections.
     Edge,
 }
 

@@ -11,7 +11,7 @@ pub struct LaneLimits {
     pub body_max_bytes: usize,
     /// The limit on requests waiting for a response. Further callers wait until their deadline.
     pub in_flight_max: usize,
-    /// The byte limit for requests in flight, and separately for unwritten responses. Further messages wait.
+    /// The byte limit for requests in flight. The same limit applies separately to unwritten responses. Further messages wait.
     pub queued_max_bytes: usize,
     /// How often the dialling side sends a ping.
     pub ping_interval: Duration,
@@ -22,7 +22,7 @@ pub struct LaneLimits {
 /// The limits and timeouts of a mesh.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Pings detect a dead machine within a second. Round trips of less than that are normal between sites.
+    /// Pings detect a dead machine within a second. Round trips between sites normally take less than that.
     pub liveness: LaneLimits,
     /// A group-committed append may hold thousands of commands.
     pub raft: LaneLimits,

@@ -25,8 +25,8 @@ use crate::tasks::Tasks;
 /// The pause when file descriptors or memory run out. It gives other tasks time to release some.
 const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(50);
 
-/// A dialler may consider a connection admitted before its last message has arrived here. At shutdown that message has this long to arrive,
-/// so that this peer also receives a goodbye.
+/// A dialler may consider a connection admitted before its last handshake message has arrived here. At shutdown, that message has this long
+/// to arrive, so that the dialler also receives a goodbye.
 const STOP_GRACE: Duration = Duration::from_millis(200);
 
 pub(crate) struct Acceptor {

@@ -160,7 +160,7 @@ impl Mesh {
         self.shared.admission.barred.send_replace(barred);
     }
 
-    /// Refuses nodes with earlier releases from now on.
+    /// From now on, refuses nodes that run a release older than `oldest`.
     pub fn set_oldest_release(&self, oldest: Release) {
         *self.shared.admission.oldest.lock() = oldest;
     }

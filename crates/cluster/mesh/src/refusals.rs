@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn a_refusal_is_logged_once_a_minute() {
+    async fn a_repeated_refusal_is_logged_once_a_minute() {
         let refusals = Refusals::default();
         assert_eq!(refusals.tell("10.0.0.1:4001", "barred"), Some(0));
         assert_eq!(refusals.tell("10.0.0.1:4002", "barred"), None);

@@ -11,8 +11,7 @@ use crate::lane::Lane;
 
 #[derive(Debug)]
 pub(crate) struct Stats {
-    /// The origin for this instance's times. It is not process-wide, because a test may run several runtimes with paused clocks that are
-    /// unrelated.
+    /// The time origin of this instance. It is not process-wide, because a test may run several runtimes with independent paused clocks.
     start: Instant,
     own: Traffic,
     /// The totals of the whole lane, which include this link's traffic.

@@ -107,7 +107,7 @@ async fn the_reader_of_a_dropped_or_aborted_upload_gets_an_error() {
 }
 
 #[tokio::test]
-async fn the_sender_learns_of_a_receiver_failure_mid_stream() {
+async fn the_sender_is_notified_if_the_receiver_fails_mid_stream() {
     let (first, second) = Cluster::over_tcp().pair().await;
     let refused = within("refused", upload(&first.mesh, "refuse at once", 300)).await.unwrap_err();
     assert_eq!(refused, CallError::Refused(Refusal::new(507, "full")));
@@ -162,7 +162,7 @@ async fn dropping_the_reader_stops_the_sender() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_receiver_that_does_not_read_blocks_the_sender_until_the_stall_timeout() {
+async fn a_stalled_receiver_blocks_the_sender_until_the_timeout() {
     let cluster = Cluster::in_memory();
     let (first, _second) = cluster.pair().await;
     let mut stream = first.mesh.upload(PEER, "hang").await.unwrap();

@@ -210,7 +210,7 @@ async fn asked(node: &Node) -> Vec<u64> {
 }
 
 #[tokio::test]
-async fn connections_move_to_a_new_certificate_and_finish_their_pending_calls() {
+async fn pending_calls_finish_when_connections_switch_to_a_new_certificate() {
     let cluster = Cluster::over_tcp();
     let (first, second) = cluster.pair().await;
     let held = {
@@ -254,7 +254,7 @@ async fn a_peer_that_renews_before_its_old_certificate_is_revoked_stays_connecte
 }
 
 #[tokio::test]
-async fn connections_are_replaced_before_a_peers_certificate_expires() {
+async fn connections_are_replaced_before_the_peer_certificate_expires() {
     let cluster = Cluster::over_tcp();
     let (first, second) = (cluster.node(1).await, cluster.node(2).await);
     second.credentials.publish(cluster.credentials_for(2, Duration::from_secs(6)));
@@ -266,7 +266,7 @@ async fn connections_are_replaced_before_a_peers_certificate_expires() {
 }
 
 #[tokio::test]
-async fn a_new_certificate_that_the_peer_refuses_does_not_break_connections() {
+async fn connections_survive_if_the_peer_refuses_a_new_certificate() {
     let cluster = Cluster::over_tcp();
     let (first, _second) = cluster.pair().await;
     let stranger = Cluster::over_tcp();
@@ -296,7 +296,7 @@ async fn a_revocation_cuts_established_links() {
 }
 
 #[tokio::test]
-async fn a_removed_member_is_disconnected_and_learns_why() {
+async fn a_removed_member_is_disconnected_and_receives_the_reason() {
     let (first, second) = Cluster::in_memory().pair().await;
     let mut stream = first.mesh.upload(PEER, "in the middle").await.unwrap();
     stream.send(Bytes::from(vec![1; 3 << 20])).await.unwrap();

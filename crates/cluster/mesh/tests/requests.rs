@@ -100,7 +100,7 @@ async fn a_dropped_call_is_cancelled_at_the_peer() {
 }
 
 #[tokio::test]
-async fn calls_beyond_the_limit_wait_and_fail_as_not_sent_at_their_deadline() {
+async fn calls_beyond_the_limit_wait_until_their_deadline_and_fail_as_not_sent() {
     let mut cluster = Cluster::in_memory();
     cluster.limits.control.in_flight_max = 2;
     let (first, second) = cluster.pair().await;

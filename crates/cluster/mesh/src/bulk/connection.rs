@@ -71,7 +71,7 @@ impl BulkConnection {
         }
     }
 
-    /// Refuses a stream that will send no more frames, so the connection can be reused.
+    /// Refuses a stream whose sender has no more frames to send, so that the connection can be reused.
     pub(super) async fn refuse_and_keep(mut self, refused: RefusedBody) -> Option<Self> {
         self.write(&Frame::new(Kind::Refused, KEPT, refused.encode())).await.ok().map(|()| self)
     }

@@ -22,7 +22,7 @@ use crate::network::BoxedStream;
 use crate::stats::wall_clock_ms;
 use crate::wire::refusal::CutReason;
 
-/// How long a member that requested its own removal has to receive the response.
+/// A member that requested its own removal has this long to receive the response.
 const BARRED_GRACE: Duration = Duration::from_millis(300);
 
 pub(crate) struct Admission {
@@ -31,7 +31,7 @@ pub(crate) struct Admission {
     pub(crate) secrets: SecretHandle,
     pub(crate) limits: Limits,
     pub(crate) barred: watch::Sender<HashSet<NodeId>>,
-    /// Nodes with earlier releases are refused, because they cannot read the cluster's data formats.
+    /// Nodes that run an earlier release are refused, because they cannot read the cluster's data formats.
     pub(crate) oldest: Mutex<Release>,
     /// A single permit, so that this node replaces only one connection at a time.
     pub(crate) succession: Semaphore,
@@ -66,8 +66,8 @@ impl PeerChain {
         self.own
     }
 
-    /// How long until the peer should have a new certificate. Nodes renew between two thirds and five sixths of the lifetime. After that
-    /// point, this returns half of the remaining lifetime.
+    /// How long until the peer should have a new certificate. Nodes renew between two thirds and five sixths of the lifetime. Once that
+    /// window has passed, this returns half of the remaining lifetime.
     pub(crate) fn time_until_aged(&self) -> Duration {
         let (from_ms, to_ms) = self.validity_ms;
         let now_ms = wall_clock_ms();

@@ -106,10 +106,10 @@ impl fmt::Display for RefusalCode {
 #[derive(Debug, thiserror::Error)]
 pub enum HandshakeError {
     /// A step took too long.
-    #[error("timed out in step: {step}")]
+    #[error("the handshake timed out (step: {step})")]
     Deadline { step: HandshakeStep },
     /// The connection broke.
-    #[error("connection lost in step: {step}: {source}")]
+    #[error("the connection was lost (step: {step}): {source}")]
     Lost { step: HandshakeStep, source: io::Error },
     /// TLS failed for a reason other than certificates, for example because the bytes are not TLS.
     #[error("the peer does not use TLS 1.3 as the mesh requires: {0}")]

@@ -20,7 +20,7 @@ pub async fn repeat_handshake_message(mut stream: impl AsyncRead + Unpin, timeou
     Some(sent)
 }
 
-/// Reads frames up to the first error. Returns each frame encoded again, and the texts of refusals. For tests.
+/// Reads frames up to the first error. Returns the re-encoded frames and the refusal texts. For tests.
 pub async fn repeat_frames(stream: impl AsyncRead + Unpin, body_max_bytes: usize) -> (Vec<Vec<u8>>, Vec<String>) {
     let mut reader = FrameReader::new(stream, body_max_bytes, Arc::default());
     let (mut frames, mut refusals) = (Vec::new(), Vec::new());

@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn version_1_is_stable_and_newer_fields_are_ignored() {
+    fn the_version_1_encoding_is_stable_and_newer_fields_are_ignored() {
         let mut golden = b"\0\x01\0\x01\x03\0\x01\x02c1\x050.1.0\xac\x02\x01\x01\x01".to_vec();
         golden.extend_from_slice(&[7; 32]);
         golden.extend_from_slice(b"\x02a7");

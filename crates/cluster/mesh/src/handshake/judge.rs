@@ -134,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_is_bound_to_its_channel_direction_and_claims() {
+    fn a_proof_is_only_valid_for_its_own_connection_and_claims() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
         let good = hello(&secrets, |_| {});
         let other_channel = ChannelBinding([8; 32]);
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn during_a_rotation_any_common_secret_is_enough() {
+    fn any_common_secret_is_enough_during_a_rotation() {
         let [old, new, other] = [(); 3].map(|()| ClusterSecret::generate().unwrap());
         let before = SecretSet::new(old.clone());
         let during = SecretSet::new(new.clone()).accepting(old);

@@ -76,7 +76,7 @@ async fn an_earlier_release_is_refused_once_the_cluster_uses_newer_formats() {
 }
 
 #[tokio::test]
-async fn a_shared_certificate_without_a_node_id_is_accepted_with_the_secret() {
+async fn a_certificate_without_a_node_id_is_accepted_if_the_secret_is_correct() {
     let cluster = Cluster::new();
     let shared = certificate(&cluster.authority, None);
     let admission = |node| {
@@ -170,7 +170,7 @@ async fn a_revoked_certificate_is_refused_at_the_next_handshake() {
 }
 
 #[tokio::test]
-async fn the_right_certificate_with_the_wrong_secret_is_refused() {
+async fn a_peer_with_a_valid_certificate_but_the_wrong_secret_is_refused() {
     let cluster = Cluster::new();
     let wrong = ClusterSecret::generate().unwrap();
     let impostor = member(1, &cluster.authority, &wrong);
@@ -237,7 +237,7 @@ async fn a_recorded_proof_cannot_be_replayed_on_another_connection() {
 }
 
 #[tokio::test]
-async fn a_certificate_of_another_node_is_refused() {
+async fn a_certificate_issued_for_another_node_is_refused() {
     let cluster = Cluster::new();
     let credentials = Credentials::new(parts(certificate(&cluster.authority, Some(3)), &[&cluster.authority]));
     let liar = admission_with(1, credentials.unwrap(), &cluster.secret, "c1");
@@ -250,7 +250,7 @@ async fn a_certificate_of_another_node_is_refused() {
 }
 
 #[tokio::test]
-async fn a_node_other_than_the_dialled_one_is_refused() {
+async fn a_dialler_refuses_the_wrong_node() {
     let cluster = Cluster::new();
     let (told, refused) = meet(&cluster.member(1), &cluster.member(2), 3).await;
     let (told, refused) = (refusal(told), refusal(refused));
@@ -259,7 +259,7 @@ async fn a_node_other_than_the_dialled_one_is_refused() {
 }
 
 #[tokio::test]
-async fn nodes_of_other_clusters_and_barred_nodes_are_refused() {
+async fn barred_nodes_and_members_of_other_clusters_are_refused() {
     let cluster = Cluster::new();
     let credentials = Credentials::new(parts(certificate(&cluster.authority, Some(1)), &[&cluster.authority]));
     let elsewhere = admission_with(1, credentials.unwrap(), &cluster.secret, "c2");

@@ -176,7 +176,7 @@ impl Link {
             let mut successor = pin!(self.successor(network, admission, terms, running.client.clone()));
             let admitted = loop {
                 tokio::select! {
-                    // Poll the rare branches, which need no task budget, first. The other branches may be ready at every poll.
+                    // Poll the rarely ready branches first, since they need no task budget. The other branches may be ready at every poll.
                     biased;
                     end = &mut running.end => {
                         self.current.send_replace(None);

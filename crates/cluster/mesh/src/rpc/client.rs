@@ -160,7 +160,7 @@ impl RequestClient {
             let mut writing = std::pin::pin!(writing);
             let traffic = first_of(read_answers(&mut reader, shared, stats), writing.as_mut().map(ConnectionEnd::from));
             let end = tokio::select! {
-                // Poll the rare branches, which need no task budget, first. The other branches may be ready at every poll.
+                // Poll the rarely ready branches first, since they need no task budget. The other branches may be ready at every poll.
                 biased;
                 () = stop.cancelled() => ConnectionEnd::Stopped,
                 () = outstayed(admission, &admitted.chain) => ConnectionEnd::Cut(CutReason::Distrusted),
@@ -185,8 +185,8 @@ impl RequestClient {
     }
 }
 
-/// Returns shortly after the peer's certificate is no longer trusted. A peer whose old certificate was revoked presents its new one on a
-/// new connection, and the grace period lets that connection take over.
+/// Returns shortly after the peer's certificate stops being trusted. A peer whose old certificate was revoked presents its new one on a new
+/// connection, and the grace period lets that connection take over.
 async fn outstayed(admission: &Admission, chain: &PeerChain) {
     admission.distrusted(chain).await;
     tokio::time::sleep(DISTRUSTED_GRACE).await;

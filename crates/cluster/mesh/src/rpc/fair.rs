@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn a_future_that_wakes_the_other_does_not_reschedule_the_task() {
+    fn one_future_waking_the_other_does_not_reschedule_the_task() {
         let (bell, rung) = (RefCell::new(None::<Waker>), Cell::new(false));
         // This future waits for the other one, which is polled both before and after the wait starts.
         let waiting = poll_fn(|context| {

@@ -18,7 +18,7 @@ use crate::wire::writer::WriteEnd;
 /// A farewell that cannot be written within this time is dropped.
 const FAREWELL_TIMEOUT: Duration = Duration::from_millis(200);
 
-/// While the peer is sending other traffic, pings are needed only to measure the round trip, so one is sent per this many intervals.
+/// While the peer is sending other traffic, pings only measure the round trip, so this many intervals pass between them.
 const INTERVALS_WHILE_HEARD: u32 = 5;
 
 /// How a connection ended.
@@ -35,7 +35,7 @@ pub(crate) enum ConnectionEnd {
 }
 
 impl ConnectionEnd {
-    /// Whether the connection can still carry the reason.
+    /// Whether the reason can still be sent over the connection.
     pub(crate) fn can_be_told(&self) -> bool {
         match self {
             Self::Lost(_) | Self::CutByPeer(_) => false,

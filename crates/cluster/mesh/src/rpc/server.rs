@@ -59,7 +59,7 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
         let traffic =
             first_of(read_requests(&mut reader, &mut jobs, &outbox), writing.as_mut().map(ConnectionEnd::from));
         let end = tokio::select! {
-            // Poll the rare branches, which need no task budget, first. The other branches may be ready at every poll.
+            // Poll the rarely ready branches first, since they need no task budget. The other branches may be ready at every poll.
             biased;
             () = serving.stop.cancelled() => ConnectionEnd::Stopped,
             () = serving.over(admission.limits.drain_timeout) => ConnectionEnd::Cut(CutReason::Superseded),

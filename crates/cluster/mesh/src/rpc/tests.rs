@@ -225,7 +225,7 @@ async fn requests_that_share_an_id_are_counted_separately() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_peer_cut_off_for_not_reading_gets_the_reason_in_the_next_hello() {
+async fn a_disconnected_slow_peer_gets_the_reason_in_the_next_hello() {
     let (mut raw, task, admission) = served(Limits::default()).await;
     let started = Instant::now();
     for id in 0..10 {
@@ -271,7 +271,7 @@ async fn queued_calls_fail_as_not_sent_when_the_peer_stops_reading() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_request_that_waits_behind_a_stuck_connection_is_withdrawn_at_its_deadline() {
+async fn a_request_queued_on_a_stuck_connection_is_withdrawn_at_its_deadline() {
     let (client, _task, raw) = asking(Limits::default()).await;
     let big = {
         let client = client.clone();
@@ -288,7 +288,7 @@ async fn a_request_that_waits_behind_a_stuck_connection_is_withdrawn_at_its_dead
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_silent_peer_is_disconnected_by_either_side() {
+async fn either_side_disconnects_a_silent_peer() {
     let limits = Limits::default();
     let (client, task, raw) = asking(limits).await;
     let started = Instant::now();
@@ -303,7 +303,7 @@ async fn a_silent_peer_is_disconnected_by_either_side() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_active_peer_is_pinged_less_often_without_delaying_silence_detection() {
+async fn pinging_an_active_peer_less_often_does_not_delay_silence_detection() {
     let limits = Limits::default();
     let (_client, task, mut raw) = asking(limits).await;
     let (interval, timeout) = (limits.control.ping_interval, limits.control.silence_timeout);

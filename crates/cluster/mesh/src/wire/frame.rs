@@ -199,7 +199,7 @@ mod tests {
         }
 
         #[test]
-        fn a_partial_frame_reports_the_missing_bytes_and_consumes_nothing(frame in frames(), cut in 0usize..220) {
+        fn decoding_a_partial_frame_consumes_nothing_and_reports_the_missing_length(frame in frames(), cut in 0usize..220) {
             let whole = encode(&frame);
             let mut part = BytesMut::from(&whole[..cut % whole.len()]);
             let before = part.clone();

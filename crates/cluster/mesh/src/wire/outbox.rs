@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn pending_pings_get_one_pong_ahead_of_other_frames() {
+    fn one_pong_answers_all_pending_pings_and_is_sent_first() {
         let outbox = Outbox::default();
         outbox.push(Frame::bare(Kind::Response, 1), None).unwrap();
         for id in 0..100_000 {

@@ -24,7 +24,7 @@ async fn connected(network: &MemoryNetwork) -> (BoxedStream, BoxedStream, Box<dy
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_cut_holds_back_one_direction_until_it_heals() {
+async fn a_one_way_partition_holds_back_data_until_it_heals() {
     let network = MemoryNetwork::seeded(1);
     let (mut near, mut far, _listener) = connected(&network).await;
     network.cut("a", "b");
@@ -53,7 +53,7 @@ async fn broken_connections_end_immediately_and_can_be_reopened() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn cleaning_up_after_a_crash_does_not_remove_the_next_listener() {
+async fn cleanup_after_a_crash_does_not_remove_the_restarted_listener() {
     let network = MemoryNetwork::seeded(1);
     let (mut near, _far, listener) = connected(&network).await;
     network.crash("b");
