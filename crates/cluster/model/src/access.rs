@@ -11,13 +11,13 @@ use crate::names::AccountName;
 /// The maximum number of tokens in a cluster. More would indicate a program that creates tokens and never revokes them.
 pub(crate) const API_TOKENS_MAX: usize = 1000;
 
-/// A permission that an administrator has given to a program, stored under the hash of its secret. The secret is 256 random bits, so the
+/// An API token that an administrator has issued to a program, stored under the hash of its secret. The secret is 256 random bits, so the
 /// hash needs no protection against guessing.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct ApiToken {
     /// Unique within the cluster.
     pub name: AccountName,
-    /// The token is revoked when this administrator is removed, or when their role no longer includes the token's.
+    /// The token is revoked when this administrator is removed, or when their role no longer includes the token's role.
     pub owner: AccountName,
     pub role: AdministratorRole,
     /// The token's purpose, as free text.

@@ -1,7 +1,7 @@
 //! Certificates from ACME CAs (RFC 8555): what administrators have requested, and the progress of each request.
 //!
-//! One node places the order, but every node needs the results: the challenge responses, because a load balancer picks the node that the CA
-//! reaches, and the certificate with its key, which each node adds to its own store.
+//! One node places the order, but every node needs the results. It needs the challenge responses because a load balancer decides which node
+//! the CA reaches, and it adds the certificate and key to its own store.
 
 use serde::{Deserialize, Serialize};
 

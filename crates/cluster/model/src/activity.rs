@@ -10,7 +10,7 @@ use crate::transfer::Protocol;
 
 /// The maximum length of a failure reason or an address.
 const TEXT_BYTES_MAX: usize = 512;
-/// A row counts as one more record against `Activity.maxRecords` for each multiple of this many bytes of text, so that the parameter also
+/// Every full block of this many text bytes counts as one additional record against `Activity.maxRecords`, so that the parameter also
 /// bounds memory.
 const RECORD_BYTES: usize = 1024;
 /// The separator after the attempt count in a failure text that represents several attempts. The row layout is fixed and has no field for
@@ -34,7 +34,7 @@ pub enum ActivityKind {
 }
 
 impl ActivityKind {
-    /// One kind per user-facing name.
+    /// One kind for each distinct user-facing name.
     pub const ALL: [Self; 8] = [
         Self::Login,
         Self::Download,
@@ -75,9 +75,9 @@ pub struct Activity {
     pub protocol: Protocol,
     /// The client's address.
     pub remote: String,
-    /// Empty for a login. Kinds that belong to no account store the name here. For display, use [`Activity::shown_path`].
+    /// Empty for a login. Rows that belong to no account store the login name here. For display, use [`Activity::shown_path`].
     pub path: String,
-    /// The new name or the name of the copy. For a login, the key, token or certificate; for a refused change, the request.
+    /// The new name after a rename or copy. For a login, the key, token or certificate; for a refused change, the request.
     pub target: Option<String>,
     /// Bytes sent to the client.
     pub bytes: u64,
@@ -94,7 +94,7 @@ impl Activity {
         self.kind.is_of_account().then_some(&self.account)
     }
 
-    /// The account's name or, for a refusal that belongs to no account, the name given.
+    /// The account's name or, for a refusal that belongs to no account, the name that the client supplied.
     pub fn who(&self) -> &str {
         self.owner().map_or(self.path.as_str(), AccountName::as_str)
     }
@@ -137,7 +137,7 @@ impl Activity {
         self.remote.len() + self.path.len() + optional.sum::<usize>()
     }
 
-    /// How many records the row counts as against `Activity.maxRecords`.
+    /// The number of records that the row counts for against `Activity.maxRecords`.
     pub(crate) fn records(&self) -> usize {
         1 + self.text_bytes() / RECORD_BYTES
     }

@@ -56,7 +56,8 @@ impl State {
         self.entry(account, path).is_none_or(|entry| entry.file().is_some_and(|file| Some(file.blob) == replaced))
     }
 
-    /// The row that the account sees instead of a file: the longest row of the newest attempt, unless a newer file has the name.
+    /// The partial upload that the account sees in place of a file: the longest row of the newest attempt, unless a newer file has the
+    /// name.
     pub fn shown_part<'a>(&'a self, account: &'a AccountName, path: &str) -> Option<&'a PartialUpload> {
         let rows = self.attempt_rows(account).map(|(_, row)| row).filter(|row| row.path.as_str() == path);
         let is_current = |row: &&PartialUpload| match (row.condition, self.entry(account, path)) {

@@ -103,7 +103,7 @@ impl AuditRecord {
         (self.origin.who.as_str(), self.credential.as_deref()) == (SYSTEM.0, Some(SYSTEM.1))
     }
 
-    /// False for rows that a partner or an outsider can cause: a partner's own changes, a partner's import from a directory, and the
+    /// False for rows that a partner or an outsider can cause: a partner's own changes, the import of a partner from a directory, and a
     /// lockout after failed logins. Administrator names contain no spaces.
     pub(crate) fn is_of_administrator(&self) -> bool {
         match self.origin.who.split_once(' ') {
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_command_is_readable_only_if_its_nested_commands_are() {
+    fn a_command_is_unreadable_if_a_nested_command_is_unreadable() {
         let within = |command| Command::IfVersion { row: VersionedRow::Servers, expected_version: 1, command };
         let of_a_person = |command| {
             let origin = Origin { who: "ann".to_owned(), remote: String::new() };

@@ -12,7 +12,7 @@ use crate::ids::Sha256;
 
 /// Prefixed to the hashed data, so that a row cannot be mistaken for anything else.
 const LABEL: &[u8] = b"flotilla audit v1";
-/// The texts in a link row. Part of the format.
+/// The texts in a link row. They are part of the format.
 const LINK_OPERATION: &str = "audit.link";
 const LINK_SUBJECT: &str = "row ";
 const LINK_REMOVED: &str = "partners' rows removed up to row ";
@@ -86,7 +86,7 @@ impl AuditRecord {
 /// Where and how the chain is broken.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ChainError {
-    #[error("after row {after} comes row {id}: rows were removed, inserted or reordered")]
+    #[error("row {after} is followed by row {id}: rows were removed, inserted or reordered")]
     Order { id: AuditId, after: AuditId },
     #[error("row {id} does not match the hash recorded in row {next}: it was altered")]
     Altered { id: AuditId, next: AuditId },
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn missing_moved_and_unlinked_rows_are_reported() {
+    fn every_kind_of_broken_chain_is_reported() {
         let mut rows = chain(1..9);
         rows.remove(4);
         assert_eq!(checked(&rows).unwrap_err(), ChainError::Order { id: AuditId(6), after: AuditId(4) });

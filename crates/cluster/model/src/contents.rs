@@ -201,15 +201,15 @@ impl Wanted {
 }
 
 impl State {
-    /// How many holders that are not leaving have written the carried contents to disk.
+    /// The number of holders that have written the carried contents to disk, excluding holders that are leaving.
     pub fn written_copies(&self, id: BlobId) -> usize {
         let awaited = self.blobs.carried.get(&id).map_or(&[][..], |content| &content.awaited);
         let holders = self.blobs.get(&id).map_or(&[][..], |row| &row.holders);
         holders.iter().filter(|node| !awaited.contains(node) && self.keeps_contents(**node)).count()
     }
 
-    /// Whether a blob has fewer copies than `Files.replicas` requires and the running nodes could hold. Copies on nodes that are down or
-    /// about to be removed do not count, and witnesses hold none.
+    /// Whether a blob has fewer copies than `Files.replicas` requires, although the running nodes could hold more. Copies on nodes that are
+    /// down or about to be removed do not count, and witnesses hold none.
     pub fn is_short_of_copies(&self, content: &BlobRecord) -> bool {
         Wanted::of(self).is_short(&content.holders)
     }
@@ -220,8 +220,8 @@ impl State {
         self.blobs.count(|holders| wanted.is_short(holders))
     }
 
-    /// How many blobs would lack copies without this member. If there are none, every blob still has `Files.replicas` copies after the
-    /// removal, or one copy per remaining node if there are fewer nodes than that.
+    /// How many blobs would be short of copies without this member. If there are none, every blob still has `Files.replicas` copies after
+    /// the removal, or one copy per remaining node if there are fewer nodes than that.
     pub fn contents_in_need_of(&self, leaving: NodeId) -> u64 {
         let wanted = Wanted::of(self);
         let runs = |node: &NodeId| self.members.get(node).is_some_and(Member::is_up);

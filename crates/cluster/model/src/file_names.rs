@@ -34,7 +34,8 @@ pub struct DeliveryId {
     pub(crate) position: u32,
 }
 
-/// The limit on a transfer's additional names. Beyond it, new names are not recorded, except that a name at a site displaces older names.
+/// The limit on a transfer's additional names. Once it is reached, new names are not recorded, except for names on a site, which displace
+/// older ones.
 #[derive(Clone, Copy)]
 pub(crate) struct NameBound {
     pub(crate) names: usize,

@@ -1,7 +1,7 @@
 //! The clusters from whose backups this cluster's state was restored.
 //!
-//! Events from before a restore keep the step idempotency keys that their original cluster sent to other systems. The original clusters are
-//! recorded as text in a parameter outside the catalogue, so that the state's format does not change.
+//! For events from before a restore, steps keep using the idempotency keys that the original cluster sent to other systems. The original
+//! clusters are recorded as text in a parameter outside the catalogue, so that the state's format does not change.
 
 use std::fmt;
 use std::str::FromStr;
@@ -22,8 +22,8 @@ pub struct FormerCluster {
     pub last_event: EventId,
     /// The cluster's time when the backup was taken.
     pub left_ms: u64,
-    /// Whether steps that were pending at the time of the backup and are unsafe to repeat must wait for an operator. The original cluster may
-    /// have run them since.
+    /// Whether an operator must approve steps that are unsafe to repeat and were pending at the time of the backup. The original cluster
+    /// may have run them since.
     pub holds_steps: bool,
 }
 
@@ -63,8 +63,8 @@ impl State {
         text.split_whitespace().filter_map(|one| one.parse().ok()).find(|one: &FormerCluster| event <= one.last_event)
     }
 
-    /// Whether a original cluster may have run a step that is unsafe to repeat, after the backup was taken. This no longer applies once the
-    /// step has a report from this cluster, because an operator has then been asked.
+    /// Whether the original cluster may have run this step after the backup was taken, and the step is unsafe to repeat. This no longer
+    /// applies once the step has a report from this cluster, because an operator has then been asked.
     pub fn may_have_happened_before(&self, event: &EventRecord, step: u32) -> bool {
         let Some(former) = self.former_cluster_of(event.id).filter(|former| former.holds_steps) else { return false };
         let transfer = event.file().and_then(|file| self.transfers.get(&file.transfer));

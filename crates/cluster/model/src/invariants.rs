@@ -408,7 +408,7 @@ impl State {
                 format!("transfer {id} and its event disagree on whether it has ended")
             })?;
             ensure(transfer.open_runs().all(|event| self.events.contains(&event)) || self.has_backlog(), || {
-                format!("transfer {id} waits for a run that has ended")
+                format!("transfer {id} is waiting for a run that has ended")
             })?;
             ensure(self.ended_transfers.contains(id) == transfer.is_finished(), || {
                 format!("transfer {id} is in the wrong index")

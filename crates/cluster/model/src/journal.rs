@@ -146,7 +146,7 @@ impl Journal {
         self.entries.extend(entries);
     }
 
-    /// Records that a run's events have ended. Skips events whose entries are already gone.
+    /// Records that a range of events has ended. Skips events whose entries are already gone.
     pub(crate) fn note_end(&mut self, run: Run, end: EventEnd, ended_ms: u64) {
         self.entries.update_run(run, |entry| entry.ended = Some((end, ended_ms)));
     }

@@ -44,7 +44,7 @@ impl Lane {
     /// Weights range from 1 to this value.
     pub const MAX_WEIGHT: u32 = 1000;
 
-    /// Encodes the weight and the paused flag as one number, so equal versions mean equal settings.
+    /// Encodes the weight and the paused flag as one number, so that equal versions mean equal settings.
     pub fn version(&self) -> u64 {
         u64::from(self.weight) << 1 | u64::from(self.is_paused)
     }

@@ -21,7 +21,7 @@ pub struct Limits {
     /// Locks per account.
     pub locks: usize,
     pub lock_owner_bytes: usize,
-    /// Files per account that SFTP and FTPS clients have started to replace.
+    /// The number of files per account that SFTP and FTPS clients may have started to replace.
     pub marks: usize,
     /// Routes and schedules per account, excluding its default file route. Every event searches them.
     pub routes: usize,
@@ -31,9 +31,9 @@ pub struct Limits {
     pub run_path_names: usize,
     /// Total path bytes per run. The paths are stored in one row.
     pub run_path_bytes: usize,
-    /// Total files in all runs that one operator command ends.
+    /// The total number of files in the runs that one operator command may end.
     pub ended_run_files: usize,
-    /// The number of references that a command counts immediately. Larger numbers go to the backlog.
+    /// The number of references that a command counts immediately. If there are more, they go to the backlog.
     pub counted_at_once: usize,
     /// Backlog items processed by each command.
     pub backlog_per_command: usize,
@@ -41,7 +41,7 @@ pub struct Limits {
     pub backlog_per_tick: usize,
     /// If more references than this are uncounted, requests to copy large folders have to wait.
     pub uncounted_references: u64,
-    /// Names that one command tries sequentially when searching for free numbers.
+    /// The number of names that one command tries in sequence when it searches for a free number.
     pub name_probes: usize,
 }
 

@@ -39,7 +39,7 @@ pub struct Member {
     /// The software version of that process.
     pub version: String,
     pub joined_ms: u64,
-    /// Time of the last change between running and lost.
+    /// When the member last changed from running to lost, or back.
     pub changed_ms: u64,
     /// Fingerprint of the member's internal CA.
     pub authority: String,

@@ -28,7 +28,7 @@ pub enum Outcome {
     /// The leases granted, as event and attempt.
     Claimed {
         leases: Vec<(EventId, u32)>,
-        /// More events are ready than were requested or may be claimed now.
+        /// More events are ready than this claim requested or was allowed to take.
         more: bool,
     },
     /// Lists the events whose lease was no longer valid. Their results were dropped.
@@ -137,7 +137,7 @@ pub enum Rejection {
     #[error("the lease on event {event} is no longer valid")]
     StaleLease { event: EventId },
     #[error(
-        "{contents} contents are stored on node {node} only: use 'flotilla servers remove --wait' to wait for more copies"
+        "the only copies of {contents} files are on node {node}: use 'flotilla servers remove --wait' to wait for more copies"
     )]
     OnlyHolder { node: NodeId, contents: u64 },
     #[error("the event queue has reached its limit of {limit} bytes of data: try again later")]
@@ -178,13 +178,13 @@ pub enum Rejection {
     TooManyAuthorities { limit: u64 },
     #[error("a change of the cluster secret has been in progress since {started_ms}")]
     RotationUnderWay { started_ms: u64 },
-    #[error("no change of the cluster secret to {fingerprint} is under way")]
+    #[error("no change of the cluster secret to {fingerprint} is in progress")]
     NoRotation { fingerprint: String },
     #[error("node {node} does not have the new cluster secret yet")]
     SecretNotAdopted { node: NodeId },
     #[error("Cluster.mode is disabled, which allows only one node: set it to active first")]
     ClusterDisabled,
-    #[error("the cluster has {members} members, and disabled allows only one: remove the others first")]
+    #[error("the cluster has {members} members, but the mode 'disabled' allows only one: remove the others first")]
     NotAlone { members: u64 },
     #[error("an API token named {name:?} already exists: revoke it first, or choose another name")]
     ApiTokenNameTaken { name: AccountName },
@@ -202,7 +202,7 @@ pub enum Rejection {
     SecondFactorMissing { name: AccountName },
     #[error("this code, or a later one, has already been used")]
     CodeUsed,
-    #[error("{name:?} has a second factor: have another administrator reset it")]
+    #[error("{name:?} already has a second factor: have another administrator reset it")]
     SecondFactorExists { name: AccountName },
     #[error("{name:?} has no such second factor")]
     NoSecondFactor { name: AccountName },

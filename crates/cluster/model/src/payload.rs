@@ -58,7 +58,8 @@ impl Payload {
         Bytes::copy_from_slice(bytes).into()
     }
 
-    /// Runs `decode` such that payloads decoded from `bytes` on this thread are not copied. Each of them keeps all of `bytes` in memory.
+    /// Runs `decode`, during which payloads decoded from `bytes` on this thread are not copied. Each such payload keeps all of `bytes` in
+    /// memory.
     pub fn sharing<T>(bytes: &Bytes, decode: impl FnOnce() -> T) -> T {
         SHARED.set(Some(bytes.clone()));
         let decoded = decode();
@@ -66,8 +67,8 @@ impl Payload {
         decoded
     }
 
-    /// Finds the offset of an event's data in an encoded row. Only a few bytes precede the data, and if they happen to contain the same
-    /// bytes, that match works just as well.
+    /// Finds the offset of an event's data in an encoded row. Only a few other bytes precede the data. If they happen to produce an earlier
+    /// match, that offset works just as well.
     pub(crate) fn find(encoded: &[u8], data: &[u8]) -> Option<usize> {
         (0..encoded.len()).find(|at| encoded[*at..].starts_with(data))
     }

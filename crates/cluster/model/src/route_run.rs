@@ -118,10 +118,10 @@ pub enum RunChange {
     Scanned { refused: Vec<(BlobId, String)> },
     /// A `FileStored`, unless this version of the remote file was fetched before. `source`, `name` and `version` are hashes.
     Fetched { source: Sha256, name: Sha256, version: Sha256, modified_ms: Option<u64>, file: EncodedCommand },
-    /// Updates the status of fetched files. Each is listed with the blob that it became, so that a newer row is left unchanged.
+    /// Updates the status of fetched files. Each is listed with the blob that it was stored as, so that a newer row is left unchanged.
     SeenAtSite { source: Sha256, files: Vec<(Sha256, BlobId)>, fate: RemoteFate },
-    /// A download is starting, or has failed. A mailbox hands out a file only once, so the next attempt must know which file may have been
-    /// lost.
+    /// A download is starting, or has failed. A mailbox site hands out each file only once, so the next attempt must know which file may
+    /// have been lost.
     Downloading { path: Option<String> },
     /// The names under which a `send` step will deliver its files from position `first` onwards. `Progress` then reports each delivery.
     NameAtSite { site: String, first: u32, paths: Vec<FilePath> },

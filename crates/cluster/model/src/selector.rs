@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_window_follows_daylight_saving_time_and_can_span_midnight() {
+    fn a_time_window_follows_daylight_saving_time_and_can_span_midnight() {
         let zone_rule = "CET-1CEST,M3.5.0,M10.5.0/3".to_owned();
         let nights = TimeWindow { zone_rule, days: 0b001_1111, from_minute: 22 * 60, until_minute: 6 * 60 };
         for (at, expected) in [

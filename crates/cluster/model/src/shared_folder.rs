@@ -84,7 +84,7 @@ impl State {
         self.place(account, path).owner
     }
 
-    /// Whether a path resolves to the same place in another state. It does not if the share that contains it has changed.
+    /// Whether a path resolves to the same place in another state. False if the share that contains the path has changed.
     pub fn has_same_place(&self, other: &Self, account: &AccountName, path: &str) -> bool {
         self.place(account, path) == other.place(account, path)
     }

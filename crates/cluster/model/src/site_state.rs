@@ -1,4 +1,4 @@
-//! Tracks the outcome of the cluster's logins at a site.
+//! Tracks the outcome of the cluster's logins to a site.
 //!
 //! Partners lock an account after a few wrong passwords, regardless of which node sends them. So nodes take turns until a login has
 //! succeeded, and a rejected login pauses the site on all nodes.

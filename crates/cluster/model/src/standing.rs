@@ -10,7 +10,8 @@ use crate::ids::EventId;
 use crate::names::AccountName;
 use crate::transfer::{Transfer, TransferState};
 
-/// The maximum number of other runs that one row records. Beyond it, the oldest ended run is dropped, or else the oldest run.
+/// The maximum number of other runs that one row records. Beyond this, the oldest finished run is dropped or, if none has finished, the
+/// oldest run.
 const OTHER_RUNS_MAX: usize = 32;
 
 /// The transfer fields introduced with [`crate::Feature::TransferNotes`].
@@ -33,7 +34,7 @@ pub(crate) struct OtherRun {
     pub(crate) state: TransferState,
     pub(crate) failure: Option<String>,
     pub(crate) since_ms: u64,
-    /// The run has ended without processing the file completely. The record stays until a later run of the same route does so.
+    /// The run has ended without processing the file completely. The record stays until a later run of the same route processes the file.
     pub(crate) is_over: bool,
 }
 
@@ -48,7 +49,7 @@ pub struct Standing<'a> {
 }
 
 impl TransferState {
-    /// Whether the state counts as a failure. An unknown outcome does, because it needs an operator.
+    /// Whether the state counts as a failure. An unknown outcome counts, because it needs an operator.
     pub fn is_failure(self) -> bool {
         matches!(self, Self::Failed | Self::FailedSubtransmission | Self::Paused)
     }

@@ -74,7 +74,7 @@ impl<K: Ord + Clone, V> Table<K, V> {
         self.rows.get(key).map(|row| &**row)
     }
 
-    /// The row whose key `order` reports as equal. Useful for keys that are expensive to build.
+    /// Finds the row for whose key `order` returns `Equal`. Useful for keys that are expensive to build.
     pub(crate) fn find(&self, order: impl Fn(&K) -> Ordering) -> Option<&V> {
         self.rows.find(order).map(|row| &**row)
     }

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::event::{EventRecord, Lease};
 use crate::ids::{EventId, NodeId, WorkerId};
 
-/// The event and lease that a worker needs for a run. The pool builds it from the event's row, which it shares.
+/// The event and lease that a worker needs for a run. The pool builds the item from the event's row, without copying the row.
 #[derive(Clone, Debug)]
 pub struct WorkItem {
     pub event: Arc<EventRecord>,

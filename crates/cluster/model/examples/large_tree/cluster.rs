@@ -1,4 +1,4 @@
-//! A three-member state that times its commands.
+//! The state of a three-member cluster, with timing of its commands.
 
 use std::time::{Duration, Instant};
 

@@ -24,7 +24,8 @@ impl State {
         useless.or_else(lapsed).map(|(id, _)| Some(id)).ok_or(full)
     }
 
-    /// Ends the attempts on a path that now has a file. An attempt survives only if the file it was going to replace has been put back.
+    /// Ends the attempts on a path that now has a file. An attempt survives only if the file that it was going to replace has been put
+    /// back.
     pub(super) fn end_attempts(&mut self, account: &AccountName, path: &FilePath) {
         if self.uploads.is_empty() || !self.has_attempts() {
             return;
@@ -40,7 +41,7 @@ impl State {
         }
     }
 
-    /// An attempt lapses instead of vanishing, because its client may still resume. Cancelling a lapsed one removes it.
+    /// A cancelled attempt lapses instead of being removed, because its client may still resume. Cancelling a lapsed attempt removes it.
     pub(super) fn cancel_for_administrator(
         &mut self,
         account: &AccountName,

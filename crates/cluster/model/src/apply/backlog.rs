@@ -18,7 +18,7 @@ use crate::work::StepReport;
 use super::account_import::ImportPart;
 use super::transfer_notes::AddressedNote;
 
-/// How many rows of queued reference updates a tick processes while the cluster uses the formats of release 0.8.
+/// The number of queued reference-update rows that a tick processes while the cluster uses the formats of release 0.8.
 const ROWS_PER_TICK: usize = 16;
 /// Beyond this many jobs, a command that adds a job also finishes the oldest one. A pause is better than an unbounded queue.
 const JOBS_MAX: usize = 1024;
@@ -78,7 +78,7 @@ impl State {
         }
     }
 
-    /// Queues a search for the names of rejected blobs. All blobs rejected before the search starts share it.
+    /// Queues a search for the names of rejected blobs. One search covers all blobs that are rejected before it starts.
     pub(super) fn queue_names_of(&mut self, mut refused: Vec<BlobId>) {
         if refused.is_empty() {
             return;

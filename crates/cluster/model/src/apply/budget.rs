@@ -42,7 +42,7 @@ impl State {
         Footprint { files: usage.files, folders: usage.folders, property_bytes: top.map_or(0, Folder::property_bytes) }
     }
 
-    /// Whether the account may change from one footprint to another.
+    /// Checks that the account may grow from the `old` footprint to the `new` one.
     pub(super) fn check_growth(&self, account: &AccountName, old: Footprint, new: Footprint) -> Result<(), Rejection> {
         if !self.has_limits() {
             return Ok(());
@@ -63,7 +63,8 @@ impl State {
         Ok(())
     }
 
-    /// Whether the owner of a place has room for `added` and for any missing parent folders, not counting what is there now.
+    /// Checks that the owner of a place has room for `added` and for any missing parent folders. The entry that is there now does not
+    /// count.
     pub(super) fn check_budget(&self, at: &Place<'_>, added: Footprint) -> Result<(), Rejection> {
         let old = self.footprint(&at.owner);
         let made = Footprint { folders: self.missing_folders(at).unwrap_or(0), ..Footprint::default() };
@@ -85,8 +86,8 @@ impl State {
         Ok(0)
     }
 
-    /// Whether a new entry and all paths `below` it stay within the limits, both for the account and for the owner of a shared folder. An
-    /// entry moved `from` another place may keep the length and depth that it had there.
+    /// Checks that a new entry and all paths `below` it stay within the limits, both for the account and for the owner of a shared folder.
+    /// An entry moved `from` another place may keep the length and depth that it had there.
     pub(super) fn check_extent(
         &self,
         account: &AccountName,

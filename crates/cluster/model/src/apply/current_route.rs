@@ -65,7 +65,8 @@ impl State {
                 let transfer = file.transfer;
                 let row = self.transfers.get(&transfer).ok_or(Rejection::NoSuchTransfer { transfer })?;
                 let properties = self.file(account, &row.path).map_or(&None, |file| &file.properties);
-                // The account's hold added a scan before the route's steps. That step stays even if the scan has since released the file.
+                // The account's hold-until-scanned option added a scan before the route's steps. That step stays even if the scan has
+                // since released the file.
                 let was_scanned_first = event.route.steps.first().and_then(Step::scanner).is_some();
                 let scanner =
                     self.blobs.held.get(&file.blob).or(self.scanner_of(account).filter(|_| was_scanned_first));

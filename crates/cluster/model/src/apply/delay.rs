@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn a_receiver_can_only_ask_for_a_longer_delay() {
+    fn a_receiver_can_lengthen_the_delay_but_not_shorten_it() {
         let state = State::default();
         let delay_ms =
             |failures, asked_ms| state.retry_delay_ms(EventId(7), failures, Cause::Postponed { delay_ms: asked_ms });

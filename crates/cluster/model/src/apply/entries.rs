@@ -35,7 +35,7 @@ impl State {
         }
     }
 
-    /// Whether a new entry can be created at this path: no file is in the way, and the account has room for the parent folders.
+    /// Checks that a new entry can be created at this path: no file is in the way, and the account has room for the parent folders.
     pub(super) fn check_place(&self, account: &AccountName, path: &FilePath) -> Result<(), Rejection> {
         let at = self.place(account, path.as_str());
         let missing = self.missing_folders(&at).map_err(|names_behind| {
@@ -51,7 +51,7 @@ impl State {
         if is_over { Err(Rejection::TooManyFolders { limit }) } else { Ok(()) }
     }
 
-    /// Whether the account may create an empty folder at this unused path.
+    /// Checks that the account may create an empty folder at this unused path.
     pub(super) fn check_new_folder(&self, account: &AccountName, path: &FilePath) -> Result<(), Rejection> {
         self.check_place(account, path)?;
         self.check_extent(account, path, None, None)?;
@@ -106,8 +106,8 @@ impl State {
         self.files.replace(&at.owner, &at.path, entry, keeping)
     }
 
-    /// A file that replaces one from the same second is dated to the next second. Otherwise a client that asks for changes since that
-    /// second would never see it. The time is at most one second ahead of the clock.
+    /// If a file replaces another one with the same timestamp in whole seconds, it is dated to the next second. Otherwise a client that
+    /// asks for changes since that second would never see it. The time is at most one second ahead of the clock.
     fn dated_after_former(&self, at: &Place<'_>, entry: Entry) -> Entry {
         let (Some(new), Some(old)) = (entry.file(), self.entry_at(at).and_then(Entry::file)) else { return entry };
         let (new_s, old_s) = (new.modified_ms() / 1000, old.modified_ms() / 1000);
@@ -215,7 +215,7 @@ impl State {
         }
     }
 
-    /// Whether the account that receives the entry has room for it.
+    /// Checks that the account that receives the entry has room for it.
     pub(super) fn check_room_of(&self, at: &Place<'_>, entry: &Entry) -> Result<(), Rejection> {
         let (account, new) = (&at.owner, entry.usage());
         let former = self.entry_at(at).map(Entry::usage).unwrap_or_default();
@@ -236,7 +236,7 @@ impl State {
         self.check_budget(at, Footprint::of(entry))
     }
 
-    /// A file counts as received when it loses its temporary name, so its route needs room in the queue.
+    /// A file counts as received when it is renamed from its temporary name, so the queue must have room for its event.
     pub(super) fn check_final_name(
         &self,
         account: &AccountName,

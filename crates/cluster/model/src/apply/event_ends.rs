@@ -107,7 +107,7 @@ impl State {
         self.unblock_next(&event);
     }
 
-    /// Ends a run of [plain](EventRecord::is_plain) events that workers on `node` have completed.
+    /// Finishes a range of [plain](EventRecord::is_plain) events that workers on `node` have completed.
     pub(super) fn finish_plain_events(&mut self, run: Option<Run>, node: NodeId) {
         let Some(run) = run else { return };
         let mut lanes: Vec<(LaneId, u64)> = Vec::new();
@@ -191,7 +191,7 @@ impl State {
     }
 
     fn report_retry(&mut self, event: &EventRecord, reason: &str) {
-        // The run has failed permanently. That must stay visible while its failure steps, such as sending a mail, are retried.
+        // The run has failed permanently. The failure must stay visible while the failure steps, such as sending an email, are retried.
         let first = self.run_failure(event.id).filter(|_| self.has_transfer_notes());
         let has_failed = first.is_some();
         let reason = first.map_or_else(|| reason.to_owned(), |first| both_reasons(&first.reason, reason));
@@ -247,7 +247,7 @@ impl State {
         self.spread_state(id, (TransferState::FailedSubtransmission, TransferChange::Failed), Some(reason));
     }
 
-    /// Holds the event until an operator decides.
+    /// Holds the event until an operator resolves it.
     pub(super) fn hold_event(&mut self, id: EventId, step: u32, reason: &str) {
         let since_ms = self.header.clock_ms;
         let reason = reason.to_owned();

@@ -219,7 +219,7 @@ impl State {
             self.finish_event(former, EventEnd::Discarded, None);
         }
         self.ended_transfers.remove(&id);
-        // The new event also replaces a discarded run that another file of the same set has started.
+        // The new event also replaces a discarded run that was started by another file of the same set.
         let route = (row.account, EventKind::FILE_RECEIVED.to_owned());
         self.take_note(id, &TransferNote::Completed { event, route });
         self.quarantine.update(&row.blob, |held| held.event = event);

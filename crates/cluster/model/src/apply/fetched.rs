@@ -11,7 +11,7 @@ use crate::state::State;
 
 use super::numbering::Numbering;
 
-/// Rows examined per fetched file, so that old rows are removed faster than new ones are added.
+/// The number of rows examined for each fetched file. Old rows are thus removed faster than new ones are added.
 const EXAMINED_ROWS: usize = 8;
 
 impl State {
@@ -50,8 +50,8 @@ impl State {
         Ok(())
     }
 
-    /// A folder named after a date is never listed again, so no listing removes its rows. Keys are hashes, so any hash is a random starting
-    /// point.
+    /// A folder that is named after a date is never listed again, so listings cannot remove its rows. Keys are hashes, so any hash is a
+    /// random starting point for this search.
     fn forget_deleted_files(&mut self, place: Sha256) {
         let rows = self.fetched.range((place, place)..).chain(self.fetched.range(..(place, place))).take(EXAMINED_ROWS);
         let old = rows.filter(|(_, row)| row.fate == RemoteFate::Deleted && row.is_long_gone(self.header.clock_ms));

@@ -21,7 +21,7 @@ use crate::transfer::{Transfer, TransferState};
 
 use super::budget::Footprint;
 
-/// Some clients create an empty file before sending its contents. Processing of an empty upload waits this long for them.
+/// Some clients create an empty file before sending its contents. Processing of an empty upload waits this long for the contents.
 const EMPTY_FILE_DELAY_MS: u64 = 60_000;
 
 /// The validated destination of a file, and how the file will be processed.
@@ -205,7 +205,7 @@ impl State {
         Ok(copies)
     }
 
-    /// Checks that a file of `length` bytes can be stored under this name, and returns the file that currently has it.
+    /// Checks that a file of `length` bytes can be stored under this name, and returns the file that currently has the name.
     pub fn check_target(
         &self,
         account: &AccountName,
@@ -217,7 +217,7 @@ impl State {
         Ok(old)
     }
 
-    /// Whether the account's budget has room for the file, unless it replaces an `old` one.
+    /// Checks that the account's budget has room for the file. A file that replaces an `old` one needs no room.
     fn check_further_file(
         &self,
         account: &AccountName,

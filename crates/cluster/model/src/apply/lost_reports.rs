@@ -1,8 +1,8 @@
 //! Fallback reports for steps that took effect but were never reported.
 //!
 //! A step that changes files ends with its own command, but its report is only sent at the end of the attempt. If the attempt is lost or
-//! recalled in between, the next one starts after that step. So the command leaves a spare report, which is used if the worker's never
-//! arrives.
+//! recalled in between, the next attempt starts after that step. So the command leaves a spare report, which is used if the worker's report
+//! never arrives.
 
 use std::borrow::Cow;
 

@@ -1,7 +1,7 @@
 //! The cluster, its members, their CAs and the join tokens.
 //!
-//! A member that is about to be removed claims no events, and its copies no longer count. Its contents are therefore copied elsewhere and
-//! its work drains, while it still votes, serves partners and serves its contents.
+//! A member that is about to be removed claims no events, and its copies no longer count. Its work therefore drains and its files are
+//! copied to other nodes. In the meantime it still votes, serves partners and supplies its copies.
 
 use crate::command::{AdmitMember, NodeStarted};
 use crate::ids::{NodeId, SessionId, Sha256};

@@ -61,8 +61,8 @@ impl Numbering {
     }
 }
 
-/// Finds a free number directly after a taken one, in at most 128 probes: the step doubles until a free number is found, then the range is
-/// bisected.
+/// Finds a free number that directly follows a taken one, in at most 128 probes. The step doubles until a free number is found, and then
+/// the range is bisected.
 pub(super) fn free_number(mut taken: u64, is_free: impl Fn(u64) -> bool) -> Option<u64> {
     let mut step = 1_u64;
     let mut free = loop {
@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_first_number_after_a_sequence_is_found_with_few_probes() {
+    fn the_first_free_number_is_found_with_few_probes() {
         for last_taken in [1, 2, 3, 1000, 1024, 1_000_000, 1 << 40] {
             let probes = Cell::new(0);
             let is_free = |number| {

@@ -7,7 +7,7 @@ use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
 
-/// A verified copy in an object store. The row outlives its contents until the object is deleted.
+/// A verified copy in an object store. The row is kept until the object is deleted, even if the blob is gone.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct StoredObject {
     pub site: AccountName,
@@ -25,7 +25,7 @@ pub enum ObjectChange {
     Evicted {
         version: String,
     },
-    /// The object does not exist any more. Refused if it is the only copy of a file.
+    /// The object no longer exists. This change is refused if the object is the only copy of a file.
     Gone,
 }
 

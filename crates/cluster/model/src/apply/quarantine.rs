@@ -62,7 +62,7 @@ impl State {
         self.rename_in_runs(&mut renamed)
     }
 
-    /// Quarantines the files that a finishing event has not scanned. They would otherwise stay hidden forever.
+    /// Quarantines the files that are still unscanned when their event ends. They would otherwise stay hidden forever.
     pub(super) fn quarantine_unscanned(&mut self, event: &EventRecord) {
         if self.blobs.held.is_empty() {
             return;

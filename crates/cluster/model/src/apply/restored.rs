@@ -1,8 +1,8 @@
 //! Moves the state from a backup into a new cluster on a new host.
 //!
 //! This happens once, before the new cluster has a log, and never through a command. The original cluster may have kept running after the
-//! backup was taken, and may still be running. So no id that it has assigned since is reused, none of its nodes remains a member, and steps
-//! that it may have run since are marked as such; see [`FormerCluster`].
+//! backup was taken, and may still be running. The new cluster therefore reuses no id that the original may have assigned since, keeps none
+//! of its members, and marks the steps that it may have run; see [`FormerCluster`].
 
 use crate::audit::{EncodedCommand, Origin};
 use crate::command::{AdmitMember, Command};
@@ -20,7 +20,7 @@ use crate::work::{StepReport, StepResult, WorkEnd, WorkResult};
 
 /// An upper bound on the number of ids of one kind that a cluster can assign per millisecond.
 const IDS_PER_MS: u64 = 100;
-/// After a restore, ids continue from a multiple of this, so that users can tell them from earlier ids.
+/// After a restore, ids continue from a multiple of this, so that users can distinguish them from earlier ids.
 const ROUND_IDS: u64 = 10_000_000_000;
 
 /// Describes the new cluster for a restored state.
@@ -34,7 +34,8 @@ pub struct NewHome {
     pub admin_url: String,
     pub transfer_url: String,
     pub authority: Authority,
-    /// Run pending steps that are unsafe to repeat without asking, because the original cluster has done nothing since the backup.
+    /// Run pending steps that are unsafe to repeat without asking an operator, because the original cluster has done nothing since the
+    /// backup.
     pub runs_pending_steps: bool,
     /// The cluster processes no events and is [isolated](crate::Isolated) until an operator starts a Transaction Manager.
     pub is_stopped: bool,

@@ -18,10 +18,10 @@ use crate::state::State;
 
 use super::numbering::Numbering;
 
-/// Longer than any path at a site.
+/// Longer than any path on a site.
 const DOWNLOAD_PATH_BYTES_MAX: usize = 2048;
 
-/// Tracks the files that one command names.
+/// Tracks the names that one command assigns to files.
 #[derive(Default)]
 pub(super) struct Naming {
     numbering: Numbering,
@@ -277,7 +277,8 @@ impl State {
         Ok(())
     }
 
-    /// Each file of a set may have started the same waiting route. One run takes the set, and the others end without files.
+    /// Each file of a set may have started its own run of the same waiting route. One run takes over the set, and the others end without
+    /// files.
     fn take_over(&mut self, event: &EventRecord, file: &FileSubject) -> Result<(), Rejection> {
         let other = self.transfers.get(&file.transfer).and_then(|row| self.events.get(&row.event?));
         if other.is_some_and(|other| other.id != event.id && awaits_its_scan(other)) {
@@ -305,7 +306,7 @@ impl State {
         }
     }
 
-    /// Makes a file visible under a name. If the name is taken and may not be replaced, a number is added.
+    /// Makes a file visible under a name. If the name is taken and the existing file may not be replaced, a number is added to the name.
     pub(super) fn give_name(
         &mut self,
         mut one: WorkFile,
@@ -390,7 +391,7 @@ impl State {
     }
 }
 
-/// Whether the event has an upcoming scan that it will reach without waiting for other files.
+/// Whether the event has a scan ahead of it that it can reach without waiting for other files.
 fn awaits_its_scan(event: &EventRecord) -> bool {
     let before_waiting = event.route.steps.iter().take_while(|step| step.kind() != "wait-for");
     before_waiting.skip(event.next_step as usize).any(|step| step.scanner().is_some())

@@ -1,4 +1,4 @@
-//! Records in a file's transfer the additional names that steps and partners give it.
+//! Records the additional names that steps and partners give a file. The names are stored in the file's transfer.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -35,8 +35,8 @@ impl State {
         }
     }
 
-    /// Records that a step has produced `results` from the run's current files. If they all belong to one transfer, as an archive does,
-    /// they also represent the other inputs.
+    /// Records that a step has produced `results` from the run's current files. If the results all belong to one transfer, as an archive
+    /// does, they also represent the other inputs.
     pub(super) fn note_results(&mut self, event: &EventRecord, results: &[WorkFile], replaces_inputs: bool) {
         if !self.has_transfer_notes() {
             return;

@@ -60,7 +60,7 @@ impl State {
         self.update_run(event, |run| run.notes.change(change));
     }
 
-    /// The transfers of all files that the run has worked on, except the event's own, in sorted order.
+    /// The sorted transfers of all files that the run has worked on, excluding the event's own transfer.
     pub(super) fn other_transfers(&self, event: &EventRecord) -> Vec<TransferId> {
         let own = event.file().map(|file| file.transfer);
         let noted = self.run_notes(event.id).into_iter().flat_map(|notes| notes.transfers.iter().chain(&notes.row));

@@ -9,7 +9,7 @@ use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::{State, parameter_names};
 
-/// The feed is only trimmed once per this many entries, so that most uploads do not pay for looking up parameters and readers.
+/// The feed is only trimmed after this many new entries, so that most uploads avoid the cost of looking up parameters and readers.
 const TRIM_EVERY: u64 = 64;
 /// The maximum number of entries trimmed at a time.
 const TRIMMED_MAX: u64 = 4096;

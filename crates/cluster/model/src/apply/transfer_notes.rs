@@ -53,7 +53,7 @@ impl State {
         notes.retain(|(transfers, _)| !transfers.is_empty());
         let rows: usize = notes.iter().map(|(transfers, _)| transfers.len()).sum();
         if rows > self.limits.counted_at_once || self.has_waiting_notes() {
-            // A job is processed from its end.
+            // A job's notes are processed from last to first.
             notes.iter_mut().for_each(|(transfers, _)| transfers.reverse());
             for part in notes.chunks(NOTES_PER_JOB) {
                 self.queue_job(Job::Notes(part.iter().rev().cloned().collect()));

@@ -65,7 +65,8 @@ impl State {
         (open as u64, self.number(parameter_names::MAX_OPEN_UPLOADS, 100))
     }
 
-    /// Whether an upload that may not need a row can get one as a precaution. Half of the rows are reserved for uploads that do need one.
+    /// Whether a row can be created as a precaution for an upload that may not need one. Half of the rows are reserved for uploads that do
+    /// need one.
     pub fn has_spare_uploads(&self, account: &AccountName) -> bool {
         let (open, limit) = self.open_uploads(account);
         open < limit / 2

@@ -150,7 +150,7 @@ impl State {
         let step = (first + 1..).zip(steps).find(|(_, step)| is_this(step));
         let next_step = step.map(|(next, _)| next);
         let keeps_both = self.has_folders() && !matches!(step, Some((_, Step::PublishWith { replaces: true, .. })));
-        // File events can overtake each other. An existing file that arrived later than this one is kept.
+        // File events can overtake each other. If the existing file arrived later than this one, keep it.
         let mut placed = None;
         let is_to_stay = |there: &FileRecord| there.blob == blob || self.came_after(row, file, there);
         let place = if keeps_both {

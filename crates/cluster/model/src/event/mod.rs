@@ -140,7 +140,7 @@ pub struct EventRecord {
     pub attempt: u32,
     /// Failed attempts, counted against `EventQueue.maxRetryCount`.
     pub failures: u32,
-    /// Leases whose process died, counted against `EventQueue.poisonLimit`.
+    /// The number of leases that were lost because their process died, counted against `EventQueue.poisonLimit`.
     pub lost_leases: u32,
 }
 

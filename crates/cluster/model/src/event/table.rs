@@ -1,7 +1,8 @@
 //! A table of per-event rows, keyed by event id.
 //!
-//! Ids are assigned sequentially and most events end soon, so rows are stored in blocks of neighbouring ids. Events that arrive, are
-//! claimed or end together then share one lookup, and one copy of any block that an older view still references.
+//! Ids are assigned sequentially and most events end soon, so rows are stored in blocks of neighbouring ids. Events that arrive together,
+//! or are claimed or finished together, then share one lookup. A block that an older view still references is copied only once for all of
+//! them.
 
 use std::collections::VecDeque;
 use std::hash::Hash;

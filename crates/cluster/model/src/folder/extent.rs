@@ -38,7 +38,7 @@ impl Entry {
 }
 
 impl Folder {
-    /// Whether every path below fits. The answer is exact: only folders whose bound exceeds the room are searched.
+    /// Whether every path below the folder fits in `room`. The result is exact, but only folders whose bound exceeds `room` are searched.
     pub(crate) fn fits(&self, room: Extent) -> bool {
         let mut doubtful = vec![(self, room)];
         while let Some((folder, room)) = doubtful.pop() {

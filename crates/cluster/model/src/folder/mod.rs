@@ -60,7 +60,7 @@ pub(crate) struct Sums {
 }
 
 /// Whether folders exist in their own right, and which timestamp they get. If the cluster's formats have no folders, a folder has no
-/// metadata and exists only while it contains files. All nodes must agree, and nodes that run the previous release store nothing more.
+/// metadata and exists only while it contains files. This is all that nodes on the previous release can store, and all nodes must agree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Keeping {
     ByFiles,
@@ -313,7 +313,7 @@ impl Sums {
     }
 }
 
-/// Lengths come from snapshots, which may be damaged: their sum wraps instead of panicking.
+/// Lengths come from snapshots, which may be damaged, so the sum wraps instead of panicking.
 impl Usage {
     pub(crate) fn plus(self, other: Self) -> Self {
         let bytes = self.bytes.wrapping_add(other.bytes);

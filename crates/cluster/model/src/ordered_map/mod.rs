@@ -22,8 +22,8 @@ use std::sync::Arc;
 pub(crate) use iteration::Iter;
 pub(crate) use set::OrderedSet;
 
-/// The maximum number of entries per node. A change copies one node per level, because a view shares them. Tests use small nodes to get
-/// deep trees.
+/// The maximum number of entries per node. A change copies one node per level, because a view shares the nodes. Tests use small nodes to
+/// get deep trees.
 const NODE_MAX: usize = if cfg!(test) { 4 } else { 16 };
 /// A node is merged with a neighbour when a removal leaves it with fewer entries than this.
 const NODE_MIN: usize = NODE_MAX / 2;
@@ -241,7 +241,7 @@ impl<K: Ord, V> OrderedMap<K, V> {
         self.find(|other| other.borrow().cmp(key))
     }
 
-    /// The value whose key `order` reports as equal. `order` compares a key in the map with the key being sought.
+    /// Finds the value for whose key `order` returns `Equal`. `order` compares a key in the map with the key being sought.
     pub(crate) fn find(&self, order: impl Fn(&K) -> Ordering) -> Option<&V> {
         let mut node = &*self.root;
         loop {

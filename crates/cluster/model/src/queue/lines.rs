@@ -1,8 +1,8 @@
 //! The order in which lanes are served at each node, using stride scheduling (see [`crate::lane`]).
 //!
-//! A node processes the events that arrived through it, so each node has its own line: the service that a lane got at one node must not
-//! count against it at another. A lane leaves the line when it runs out of events. When it returns, it waits for one event's worth of time,
-//! so it accumulates no credit and gains nothing by leaving and rejoining.
+//! A node processes the events that arrived through it, so each node has its own waiting line: the service that a lane got at one node must
+//! not count against it at another. A lane leaves the line when it runs out of events. When it returns, it waits for one stride, so it
+//! accumulates no credit and gains nothing by leaving and rejoining.
 
 use crate::ids::{LaneId, NodeId};
 use crate::ordered_map::OrderedSet;

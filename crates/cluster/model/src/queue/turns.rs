@@ -170,8 +170,9 @@ impl Open<'_> {
     }
 }
 
-/// Divides `count` equally among the nodes, and redistributes any share that a node has too few events for. The first node, which gets all
-/// of a single-event claim, is chosen at random. Otherwise a flood at one node could starve the events of a dead node.
+/// Divides `count` equally among the nodes. If a node has too few events for its share, the rest goes to the others. The first node is
+/// chosen at random, because it gets the whole of a single-event claim. Otherwise a flood at one node could starve the events of a dead
+/// node.
 pub(super) fn shares(ready: &[(NodeId, u64)], count: u64, chance: u64) -> Vec<(NodeId, u64)> {
     let mut shares: Vec<(NodeId, u64)> = ready.iter().map(|(node, _)| (*node, 0)).collect();
     let first = if ready.len() > 1 { mixed(chance) as usize % ready.len() } else { 0 };

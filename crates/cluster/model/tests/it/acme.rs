@@ -95,7 +95,7 @@ fn keys_are_resealed_unless_they_have_changed() {
 }
 
 #[test]
-fn the_number_of_rows_and_their_text_size_are_limited() {
+fn row_count_and_text_size_are_limited() {
     let mut state = three_nodes();
     let put = |state: &mut State, alias: String, settings| {
         state.apply(&Command::ChangeAcmeCertificate { alias, change: AcmeChange::Configure(settings), now_ms: 1 })

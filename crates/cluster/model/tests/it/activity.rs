@@ -109,7 +109,7 @@ fn with_room_for(records: u64) -> State {
 }
 
 #[test]
-fn a_flood_from_one_account_displaces_only_that_accounts_rows() {
+fn a_flooding_account_displaces_only_its_own_rows() {
     let mut state = with_room_for(100);
     record(&mut state, vec![downloaded("b", "x", 1, CREATED_MS); 20], CREATED_MS);
     let refused = Activity {
@@ -145,7 +145,7 @@ fn refused(kind: ActivityKind, share: &str, who: &str) -> Activity {
 }
 
 #[test]
-fn a_refusal_displaces_the_oldest_refusal_of_the_largest_share() {
+fn a_flood_of_refusals_displaces_only_its_own_rows() {
     for (downloads, rows) in [(20, 100), (90, 100), (100, 110)] {
         let mut state = with_room_for(100);
         record(&mut state, vec![downloaded("a", "x", 1, CREATED_MS); downloads], CREATED_MS);
@@ -171,7 +171,7 @@ fn refusals_without_an_account_require_a_finished_upgrade() {
 }
 
 #[test]
-fn a_reason_cannot_forge_the_attempt_count() {
+fn a_failure_reason_cannot_forge_the_attempt_count() {
     for (attempts, reason) in
         [(1, "wrong password"), (37, "wrong password"), (1, "9 attempts: x"), (2, "9 attempts: x")]
     {

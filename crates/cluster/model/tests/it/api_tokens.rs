@@ -56,7 +56,7 @@ fn lowering_a_role_revokes_the_tokens_that_exceed_it() {
 }
 
 #[test]
-fn a_token_expires_at_its_expiry_time() {
+fn a_token_is_removed_when_it_expires() {
     let mut state = with_administrators();
     state.apply(&api_token(1, "ada", Auditor, Some(CREATED_MS + 500))).unwrap();
     state.apply(&api_token(2, "ada", Auditor, None)).unwrap();

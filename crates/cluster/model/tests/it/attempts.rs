@@ -50,7 +50,7 @@ fn shown(state: &State) -> Option<u64> {
 }
 
 #[test]
-fn an_append_extends_only_the_version_that_it_began_with() {
+fn an_append_extends_only_the_version_that_it_started_from() {
     let mut state = with_old_file();
     assert_eq!(apply(&mut state, file(2, PutCondition::Extends(None))), REFUSED);
     assert_eq!(apply(&mut state, file(2, PutCondition::Extends(Some(OLD)))), Ok(()));
@@ -80,7 +80,7 @@ fn only_the_newest_attempt_is_visible_and_can_be_resumed() {
 }
 
 #[test]
-fn any_newer_file_ends_the_attempts_on_its_name() {
+fn a_newer_file_ends_all_attempts_to_upload_the_same_name() {
     let same_contents = {
         let Command::FileStored(file) = stored("b", "x", 2, 1) else { unreachable!() };
         Command::FileStored(FileStored { sha256: OLD, ..file })
@@ -97,7 +97,7 @@ fn any_newer_file_ends_the_attempts_on_its_name() {
 }
 
 #[test]
-fn a_file_being_replaced_cannot_be_extended_through_any_path_or_account() {
+fn a_file_under_replacement_cannot_be_extended_via_another_path_or_account() {
     let extend = |state: &mut State, account: &str, file: &str| {
         let Command::FileStored(file) = stored(account, file, 9, 1) else { unreachable!() };
         apply(state, Command::FileStored(FileStored { condition: PutCondition::Extends(Some(OLD)), ..file }))
@@ -201,7 +201,7 @@ fn marks_have_their_own_limit_and_lapsed_marks_are_evicted() {
 }
 
 #[test]
-fn parts_in_a_shared_folder_must_fit_in_the_owners_quota() {
+fn parts_in_a_shared_folder_count_against_the_quota_of_its_owner() {
     let mut state = with_old_file();
     let Command::PutAccount(owner) = account("bank") else { unreachable!() };
     for command in [
@@ -219,7 +219,7 @@ fn parts_in_a_shared_folder_must_fit_in_the_owners_quota() {
 }
 
 #[test]
-fn a_new_version_is_dated_a_second_later_without_outrunning_the_clock() {
+fn a_new_version_is_dated_at_most_one_second_ahead_of_the_clock() {
     let mut state = with_old_file();
     let second = |state: &State| state.file(&name("b"), &path("x")).unwrap().modified_ms() / 1000;
     let first = second(&state);

@@ -176,7 +176,7 @@ fn a_request_with_an_idempotency_key_is_applied_once() {
 }
 
 #[test]
-fn lane_and_promotion_order_changes_require_the_current_version() {
+fn changes_to_lanes_and_the_promotion_order_require_the_current_version() {
     let mut state = three_nodes();
     published(&mut state, "a", 1, vec![new_event("order.a")]);
     let lane = LaneName::of(&name("a"));
@@ -237,7 +237,7 @@ pub(crate) fn reloaded(state: &State) -> State {
 }
 
 #[test]
-fn partners_and_failed_logins_never_displace_an_administrators_row() {
+fn partners_and_failed_logins_never_displace_administrator_rows() {
     let mut state = with_limits(100);
     state.apply(&administrator("ada", AdministratorRole::Administrator)).unwrap();
     for who in ["partner a", "directory corp", "sign-on corp"] {

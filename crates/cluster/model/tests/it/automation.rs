@@ -168,7 +168,7 @@ fn step_results_become_visible_atomically() {
 }
 
 #[test]
-fn no_result_is_released_if_one_cannot_be_placed() {
+fn no_results_are_released_if_any_result_cannot_be_placed() {
     let mut state = cluster(vec![action(ActionKind::Decompress)]);
     let event = arrives(&mut state, "x.zip", 1);
     change(&mut state, event, result("one", 2));
@@ -189,7 +189,7 @@ fn a_newer_file_with_the_same_name_is_not_deleted() {
 }
 
 #[test]
-fn progress_through_the_files_survives_failure_steps_and_unknown_outcomes() {
+fn step_progress_survives_failure_steps_and_unknown_outcomes() {
     let mut state = cluster(vec![action(ActionKind::Send), Step::OnFailure, action(ActionKind::Notify)]);
     let event = arrives(&mut state, "x", 1);
     change(&mut state, event, RunChange::Progress { done: 3, is_in_doubt: false });
@@ -244,7 +244,7 @@ fn a_renamed_file_is_still_quarantined() {
 }
 
 #[test]
-fn a_firing_runs_once_and_skips_the_files_of_a_failed_run() {
+fn a_schedule_fires_once_and_skips_the_files_of_a_failed_run() {
     let mut state = cluster(Vec::new());
     let due = |after| fire(Firing::Due { after_ms: CREATED_MS + after, due_ms: CREATED_MS + after + 1 });
     let select = || RunChange::Select { files: vec![(path("x"), BlobId(1))], adds: false };

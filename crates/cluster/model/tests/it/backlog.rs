@@ -72,7 +72,7 @@ fn large_copies_wait_while_the_backlog_is_long() {
 }
 
 #[test]
-fn a_single_part_upload_keeps_its_contents_while_a_folder_is_counted() {
+fn a_single_part_upload_keeps_its_contents_during_a_folder_recount() {
     for state in [cluster(Vec::new()), before_the_upgrade()] {
         let mut state = with_folder(state, 8);
         for number in 0..7 {
@@ -143,7 +143,7 @@ fn reports_of_a_large_run_reach_all_its_transfers_in_order() {
 }
 
 #[test]
-fn one_command_finishes_a_limited_number_of_run_files() {
+fn one_command_finishes_runs_only_up_to_a_file_limit() {
     let mut state = cluster(Vec::new());
     state.set_limits(Limits { ended_run_files: 5, ..SMALL() });
     let events = [1..6, 6..11].map(|blobs| {
@@ -172,7 +172,7 @@ fn numbering_fills_gaps_and_continues_after_earlier_files() {
 }
 
 #[test]
-fn idempotency_keys_of_a_removed_account_are_ignored_until_they_are_dropped() {
+fn idempotency_keys_of_a_removed_account_are_ignored_until_deleted() {
     let mut state = with_folder(cluster(Vec::new()), 0);
     let keyed = |number: u8| NewEvent { idempotency_key: key(&number.to_string()), ..new_event("unrouted") };
     published(&mut state, "b", 1, (10..50).map(keyed).collect());

@@ -68,7 +68,7 @@ fn counts(state: &State, leaving: u64) -> (u64, u64) {
 }
 
 #[test]
-fn a_member_is_needed_until_the_others_have_all_copies() {
+fn a_leaving_member_is_needed_until_its_files_are_copied_elsewhere() {
     let mut state = cluster(4, 2, &[&[1, 4], &[1, 2], &[3, 4], &[2]]);
     assert_eq!(state.contents_short_of_copies(), 1, "one copy is missing already");
     leaves(&mut state, 4);
@@ -103,7 +103,7 @@ fn a_witness_does_not_count_as_a_holder() {
 }
 
 #[test]
-fn a_copy_on_a_node_that_is_down_is_not_relied_on() {
+fn a_copy_on_a_stopped_node_is_not_relied_on() {
     let mut state = cluster(4, 2, &[&[3, 4], &[1, 2]]);
     goes(&mut state, 3);
     assert_eq!(state.contents_short_of_copies(), 1);

@@ -62,7 +62,7 @@ fn files_stay_failed_if_a_restarted_run_does_not_select_them_again() {
 }
 
 #[test]
-fn a_retried_upload_exits_its_failure_steps_and_is_not_copied_twice() {
+fn a_retry_leaves_the_failure_steps_and_does_not_copy_the_upload_twice() {
     use ActionKind::{Copy, Notify, Send};
     let mut state = cluster(vec![action(Copy), action(Send), Step::OnFailure, action(Notify)]);
     let event = arrives(&mut state, "x", 1);

@@ -55,7 +55,7 @@ fn a_wrong_digest_is_rejected_in_the_current_version() {
 
 /// A node replays such commands from a release 0.8 log.
 #[test]
-fn forty_thousand_nested_folders_need_little_stack_and_a_small_snapshot() {
+fn deeply_nested_folders_need_little_stack_and_produce_a_small_snapshot() {
     let replay = || {
         let mut state = before_the_upgrade();
         state.apply(&sent("b", "top/file", 1, 5)).unwrap();

@@ -249,7 +249,7 @@ proptest! {
     }
 }
 
-/// A limit that no history reaches would not be tested.
+/// If no history reached a limit, that limit would be untested.
 #[test]
 fn the_histories_reach_every_limit() {
     let mut missing = BTreeSet::from([

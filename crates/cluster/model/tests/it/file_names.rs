@@ -37,7 +37,7 @@ fn a_remote_name_is_recorded_before_the_delivery_is_confirmed() {
 }
 
 #[test]
-fn each_file_in_an_archive_records_the_archives_names() {
+fn each_archived_file_records_the_names_of_the_archive() {
     let mut state = sending();
     apply(&mut state, [schedule(&[ActionKind::Select, ActionKind::Compress, ActionKind::Encrypt, ActionKind::Send])]);
     let event = run_of(&mut state, 1..3);

@@ -176,7 +176,7 @@ fn the_only_holder_of_a_blob_cannot_be_removed() {
 }
 
 #[test]
-fn a_file_sent_to_a_removed_account_does_not_reach_a_recreated_account() {
+fn a_recreated_account_does_not_receive_files_sent_to_its_predecessor() {
     let mut state = three_nodes();
     let made_ms = |state: &State| state.accounts.get(&name("b")).unwrap().created_ms;
     let former_ms = made_ms(&state);

@@ -77,7 +77,7 @@ fn a_folder_can_exist_without_files() {
 }
 
 #[test]
-fn a_folder_disappears_with_its_last_file_until_the_upgrade_is_finished() {
+fn empty_folders_disappear_until_the_upgrade_is_finished() {
     let mut state = three_nodes();
     assert!(matches!(apply(&mut state, make("d")), Err(Rejection::FeatureNotActive { .. })));
     apply(&mut state, stored("b", "d/e/x", 1, 1)).unwrap();
@@ -107,7 +107,7 @@ fn folders_are_moved_copied_and_removed_as_a_whole() {
 }
 
 #[test]
-fn large_folders_are_copied_and_removed_immediately_and_counted_later() {
+fn large_folders_are_copied_and_removed_before_references_are_recounted() {
     let mut state = upgraded();
     for blob in 1..=1000 {
         state.apply(&stored("b", &format!("d/{blob}"), blob, 1)).unwrap();
@@ -194,7 +194,7 @@ fn an_empty_file_and_its_later_contents_count_as_one_arrival() {
 }
 
 #[test]
-fn times_and_properties_stay_with_their_entry() {
+fn times_and_properties_are_copied_with_their_entry() {
     let mut state = upgraded();
     apply(&mut state, sent("b", "d/x", 1, 10)).unwrap();
     let note = |path: &str, value: Option<&str>| {
@@ -221,7 +221,7 @@ fn times_and_properties_stay_with_their_entry() {
 }
 
 #[test]
-fn locks_exclude_each_other_until_they_expire() {
+fn conflicting_locks_are_refused_until_the_first_one_expires() {
     let mut state = upgraded();
     apply(&mut state, make("d/e")).unwrap();
     let lock = |number, folder: &str, is_deep| Command::LockEntry {

@@ -26,7 +26,7 @@ fn flood(state: &mut State, account: &str, node: u64, count: usize) -> Vec<Event
 }
 
 #[test]
-fn a_flood_from_one_account_does_not_delay_another_accounts_event() {
+fn a_flood_from_one_account_does_not_delay_other_accounts() {
     let mut state = two_lanes();
     flood(&mut state, "a", 1, 1000);
     // The other event arrives while the flood is being processed.
@@ -47,7 +47,7 @@ fn an_idle_lane_accumulates_no_credit() {
 }
 
 #[test]
-fn urgent_events_go_first_and_equal_priorities_keep_their_order() {
+fn events_are_claimed_by_priority_and_then_in_arrival_order() {
     let mut state = two_lanes();
     let with = |priority| NewEvent { priority: Priority::new(priority), ..new_event("order.a") };
     let ids = published(&mut state, "a", 1, vec![with(0), with(4), with(9), with(4), with(9)]);
@@ -133,7 +133,7 @@ fn a_lane_that_leaves_and_rejoins_gets_no_more_than_its_share() {
 }
 
 #[test]
-fn a_flood_does_not_starve_the_events_of_a_node_that_is_not_claiming() {
+fn a_flood_does_not_starve_events_from_a_non_claiming_node() {
     for away in [
         Command::NodeLost { node: NodeId(2), session: SessionId(2), reason: "gone".to_owned(), now_ms: CREATED_MS },
         Command::SetTransactionManager { node: Some(NodeId(2)), is_stopped: true, now_ms: CREATED_MS },
@@ -186,7 +186,7 @@ fn the_primary_of_a_passive_cluster_may_claim_everything_immediately() {
 }
 
 #[test]
-fn new_urgent_events_do_not_stop_other_nodes_from_stealing_old_ones() {
+fn new_urgent_events_do_not_prevent_old_events_from_being_stolen() {
     let mut state = two_lanes();
     let with = |priority| vec![NewEvent { priority: Priority::new(priority), ..new_event("order.a") }];
     let old = published(&mut state, "a", 1, with(4))[0];
@@ -220,7 +220,7 @@ fn counts_and_ages_are_reported_per_lane() {
 }
 
 #[test]
-fn a_lane_is_removed_with_its_account_if_it_is_empty() {
+fn an_empty_lane_is_removed_with_its_account() {
     let mut state = two_lanes();
     flood(&mut state, "b", 1, 1);
     state.apply(&Command::RemoveAccount { name: name("b") }).unwrap();
@@ -234,7 +234,7 @@ fn a_lane_is_removed_with_its_account_if_it_is_empty() {
 }
 
 proptest! {
-    /// While all lanes have work, each gets its share to within one event per lane, whatever the claim sizes.
+    /// While all lanes have work, each gets its share to within one event per lane, regardless of the claim sizes.
     #[test]
     fn lane_shares_are_proportional_to_their_weights(
         weights in prop::collection::vec(1u32..20, 2..5),

@@ -88,7 +88,7 @@ fn a_path_has_at_most_500_components_however_it_is_created() {
 }
 
 #[test]
-fn a_moved_folder_keeps_its_paths_within_4096_bytes() {
+fn moving_a_folder_cannot_make_a_path_longer_than_4096_bytes() {
     let mut state = cluster(Vec::new());
     let long = chain(&"l".repeat(255), 15);
     apply(&mut state, [sent("b", &format!("p/{long}/{}", "f".repeat(200)), 1, 5)]);
@@ -102,7 +102,7 @@ fn a_moved_folder_keeps_its_paths_within_4096_bytes() {
 }
 
 #[test]
-fn paths_in_a_shared_folder_must_also_fit_the_owners_limits() {
+fn paths_in_a_shared_folder_must_also_fit_the_limits_of_its_owner() {
     let mut state = cluster(Vec::new());
     let folders = vec![crate::shared_folders::shared("s", "a", &chain("o", 499))];
     let group = crate::account_options::group("g", vec![AccountOption::SharedFolders(folders)]);
@@ -194,7 +194,7 @@ fn an_account_can_have_up_to_a_thousand_routes() {
 }
 
 #[test]
-fn a_runs_selection_has_no_duplicates_and_a_limited_path_size() {
+fn the_files_of_a_run_are_unique_and_limited_in_total_path_size() {
     let mut state = cluster(vec![action(ActionKind::WaitFor); 20]);
     state.set_limits(Limits { run_path_bytes: 10, run_path_names: 3, ..Limits::default() });
     let event = arrives(&mut state, "0123456789", 1);
@@ -248,7 +248,7 @@ fn a_quarantined_file_is_not_released_to_a_recreated_account() {
 }
 
 #[test]
-fn a_removed_accounts_run_cannot_touch_the_files_of_a_recreated_account() {
+fn a_run_of_a_removed_account_cannot_touch_a_recreated_account() {
     let mut state = cluster(vec![action(ActionKind::Decompress)]);
     let event = arrives(&mut state, "x", 1);
     let deletion = Command::RemoveFile { account: name("a"), path: path("x"), expected: None };

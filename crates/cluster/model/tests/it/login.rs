@@ -76,7 +76,7 @@ fn no_session_opens_if_the_password_changed_after_it_was_checked() {
 }
 
 #[test]
-fn the_oldest_session_is_evicted_and_texts_are_truncated() {
+fn the_oldest_session_is_evicted_and_long_texts_are_truncated() {
     let mut state = with_administrators();
     for number in 1..=25 {
         let mut command = open_session(number, "ada", version(&state), None);
@@ -108,7 +108,7 @@ fn repeated_failures_cause_a_temporary_lockout_and_one_audit_row() {
 }
 
 #[test]
-fn failures_are_cleared_by_expiry_or_login_or_unlock() {
+fn login_failures_are_cleared_after_a_timeout_or_login_or_unlock() {
     let mut state = with_administrators();
     state.apply(&failed_logins("ada", 9)).unwrap();
     passes(&mut state, 600_000);
@@ -140,7 +140,7 @@ fn there_is_no_lockout_without_a_failure_limit() {
 }
 
 #[test]
-fn a_confirmed_factor_is_required_and_no_code_is_accepted_twice() {
+fn a_confirmed_second_factor_is_required_and_each_code_works_only_once() {
     let mut state = with_administrators();
     state.apply(&enrol("ada")).unwrap();
     opened(&mut state, 1, None).unwrap();
@@ -177,7 +177,7 @@ fn each_recovery_code_works_only_once() {
 }
 
 #[test]
-fn a_factor_can_be_reset_and_is_resealed_only_if_unchanged() {
+fn a_second_factor_can_be_reset_and_is_resealed_only_if_unchanged() {
     let mut state = with_administrators();
     let none = Err(Rejection::NoSecondFactor { name: name("ada") });
     assert_eq!(state.apply(&confirm("ada", 1)), none);

@@ -64,7 +64,7 @@ fn cancelling_a_leased_event_voids_its_lease() {
 }
 
 #[test]
-fn an_event_cannot_be_cancelled_during_a_step_that_may_have_had_an_effect() {
+fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
     let mut state = three_nodes();
     let webhook = Step::Webhook { url: "http://127.0.0.1/".to_owned(), key: None, timeout_ms: 1000, idempotent: false };
     let route = Command::PutKindRoute {

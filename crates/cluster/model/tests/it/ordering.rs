@@ -55,7 +55,7 @@ fn an_account_with_ordered_events_cannot_be_removed() {
 }
 
 #[test]
-fn cancelling_an_event_in_the_middle_does_not_unblock_later_ones() {
+fn cancelling_a_blocked_event_does_not_unblock_later_ones() {
     let mut state = three_nodes();
     let ids = published(&mut state, "a", 1, vec![keyed("k"), keyed("k"), keyed("k")]);
     let cancel = Command::ChangeEvents { events: vec![ids[1]], action: EventAction::Cancel, now_ms: CREATED_MS };

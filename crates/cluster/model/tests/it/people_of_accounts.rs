@@ -38,7 +38,7 @@ fn accounts(state: &State, who: &str) -> Vec<String> {
 }
 
 #[test]
-fn a_delegation_lists_only_the_latest_assigned_accounts_that_still_exist() {
+fn a_delegation_drops_unassigned_and_removed_accounts() {
     let mut state = with_root();
     let unknown = Err(Rejection::NoSuchAccount { name: name("nobody") });
     assert_eq!(state.apply(&delegate("dora", &["a", "nobody"])), unknown);
@@ -79,7 +79,7 @@ fn the_delegate_role_is_outside_the_role_hierarchy() {
 }
 
 #[test]
-fn a_certificate_belongs_to_one_administrator_and_is_removed_with_them() {
+fn a_certificate_has_one_owner_and_is_removed_with_that_owner() {
     let mut state = with_root();
     state.apply(&administrator("ada", Auditor)).unwrap();
     state.apply(&attributed("password", &add_certificate(1, "ada"))).unwrap();

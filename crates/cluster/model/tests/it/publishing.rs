@@ -38,7 +38,7 @@ fn the_most_specific_route_is_chosen() {
 }
 
 #[test]
-fn a_queue_that_is_full_by_count_or_by_bytes_rejects_events() {
+fn a_queue_rejects_events_at_its_count_or_byte_limit() {
     let mut state = three_nodes();
     state.apply(&set(parameter_names::MAX_EVENTS, 2)).unwrap();
     let three = publish("a", 1, vec![new_event("order.a"), new_event("order.b"), new_event("order.c")]);

@@ -58,7 +58,7 @@ fn transfer(state: &State) -> &Transfer {
 }
 
 #[test]
-fn other_nodes_must_wait_longer_than_the_receiving_node_to_claim_an_event() {
+fn the_receiving_node_can_claim_an_event_before_other_nodes() {
     let mut state = one_event();
     assert_eq!(claim(&mut state, 2, 2).unwrap(), vec![]);
     tick(&mut state, 100);
@@ -223,7 +223,7 @@ fn an_older_file_does_not_replace_a_newer_one() {
 }
 
 #[test]
-fn an_older_file_does_not_appear_after_a_newer_one_was_fetched_and_deleted() {
+fn an_older_file_is_not_published_after_a_newer_one_was_fetched_and_deleted() {
     let mut state = one_event();
     state.apply(&stored("a", "x", 2, 1)).unwrap();
     assert_eq!(claimed(&mut state, 1, 2).len(), 2);
@@ -283,7 +283,7 @@ fn a_published_file_is_not_published_again() {
 }
 
 #[test]
-fn publish_is_fenced_and_copies_no_contents() {
+fn publishing_is_fenced_and_copies_no_contents() {
     let mut state = one_event();
     claim(&mut state, 1, 1).unwrap();
     assert_eq!(state.apply(&publish(1, 2)), Err(Rejection::StaleLease { event: EventId(1) }));

@@ -52,7 +52,7 @@ fn a_restored_state_has_one_new_member_and_keeps_all_user_data() {
 }
 
 #[test]
-fn ids_that_the_former_cluster_may_have_assigned_are_not_reused() {
+fn ids_that_the_original_cluster_may_have_assigned_are_not_reused() {
     let mut state = at_work();
     let former = state.events.last().unwrap().id;
     state.settle(&home(false)).unwrap();

@@ -167,7 +167,7 @@ fn a_member_can_only_be_removed_if_a_majority_stays_up() {
 }
 
 #[test]
-fn a_disabled_cluster_is_limited_to_one_node() {
+fn a_cluster_in_disabled_mode_is_limited_to_one_node() {
     let mut state = three_nodes();
     let disable = set_all(vec![change("Cluster.mode", Some("disabled"), None)]);
     assert_eq!(state.apply(&disable), Err(Rejection::NotAlone { members: 3 }));
@@ -202,7 +202,7 @@ fn a_disabled_cluster_is_limited_to_one_node() {
 }
 
 #[test]
-fn a_members_contents_move_to_other_nodes_before_it_leaves() {
+fn files_are_copied_to_other_nodes_before_a_member_leaves() {
     let mut state = three_nodes();
     let leave = |node, is_leaving| Command::SetMemberLeaving { node: NodeId(node), is_leaving, now_ms: CREATED_MS };
     state.apply(&set("Files.replicas", 1)).unwrap();

@@ -63,7 +63,7 @@ fn a_file_uploaded_by_one_member_is_visible_to_all() {
 }
 
 #[test]
-fn a_members_own_folder_hides_a_share_with_the_same_name() {
+fn an_existing_folder_hides_a_share_with_the_same_name() {
     let mut state = sharing();
     state.apply(&account("eve")).unwrap();
     state.apply(&sent("eve", "prices/mine", 1, 10)).unwrap();

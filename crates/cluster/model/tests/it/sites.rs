@@ -44,7 +44,7 @@ fn other_logins_wait_until_the_first_reports_a_result_or_times_out() {
 }
 
 #[test]
-fn a_rejected_login_pauses_the_site_until_a_success_or_a_settings_change() {
+fn a_rejected_login_pauses_the_site_until_a_login_succeeds_or_settings_change() {
     let mut state = cluster(vec![Step::Checksum]);
     apply(&mut state, [service("site")]);
     let pause_minutes = |row: SiteState| row.held_until_ms().map(|until_ms| (until_ms - row.rejected_ms) / 60_000);

@@ -82,7 +82,7 @@ fn a_successful_run_does_not_report_its_files_as_processed_again() {
 }
 
 #[test]
-fn files_in_an_archive_fail_with_the_archive() {
+fn archived_files_fail_when_their_archive_fails() {
     let mut state = sending();
     let event = run_of(&mut state, 1..4);
     change(&mut state, event, result("all.zip", 9));
@@ -92,7 +92,7 @@ fn files_in_an_archive_fail_with_the_archive() {
 }
 
 #[test]
-fn files_of_a_discarded_run_stay_failed_until_the_same_schedule_finishes_them() {
+fn files_of_a_discarded_run_stay_failed_until_a_later_run_finishes_them() {
     let mut state = sending();
     let event = run_of(&mut state, 1..2);
     end(&mut state, event, failed());
@@ -133,7 +133,7 @@ fn a_run_that_fails_without_a_file_gets_one_row() {
 }
 
 #[test]
-fn rows_of_a_failed_run_stay_in_a_full_log() {
+fn rows_of_a_failed_run_are_not_evicted_from_a_full_log() {
     let mut state = sending();
     apply(&mut state, [set("TransferLog.maxRecords", 2)]);
     let event = run_of(&mut state, 1..2);
@@ -221,7 +221,7 @@ fn a_deletion_is_recorded_even_if_its_attempt_is_lost_or_recalled() {
 }
 
 #[test]
-fn nodes_of_the_previous_release_get_the_rows_that_they_expect() {
+fn transfer_rows_stay_compatible_with_the_previous_release() {
     let mut state = sending();
     let former = state.use_formats(Release::parse("0.8").unwrap(), "test", CREATED_MS);
     apply(&mut state, [former]);

@@ -20,7 +20,7 @@ fn offset(state: &State, id: u8) -> Option<u64> {
 }
 
 #[test]
-fn parts_become_a_file_and_are_removed() {
+fn parts_are_removed_once_they_become_a_file() {
     let mut state = three_nodes();
     apply_all(
         &mut state,
@@ -42,7 +42,7 @@ fn parts_become_a_file_and_are_removed() {
 }
 
 #[test]
-fn a_single_part_file_reuses_that_part() {
+fn a_single_part_upload_reuses_its_part_as_the_file() {
     let mut state = three_nodes();
     apply_all(
         &mut state,
@@ -182,7 +182,7 @@ fn open_and_finished_uploads_are_limited_in_number() {
 }
 
 #[test]
-fn a_just_finished_upload_is_remembered() {
+fn a_recently_finished_upload_is_remembered() {
     let mut state = three_nodes();
     apply_all(&mut state, &[open_upload("b", 1, "large", 10)]);
     for number in 2..=101 {
