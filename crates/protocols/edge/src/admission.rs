@@ -8,7 +8,7 @@ use flotilla_config::EdgeSettings;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
-/// Partners' connections to an Edge since it started.
+/// Counts of partner connections to an Edge since it started.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct EdgeCounts {
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn admission_follows_the_networks_and_limits() {
+    fn admission_respects_the_allowed_networks_and_connection_limits() {
         let settings = EdgeSettings {
             allowed: vec!["192.0.2.0/24".parse().unwrap(), "2001:db8::/32".parse().unwrap()],
             banned: vec!["192.0.2.7".parse().unwrap()],

@@ -1,4 +1,4 @@
-//! How a node manages an Edge: pairing, settings and reports, and new keys.
+//! Management of an Edge by a node: pairing, sending settings, collecting reports and renewing keys.
 
 use std::time::Duration;
 
@@ -101,7 +101,7 @@ impl Edges {
         Ok(())
     }
 
-    /// Asks an Edge to serve this cluster instead of the one it was restored from. The returned command completes the takeover.
+    /// Asks an Edge to serve this restored cluster instead of the original one. The returned command completes the takeover.
     pub async fn take_over(&self, name: &AccountName) -> Result<Command, EdgeError> {
         let state = self.log.latest().await.map_err(unusable)?.state;
         let row = state.integrations.get(name).filter(|row| row.kind == KIND).ok_or(EdgeError::Unknown)?;

@@ -132,7 +132,7 @@ impl Folder {
         self.saved.owner == Some(certificate)
     }
 
-    /// Generates the key that pairs with the cluster's next certificate.
+    /// Generates the relay's key to go with the cluster's next certificate.
     pub(crate) fn begin_renewal(&mut self, owner: Fingerprint) -> Result<Fingerprint, FolderError> {
         self.add_next_keys(owner, Identity::generate()?, false)
     }
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn old_keys_keep_working_across_restarts_until_new_ones_are_used() {
+    fn old_keys_keep_working_across_restarts_until_new_keys_are_used() {
         let folder = tempfile::tempdir().unwrap();
         let code = Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
         let [old, committed, lost] = [b"1", b"2", b"3"].map(|der| Fingerprint::of(der));
@@ -284,7 +284,7 @@ mod tests {
         edge().note_cluster(&second).unwrap();
         assert_eq!((refused(old), refused(new)), ([true; 4], [false, true, false, true]));
         assert!(edge().admit(old, None).is_err());
-        // Only a second cluster may take over, so an unknown certificate must not count as one.
+        // Only a known second cluster may take over, so an unknown certificate must not count as a second cluster.
         assert_eq!(refused(stranger), [false; 4]);
         Folder::init(folder.path(), "127.0.0.1:1".parse().unwrap()).unwrap();
         assert_eq!((refused(old), refused(new)), ([false; 4], [false; 4]));

@@ -173,7 +173,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_code_round_trips_and_is_hidden_in_debug_output() {
+    fn a_pairing_code_round_trips_and_is_hidden_in_debug_output() {
         let identity = Identity::read(Identity::generate().unwrap().as_bytes()).unwrap();
         let code = Code::draw(identity.fingerprint()).unwrap();
         assert_eq!(format!(" {code}\n").parse::<Code>().unwrap(), code);

@@ -14,9 +14,9 @@ use crate::relay::Shared;
 use crate::wire::Assignment;
 
 const BACKLOG: i32 = 1024;
-/// Enough time for a node to open its next connection, even if partners have just taken all the ready ones.
+/// Enough time for a node to open its next connection, even if partners have just taken all its ready connections.
 const GRACE: Duration = Duration::from_secs(2);
-/// A port that another program is using may become free.
+/// Binding is retried, because another program may release the port.
 const RETRY_PAUSE: Duration = Duration::from_secs(10);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
 

@@ -85,7 +85,8 @@ impl ReadyConnections {
         }
     }
 
-    /// `is_served` changes only under the lock of `offers`: otherwise an older value could overwrite a newer one, and the ports would stay closed.
+    /// `is_served` changes only while `offers` is locked. Otherwise an older value could overwrite a newer one, and the ports would stay
+    /// closed.
     fn join(&self, offer: Offer) {
         let mut offers = self.offers.lock();
         offers.push_back(offer);

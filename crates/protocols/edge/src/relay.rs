@@ -31,7 +31,7 @@ const BACKLOG: i32 = 1024;
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// The maximum number of connections that have not yet authenticated as nodes.
 const STRANGERS_MAX: usize = 256;
-/// Settings that no node has confirmed for this long can be replaced by a lower version, such as that of a restored cluster.
+/// If no node has confirmed the settings for this long, a lower version can replace them, such as that of a restored cluster.
 const SETTINGS_LIFETIME: Duration = Duration::from_secs(60);
 
 #[derive(Debug, thiserror::Error)]

@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 const PIPE_BYTES: usize = 1 << 20;
-/// Linux grants a user 64 MiB for pipes. Slow receivers can hold all pipes; further bytes then pass through a buffer.
+/// Linux grants a user 64 MiB for pipes. Slow receivers can tie up all pipes, in which case further data is copied through a buffer.
 pub(crate) const PIPES_MAX: usize = 48;
 const BUFFER_BYTES: usize = 64 << 10;
 /// The time allowed for the remaining bytes in one direction after the other direction has ended.
@@ -77,7 +77,7 @@ impl Pipes {
         }
         self.empty.lock().push(pipe);
         match read {
-            // `splice` stops before urgent data, which `read` skips. Only `read` can report the end.
+            // `splice` stops before urgent data, which `read` skips. Only `read` can report the end of the stream.
             Ok(0) => copy_some(from, to).await,
             read => read,
         }

@@ -31,7 +31,7 @@ use crate::wire::{
 
 /// The integration kind of an Edge.
 pub const KIND: &str = "edge";
-/// The number of connections per Edge that wait for partners. A larger burst of partners waits one round trip.
+/// The number of connections per Edge that wait for partners. If more partners arrive at the same time, the rest wait for one round trip.
 const READY: usize = 8;
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The Edge pings every two seconds.
@@ -252,7 +252,7 @@ impl Edges {
     }
 
     async fn serve(self: Arc<Self>, edge: Arc<Edge>, stop: CancellationToken) {
-        // With inherited keys, the control connection serves only to notify both clusters of the refusal.
+        // With inherited keys, the control connection's only purpose is to notify both clusters of the refusal.
         let is_own = !edge.endpoint.is_inherited;
         tokio::select! {
             () = stop.cancelled() => {}

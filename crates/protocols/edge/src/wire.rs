@@ -57,7 +57,7 @@ pub(crate) enum Intent {
     Pair { secret: String },
     /// Delivers the settings, whose version increases with each change, and requests reports.
     Control { version: u64, settings: Box<EdgeSettings> },
-    /// Waits for a partner of one of these services.
+    /// Waits for a partner who connects to one of these services.
     Serve { services: Vec<EdgeService> },
     /// Announces the cluster's next certificate, and asks for the relay's.
     Renew {
