@@ -23,7 +23,7 @@ const PROPOSED_BYTES_MAX: usize = Command::BYTES_MAX / 4;
 const PENDING_BYTES_MAX: usize = 32 << 20;
 /// An upper bound on the size of a row excluding its strings, in memory and in the log.
 const ROW_BYTES: usize = 200;
-/// Every HTTP request repeats the password, so an active client is recorded as logging in once an hour.
+/// Every HTTP request repeats the password, so only one login per hour is recorded for an active client.
 const LOGIN_LASTS: Duration = Duration::from_secs(3600);
 const LOGINS_MAX: usize = 20_000;
 
@@ -280,7 +280,7 @@ impl Drop for Delivery {
         if self.left_bytes == 0 {
             row.fetched = self.contents;
         } else {
-            row.failure = Some(format!("interrupted with {} bytes to go", self.left_bytes));
+            row.failure = Some(format!("interrupted with {} bytes remaining", self.left_bytes));
         }
         self.recorder.note(row);
     }
@@ -298,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_leaves_room_for_other_accounts_and_is_split_into_small_commands() {
+    fn a_flood_is_split_into_small_commands_and_leaves_room_for_other_accounts() {
         let (mut pending, long) = (Pending::default(), download("ann", &"x".repeat(4096)));
         (0..10_000).for_each(|_| pending.add(long.clone()));
         pending.add(download("bob", "probe.txt"));

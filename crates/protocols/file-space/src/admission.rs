@@ -24,7 +24,7 @@ pub struct SizeLimit {
 }
 
 impl SizeLimit {
-    /// Computes the limit for a file that replaces `replaced_bytes`. Refuses a length that already exceeds it.
+    /// Computes the size limit for a file that replaces `replaced_bytes`. Fails if the announced length already exceeds the limit.
     pub fn check(
         partners: &Partners,
         state: &State,
@@ -104,7 +104,7 @@ pub async fn slot_in_turn(partners: &Partners, state: &State, account: &AccountN
     })
 }
 
-/// Refuses when no slot is free.
+/// Fails if no slot is free.
 pub fn check_slot(partners: &Partners, state: &State, account: &AccountName) -> Result<(), Problem> {
     let uploads_max = partners.parameters(state).gateway_uploads_max();
     if partners.uploads.has_room(account, uploads_max) { Ok(()) } else { Err(shed(partners, uploads_max)) }
@@ -125,7 +125,7 @@ pub struct Copies {
 }
 
 impl Copies {
-    /// Refuses when there are too few nodes.
+    /// Fails if there are too few nodes.
     pub fn plan(state: &State, node: NodeId) -> Result<Self, Problem> {
         let candidates = candidates(state, node);
         // The copy on a node that is about to be removed does not count.
@@ -137,7 +137,7 @@ impl Copies {
         Ok(Self { replicas, candidates })
     }
 
-    /// The candidates, best first: copies are spread by the random part of the id.
+    /// The candidates, best first. The random part of the blob id rotates the order, which spreads the copies across the nodes.
     pub fn rotated(&self, blob: BlobId) -> Vec<NodeId> {
         let mut candidates = self.candidates.clone();
         let count = candidates.len().max(1) as u128;

@@ -42,10 +42,10 @@ codes! {
     DEPTH_INFINITE = FORBIDDEN, "depth-infinite", "Listings have a depth of 0 or 1", "send Depth: 0 or Depth: 1";
     SIGN_ON_REFUSED = FORBIDDEN, "sign-on-refused", "The login at the provider does not grant access to this server", "start again, or ask the administrator";
     CSRF_TOKEN_WRONG = FORBIDDEN, "csrf-token-wrong", "The page's token is wrong or missing", "reload the page; programs must send X-CSRF-Token, or a password instead of a cookie";
-    CROSS_SITE = FORBIDDEN, "cross-site", "The request came from another site's page", "use the forms on this page";
+    CROSS_SITE = FORBIDDEN, "cross-site", "The request came from another site's page", "use the forms on this site";
     ACCOUNT_DISABLED = FORBIDDEN, "account-disabled", "The account was disabled or removed", "ask the administrator; nothing was stored";
-    NO_RIGHT = FORBIDDEN, "no-right", "The account has no right to do this", "use a folder in which it is allowed, or ask the administrator; nothing was changed";
-    ACCOUNT_CHANGED = FORBIDDEN, "account-changed", "The account was changed", "connect again, with the new password if it has one";
+    NO_RIGHT = FORBIDDEN, "no-right", "The account has no right to do this", "use a folder where this is allowed, or ask the administrator; nothing was changed";
+    ACCOUNT_CHANGED = FORBIDDEN, "account-changed", "The account was changed", "connect again, using the new password if it was changed";
     NOT_FOUND = NOT_FOUND, "not-found", "There is no such file or folder", "list the folder to see its files";
     NO_SUCH_EVENT = NOT_FOUND, "no-such-event", "There is no such event", "finished events are kept only for a limited time";
     NO_SUCH_UPLOAD = NOT_FOUND, "no-such-upload", "There is no such upload", "restart the upload";
@@ -63,28 +63,28 @@ codes! {
     LENGTH_MISSING = LENGTH_REQUIRED, "length-missing", "The length of the body is missing", "send the file with curl -T, or with a Content-Length; nothing was changed";
     TUS_VERSION = PRECONDITION_FAILED, "tus-version", "The protocol version is not supported", "send Tus-Resumable: 1.0.0";
     PRECONDITION_FAILED = PRECONDITION_FAILED, "precondition-failed", "The file has changed", "read the file's current ETag, then repeat the request if it still applies";
-    TOO_LARGE = PAYLOAD_TOO_LARGE, "too-large", "The file is too large", "send less; for a file, the administrator can raise Files.maxSize";
+    TOO_LARGE = PAYLOAD_TOO_LARGE, "too-large", "The file is too large", "send less data; for files, the administrator can raise Files.maxSize";
     UPLOAD_LENGTH = PAYLOAD_TOO_LARGE, "upload-length", "The part goes beyond the end of the file", "send no more than Upload-Length bytes; none of this part was stored";
     EVENT_TOO_LARGE = PAYLOAD_TOO_LARGE, "event-too-large", "The event's data is too large", "send at most 64 KiB; store larger data as a file and refer to it";
     LINE_TOO_LONG = PAYLOAD_TOO_LARGE, "line-too-long", "A line of the stream is too long", "end each event with a line feed and connect again";
     BATCH_TOO_LARGE = PAYLOAD_TOO_LARGE, "batch-too-large", "There are too many events in one request", "send fewer, or use the stream; nothing was published";
     ENCODING_UNSUPPORTED = UNSUPPORTED_MEDIA_TYPE, "encoding-unsupported", "The body is not supported", "send the plain bytes of the file without Content-Encoding; MKCOL takes no body";
-    MEDIA_TYPE_UNSUPPORTED = UNSUPPORTED_MEDIA_TYPE, "media-type-unsupported", "The body's media type is not supported", "send the Content-Type given in the detail";
-    RANGE_NOT_SATISFIABLE = RANGE_NOT_SATISFIABLE, "range-not-satisfiable", "The range lies beyond the file", "see Content-Range for the length";
+    MEDIA_TYPE_UNSUPPORTED = UNSUPPORTED_MEDIA_TYPE, "media-type-unsupported", "The body's media type is not supported", "use the Content-Type named in the error detail";
+    RANGE_NOT_SATISFIABLE = RANGE_NOT_SATISFIABLE, "range-not-satisfiable", "The range is beyond the end of the file", "see Content-Range for the length";
     OTHER_SERVER = UNPROCESSABLE_ENTITY, "other-server", "The destination is on another server", "specify a destination below /files/ on this server";
     EVENT_EXPIRED = UNPROCESSABLE_ENTITY, "event-expired", "The event had already expired on arrival", "send it with a later time, or not at all";
     TOO_MANY_ATTEMPTS = TOO_MANY_REQUESTS, "too-many-attempts", "Too many wrong passwords", "wait for the time given in Retry-After";
     INTERNAL = INTERNAL_SERVER_ERROR, "internal", "Internal error", "try again; if the problem persists, contact the administrator";
     TOO_FEW_NODES = SERVICE_UNAVAILABLE, "too-few-nodes", "Too few nodes can hold the file", "try again later; nothing was stored";
     NO_QUORUM = SERVICE_UNAVAILABLE, "no-quorum", "The cluster has no quorum at the moment", "try again or use another node; nothing was changed";
-    QUEUE_FULL = SERVICE_UNAVAILABLE, "queue-full", "The event queue is full", "not processed, safe to retry: try again later";
+    QUEUE_FULL = SERVICE_UNAVAILABLE, "queue-full", "The event queue is full", "try again later; nothing was processed, so it is safe to retry";
     UPLOADS_FULL = SERVICE_UNAVAILABLE, "uploads-full", "Too many uploads are running", "try again later or use another node; nothing was stored";
     SESSIONS_FULL = SERVICE_UNAVAILABLE, "sessions-full", "The account has too many connections and transfers", "try again when one of them has finished; nothing was stored";
     STREAMS_FULL = SERVICE_UNAVAILABLE, "streams-full", "Too many streams are open", "use another node, or share a stream";
-    PUBLISHING_FULL = SERVICE_UNAVAILABLE, "publishing-full", "Too much is being published", "try again or use another node; nothing was published";
-    STANDBY = SERVICE_UNAVAILABLE, "standby", "This node is a stand-by", "use the node given in the detail; nothing was changed";
+    PUBLISHING_FULL = SERVICE_UNAVAILABLE, "publishing-full", "Too many events are being published", "try again or use another node; nothing was published";
+    STANDBY = SERVICE_UNAVAILABLE, "standby", "This node is a stand-by", "use the node named in the error detail; nothing was changed";
     STOPPING = SERVICE_UNAVAILABLE, "stopping", "The node is stopping", "connect to another node";
-    LOCKED = LOCKED, "locked", "Another client has locked it", "try again later; the lock expires when that client is gone";
+    LOCKED = LOCKED, "locked", "Another client holds a lock", "try again later; the lock expires when that client is gone";
     UPGRADE_UNFINISHED = SERVICE_UNAVAILABLE, "upgrade-unfinished", "The cluster is being upgraded", "try again when the administrator has finished the upgrade";
     UPLOAD_BUSY = LOCKED, "upload-busy", "The upload is being stored", "repeat HEAD until the upload is complete";
     DIRECTORY_UNAVAILABLE = SERVICE_UNAVAILABLE, "directory-unavailable", "The company's directory is not responding", "try again later; the password was not checked";
@@ -98,7 +98,7 @@ codes! {
     TOO_MANY_FOLDERS = INSUFFICIENT_STORAGE, "too-many-folders", "The account has too many folders", "delete some first";
     NOTES_TOO_LONG = INSUFFICIENT_STORAGE, "notes-too-long", "There are too many properties", "remove some first";
     TOO_MANY_LOCKS = INSUFFICIENT_STORAGE, "too-many-locks", "The account has too many locks", "unlock files that are not being edited";
-    QUOTA_EXCEEDED = INSUFFICIENT_STORAGE, "quota-exceeded", "The account's quota is used up", "delete files or ask the administrator for more";
+    QUOTA_EXCEEDED = INSUFFICIENT_STORAGE, "quota-exceeded", "The account's quota is used up", "delete files, or ask the administrator for a higher quota";
 }
 
 #[cfg(test)]

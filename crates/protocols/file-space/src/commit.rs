@@ -88,8 +88,8 @@ pub async fn commit(partners: &Partners, command: Command, repeat: Repeat) -> Re
     propose(partners, command, repeat).await.map(|committed| committed.outcome)
 }
 
-/// Proposes until there is an outcome or time runs out. A command that was not applied is retried; one with an unknown outcome is retried
-/// only if that is harmless.
+/// Proposes a command until it has an outcome or time runs out. A command that was not applied is retried. A command with an unknown
+/// outcome is retried only if that is harmless.
 pub(crate) async fn propose(partners: &Partners, command: Command, repeat: Repeat) -> Result<Committed, CommitError> {
     let deadline = Instant::now() + partners.config.commit_timeout;
     let mut pause = PAUSE_MIN;

@@ -13,7 +13,7 @@ use flotilla_credentials::{LeakyBuckets, Rate};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-/// `None` represents all names that are not valid account names.
+/// `None` stands for any invalid account name.
 type Key = (Option<String>, IpAddr);
 
 pub(crate) struct Guard(Mutex<Attempts>);

@@ -40,7 +40,7 @@ impl Partners {
         self.state().account_named(&name).map_or(name, |row| row.name.clone())
     }
 
-    /// Looks up a partner with an unknown key in the directories. Returns whether anything may have changed.
+    /// Looks up a partner in the directories after they offer an unknown key. Returns whether anything may have changed.
     pub async fn look_in_directories(&self, state: &State, name: &AccountName) -> bool {
         let Some(directories) = self.directories.as_ref().filter(|_| !state.integrations.is_empty()) else {
             return false;
@@ -54,7 +54,8 @@ impl Partners {
         true
     }
 
-    /// Why this name cannot log in now with any credential. Only for the activity log: the client must not learn it.
+    /// Why no login with this name can succeed now, regardless of the credential. Only for the activity log: the client must not learn the
+    /// reason.
     pub fn reason_against(&self, name: &str, client: Client) -> Option<&'static str> {
         let Ok(name) = AccountName::parse(name) else { return Some("the name is not valid") };
         let state = self.state();
@@ -209,8 +210,8 @@ async fn by_directory(
     Ok(Some((account, state)))
 }
 
-/// Replaces a hash imported from another server with our own, now that the password is known. Sessions refer to the hash they started with,
-/// so this runs before one is opened. Without a quorum, it is left to the next login.
+/// Replaces a hash imported from another server with our own, now that the password is known. Sessions refer to the hash that they started
+/// with, so this runs before a session is opened. Without a quorum, the replacement is left to the next login.
 async fn renew_hash(
     partners: &Partners,
     credentials: &BasicCredentials,
@@ -264,7 +265,7 @@ async fn matching(
 
 fn stored_hash(state: &State, account: Option<&AccountName>, client: Client) -> Option<String> {
     let account = state.accounts.get(account?)?;
-    // A directory or provider decides whether this user may log in.
+    // A directory or an identity provider decides whether this user may log in.
     let is_elsewhere = DirectoryPerson::read(&account.password_hash).is_some();
     (!is_elsewhere && shut_out_with_password(state, account, client).is_none()).then(|| account.password_hash.clone())
 }

@@ -25,7 +25,7 @@ use crate::slots::Slots;
 
 pub use flotilla_clock::now_ms;
 
-/// Longer files are cheaper to stream to their holders: the log sends carried bytes to all nodes, and the holders write them twice.
+/// Larger files are cheaper to stream to their holders, because the log sends carried bytes to all nodes, and the holders write them twice.
 const CARRIED_MAX_BYTES: usize = 16 << 10;
 
 /// How long a lookup waits before reporting "not found" while the cluster has no primary. An election takes less time.
@@ -67,7 +67,7 @@ pub struct Services {
     pub log: Arc<dyn ReplicatedLog>,
     pub standby: Standby,
     pub files: Files,
-    /// There is one per process, so that its limits and cache are shared.
+    /// One instance per process, so that its limits and cache are shared.
     pub passwords: Passwords,
     /// The company directories that check users' passwords. `None` in tests.
     pub directories: Option<Arc<Directories>>,

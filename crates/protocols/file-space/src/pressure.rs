@@ -1,4 +1,4 @@
-//! Backpressure from the event queue. Clients that fill it are first slowed down and then refused, so that it is rarely full.
+//! Backpressure from the event queue. Clients that fill the queue are first slowed down and then refused, so that it is rarely full.
 
 use std::time::Duration;
 
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_delay_grows_with_the_urgency() {
+    fn the_delay_grows_as_the_queue_fills() {
         let slow = |urgency_per_mille| Pressure::from_room(Room::Tight { urgency_per_mille });
         assert_eq!(Pressure::from_room(Room::Ample), Pressure::None);
         assert_eq!(slow(0), Pressure::Slow(Duration::ZERO));

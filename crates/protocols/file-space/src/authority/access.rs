@@ -54,7 +54,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn networks_limit_addresses() {
+    fn only_addresses_in_the_allowed_networks_are_accepted() {
         for (address, networks, expected) in [
             ("192.0.2.7", vec![], true),
             ("192.0.2.7", vec!["10.0.0.0/8", "192.0.2.0/24"], true),

@@ -26,7 +26,7 @@ pub enum Proof {
 }
 
 impl Proof {
-    /// The proof for a login with the account's password as of `state`.
+    /// The proof for a login with the password that the account has in `state`.
     pub fn password(state: &State, account: &AccountName) -> Self {
         Self::Password(state.accounts.get(account).map_or("", |row| row.password_hash.as_str()).into())
     }
@@ -84,7 +84,7 @@ impl Caller {
         }
     }
 
-    /// Allows the caller to change what these locks protect.
+    /// Allows the caller to change the entries that these locks protect.
     pub fn holding(self, locks: Vec<LockToken>) -> Self {
         Self { locks, ..self }
     }

@@ -1,4 +1,4 @@
-//! The rights on folders that each operation needs, for everything that it reads, changes, replaces or reveals.
+//! The folder rights that each operation needs. They cover everything that the operation reads, changes, replaces or reveals.
 
 use flotilla_model::{AccountName, FilePath, Replaces, Right, State};
 

@@ -106,7 +106,7 @@ fn decide(state: &State, text: &str, named: &[LockToken]) -> &'static str {
 }
 
 #[test]
-fn rights_cover_what_an_operation_reads_replaces_and_reveals() {
+fn an_operation_needs_rights_on_everything_that_it_touches() {
     for (rules, operation, expected) in [
         ("in=", "inspect in", "allowed"),
         ("in=", "inspect in/a", "no-right"),

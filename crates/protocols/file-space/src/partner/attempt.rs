@@ -23,7 +23,7 @@ pub(super) struct Attempt {
     replaced: Option<BlobId>,
     /// The newest transfer when the attempt began.
     after: TransferId,
-    /// The rows that the log has accepted. It removes them when a newer file takes the name.
+    /// The rows that the log has accepted. The log removes them when a newer file takes the name.
     rows: Mutex<Vec<UploadId>>,
     /// A newer attempt on this node has taken the name.
     pub(super) is_overtaken: AtomicBool,

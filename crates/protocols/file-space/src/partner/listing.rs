@@ -49,7 +49,7 @@ impl Listing {
             if folder != permit.path() || parts.contains_key(name) {
                 continue;
             }
-            // An upload in progress has an empty row, which is listed only in place of an older file.
+            // An upload in progress has an empty row, which is listed only if it hides an older file.
             let is_listed = |part: &&PartialUpload| !part.parts.is_empty() || state.file(account, &row.path).is_some();
             if let Some(part) = state.shown_part(account, row.path.as_str()).filter(is_listed) {
                 parts.insert(name.to_owned(), Attributes::file(part.parts_bytes(), part.created_ms));

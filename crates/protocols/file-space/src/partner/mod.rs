@@ -62,13 +62,13 @@ pub struct Partner {
     _presence: Presence,
 }
 
-/// Earlier requests on a connection that determine the meaning of later ones.
+/// Remembers the earlier requests on a connection that determine the meaning of later ones.
 #[derive(Default)]
 struct Memory {
     /// The most recent sizes reported to the client, by path.
     told: VecDeque<(String, Told)>,
     last_stored: Option<FilePath>,
-    /// The last file that the client tried to delete but may only replace.
+    /// The last file that the client tried to delete, although it only has the right to replace it.
     to_replace: Option<FilePath>,
 }
 

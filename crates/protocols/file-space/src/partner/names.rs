@@ -94,8 +94,8 @@ impl Partner {
         self.end_attempts(&permit).await
     }
 
-    /// Handles the two removals that need only `write`: removing an unfinished upload, and the removal that WinSCP and other clients
-    /// perform before they rename a file sent under a temporary name. In the second case, the old file stays until the rename replaces it.
+    /// Handles the two removals that need only the `write` right. One removes an unfinished upload. The other is sent by WinSCP and similar
+    /// clients before they rename a file from its temporary name; in that case, the old file stays until the rename replaces it.
     async fn remove_by_writing(&self, path: FilePath, refusal: Problem) -> Result<(), Problem> {
         let Ok(permit) = self.authorise(self.partners.state(), Operation::Write { path, length: 0 }) else {
             return Err(refusal);
@@ -162,7 +162,7 @@ impl Partner {
         if let (Seen::File(file), true) = (&seen, is_upload) {
             self.stored(to, file.transfer, Attributes::file(file.length, file.modified_ms()));
         }
-        // Once the upgrade is finished, the log does this itself.
+        // Once the upgrade is finished, the state machine removes these rows itself.
         let state = self.partners.state();
         let rows = state.attempt_rows(&self.account).filter(|(_, row)| row.path == *to && !state.has_attempts());
         drop_rows(&permit, rows.map(|(id, _)| id).collect::<Vec<_>>()).await

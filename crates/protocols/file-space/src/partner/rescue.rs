@@ -16,7 +16,7 @@ use crate::problem::Problem;
 use crate::space::parts::{expires_ms, part};
 use crate::space::storage::record;
 
-/// How long clients are kept waiting for a rescue after the loss of a node. The least patient clients give up after 15 s.
+/// How long clients are kept waiting for a rescue after a node is lost. The shortest client timeout is 15 s.
 pub(super) const RESCUE_PATIENCE: Duration = Duration::from_secs(10);
 
 /// Whether another node may currently be storing the bytes of the attempt at this path.

@@ -120,8 +120,8 @@ impl Partner {
         }
     }
 
-    /// Returns a path's attributes and its stored spelling. The result is remembered, since a client resumes at the length it was given.
-    /// Just after the loss of a node, this waits for the upload to be rescued.
+    /// Returns a path's attributes and its stored spelling. The result is remembered, since a client resumes from the length that was
+    /// reported to it. Just after a node is lost, this waits for the upload to be rescued.
     pub async fn stat(&self, path: &str) -> Result<(String, Attributes), Problem> {
         let (mut permit, mut seen) = self.look(Operation::Inspect(path.to_owned())).await?;
         let deadline = Instant::now() + RESCUE_PATIENCE;

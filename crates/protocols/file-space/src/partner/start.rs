@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn the_start_depends_on_mode_size_and_offset() {
+    fn the_start_position_depends_on_the_open_mode_and_offset() {
         let (file, part, nothing) = (file(), part(), Seen::Nothing);
         let (plain, append) = (Mode::default(), Mode { is_append: true, ..Mode::default() });
         let truncate = Mode { is_truncate: true, ..plain };

@@ -90,7 +90,7 @@ impl UnderWay {
         Entry { under_way: self.clone(), key, receiving }
     }
 
-    /// The uploads to a name, each with its attempt if that attempt is current.
+    /// The uploads in progress under a name. Each includes its attempt, if that attempt is the current one.
     fn at(&self, permit: &Permit) -> Vec<Receiving> {
         let mut uploads = self.0.lock().uploads.get(&key(permit)).cloned().unwrap_or_default();
         for upload in &mut uploads {
@@ -99,7 +99,7 @@ impl UnderWay {
         uploads
     }
 
-    /// A connection sees its own upload, or otherwise the current attempt of another connection.
+    /// A connection sees its own upload or, if it has none, the current attempt of another connection.
     pub(super) fn seen_by(&self, permit: &Permit, connection: u64) -> Option<Seen> {
         let uploads = self.at(permit);
         let own = uploads.iter().rfind(|upload| upload.connection == connection);
@@ -130,7 +130,7 @@ impl UnderWay {
         !others.is_empty()
     }
 
-    /// Marks the name as deleted, so that uploads still running leave no part under it.
+    /// Marks the name as deleted, so that running uploads leave no partial file under it.
     pub(super) fn overtake(&self, permit: &Permit) {
         for attempt in self.at(permit).into_iter().filter_map(|upload| upload.attempt) {
             attempt.is_overtaken.store(true, Ordering::Relaxed);

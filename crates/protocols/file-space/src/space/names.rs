@@ -62,7 +62,7 @@ impl Permit {
         };
         let committed = self.propose(command, Repeat::Never).await.map_err(|error| match error {
             CommitError::Rejected { rejection: Rejection::ConditionFailed, .. } => {
-                Problem::new(&codes::PRECONDITION_FAILED, format!("the name /{target} exists"))
+                Problem::new(&codes::PRECONDITION_FAILED, format!("the name /{target} already exists"))
             }
             error => error.into(),
         })?;

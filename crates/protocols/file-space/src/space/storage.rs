@@ -18,7 +18,7 @@ use crate::commit::{CommitError, Committed, Repeat, propose};
 use crate::partners::{Partners, new_id, now_ms};
 use crate::problem::Problem;
 
-/// How many times extra copies are made because members joined or left during the upload.
+/// The maximum number of times that extra copies are made because members joined or left during the upload.
 const MEMBER_CHANGES_MAX: usize = 3;
 /// The limit on the total file contents carried in the state. Beyond it, for example while a holder's disk is full, small files are
 /// streamed like large ones.
@@ -184,7 +184,7 @@ pub(crate) async fn appear(incoming: &mut IncomingFile, stored: &mut StoredBlob)
 }
 
 /// Proposes the command that references the blob, retrying until its outcome is known. A blob that no command will reference is removed
-/// immediately; if that is uncertain, the sweep removes it later. Only the rescue of another node's upload has no permit.
+/// immediately; if that is uncertain, the sweep removes it later. The permit is absent only when another node's upload is rescued.
 pub(crate) async fn record(
     partners: &Partners,
     permit: Option<&Permit>,

@@ -22,7 +22,7 @@ impl Upload {
         if let Some(Start::Resume(part, _)) = &self.start
             && length <= part.parts_bytes()
         {
-            let detail = format!("{length} bytes cannot be the whole of the interrupted upload: send the whole file");
+            let detail = format!("the interrupted upload cannot be complete at {length} bytes: send the whole file");
             self.discard(received).await;
             return Err(Problem::new(&codes::PARTIAL_PUT, detail));
         }
@@ -32,7 +32,7 @@ impl Upload {
         self.make_room(UploadId(self.blob.0), stored.length).await;
         let appeared = appear(&mut incoming, &mut stored).await.map_err(|problem| match problem {
             problem if !problem.is_of(&codes::PRECONDITION_FAILED) => problem,
-            _ if self.mode.is_exclusive => Problem::new(&codes::FOLDER_EXISTS, "the name exists"),
+            _ if self.mode.is_exclusive => Problem::new(&codes::FOLDER_EXISTS, "the name already exists"),
             _ => changed(),
         });
         incoming.span.end_with(&appeared);
@@ -89,7 +89,8 @@ impl Upload {
         self.keep(received, true).await.map(drop)
     }
 
-    /// Handles a client disconnect. Returns the length at which the client can resume; an append or a superseded attempt leaves nothing.
+    /// Handles a client disconnect. Returns the offset from which the client can resume. An append or a superseded attempt leaves nothing
+    /// to resume.
     pub async fn break_off(&mut self, received: Option<Received>) -> Result<Option<u64>, Problem> {
         let (partner, came) = (self.partner.clone(), self.shown().attributes().length);
         let kept = match received {

@@ -148,7 +148,7 @@ impl Upload {
             Start::Replace => Some(Attempt::new(permit)),
             Start::Resume(part, _) => Some(Attempt::resumed(permit, part)),
             Start::Append(_) if permit.state().is_being_replaced(permit.account(), permit.target()?) => {
-                let detail = "an upload that was to replace this file has not finished: send the whole file";
+                let detail = "an earlier upload to replace this file has not finished: send the whole file";
                 return Err(Problem::new(&codes::PARTIAL_PUT, detail));
             }
             Start::Append(_) => None,
@@ -168,12 +168,12 @@ impl Upload {
         Ok(self.start.insert(start).length())
     }
 
-    /// For a client that writes nothing: truncates the current file to `length` bytes.
+    /// Truncates the current file to `length` bytes, for a client that writes no data.
     pub fn shorten_to(&mut self, length: u64) {
         self.start = Some(Start::Append(self.old_file().cloned().map(|file| (file, length))));
     }
 
-    /// For a client that writes nothing: sets the current file's modification time.
+    /// Sets the current file's modification time, for a client that writes no data.
     pub async fn date(&self, modified_ms: Option<u64>) -> Result<(), Problem> {
         if modified_ms.is_none() {
             return Ok(());
