@@ -103,7 +103,7 @@ impl Session {
             "PASV" | "EPSV" => self.open_port(command).await,
             "PORT" | "EPRT" => refused(500, "set the client to passive mode"),
             "REST" => {
-                self.offset = command.text().parse().map_err(|_| Reply::new(501, "REST takes a number of bytes"))?;
+                self.offset = command.text().parse().map_err(|_| Reply::new(501, "REST requires a byte offset"))?;
                 Ok(Reply::new(350, format!("the next transfer begins at {}", self.offset)))
             }
             "ALLO" => {
@@ -166,7 +166,7 @@ impl Session {
     }
 
     async fn date(&self, partner: &Partner, argument: &[u8]) -> Result<Reply, Reply> {
-        let usage = || Reply::new(501, "MFMT takes a time from 19700101000000 to 99991230000000, and a path");
+        let usage = || Reply::new(501, "MFMT requires a time from 19700101000000 to 99991230000000, and a path");
         let (modified_ms, path) = time_and_path(argument).ok_or_else(usage)?;
         let path = below_the_top(&self.path(path)?)?;
         let path = partner.set_attributes(path.as_str(), None, Some(modified_ms)).await?;
@@ -214,7 +214,7 @@ impl Session {
 
     async fn open_port(&mut self, command: &Command) -> Result<Reply, Reply> {
         if command.text().eq_ignore_ascii_case("ALL") {
-            return Ok(Reply::new(200, "only EPSV from now on"));
+            return Ok(Reply::new(200, "only EPSV is accepted from now on"));
         }
         let (config, local) = (&self.shared.config, self.local.ip());
         let address = match (config.public_address, local) {
@@ -286,7 +286,7 @@ impl Session {
         let passive = self.take_port()?;
         add(&self.shared.metrics.downloads, 1);
         let download = Download { permit, record, offset };
-        Ok(self.begin(passive, "open the data connection", move |data, abort| async move {
+        Ok(self.begin(passive, "ready for the data connection", move |data, abort| async move {
             let data = match data {
                 Ok(data) => data,
                 Err(reply) => return reply,

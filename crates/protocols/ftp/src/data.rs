@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use crate::control::Duplex;
 use crate::server::Shared;
 
-/// The time allowed between announcing the port and the connection. Some clients prompt their user in between.
+/// The time allowed between announcing the port and receiving the connection. Some clients prompt their user in between.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(30);
 /// A client that reads nothing for this long is considered gone.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -130,8 +130,8 @@ impl Data {
     }
 }
 
-/// The TLS configuration for data connections, without session tickets. An uploading client never reads them, so its system would reset the
-/// connection on close and lose the data in flight.
+/// The TLS configuration for data connections, without session tickets. An uploading client never reads tickets, so its operating system
+/// would reset the connection on close and lose the data in flight.
 pub(crate) fn data_config(control: &rustls::ServerConfig) -> Arc<rustls::ServerConfig> {
     let mut config = control.clone();
     config.send_tls13_tickets = 0;

@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn names_keep_the_folder_that_the_client_wrote() {
+    fn listed_names_keep_the_folder_prefix_that_the_client_sent() {
         for (path, prefix, name) in [
             ("*.csv", "", "*.csv"),
             ("./a", "", "a"),

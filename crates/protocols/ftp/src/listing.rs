@@ -79,7 +79,7 @@ impl Lines {
         while let Some(page) = self.next_page()? {
             let text: String = page.into_iter().map(|line| line + "\r\n").collect();
             data.write(text.as_bytes()).await.map_err(broken)?;
-            // Otherwise a fast client would occupy this thread for many pages.
+            // Yield, or a fast client would occupy this thread for many pages.
             tokio::task::yield_now().await;
         }
         data.finish().await.map_err(broken)?;
@@ -91,7 +91,7 @@ impl Session {
     pub(crate) async fn list(&mut self, partner: &Partner, command: &Command) -> Result<Reply, Reply> {
         let lines = self.lines(partner, command).await?;
         let passive = self.take_port()?;
-        Ok(self.begin(passive, "open the data connection", move |data, abort| async move {
+        Ok(self.begin(passive, "ready for the data connection", move |data, abort| async move {
             let data = match data {
                 Ok(data) => data,
                 Err(reply) => return reply,

@@ -27,8 +27,8 @@ pub(crate) struct Pattern {
 }
 
 impl Pattern {
-    /// `None` for a name without wildcards. Names that begin with a dot match only if the pattern does, or with `shows_all`:
-    /// `mget *` must not fetch a file that another client has hidden until it is complete.
+    /// Returns `None` for a name without wildcards. Names that begin with a dot match only if the pattern also begins with a dot, or if
+    /// `shows_all` is set: `mget *` must not fetch a file that another client is hiding until it is complete.
     pub(crate) fn parse(text: &str, shows_all: bool) -> Result<Option<Self>, PatternTooLong> {
         if text.len() > PATTERN_BYTES_MAX {
             return Err(PatternTooLong);

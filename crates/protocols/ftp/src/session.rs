@@ -229,7 +229,7 @@ impl Session {
         Client { address: self.client.ip(), protocol }
     }
 
-    /// Without TLS, ask for a password only if the account allows plain FTP, since anyone on the path could read it.
+    /// Without TLS, asks for a password only if the account allows plain FTP, since anyone on the network path could read it.
     fn take_name(&mut self, command: &Command) -> Reply {
         let name = command.text();
         if self.partner.is_some() {

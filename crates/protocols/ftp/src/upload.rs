@@ -60,7 +60,7 @@ impl Session {
         let unique = is_exclusive.then(|| format!("FILE: {}", String::from_utf8_lossy(&name)));
         Ok(self.begin(
             passive,
-            unique.as_deref().unwrap_or("open the data connection"),
+            unique.as_deref().unwrap_or("ready for the data connection"),
             move |data, abort| async move {
                 let data = match data {
                     Ok(data) => data,
@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_upload_without_tls_shutdown_needs_other_evidence_of_completeness() {
+    fn an_upload_without_a_tls_shutdown_needs_other_evidence_that_it_is_complete() {
         for (announced, is_lenient, end, expected) in [
             (None, false, End::Complete, End::Complete),
             (None, false, End::Unclear, End::Broken),

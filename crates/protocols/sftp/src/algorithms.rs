@@ -13,11 +13,11 @@ use russh::keys::{Algorithm, EcdsaCurve, HashAlg, PrivateKey};
 use russh::server::Config;
 use russh::{MethodKind, MethodSet, Preferred, SshId, cipher, compression, kex, mac};
 
-/// The maximum packet size. Clients split their writes by it and some exceed it by a few bytes, so it stays below the 256 KiB at which the
-/// library ends the session.
+/// The maximum packet size. Clients split their writes at this size, but some exceed it by a few bytes. It therefore stays below 256 KiB,
+/// the size at which the library ends the session.
 pub(crate) const PACKET_BYTES_MAX: u32 = 255 << 10;
-/// The number of bytes that a client may send ahead, which allows 160 MB/s at 100 ms latency. They are buffered in memory while the disk is
-/// behind.
+/// The number of bytes that a client may send ahead, which allows 160 MB/s at 100 ms latency. They are buffered in memory until the disk
+/// catches up.
 const WINDOW_BYTES: u32 = 16 << 20;
 /// The number of messages queued for a channel before the server stops reading the connection. Consecutive data messages count as one,
 /// since the window bounds them.

@@ -74,7 +74,7 @@ impl Connection {
         Client { address: self.peer.ip(), protocol: Protocol::Sftp }
     }
 
-    /// All methods remain available, since people mistype.
+    /// All methods remain available, because users make typing mistakes.
     fn refused() -> Auth {
         Auth::Reject { proceed_with_methods: Some(methods()), partial_success: false }
     }

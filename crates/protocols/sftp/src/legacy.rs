@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_day_is_included() {
+    fn the_legacy_port_is_still_open_on_its_last_day() {
         let last_day = Date::constant(1970, 1, 2);
         assert_eq!([0, 172_799_999, 172_800_000].map(|now_ms| has_ended(last_day, now_ms)), [false, false, true]);
     }

@@ -1,5 +1,5 @@
-//! The keys that a client offers before its login. Clients try every key they have, so refused keys count as failed logins only if the
-//! connection ends without a login under that name.
+//! The keys that a client offers before it logs in. Clients try every key that they have, so refused keys count as failed logins only if
+//! the connection ends without a login under that name.
 
 use std::sync::Arc;
 

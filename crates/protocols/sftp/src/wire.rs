@@ -136,7 +136,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn packets_parse_the_same_however_they_are_split(
+        fn packets_are_parsed_identically_regardless_of_how_they_are_split(
             writes in prop::collection::vec(prop::collection::vec(any::<u8>(), 0..50), 1..5),
             cuts in prop::collection::vec(1usize..40, 1..50),
         ) {

@@ -271,7 +271,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn appended_bytes_go_to_the_end_whatever_their_offset() {
+    async fn appended_bytes_go_to_the_end_regardless_of_their_offset() {
         let (mut inbox, client) = inbox(true);
         for message in [write(0, b"ab"), write(0, b"cd"), Message::Close(9)] {
             assert!(client.send(message).is_ok());
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_upload_continues_with_the_held_back_byte_after_a_pause() {
+    async fn the_held_back_byte_is_sent_when_a_paused_upload_continues() {
         let (mut inbox, client) = inbox(false);
         assert!(client.send(write(0, b"abc")).is_ok());
         assert_eq!(all(&mut inbox).await.0, b"ab");
