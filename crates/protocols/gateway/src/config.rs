@@ -25,7 +25,7 @@ pub struct GatewayConfig {
     pub handshake_timeout: Duration,
     /// The time limit for receiving a request's headers.
     pub header_timeout: Duration,
-    /// How long a body transfer may wait for the client per [`GatewayConfig::body_progress_bytes`].
+    /// How long a body transfer may wait for the client to deliver the next [`GatewayConfig::body_progress_bytes`].
     pub body_timeout: Duration,
     /// The minimum progress per `body_timeout`, so that a trickle of bytes cannot keep an upload open.
     pub body_progress_bytes: u64,

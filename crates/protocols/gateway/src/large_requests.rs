@@ -1,7 +1,7 @@
 //! Limits for requests that need a lot of memory or CPU time: long listings, large pages and large forms.
 //!
-//! Slots bound the memory, since a client can be slow on each of thousands of connections. Turns bound the CPU time and keep the work off
-//! the threads that serve connections.
+//! *Slots* bound the memory, since a client can be slow on each of thousands of connections. *Turns* limit the number of concurrent jobs,
+//! which bounds the CPU time, and keep the work off the threads that serve connections.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -38,7 +38,7 @@ pub(crate) async fn authenticate(context: &Context, head: Head<'_>) -> Result<Ca
 fn credentials(context: &Context, head: Head<'_>) -> Result<BasicCredentials, Problem> {
     let value = head.headers.get(header::AUTHORIZATION).ok_or_else(refused)?;
     value.to_str().ok().and_then(parse_basic).ok_or_else(|| {
-        // Microsoft Office sends just the scheme to request the challenge.
+        // Microsoft Office sends only the scheme name, to trigger the authentication challenge.
         if value.as_bytes().contains(&b' ') {
             context.activity.refused_as(None, head.client(), "the credentials are not valid HTTP Basic", None);
         }

@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_is_one_line_of_data() {
+    fn a_frame_has_a_single_data_line() {
         for (data, expected) in [
             (&b"{\"a\": \"\xc3\xa4\"}"[..], r#"{"a": "ä"}"#),
             (b"[1,\r\n 2]", "[1,   2]"),

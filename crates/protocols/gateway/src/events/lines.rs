@@ -22,7 +22,7 @@ pub(crate) struct Lines {
 impl Lines {
     /// Adds the next piece. Call it only after [`Lines::next_line`] has returned all lines of the previous piece.
     pub(crate) fn push(&mut self, piece: Bytes) {
-        debug_assert!(self.rest.is_empty(), "the lines of the last piece were not taken");
+        debug_assert!(self.rest.is_empty(), "the lines of the previous piece were not consumed");
         self.rest = piece;
     }
 

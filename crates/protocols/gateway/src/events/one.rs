@@ -127,7 +127,10 @@ fn end_name(end: EventEnd) -> &'static str {
 }
 
 fn missing(id: EventId) -> Problem {
-    Problem::new(&codes::NO_SUCH_EVENT, format!("the account has no event {id}, or it has left the journal"))
+    Problem::new(
+        &codes::NO_SUCH_EVENT,
+        format!("the account has no event {id}, or the event is no longer in the journal"),
+    )
 }
 
 /// Cancels an event that has not finished.

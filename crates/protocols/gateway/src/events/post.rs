@@ -33,7 +33,7 @@ const EVENTS_MAX: usize = 1000;
 const BODY_BYTES_MAX: usize = 8 << 20;
 /// The limit for all buffered bodies combined.
 pub(crate) const BODIES_BYTES_MAX: usize = 64 << 20;
-/// Bodies up to this size do not count, so that a few slow requests of one account cannot stop all publishing.
+/// Bodies up to this size do not count towards the limit, so that a few slow requests from one account cannot stop all publishing.
 const UNCOUNTED_BYTES_MAX: u64 = 32 << 10;
 
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
@@ -136,7 +136,7 @@ fn room(context: &Context, length: u64) -> Result<SemaphorePermit<'_>, Problem> 
     let counted = if length > UNCOUNTED_BYTES_MAX { length } else { 0 };
     context.bodies.try_acquire_many(counted as u32).map_err(|_| {
         let detail =
-            format!("the limit of {BODIES_BYTES_MAX} bytes of events being published at a time has been reached");
+            format!("this node has reached its limit of {BODIES_BYTES_MAX} bytes of events being published at a time");
         Problem::new(&codes::PUBLISHING_FULL, detail).retry_after_s(RETRY_AFTER_S)
     })
 }
@@ -172,7 +172,7 @@ fn elements(body: &[u8]) -> Result<Vec<&RawValue>, Problem> {
         .and_then(|elements| deserializer.end().map(|()| elements));
     elements.map_err(|error| match are_too_many {
         true => too_large(format!("an array may have at most {EVENTS_MAX} events; the stream accepts any number")),
-        false => Problem::new(&codes::BAD_EVENT, format!("{error:.200}; none was published")),
+        false => Problem::new(&codes::BAD_EVENT, format!("{error:.200}; no events were published")),
     })
 }
 

@@ -14,7 +14,7 @@ use flotilla_file_space::codes;
 use flotilla_file_space::commit::{Repeat, commit};
 use flotilla_file_space::pressure::{self, Pressure};
 
-/// The queue's backpressure on these events. There is none if no event has a route, because then none enters the queue.
+/// The queue's backpressure on these events. If none of them has a route, nothing enters the queue and there is no backpressure.
 pub(crate) fn pressure(state: &State, account: &AccountName, batch: &Batch) -> Pressure {
     let pressure = Pressure::of(state);
     if pressure == Pressure::None {
@@ -99,7 +99,7 @@ impl Traces {
     }
 }
 
-/// Whether the keys of `count` events are retained for as long as a command with an unknown outcome is retried.
+/// Whether the idempotency keys of `count` events would be retained for the whole retry period of a command with an unknown outcome.
 fn remembers_keys(context: &Context, state: &State, count: usize) -> bool {
     u128::from(state.remembers_keys_for_ms(count)) > context.partners.config.commit_timeout.as_millis()
 }

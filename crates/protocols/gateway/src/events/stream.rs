@@ -1,9 +1,9 @@
-//! `POST /events/stream`: a full-duplex stream with one event per request line and one result per response line, open for as long as the
-//! client likes.
+//! `POST /events/stream`: a full-duplex stream with one event per request line and one result per response line. It stays open for as long
+//! as the client wants.
 //!
-//! The response body owns the request body. Buffered events are proposed together: immediately if few proposals are in flight, otherwise
-//! the batch waits and grows. A lone event is therefore not delayed, and under load a proposal carries hundreds. If the client stops
-//! reading responses, the server stops reading events, and TCP applies backpressure.
+//! The response body owns the request body. Buffered events are proposed together. If few proposals are in flight, that happens
+//! immediately; otherwise the batch waits and grows. A lone event is therefore not delayed, and under load a proposal carries hundreds. If
+//! the client stops reading responses, the server stops reading events, and TCP applies backpressure.
 
 use crate::metrics::Metrics;
 use crate::problem::write_short;
@@ -32,8 +32,8 @@ use flotilla_file_space::codes;
 use flotilla_file_space::pressure::{DELAY_MAX, Pressure};
 use flotilla_file_space::slots::Slot;
 
-/// The maximum number of proposals in flight per stream, enough to keep every stage from reading to responding busy. More would only make
-/// each proposal smaller.
+/// The maximum number of proposals in flight per stream. This is enough to keep every stage busy, from reading to responding. More would
+/// only make each proposal smaller.
 const PROPOSALS_MAX: usize = 8;
 /// How long a stopping node waits for the outcome of a stream's proposals.
 const STOP_PATIENCE: Duration = Duration::from_secs(2);

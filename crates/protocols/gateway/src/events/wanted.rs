@@ -1,4 +1,4 @@
-//! The events that a follower subscribed to, read from the journal piece by piece.
+//! The events that a follower has subscribed to. They are read from the journal piece by piece.
 
 use std::io;
 use std::sync::Arc;

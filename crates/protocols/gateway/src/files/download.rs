@@ -82,7 +82,7 @@ async fn file(context: &Context, head: Head<'_>, caller: &Caller, path: &FilePat
         let nothing = stream::empty::<Result<Bytes, StreamError>>();
         return Ok(response.body(SizedStream::new(range.end - range.start, nothing)));
     }
-    // A partial download does not prove that the rest was fetched, and the fetched file may be replaced later.
+    // A partial download does not count as a fetch, because a fetched file may be replaced and the rest would be lost.
     let contents = (range == (0..record.length)).then_some(record.blob);
     let presence = context.enter(permit.state(), &caller.account)?;
     let download = permit.open(&record, range).await?;
@@ -108,8 +108,8 @@ fn name(response: &mut HttpResponseBuilder, path: &FilePath, is_attachment: bool
 
 /// Sets the headers common to all responses about a file.
 fn describe(status: StatusCode, record: &FileRecord) -> HttpResponseBuilder {
-    // A version that replaces another within the same second is dated one second ahead. A client that cached that date would miss the next
-    // version.
+    // A version that replaces another within the same second is dated one second ahead. Do not report a future date: a client that cached
+    // it would miss the next version.
     let modified_ms =
         if record.client_modified_ms.is_some() { record.modified_ms() } else { record.arrived_ms.min(now_ms()) };
     let mut response = HttpResponse::build(status);

@@ -9,8 +9,7 @@
 //! | `changes` | DELETE, MKCOL, MOVE and COPY |
 //! | `target` | the file that an upload is to replace |
 //!
-//! Locks, properties and
-//! their XML are in [`crate::webdav`].
+//! Locks, properties and their XML are in [`crate::webdav`].
 
 mod changes;
 mod download;

@@ -16,7 +16,7 @@ use crate::request::head::Head;
 use flotilla_file_space::codes::{self, Code};
 use flotilla_file_space::{Operation, Problem};
 
-/// A variant for browser users, to whom a message about entity tags would mean nothing.
+/// A variant of the error for browser users, who would not understand a message about entity tags.
 pub(super) static NAME_TAKEN: Code = Code {
     code: "precondition-failed",
     status: StatusCode::PRECONDITION_FAILED,

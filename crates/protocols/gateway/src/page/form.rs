@@ -74,14 +74,14 @@ async fn text(
             BodyError::CutOff { .. } | BodyError::WrongSha1 => Problem::new(&codes::BODY_CUT_OFF, error),
         })?);
         if bytes.len() > bytes_max {
-            return Err(bad(format!("it is larger than {bytes_max} bytes")));
+            return Err(bad(format!("the form is larger than {bytes_max} bytes")));
         }
         if let Some(session) = session.filter(|_| bytes.len() > SMALL_BYTES_MAX && slot.is_none()) {
             slot = Some(context.large_requests.enter(&session.account).await?);
         }
     }
     if memchr::memchr_iter(b'&', &bytes).count() >= FIELDS_MAX {
-        return Err(bad(format!("it has more than {FIELDS_MAX} fields")));
+        return Err(bad(format!("the form has more than {FIELDS_MAX} fields")));
     }
     String::from_utf8(bytes).map_err(bad)
 }

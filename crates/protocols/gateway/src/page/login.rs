@@ -197,7 +197,7 @@ pub(super) async fn log_out(
         Ok(_) | Err(CommitError::Rejected { rejection: Rejection::NoSuchLoginSession { .. }, .. }) => {}
         Err(error) => return Err(error.into()),
     }
-    // Otherwise the next click on the provider would log the partner in again.
+    // Also log out at the provider, or the next click on its button would log the partner in again.
     let hash = session.state.accounts.get(&session.account).map(|row| row.password_hash.as_str());
     let cookies: Vec<_> = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok()).collect();
     let provider = match (&context.sign_ons, hash) {

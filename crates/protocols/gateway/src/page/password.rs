@@ -70,7 +70,7 @@ pub(super) async fn change(
 
 async fn set(context: &Context, head: Head<'_>, session: &Session, fields: Passwords) -> Result<(), Problem> {
     if fields.password != fields.again {
-        return Err(Problem::new(&codes::PASSWORD_UNFIT, "the two new passwords differ"));
+        return Err(Problem::new(&codes::PASSWORD_UNFIT, "the two new passwords do not match"));
     }
     let credentials = BasicCredentials { name: session.account.to_string(), password: Zeroizing::new(fields.old) };
     let (name, state) = check_password(context, &credentials, head.client()).await?;

@@ -116,7 +116,7 @@ pub(super) async fn check(context: &Context, head: Head<'_>, payload: Payload) -
     match check_code(context, (&half.account, head.client()), factor, &fields.code).await {
         Ok(true) => {}
         Ok(false) => {
-            let error = "This code is wrong or was used before. Type the one that the app shows now.".to_owned();
+            let error = "This code is wrong or was used before. Enter the code that the app shows now.".to_owned();
             return show(context, head, &state, &half, Some((StatusCode::UNAUTHORIZED, error))).await;
         }
         Err(problem) if problem.is_of(&codes::TOO_MANY_ATTEMPTS) => {

@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn progress_keeps_a_body_alive() {
+    async fn a_body_does_not_time_out_while_it_makes_progress() {
         assert_eq!(drain(slowly(Duration::from_secs(29), 100, 10)).await.unwrap(), 1000);
     }
 

@@ -51,7 +51,7 @@ pub(crate) enum Target {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum TargetError {
-    #[error("files are below {ROOT}")]
+    #[error("file paths must begin with {ROOT}")]
     Elsewhere,
     #[error("a '%' is not followed by two hexadecimal digits")]
     Escape,

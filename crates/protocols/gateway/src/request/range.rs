@@ -6,7 +6,7 @@ use std::ops::Range;
 pub(crate) enum Wanted {
     Whole,
     Part(Range<u64>),
-    /// The range lies beyond the file.
+    /// The range is beyond the end of the file.
     Nothing,
 }
 

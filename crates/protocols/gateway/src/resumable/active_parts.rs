@@ -1,7 +1,7 @@
 //! Tracks the parts that this node is receiving. A new request for an upload ends that upload's previous part.
 //!
-//! A client whose connection broke reconnects long before the old connection times out. If the old part's bytes were stored only at the
-//! timeout, the client would resend them in a part that is then refused at its end.
+//! A client whose connection broke reconnects long before the old connection times out. If the old part's bytes were stored only at that
+//! timeout, the client would send them again in a new part, which would be refused once it was complete.
 
 use std::collections::HashMap;
 use std::collections::hash_map::Entry;

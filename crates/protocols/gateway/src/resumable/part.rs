@@ -153,7 +153,7 @@ impl Part {
     }
 
     /// Completes when reading must stop: the client has reconnected, or the upload is about to expire (only stored parts keep it alive). A
-    /// part with a checksum continues, because it is useless unless complete.
+    /// part with a checksum is not stopped, because it is useless unless complete.
     async fn due(&self, under_way: &PartUnderWay) {
         let left_ms = self.upload.expires_ms.saturating_sub(self.permit.state().clock_ms().max(now_ms()));
         tokio::select! {
@@ -188,7 +188,7 @@ struct Kept<'a, S> {
     broken: Broken,
 }
 
-/// Whether the body was stopped, or was interrupted with its bytes kept. Valid once the body has ended.
+/// Whether the body was stopped or interrupted and its bytes were kept. Valid once the body has ended.
 #[derive(Clone, Default)]
 struct Broken(Rc<Cell<bool>>);
 

@@ -29,7 +29,7 @@ const EXTENSIONS: &str =
 /// "460 Checksum Mismatch", a status defined by tus.
 const CHECKSUM_MISMATCH: u16 = 460;
 
-/// Keys of `Upload-Metadata` that name the file, in order of precedence. Clients send all but the first automatically.
+/// The `Upload-Metadata` keys that can hold the file name, in order of precedence. Clients send all but the first automatically.
 const PATH_KEYS: [&str; 4] = ["path", "relativePath", "filename", "name"];
 
 /// The path under which uploads are created; each has an address below it.

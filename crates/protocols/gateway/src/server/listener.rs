@@ -25,8 +25,7 @@ use flotilla_file_space::add;
 /// The length of the kernel's accept queue. The kernel refuses connections beyond it.
 const BACKLOG: i32 = 1024;
 
-/// The read buffer size. The TLS library reads 4 KiB at a time, which without a buffer costs a system call for every few events on a
-/// stream.
+/// The read buffer size. The TLS library reads 4 KiB at a time. Without a buffer, a stream would need a system call for every few events.
 const READ_BYTES: usize = 64 << 10;
 
 /// Binds the listening socket before any worker starts.

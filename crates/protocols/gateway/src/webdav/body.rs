@@ -43,7 +43,7 @@ where
             return Err(Problem::new(&codes::TOO_LARGE, format!("a request's XML must not exceed {BYTES_MAX} bytes")));
         }
     }
-    String::from_utf8(bytes).map_err(|_| Problem::new(&codes::BAD_XML, "it is not UTF-8"))
+    String::from_utf8(bytes).map_err(|_| Problem::new(&codes::BAD_XML, "the body is not UTF-8"))
 }
 
 /// Parses a document whose root must be the given WebDAV element.

@@ -19,7 +19,7 @@ pub(crate) fn named_locks(head: Head<'_>) -> Vec<LockToken> {
     IfHeader::parse(head).map(|header| header.tokens().collect()).unwrap_or_default()
 }
 
-/// Authorises a change, and refuses it if the `If` header does not hold. WebDAV reports that failure ahead of a lock conflict.
+/// Authorises a change, and refuses it if the `If` header does not hold. In WebDAV, that failure takes precedence over a lock conflict.
 pub(crate) async fn permit_change(caller: &Caller, head: Head<'_>, operation: Operation) -> Result<Permit, Problem> {
     let header = IfHeader::parse(head)?;
     if header.lists.is_empty() {

@@ -7,7 +7,7 @@
 //! | `propfind` | OPTIONS and PROPFIND |
 //! | `proppatch` | PROPPATCH: modification times and custom properties |
 //! | `condition` | the `If` header |
-//! | `lock` | LOCK and UNLOCK, and whether a change may be made |
+//! | `lock` | LOCK and UNLOCK |
 //! | `fuzzing` | entry points for the fuzz targets |
 
 mod body;

@@ -29,7 +29,7 @@ pub(super) const LIVE: [&str; 11] = [
 /// Returned only when requested by name (RFC 4331, 3).
 const ASKED_FOR: [&str; 2] = ["quota-used-bytes", "quota-available-bytes"];
 
-/// The size limit for a lock's owner in its stored form. Earlier releases stored longer owners, which are not shown.
+/// The size limit for a lock's owner in its stored form. Earlier releases stored longer values, which are not shown.
 pub(super) const OWNER_BYTES_MAX: usize = 4 << 10;
 /// The size limit for the locks shown per entry, since a thousand shared locks can cover each entry of a folder.
 const LOCKS_BYTES_MAX: usize = 16 << 10;

@@ -83,7 +83,7 @@ fn changes(body: &str) -> Result<Vec<Change>, Problem> {
         left_bytes -= value.as_ref().map_or(0, String::len);
         changes.push((name, value));
     }
-    if changes.is_empty() { Err(Problem::new(&codes::BAD_XML, "it changes no property")) } else { Ok(changes) }
+    if changes.is_empty() { Err(Problem::new(&codes::BAD_XML, "the request changes no property")) } else { Ok(changes) }
 }
 
 fn values_too_long() -> Problem {

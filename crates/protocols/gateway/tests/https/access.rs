@@ -44,7 +44,7 @@ async fn accounts_see_only_their_own_files() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn login_works_for_an_account_that_this_node_has_not_applied_yet() {
+async fn a_new_account_can_log_in_on_a_lagging_node() {
     let rig = rig().await;
     rig.log.lag();
     let hash = rig.passwords.hash("brand new one").await.unwrap();

@@ -38,7 +38,7 @@ async fn slow_headers_time_out() {
     silent.until_closed().await;
     slow.until_closed().await;
 
-    // The headers of a second request, for which actix itself would wait forever.
+    // Start the headers of a second request. actix itself would wait forever for the rest.
     let mut second = connect(&rig).await.unwrap();
     second.head("OPTIONS /files/", "").await;
     assert_eq!(second.status().await, 204);
@@ -213,7 +213,7 @@ async fn shutdown_aborts_requests_that_take_too_long() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn metrics_are_counted() {
+async fn requests_are_counted_in_the_metrics() {
     let rig = rig().await;
     rig.put("/files/a", "hello").await;
     rig.get("/files/a").await;

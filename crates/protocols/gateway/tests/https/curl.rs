@@ -29,7 +29,7 @@ async fn curl(rig: &Rig, folder: &std::path::Path, arguments: &[&str]) -> (i32, 
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn curl_uploads_and_downloads_with_ranges_and_expect() {
+async fn curl_can_upload_and_download_using_range_and_expect_headers() {
     let rig = rig().await;
     let folder = tempfile::tempdir().unwrap();
     let path = |name: &str| folder.path().join(name);

@@ -110,7 +110,7 @@ async fn json_pages_that_span_several_pieces_are_complete() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn short_listings_are_served_when_unread_long_ones_reach_their_limit() {
+async fn short_listings_are_served_while_long_listings_occupy_all_slots() {
     let rig = rig().await;
     rig.log.put_files((0..1000).map(|number| format!("many/{number:04}")));
     // The response is 16 MB, more than a connection's buffers hold.
@@ -131,7 +131,7 @@ async fn short_listings_are_served_when_unread_long_ones_reach_their_limit() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn slow_batches_of_events_leave_room_for_single_events() {
+async fn slow_event_batches_do_not_block_single_events() {
     let rig = rig().await;
     let mut slow = Vec::new();
     for _ in 0..8 {

@@ -278,7 +278,7 @@ async fn a_password_change_ends_every_session_and_is_audited() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn folders_are_created_renamed_and_deleted() {
+async fn folders_can_be_managed_through_forms() {
     let rig = rig().await;
     let visit = visit(&rig).await;
     let made = visit.form(&rig, "/web/make-folder", &[("folder", ""), ("name", " new ")]).await;
@@ -408,7 +408,7 @@ async fn a_key_form_is_applied_once_and_atomically() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn pasting_a_key_again_keeps_the_administrators_limits() {
+async fn pasting_a_key_again_keeps_the_limits_set_by_an_administrator() {
     let rig = rig().await;
     let (visit, text, networks) = (visit(&rig).await, public_keys(1), ["192.0.2.0/24".to_owned()]);
     let limited = flotilla_ssh_keys::NewKeys {

@@ -39,7 +39,7 @@ async fn obscured(folder: &Path) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn rclone_copies_lists_moves_and_removes() {
+async fn rclone_can_manage_files() {
     let rig = rig().await;
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("ca.pem"), &rig.certificate_pem).unwrap();

@@ -263,7 +263,7 @@ async fn the_initial_precondition_is_enforced_on_completion() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn any_node_finishes_an_upload_whose_node_died_after_the_last_byte() {
+async fn another_node_finishes_an_upload_if_the_first_dies_after_the_last_byte() {
     let rig = rig().await;
     let bytes = bytes_of(1000, 8);
     let at = create(&rig, "x", bytes.len()).await;
@@ -391,7 +391,7 @@ async fn a_replaced_file_frees_quota_for_its_replacement() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_reconnecting_client_resumes_after_the_bytes_of_its_stalled_connection() {
+async fn a_reconnecting_client_resumes_where_its_stalled_connection_stopped() {
     let rig = rig().await;
     let bytes = bytes_of(400_000, 11);
     let at = create(&rig, "x", bytes.len()).await;

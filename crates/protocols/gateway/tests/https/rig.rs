@@ -20,7 +20,7 @@ use crate::nodes::Nodes;
 
 pub(crate) const PASSWORD: &str = "correct horse";
 
-/// The id of the cluster to which all rigs of a process belong.
+/// The cluster secret that all rigs in a process share.
 static SECRETS: LazyLock<SecretHandle> =
     LazyLock::new(|| SecretHandle::new(SecretSet::new(ClusterSecret::generate().unwrap())));
 

@@ -55,7 +55,7 @@ async fn bodies_of_all_sizes_round_trip() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn announced_checksums_are_checked() {
+async fn announced_checksums_are_verified() {
     let rig = rig().await;
     let put = |name: &'static str, digest: String| rig.ask("PUT", "/files/a").header(name, digest).body("hello").send();
     problem(put("content-digest", digest_header(b"other")).await.unwrap(), 400, "digest-mismatch").await;
@@ -219,7 +219,7 @@ async fn an_upload_is_refused_when_too_few_nodes_are_available() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn concurrent_uploads_are_limited_and_one_account_gets_half() {
+async fn concurrent_uploads_are_limited_per_node_and_per_account() {
     let rig = rig().await;
     let hash = rig.passwords.hash("another one").await.unwrap();
     rig.log.put_account("bob", Some(&hash), true, (None, None));

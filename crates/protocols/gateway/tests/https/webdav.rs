@@ -254,7 +254,7 @@ async fn requested_properties_are_returned_or_reported_missing() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_put_without_length_or_chunking_changes_nothing() {
+async fn a_put_without_a_length_or_chunked_encoding_changes_nothing() {
     let rig = rig().await;
     rig.put("/files/a", "precious").await;
     let mut raw = crate::raw::connect(&rig).await.unwrap();

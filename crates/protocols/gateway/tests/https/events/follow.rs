@@ -61,7 +61,7 @@ async fn a_follower_receives_only_its_own_events_of_the_requested_kinds() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_recreated_account_does_not_see_its_predecessors_events() {
+async fn a_recreated_account_does_not_see_events_of_its_predecessor() {
     let rig = rig().await;
     rig.log.publish("ann", "order.created", 2);
     rig.log.route("ann", "queued");
@@ -125,7 +125,7 @@ async fn events_dropped_from_the_journal_are_reported() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_follower_that_falls_behind_is_told_what_it_missed() {
+async fn a_lagging_follower_is_notified_of_missed_events() {
     let rig = rig().await;
     rig.log.set("EventQueue.maxHistory", "100");
     let mut follower = Follower::open(&rig, "?after=0", None).await;
@@ -209,7 +209,7 @@ impl PayloadFile for Shelf {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stream_reads_event_data_from_files_and_ends_if_one_is_lost() {
+async fn a_stream_reads_event_data_from_files_and_ends_if_a_file_is_lost() {
     let rig = rig().await;
     // The clones share one location, so they arrive one at a time.
     for _ in 0..3 {

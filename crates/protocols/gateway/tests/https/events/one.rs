@@ -72,7 +72,7 @@ async fn an_event_can_be_cancelled_only_once() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_event_whose_step_may_have_had_an_effect_cannot_be_cancelled() {
+async fn an_event_cannot_be_cancelled_during_a_non_repeatable_step() {
     let rig = rig().await;
     let (url, timeout_ms) = ("https://example.org".to_owned(), 1000);
     rig.log.apply(&Command::PutKindRoute {

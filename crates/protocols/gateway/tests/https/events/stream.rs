@@ -102,7 +102,7 @@ async fn events_that_arrive_during_proposals_are_batched() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn ordered_events_have_one_proposal_in_flight_at_a_time() {
+async fn ordered_events_are_proposed_one_batch_at_a_time() {
     let rig = patient_rig().await;
     rig.log.hold(true);
     let mut publisher = Publisher::open(&rig).await;

@@ -105,7 +105,7 @@ async fn disabling_an_account_ends_its_streams() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn changing_an_account_ends_its_streams_after_pending_acknowledgements() {
+async fn an_account_change_ends_its_streams_once_pending_events_are_acknowledged() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     let mut other = Publisher::open(&rig).await;
@@ -119,7 +119,7 @@ async fn changing_an_account_ends_its_streams_after_pending_acknowledgements() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_follower_that_is_behind_is_cut_off_too() {
+async fn a_lagging_follower_is_also_disconnected() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
     let large = line(&json!({"kind": "a", "data": "x".repeat(60_000)}));
