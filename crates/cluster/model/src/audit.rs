@@ -56,7 +56,7 @@ impl AuditRecord {
         (self.origin.who.as_str(), self.credential.as_deref()) == (SYSTEM.0, Some(SYSTEM.1))
     }
 
-    /// False for rows that a partner or an outsider can cause: a partner's own changes, a partner's import from a directory, and the
+    /// False for rows that a partner or an outsider can cause: a partner's own changes, the import of a partner from a directory, and a
     /// lockout after failed logins. Administrator names contain no spaces.
     pub(crate) fn is_of_administrator(&self) -> bool {
         match self.origin.who.split_once(' ') {
