@@ -1,4 +1,4 @@
-//! Names in zip archives that are not UTF-8. Windows writes them in the code page of its language, and the archive does not record which.
+//! Decodes non-UTF-8 names in zip archives. Windows writes them in the system's code page, which the archive does not record.
 
 use encoding_rs::{BIG5, EUC_KR, Encoding, GBK, SHIFT_JIS};
 use yore::code_pages::{CP437, CP737, CP850, CP852, CP857, CP862, CP866, CP874, CP1250, CP1251, CP1252};
@@ -30,7 +30,7 @@ fn decode(code_page: u32, bytes: &[u8]) -> Option<String> {
     text.map(Into::into)
 }
 
-/// Valid UTF-8 is read as such, because macOS and many libraries do not set the flag for it.
+/// A name that is valid UTF-8 is read as UTF-8, because macOS and many libraries do not set the UTF-8 flag.
 pub(crate) fn decode_name(name: &[u8], code_page: u32) -> Result<String, ArchiveError> {
     let text = str::from_utf8(name).ok().map(str::to_owned).or_else(|| decode(code_page, name));
     text.ok_or_else(|| {

@@ -1,4 +1,4 @@
-//! Writing archives to an output that cannot seek, at each format's default level.
+//! Writes archives to a non-seekable output, at each format's default compression level.
 
 use std::{
     cell::Cell,

@@ -15,7 +15,7 @@ const ZSTD_WINDOW_LOG_MAX: u32 = 25;
 /// Limits for one archive as a whole.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// Also bounds the memory for the directory of a zip archive.
+    /// Also limits the memory used by a zip archive's directory.
     pub files_max: u32,
     pub bytes_max: u64,
     /// The maximum output bytes per archive byte, beyond the first MiB of output.
@@ -52,7 +52,7 @@ pub fn decompress(
             let padding = members.padding_bytes;
             Ok((padding > 0).then(|| format!("{padding} bytes of padding")).into_iter().collect())
         }
-        // The second pattern is a skippable frame, with which pzstd begins.
+        // The second pattern is a skippable frame, which pzstd writes at the start of a file.
         [0x28, 0xb5, 0x2f, 0xfd] | [0x50..=0x5f, 0x2a, 0x4d, 0x18] => {
             let mut decoder = zstd::Decoder::new(input)?;
             decoder.window_log_max(ZSTD_WINDOW_LOG_MAX)?;

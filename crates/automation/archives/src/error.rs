@@ -6,7 +6,7 @@ use std::io;
 pub enum ArchiveError {
     #[error("gzip and zstd hold exactly one file; use zip for several")]
     NotOneInput,
-    #[error("{0:?} does not have its announced length")]
+    #[error("{0:?} does not have its declared length")]
     WrongLength(String),
     #[error("the file is not in zip, gzip, bzip2 or zstd format")]
     UnknownFormat,
@@ -28,7 +28,7 @@ pub enum ArchiveError {
     UnsupportedMethod(String),
     #[error("the zstd window is larger than 32 MiB; ask the sender to compress without --long and --ultra")]
     WindowTooLarge,
-    #[error("the archive lists more than the limit of {0} files allows; split it or raise the limit")]
+    #[error("the archive lists more entries than the limit of {0} files allows; split it or raise the limit")]
     TooManyFiles(u32),
     #[error("the archive expands to more than {0} bytes; split it or raise the limit")]
     TooLarge(u64),

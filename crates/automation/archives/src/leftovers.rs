@@ -8,13 +8,13 @@ use crate::{ArchiveError, blocks::Blocks};
 
 const LOCAL_HEADER_BYTES: usize = 30;
 const SCAN_BYTES: u64 = 64 << 10;
-/// An archive created with splitting enabled that fits in one part begins with one of these markers (APPNOTE 8.5.3 and 8.5.4).
+/// If splitting was enabled but the archive fits in one part, it begins with one of these markers (APPNOTE 8.5.3 and 8.5.4).
 const SPLIT_MARKERS: [&[u8]; 2] = [b"PK\x07\x08", b"PK00"];
 /// Self-extracting archives for Windows, Linux, shells and macOS.
 const PROGRAMS: [&[u8]; 5] = [b"MZ", b"\x7fELF", b"#!", b"\xcf\xfa\xed\xfe", b"\xca\xfe\xba\xbe"];
 const OTHER_ARCHIVES: [&[u8]; 3] = [b"\x1f\x8b\x08", b"\x28\xb5\x2f\xfd", b"BZh"];
 
-/// Whether the byte is record padding or is appended by a text-mode transfer. 0x1a is the DOS end-of-file marker.
+/// Whether the byte is one that record padding or a text-mode transfer appends. 0x1a is the DOS end-of-file marker.
 pub(crate) fn is_padding(byte: u8) -> bool {
     matches!(byte, 0 | 0x1a | b' ' | b'\t' | b'\r' | b'\n')
 }
@@ -47,7 +47,7 @@ impl Layout {
             } else if is_blank || self.counts_prefix || start == "\u{feff}".as_bytes() {
                 left_out.push(format!("{length} bytes before the archive"));
             } else {
-                // A tar file or an email that ends with a zip archive looks like this.
+                // This happens with a tar file or an email that ends with a zip archive.
                 return Err(ArchiveError::LeadingData(length));
             }
         }

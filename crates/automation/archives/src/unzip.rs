@@ -30,7 +30,7 @@ const UNIX_FOLDER: u32 = 0o040_000;
 const UNIX_FILE_TYPES: [u32; 3] = [0, 0o100_000, 0o010_000];
 /// The first bytes of a file `._NAME`, in which macOS keeps the attributes of NAME.
 const APPLE_DOUBLE: &[u8] = b"\0\x05\x16\x07";
-/// The number of entries of each kind that the result lists by name. The rest are only counted.
+/// How many entries of each kind the result lists by name. The rest are only counted.
 const NAMED_MAX: usize = 3;
 
 type Deliver<'a> = dyn FnMut(&str, &mut dyn Read) -> Result<(), ArchiveError> + 'a;
@@ -131,7 +131,7 @@ fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-/// Returns the entries in the order of their contents.
+/// Returns the entries in the order in which their contents are stored.
 fn list(archive: &ZipArchive<Blocks<'_>>, files_max: u32, code_page: u32) -> Result<Vec<ListedEntry>, ArchiveError> {
     if archive.has_duplicate_names() {
         return Err(ArchiveError::damaged("two entries have the same name"));

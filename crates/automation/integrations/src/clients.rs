@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 
 use crate::SecretParts;
 
-/// Why there is no client for a name.
+/// Why no client is available for an integration.
 #[derive(Debug, thiserror::Error)]
 pub enum ServiceError {
     #[error("there is no {kind} {name}")]
@@ -42,7 +42,7 @@ pub struct Services {
     pub(crate) log: Arc<dyn ReplicatedLog>,
     secrets: SecretHandle,
     trust: ReceiverTrust,
-    /// The folder below which this node may use `file://` sites.
+    /// The folder under which this node allows `file://` sites.
     sites_dir: Option<PathBuf>,
     /// The cached clients, each with the version of its settings.
     clients: Mutex<BTreeMap<AccountName, (u64, ServiceClient)>>,

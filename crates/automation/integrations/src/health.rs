@@ -16,7 +16,7 @@ use crate::sites::{Caller, trouble};
 use crate::{Services, detail};
 
 const PROBE_EVERY: Duration = Duration::from_secs(60);
-/// Reading a key checks its signatures, and there may be thousands of keys.
+/// Keys are checked rarely, because reading a key verifies its signatures and there may be thousands of keys.
 const KEYS_EVERY: Duration = Duration::from_secs(3600);
 /// How long a node remembers a site's failure. Sites are never probed, because partners lock accounts after failed logins.
 const SITE_FAILURE_LIFE: Duration = Duration::from_secs(15 * 60);

@@ -59,7 +59,7 @@ impl SecretParts {
         self.0.is_empty() || self.as_text(kind).is_some()
     }
 
-    /// Returns the bytes to seal, or `None` if there is no part.
+    /// Returns the bytes to seal, or `None` if there are no parts.
     pub fn encode(&self, kind: &str) -> serde_json::Result<Option<Zeroizing<Vec<u8>>>> {
         if self.suits_every_release(kind) {
             return Ok(self.as_text(kind).map(|text| Zeroizing::new(text.as_bytes().to_vec())));
@@ -102,7 +102,7 @@ impl SecretParts {
             if parts.contains_key(&part) {
                 return Err(SettingError::new("password", format!("the part {part} is given twice")));
             }
-            // If a site has only a password or only a key, a new one replaces it, as was the case before secrets had parts.
+            // If a site has only a password or only a key, a new password or key replaces it, as it did before secrets had parts.
             let login = [SecretPart::Password, SecretPart::PrivateKey];
             if !login.iter().all(|part| self.0.contains_key(part)) {
                 self.0.retain(|part, _| !login.contains(part));
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn stored_forms_are_read() {
+    fn all_stored_secret_formats_can_be_read() {
         let key = flotilla_ssh_keys::begin_client_key("").unwrap().private;
         for (kind, stored, parts) in [
             ("site", &b"{\"private_key\":\"x\"}"[..], vec![PASSWORD]),

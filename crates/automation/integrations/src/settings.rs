@@ -85,7 +85,7 @@ fn complete_key(armored: &mut String, secret: Option<&str>, former: Option<&Inte
         None => PublicKey::parse(armored.as_bytes()).map(|key| (key.clone(), key.check_usable(now_ms()))),
     };
     let (key, usable) = read.map_err(|error| SettingError::new(field, error))?;
-    // A new version of a stored key is always accepted, because that is how a revocation arrives.
+    // A new version of a stored key is always accepted, because revocations are distributed that way.
     if former.and_then(public_key).is_none_or(|old| old.fingerprint() != key.fingerprint()) {
         usable.map_err(|error| SettingError::new(field, why_unusable(&key, &error)))?;
     }
@@ -116,7 +116,7 @@ fn why_unusable(key: &PublicKey, error: &PgpError) -> String {
     }
 }
 
-/// Checks that the keys with which a step encrypts or signs are currently usable.
+/// Checks that a step's encryption and signing keys are currently usable.
 pub fn check_keys(state: &State, action: &Action) -> Result<(), SettingError> {
     let key = |name: &String| public_key(state.integrations.get(&AccountName::parse(name).ok()?)?);
     let (recipients, field, signer) = match action {

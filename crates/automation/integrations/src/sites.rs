@@ -14,7 +14,7 @@ use crate::{ServiceError, Services};
 const TRUSTED_MS: u64 = 10_000;
 /// An unchanged failure is recorded again after this time.
 const REPEAT_MS: u64 = 60_000;
-/// A test runs on all nodes at the same time, so a rejection within this interval also applies to the other nodes.
+/// A test runs on all nodes at the same time, so a login rejected within this interval counts for the other nodes too.
 const SAME_TEST_MS: u64 = 3000;
 const TURN_POLL: Duration = Duration::from_millis(20);
 
@@ -52,7 +52,7 @@ pub(crate) fn trouble(name: &AccountName, row: &SiteState) -> Option<String> {
     })
 }
 
-/// The login of one step or test, with the version of the settings that it uses.
+/// A login made for one step or test, and the version of the settings that it uses.
 pub(crate) struct Login<'a> {
     services: &'a Services,
     name: AccountName,
@@ -75,7 +75,7 @@ impl Services {
             Ok(session) if login.has_turn => session.check_login().await.map(|()| session),
             session => session,
         };
-        // If it did not need a turn, an HTTP client has not sent anything yet.
+        // An HTTP client that did not need a login turn has not sent anything yet.
         if login.has_turn || session.is_err() {
             login.end(session.as_ref().err()).await;
         }

@@ -1,4 +1,4 @@
-//! The dialogue with a mail server. Each stage has a deadline, since lettre's own timeout covers only the connection.
+//! The SMTP conversation. Each stage has a deadline, since lettre's own timeout applies only to connecting.
 
 use std::time::Duration;
 
@@ -162,8 +162,8 @@ impl Mailer {
         let login = async {
             let credentials = Credentials::new(user.to_owned(), token.text.to_string());
             let answer = connection.command(commands::Auth::new(Mechanism::Xoauth2, credentials, None)?).await?;
-            // Gmail refuses a login with a challenge, and sends the reason only after an empty line. lettre's own login would hide that
-            // reason.
+            // Gmail signals a failed login with a challenge, and sends the reason only after the client replies with an empty line.
+            // lettre's own login would hide that reason.
             if answer.has_code(334) { connection.command("\r\n").await } else { Ok(answer) }
         };
         self.run(relay, SmtpStage::TokenLogin, login).await?;
@@ -219,9 +219,9 @@ impl Mailer {
                 permanent,
                 "; the server does not accept passwords: set oauth_token_url and oauth_client_id",
             ),
-            SmtpStage::Login => ("the login", permanent, "; check user and the secret"),
+            SmtpStage::Login => ("the login", permanent, "; check the user and the secret"),
             SmtpStage::TokenLogin => ("the login", permanent, TOKEN_REMEDY),
-            SmtpStage::Sender => ("the sender", permanent, "; check from and user"),
+            SmtpStage::Sender => ("the sender", permanent, "; check the `from` and `user` settings"),
             SmtpStage::Mail => ("the delivery", permanent, ""),
         };
         let (server, reason) = (relay.name(), printable(&reason) + fix);
@@ -233,7 +233,7 @@ impl Mailer {
     }
 }
 
-/// Recognises the error text of Microsoft 365, and that of lettre for a server that offers neither PLAIN nor LOGIN.
+/// Matches Microsoft 365's error text, and the error that lettre returns if a server offers neither PLAIN nor LOGIN.
 fn refuses_passwords(reason: &str) -> bool {
     let reason = reason.to_ascii_lowercase();
     reason.contains("basic authentication") || reason.contains("no compatible authentication mechanism")

@@ -33,7 +33,7 @@ impl OauthSecret {
     fn parse(secret: &str) -> Result<Self, String> {
         let secret = secret.trim();
         if secret.is_empty() {
-            return Err("OAuth needs the client secret as the secret of the integration".to_owned());
+            return Err("OAuth requires the integration's secret to be the client secret".to_owned());
         }
         if !secret.starts_with('{') {
             return Ok(Self { client_secret: secret.to_owned().into(), refresh_token: None });
@@ -166,12 +166,12 @@ impl TokenSource {
             "unauthorized_client" => "check oauth_client_id, and the tenant in oauth_token_url",
             "invalid_scope" | "invalid_resource" => "check oauth_scope",
             "invalid_grant" if self.secret.refresh_token.is_some() => {
-                "the refresh token has expired or was revoked: set a secret with a new one"
+                "the refresh token has expired or was revoked: update the secret with a new token"
             }
             "unsupported_grant_type" if self.secret.refresh_token.is_none() => {
                 "this provider needs a refresh token: set the secret as JSON with client_secret and refresh_token"
             }
-            _ => "check oauth_token_url and its tenant",
+            _ => "check oauth_token_url, including the tenant",
         };
         let mut words = format!("{code} {}", answer["error_description"].as_str().unwrap_or_default());
         for secret in self.secret.refresh_token.iter().chain([&self.secret.client_secret]) {

@@ -75,7 +75,9 @@ impl Relay {
     pub(crate) fn parse(text: &str, without_tls: bool) -> Result<Self, String> {
         let url = Url::parse(text).map_err(|error| format!("the address is not a URL: {error}"))?;
         if url.password().is_some() || !url.username().is_empty() {
-            return Err("the address must not contain a user or a password; set user and the secret".to_owned());
+            return Err(
+                "the address must not contain a user or a password; set the user and the secret separately".to_owned()
+            );
         }
         let (encryption, default_port) = match (url.scheme(), without_tls) {
             ("smtp", true) => (Encryption::None, 25),

@@ -78,7 +78,7 @@ impl<'a> Armor<'a> {
             [0xfe, 0xff, text @ ..] => (Box::new(Utf16::new(behind(text), u16::from_be_bytes)), Place::Outside),
             bytes => {
                 let bytes = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes);
-                // The first byte of a packet has its high bit set, but so does that of a word such as "Überweisung".
+                // A packet's first byte has its high bit set, but so does the first byte of a word such as "Überweisung".
                 let packets = bytes.trim_ascii_start();
                 if packets.first() >= Some(&0x80) && packets.iter().any(|byte| is_binary(*byte)) {
                     (Box::new(behind(packets)), Place::BeforeBinary)

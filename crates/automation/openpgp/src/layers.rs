@@ -16,7 +16,7 @@ use pgp::composed::Message;
 
 use crate::PgpError;
 
-/// The allowance of the innermost layer, for session keys and signatures: enough for hundreds of recipients.
+/// The read allowance of the innermost layer, which covers session keys and signatures. Enough for hundreds of recipients.
 const PACKETS_BYTES_MAX: usize = 256 << 10;
 /// The allowance of outer layers, which are read in blocks: at most two AEAD chunks of 4 MiB.
 const BLOCK_BYTES_MAX: usize = 12 << 20;
@@ -96,7 +96,7 @@ impl Read for Metered<'_> {
         if self.ended || buffer.is_empty() {
             return Ok(0);
         }
-        // Hide the error kind, because between packets the library treats an unexpected end of input as a normal one.
+        // Hide the error kind, because the library treats an unexpected EOF between packets as a normal end of input.
         let length = self.source.read(buffer).map_err(io::Error::other)?;
         let left = self.allowance.load(Relaxed).checked_sub(length);
         self.allowance.store(left.ok_or_else(|| io::Error::other("too many bytes without contents"))?, Relaxed);

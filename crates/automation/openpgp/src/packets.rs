@@ -63,7 +63,7 @@ impl<R: Read> Read for Hashed<R> {
     }
 }
 
-/// The file with its name and, if it is signed, the packets before and after it.
+/// The file and its name, surrounded by signature packets if the file is signed.
 pub(crate) struct Contents<'a, R> {
     /// Holds the one-pass signature packet at first, and the signature at the end.
     pending: Cursor<Vec<u8>>,

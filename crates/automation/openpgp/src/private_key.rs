@@ -88,7 +88,7 @@ impl PrivateKey {
         Ok(Self { public: PublicKey::new(signed.to_public_key())?, signed: Arc::new(signed) })
     }
 
-    /// The key **without a passphrase**.
+    /// Exports the key **without a passphrase**.
     pub fn armored(&self) -> Result<Zeroizing<String>, PgpError> {
         guarded(|| {
             // Preallocate, because a growing buffer would leave copies of the key in memory.
@@ -139,7 +139,7 @@ impl fmt::Debug for PrivateKey {
     }
 }
 
-/// Stubs are not locked but empty: `gpg --export-secret-subkeys` writes one in place of the primary key.
+/// A stub is empty rather than locked. `gpg --export-secret-subkeys` writes a stub in place of the primary key.
 fn is_locked(secret: &SecretParams) -> bool {
     let SecretParams::Encrypted(secret) = secret else { return false };
     match secret.string_to_key_params() {
@@ -148,7 +148,7 @@ fn is_locked(secret: &SecretParams) -> bool {
     }
 }
 
-/// Signs again, because the library uses this machine's clock and GnuPG refuses a signature older than its key.
+/// Recreates the self-signatures, because the library dates them by this machine's clock and GnuPG rejects a signature older than its key.
 fn date_self_signatures(key: &mut SignedSecretKey, now: Timestamp) -> Result<(), PgpError> {
     let dated = |signature: &Signature| -> Result<SignatureConfig, PgpError> {
         let mut config = signature.config().ok_or(PgpError::NoSelfSignature)?.clone();

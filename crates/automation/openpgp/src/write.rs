@@ -1,4 +1,4 @@
-//! Encrypting and signing, in the formats that every GnuPG reads: version 1 of integrity-protected data, with AES.
+//! Encrypts and signs in formats that every GnuPG version can read: integrity-protected data packets (version 1) with AES.
 
 use std::{
     cell::RefCell,
@@ -29,7 +29,7 @@ use crate::{
 const COMPRESSED_BEGINNINGS: [&[u8]; 3] = [b"PK\x03\x04", b"\x1f\x8b\x08", b"\x28\xb5\x2f\xfd"];
 const PROTECTED_DATA_VERSION: u8 = 1;
 
-/// Encrypts `input` so that each key of `to` can read it. Refuses expired and revoked keys before it writes.
+/// Encrypts `input` for every key in `to`. Rejects expired and revoked keys before writing anything.
 pub fn encrypt(
     input: &mut (dyn Read + Send),
     output: &mut dyn Write,

@@ -81,7 +81,7 @@ fn check_values(action: &Action) -> Result<(), SettingError> {
         Action::Decrypt(step) if step.keys.is_empty() => ("keys", "name at least one key"),
         Action::Verify(step) if step.signed_by.is_empty() => ("signed_by", "name at least one key"),
         Action::Notify(step) if step.to.is_empty() => ("to", "name at least one address"),
-        Action::Rename(step) if step.name.is_none() => ("name", "the new name is missing"),
+        Action::Rename(step) if step.name.is_none() => ("name", "specify the new name"),
         Action::Copy(step) | Action::Move(step) if [&step.account, &step.folder, &step.name] == [&None; 3] => {
             ("folder", "specify an account, a folder or a name")
         }
@@ -192,7 +192,7 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, Str
         let starts_schedule = position == 0 && kind.schedule_name().is_some();
         let problem = match step.kind() {
             "schedule" if starts_schedule => continue,
-            _ if starts_schedule => "cannot come first: a schedule begins with the step schedule",
+            _ if starts_schedule => "cannot come first: a schedule must begin with a schedule step",
             "schedule" => "can only be the first step of a schedule",
             "when" if position > 0 || !kind.is_of_files() => "can only be the first step of a route for files",
             "on-failure" if has_branch => "can appear only once",
@@ -209,7 +209,7 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, Str
             }
             _ if has_files => continue,
             _ if kind.schedule_name().is_some() => {
-                "needs a file: put select before it. Fetched files follow the account's routes"
+                "needs a file: put a select step before it. Fetched files follow the account's routes"
             }
             _ => "needs a file, and events of this kind have none",
         };
@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn ranges_of_days_wrap_around_the_week() {
+    fn day_ranges_wrap_around_the_week() {
         assert_eq!([days("Mon-Fri"), days("sat-mon"), days("wed")], [Some(0b001_1111), Some(0b110_0001), Some(0b100)]);
     }
 

@@ -30,7 +30,7 @@ pub struct CounterGap {
     pub exceeds_width: bool,
 }
 
-/// Computes the gaps for all counters in a backup's state. `chosen` is the operator's override for the estimate.
+/// Computes the gaps for all counters in a backup's state. `chosen` lets the operator override the estimate.
 pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<CounterGap> {
     let mut counters: BTreeMap<_, _> = state.counters.iter().map(|(key, last)| (key.clone(), *last)).collect();
     // A counter may have been used for the first time after the backup.
@@ -80,7 +80,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_gap_skips_probably_used_numbers_and_keeps_the_width_if_possible() {
+    fn the_gap_covers_the_estimated_usage_and_keeps_the_width_if_possible() {
         for (pattern, last, per_day, hours, expected) in [
             ("{counter}", 0, 0, 1, 10_000),
             ("{counter:20}", 7, 1, 1, 10_000),

@@ -1,11 +1,11 @@
-//! The settings of `fetch` that name files and folders at the site: markers, and the folder for fetched files.
+//! The `fetch` settings that refer to names on the site: marker files, and the folder to which fetched files are moved.
 
 use flotilla_api::FetchStep;
 use flotilla_api::settings::SettingError;
 
 const PLACEHOLDERS: [&str; 2] = ["{name}", "{stem}"];
 
-/// The pattern for the name of a file's marker.
+/// The name pattern for a file's marker.
 #[derive(Clone, Copy, Debug)]
 pub struct Marker<'a>(pub &'a str);
 

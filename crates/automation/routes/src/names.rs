@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partners_file_name_cannot_leave_the_folder() {
+    fn uploaded_file_names_cannot_escape_the_folder() {
         assert!(paths(json!({"type": "send", "folder": "in/{stem}"}), &["...csv"]).is_err());
     }
 }

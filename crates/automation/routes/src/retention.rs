@@ -30,7 +30,7 @@ pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u
         return None;
     }
     let mut plan = Plan::new(state, account, None, (0, now_ms));
-    // The run's files under their current paths, which a move does not change; `None` while the run works on its own results.
+    // The run's files, by the paths they have now (a planned move does not update them). `None` while the run works on its own results.
     let (mut taken, mut deleted, mut later) = (None::<Vec<_>>, None::<BTreeSet<_>>, 0);
     for step in steps {
         let Some(action) = action_of(step) else {

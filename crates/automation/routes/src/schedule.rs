@@ -38,7 +38,7 @@ impl Times {
 
     pub fn of(state: &State, route: &Route) -> Result<Self, SettingError> {
         let Some(Action::Schedule(step)) = route.steps.first().and_then(action_of) else {
-            return Err(SettingError::new("steps", "the first step is not schedule"));
+            return Err(SettingError::new("steps", "the first step is not a schedule step"));
         };
         let Some(name) = &step.calendar else { return Self::new(&step, Holidays::default()) };
         let row = AccountName::parse(name).ok().and_then(|name| state.integrations.get(&name));
@@ -57,7 +57,7 @@ impl Times {
         self.timetable.next_after(now_ms).is_none()
     }
 
-    /// The firing to propose for a schedule that is settled up to `after_ms` and has no active run.
+    /// The firing to propose for an idle schedule whose firings up to `after_ms` have been handled.
     pub fn firing(&self, after_ms: u64, now_ms: u64) -> Option<Firing> {
         let first_ms = self.next_after(after_ms).filter(|due_ms| *due_ms <= now_ms)?;
         let due_ms =

@@ -38,7 +38,7 @@ impl Placeholders<'_> {
     }
 }
 
-/// Collects the oldest files of a walk. Its memory does not grow with the number of files.
+/// Collects the oldest files found during a folder walk, in constant memory.
 #[derive(Default)]
 struct Collector<'a> {
     oldest: BTreeMap<(u64, FilePath), &'a FileRecord>,
@@ -49,7 +49,7 @@ struct Collector<'a> {
 }
 
 impl<'a> Collector<'a> {
-    /// Visits each file in a folder whose name and row `is_wanted` accepts, unless the file is reserved.
+    /// Visits each unreserved file in a folder for which `is_wanted` returns true.
     ///
     /// Folders that other accounts share with this one are entered only if named explicitly, because a rule for the root folder must not
     /// delete their files.

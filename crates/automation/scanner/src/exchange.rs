@@ -18,7 +18,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// After a failed write, the server's error response may still arrive.
 const LAST_ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A response, before it is compared with the bytes that were sent.
+/// The scanner's response, not yet checked against the bytes that were sent.
 pub(crate) enum ScanReply {
     /// `returned` is the digest of the file, if the server sent it back.
     Passed {

@@ -2,9 +2,9 @@
 
 use crate::{Verdict, printable};
 
-/// Name prefixes with which ClamAV and Symantec report a limit.
+/// The threat name prefixes that ClamAV and Symantec use to report a limit.
 const LIMITS: [&str; 2] = ["Heuristics.Limits.Exceeded", "File policy violation File Size Blocked"];
-/// Name prefixes with which ClamAV, MetaDefender and Clearswift report encrypted contents.
+/// The threat name prefixes that ClamAV, MetaDefender and Clearswift use to report encrypted contents.
 const ENCRYPTED: [&str; 2] = ["Heuristics.Encrypted.", "Encrypted Archive"];
 
 /// Everything that one response reports about a file.
@@ -20,7 +20,7 @@ impl ScanFindings {
         self.names.push(one_line(name));
     }
 
-    /// `X-Infection-Found: Type=0; Resolution=2; Threat=NAME;`. Type 0 is a virus, 1 a broken policy, 2 a container violation.
+    /// `X-Infection-Found: Type=0; Resolution=2; Threat=NAME;`. Type 0 is a virus, 1 a policy violation, 2 a container violation.
     pub(crate) fn add_infection(&mut self, value: &str) {
         let part = |wanted: &str| {
             let mut pairs = value.split(';').filter_map(|part| part.split_once('='));

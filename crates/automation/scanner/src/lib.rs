@@ -43,7 +43,7 @@ pub enum Verdict {
     NotScanned { reason: String },
 }
 
-/// A scan without a verdict. Every variant except `Contents` means that the scanner is down.
+/// A scan that produced no verdict. Every variant except `Contents` means that the scanner is down.
 #[derive(Debug, thiserror::Error)]
 pub enum ScanError {
     #[error("cannot read the file: {0}")]

@@ -9,7 +9,7 @@ use crate::source::Source;
 pub(crate) const HARMLESS: &[u8] = b"Flotilla checks that this scanner works.\n";
 const BLOCK_BYTES: u32 = 64 << 10;
 
-/// The EICAR test file. Its bits are stored inverted, so that no scanner objects to this program.
+/// The EICAR test file. It is stored with its bits inverted, so that virus scanners do not flag this program.
 pub(crate) fn eicar() -> Vec<u8> {
     const INVERTED: [u8; 68] = [
         0xa7, 0xca, 0xb0, 0xde, 0xaf, 0xda, 0xbf, 0xbe, 0xaf, 0xa4, 0xcb, 0xa3, 0xaf, 0xa5, 0xa7, 0xca, 0xcb, 0xd7,

@@ -65,7 +65,7 @@ impl Scanner {
         let server = Server::parse(url).map_err(ScanError::Settings)?;
         let length = self.max_bytes as u32;
         let large = format!("a harmless archive of {length} bytes");
-        let hidden = format!("the test virus at the end of {length} bytes");
+        let hidden = format!("the test virus at the end of a {length}-byte file");
         let cases = [
             ("test-1.txt", alone(HARMLESS), false, "a harmless file", CHECK_RULES),
             ("test-2.txt", alone(&eicar()), true, "the test virus", CHECK_RULES),
@@ -76,7 +76,7 @@ impl Scanner {
         for (name, mut source, infected, sample, fix) in cases {
             expect(exchange(&server, &self.tls, self.timeout, name, &mut source).await?, infected, sample, fix)?;
         }
-        Ok(format!("passed harmless files, and found the test virus alone and at the end of {length} bytes"))
+        Ok(format!("passed harmless files, and found the test virus both alone and at the end of a {length}-byte file"))
     }
 
     async fn ask_in_order(&self, name: &str, mut source: Source) -> Result<Verdict, ScanError> {

@@ -13,7 +13,7 @@ use url::Url;
 
 use crate::{Invalid, ScanError};
 
-/// How long a failed server stays at the end of the order.
+/// For this long after a failure, a server is tried last.
 const DEMOTION: Duration = Duration::from_secs(30);
 
 /// Checks addresses and settings without I/O.

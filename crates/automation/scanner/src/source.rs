@@ -9,7 +9,7 @@ use futures::StreamExt;
 use crate::Chunks;
 use crate::exchange::within;
 
-/// If a server fails after more bytes than this, the scan fails, and the caller's retry starts with another server.
+/// If a server fails after receiving more than this, the scan fails. The caller's retry then starts with another server.
 const KEPT_MAX_BYTES: u64 = 1 << 20;
 const PIECE_MAX_BYTES: usize = 64 << 10;
 

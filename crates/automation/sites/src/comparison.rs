@@ -55,7 +55,7 @@ impl Session {
     /// Describes what the site has at the target path of a delivery whose outcome is unknown.
     pub async fn describe_target(&self, delivery: &Delivery) -> String {
         match self.look(&delivery.path).await {
-            Ok(Sight::Absent) => "the file is not there: ask the partner whether they have taken it".into(),
+            Ok(Sight::Absent) => "the file is not there: ask the partner whether they have collected it".into(),
             Ok(Sight::File(file)) if file.length < delivery.length => format!(
                 "the site has only {} of {} bytes under that name: ask the partner to remove that file",
                 file.length, delivery.length

@@ -36,7 +36,7 @@ pub struct Staged {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Finding {
     Delivered,
-    /// The temporary file still exists, or only another commit can reveal whether it does. Continue with [`Session::stage_again`].
+    /// The temporary file still exists, or only another commit can show whether it exists. Continue with [`Session::stage_again`].
     NotDelivered,
     /// The partner may have collected the file.
     Unknown,
@@ -127,7 +127,7 @@ impl Session {
                 match self.look(&path).await? {
                     Sight::Absent => proof().await? != Proof::Nothing,
                     Sight::File(_) if !delivery.replaces && proof().await? != Proof::Nothing => {
-                        // Both names remain if a server that renames by link and unlink stopped halfway.
+                        // If a server renames by link and unlink and was interrupted, both names exist.
                         matches!(self.look(&path).await?, Sight::Absent)
                     }
                     Sight::File(_) | Sight::Hidden => return Ok(Finding::NotDelivered),
@@ -201,7 +201,7 @@ impl Session {
                 }
             }
             match self.compare_temporary(&path, delivery, source).await {
-                // Where deleting is forbidden, the upload replaces the file.
+                // If the site forbids deletion, the upload replaces the file.
                 Err(error) if error.is_mismatch() => drop(self.remove(&path).await),
                 compared => return compared,
             }

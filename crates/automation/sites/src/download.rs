@@ -52,7 +52,8 @@ impl Retries {
 impl Session {
     /// Reads a range, resuming after lost connections. Each error wraps a [`SiteError`].
     ///
-    /// The last chunk is yielded only after the version and checksum are verified, so a reader that has all bytes has the right ones.
+    /// The last chunk is yielded only after the version and checksum are verified, so a reader that receives every byte can trust the
+    /// contents.
     pub fn read(&self, file: &RemoteFile, range: Range<u64>) -> Chunks {
         self.pieces(file, range).map_err(io::Error::other).boxed()
     }

@@ -79,7 +79,7 @@ impl SiteError {
         matches!(self, Self::Unreachable(_) | Self::LoginRejected(_))
     }
 
-    /// Whether a comparison found a different file from the expected one.
+    /// Whether a comparison showed that the file is not the expected one.
     pub(crate) fn is_mismatch(&self) -> bool {
         matches!(self, Self::Damaged(_) | Self::WrongSize { .. } | Self::Changed(_))
     }

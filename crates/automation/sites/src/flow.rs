@@ -22,7 +22,7 @@ pub type Chunks = BoxStream<'static, io::Result<Bytes>>;
 pub(crate) type Pieces = BoxStream<'static, Result<Bytes>>;
 
 pub(crate) const PIECE_BYTES_MAX: u64 = 256 * 1024;
-/// Unused time that a transfer may make up for, so that coarse timers do not lower the rate.
+/// How much idle time a transfer may catch up on, so that coarse timers do not lower the rate.
 const BURST: Duration = Duration::from_millis(50);
 
 /// A file to send.
@@ -46,7 +46,7 @@ impl Pacer {
         Self { bytes_per_second, busy_until: Arc::new(Mutex::new(Instant::now())) }
     }
 
-    /// Delays the bytes, in pieces small enough that no delay looks like a stalled transfer.
+    /// Throttles the stream, in pieces small enough that no delay looks like a stalled transfer.
     pub(crate) fn pace(&self, pieces: Pieces) -> Pieces {
         let most = self.bytes_per_second.map_or(PIECE_BYTES_MAX, |rate| (rate / 32).clamp(1, PIECE_BYTES_MAX));
         stream::try_unfold((self.clone(), pieces, Bytes::new()), move |(pacer, mut pieces, mut rest)| async move {
@@ -114,8 +114,8 @@ pub(crate) async fn reporting<T>(source: &dyn Source, signal: &Notify, work: imp
     }
 }
 
-/// Reads a source. If its length is wrong, an error replaces the last piece. When reading from offset 0, the checksum is verified in the
-/// same way.
+/// Reads a source. If its length is wrong, the stream yields an error instead of the last piece. A read from offset 0 also verifies the
+/// checksum in this way.
 pub(crate) async fn contents(source: &dyn Source, delivery: &Delivery, offset: u64) -> Result<Pieces> {
     let unreadable = |error: io::Error| SiteError::Source(error.to_string());
     let different = || SiteError::Source("the contents do not have the recorded size and checksum".into());

@@ -134,7 +134,7 @@ impl SiteProtocol for NodeFolder {
         let may_write =
             |base: &OwnedFd, _: &Path| Ok(fs::accessat(base, ".", fs::Access::WRITE_OK, AtFlags::empty()).is_ok());
         let rights = if self.at("", may_write).await? { "read and write" } else { "only read" };
-        Ok(format!("the folder exists, and the node may {rights} it"))
+        Ok(format!("the folder exists, and the node can {rights} it"))
     }
 
     async fn entries(&self, folder: &str) -> Result<FolderEntries> {

@@ -135,10 +135,10 @@ impl Probing<'_> {
                 }
                 self.habits.ignore_times = first.modified_ms != second.modified_ms;
                 if self.habits.ignore_times {
-                    self.observe("the time of a file changes although the file does not");
+                    self.observe("a file's modification time changes even though its contents do not");
                 } else if second.modified_ms.is_none() {
                     self.observe(
-                        "files have no time, so `fetch` reads each again in every run unless it deletes or moves it",
+                        "files have no modification time, so `fetch` rereads each file in every run unless it deletes or moves the file",
                     );
                 }
             }
@@ -198,7 +198,7 @@ impl Probing<'_> {
             (Err(SiteError::Missing(_)), _) => self.collected(),
             (Err(error), _) if error.is_mismatch() => {
                 return Err(SiteError::Refused(
-                    "the file came back with other contents, so the site may damage files, as a text mode does. \
+                    "the file came back with different contents, so the site may corrupt files, for example in text mode. \
                      Ask the partner; set `skip_checksum` and `skip_size` only if the change is intended"
                         .into(),
                 ));
@@ -227,7 +227,9 @@ impl Probing<'_> {
                 self.path = None;
                 self.observe("deleting works");
             }
-            Err(error) => self.observe(format!("deleting is refused, so the probe file {path:?} stays: {error}")),
+            Err(error) => {
+                self.observe(format!("deleting is refused, so the probe file {path:?} was left behind: {error}"))
+            }
         }
     }
 }

@@ -152,7 +152,7 @@ pub(crate) fn status_error(status: StatusCode, path: &str, detail: &str) -> Site
         412 => SiteError::Exists(path.into()),
         401 => SiteError::LoginRejected(format!("{text}; check the user and the secret")),
         407 => SiteError::LoginRejected(format!("{text}; check the proxy login")),
-        403 => SiteError::Refused(format!("{text}; check the user's rights")),
+        403 => SiteError::Refused(format!("{text}; check the user's permissions")),
         300..=399 => {
             SiteError::Refused(format!("{text}; redirects are not followed, so correct the address or region"))
         }

@@ -20,7 +20,7 @@ pub struct Listing {
     pub files: Vec<RemoteFile>,
     /// Sorted by path.
     pub left_out: Vec<LeftOut>,
-    /// Paths in `files` that were listed with several versions, as mailboxes do for messages with the same name.
+    /// Paths in `files` that were listed with several versions. Mailbox servers list messages with the same name that way.
     pub repeated: BTreeSet<String>,
 }
 

@@ -18,7 +18,7 @@ pub(crate) fn parse_fingerprint(text: &str) -> Option<String> {
 pub(crate) fn pin(tls: &mut ClientConfig, fingerprints: &[String]) {
     let fingerprints = fingerprints.iter().filter_map(|text| parse_fingerprint(text)).collect();
     let algorithms = tls.crypto_provider().signature_verification_algorithms;
-    // Do not resume sessions from other users of this configuration, which were verified by different rules.
+    // Do not resume sessions that other users of this configuration established, because those were verified under different rules.
     tls.resumption = Resumption::default();
     tls.dangerous().set_certificate_verifier(Arc::new(PinnedCertificates { fingerprints, algorithms }));
 }

@@ -40,7 +40,7 @@ pub(crate) struct Incoming {
     pub pieces: Pieces,
     /// Checksum of the whole file, if the server offers one.
     pub sha256: Option<[u8; 32]>,
-    /// The version of the open file after its last byte, if the server reports it.
+    /// The open file's version after its last byte was read, if the server reports it.
     pub last_version: Arc<OnceLock<String>>,
     /// The offset at which this download ends, as announced by the server.
     pub announced_end: Option<u64>,

@@ -21,7 +21,7 @@ fn authorization(config: &SiteConfig) -> Result<Option<Zeroizing<String>>> {
     let Some(user) = &config.settings.proxy_user else { return Ok(None) };
     let password = config.further_secrets.proxy_password.as_str();
     if password.is_empty() {
-        return Err(SiteError::Invalid("`proxy_user` needs the part `proxy_password` of the site's secret".into()));
+        return Err(SiteError::Invalid("`proxy_user` needs the `proxy_password` part of the site's secret".into()));
     }
     let pair = Zeroizing::new(format!("{user}:{password}"));
     Ok(Some(Zeroizing::new(format!("Basic {}", BASE64_STANDARD.encode(pair.as_bytes())))))
@@ -39,7 +39,7 @@ pub(crate) fn for_http(config: &SiteConfig, url: &str) -> Result<Proxy> {
 
 pub(crate) fn rejection() -> SiteError {
     SiteError::LoginRejected(
-        "the proxy rejected the login; check `proxy_user` and the part `proxy_password` of the site's secret".into(),
+        "the proxy rejected the login; check `proxy_user` and the `proxy_password` part of the site's secret".into(),
     )
 }
 

@@ -25,12 +25,12 @@ pub(crate) fn of_connection(cause: &(dyn Error + 'static)) -> Option<SiteError> 
         // TLS 1.2 has no alert of its own for a missing certificate.
         Alert::HandshakeFailure => {
             let reason =
-                "the server ended the TLS handshake; it lacks current ciphers, or requires a client certificate";
+                "the server ended the TLS handshake; it lacks modern ciphers, or requires a client certificate";
             return Some(SiteError::Unreachable(reason.into()));
         }
         _ => return None,
     };
     Some(SiteError::LoginRejected(format!(
-        "the server {problem}; check the part `client_certificate` of the site's secret"
+        "the server {problem}; check the `client_certificate` part of the site's secret"
     )))
 }

@@ -25,7 +25,7 @@ const TIMEOUT_DEFAULT: Duration = Duration::from_secs(30);
 
 /// Everything needed to reach a site.
 pub struct SiteConfig {
-    /// Alternative addresses for the same files, tried in order when connecting.
+    /// Alternative addresses for the same files, in the order in which they are tried.
     pub urls: Vec<String>,
     pub settings: SiteSettings,
     /// The password, the secret access key, or a bearer token for HTTPS without a user.

@@ -95,7 +95,7 @@ impl WholeReader {
         let cause = loop {
             match self.has_more().await {
                 Ok(false) | Err(SiteError::Missing(_) | SiteError::Refused(_)) => return Ok(()),
-                Ok(true) => break "the site has more".to_owned(),
+                Ok(true) => break "the site has more data".to_owned(),
                 Err(error) => match retries.pause_or_give_up(error, 0).await {
                     Ok(()) => {}
                     Err(error) if error.concerns_site() => return Err(error),
@@ -110,7 +110,7 @@ impl WholeReader {
     }
 
     async fn has_more(&mut self) -> Result<bool> {
-        // Opening another file of this name could use up its only download.
+        // If the name now refers to a different file, opening it could use up that file's only download.
         if !matches!(self.session.presence(&self.file).await?, Presence::Unchanged(_)) {
             return Ok(false);
         }

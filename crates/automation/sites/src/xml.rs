@@ -21,7 +21,7 @@ const SMALL_BYTES_MAX: usize = 1 << 20;
 /// The size limit for upload ids and page tokens, which are kept and sent back in URLs.
 const TOKEN_BYTES_MAX: usize = 8 << 10;
 
-/// The number of large responses that the process may hold, and may parse, at a time. The rest wait.
+/// The number of large responses that the process may hold or parse at a time. The rest wait.
 static HELD: Semaphore = Semaphore::const_new(4);
 static PARSED: Semaphore = Semaphore::const_new(1);
 
@@ -82,8 +82,8 @@ impl XmlAnswer {
     }
 }
 
-/// Servers copy names with characters that XML does not allow. These are replaced by DEL, which is valid XML and keeps such names out of
-/// listings.
+/// Servers include names with characters that XML does not allow. These characters are replaced by DEL, which is valid in XML and keeps
+/// such names out of listings.
 fn legal_text(bytes: Vec<u8>) -> String {
     let is_illegal =
         |character| matches!(character, '\0'..='\x08' | '\x0b' | '\x0c' | '\x0e'..='\x1f' | '\u{fffd}'..='\u{ffff}');

@@ -1,4 +1,4 @@
-//! The HTTP clients for webhooks. A receiver has definitely not acted only if it was never reached, so the connect timeout must expire
+//! The HTTP clients for webhooks. Only a failure to connect proves that the receiver has not acted, so the connect timeout must expire
 //! before the call's own timeout. Both the connect timeout and the trusted CAs are settings of the client, not of the request.
 //!
 //! reqwest reads the proxies from the environment (`HTTP_PROXY`, `HTTPS_PROXY`, `NO_PROXY`).
@@ -27,7 +27,7 @@ const CLIENTS_MAX: usize = 256;
 /// Some filters reject requests without a user agent.
 const USER_AGENT: &str = concat!("flotilla/", env!("CARGO_PKG_VERSION"));
 
-/// A cache with one client per connect timeout and set of step-specific CAs. Clients are created on first use.
+/// A cache with one client for each combination of connect timeout and step-specific CAs. Clients are created on first use.
 pub struct HttpClients {
     trust: ReceiverTrust,
     clients: Mutex<BTreeMap<(Duration, Option<String>), Client>>,
@@ -36,7 +36,7 @@ pub struct HttpClients {
 /// Why no client could be created for a step.
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
-    #[error("the CA certificates of the step cannot be read ({0}): set the route again")]
+    #[error("the step's CA certificates cannot be read ({0}): set the route again")]
     Authorities(#[from] flotilla_pki::CertificateError),
     #[error("TLS cannot be set up: {0}")]
     Tls(#[from] rustls::Error),
@@ -49,7 +49,7 @@ impl HttpClients {
         Self { trust, clients: Mutex::default() }
     }
 
-    /// The client for a call with this timeout. It trusts these CAs (PEM) in addition to those of all webhooks.
+    /// The client for a call with this timeout. It trusts these CAs (PEM) in addition to the CAs that all webhooks trust.
     pub(super) fn for_call(&self, timeout: Duration, authorities_pem: Option<&str>) -> Result<Client, ClientError> {
         let key = (connect_timeout(timeout), authorities_pem.map(str::to_owned));
         let mut clients = self.clients.lock();

@@ -13,7 +13,7 @@ use crossbeam::channel::{Receiver, Sender, bounded};
 use rustix::process::{getpriority_process, setpriority_process};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-/// Under load, such a thread gets about a tenth of the CPU time of a runtime thread (sched(7): each step of niceness is a factor of 1.25).
+/// Under load, a pool thread gets about a tenth of the CPU time of a runtime thread (sched(7): each step of niceness is a factor of 1.25).
 pub(super) const NICENESS: i32 = 10;
 /// The number of pieces queued per thread, so that a thread never waits for its next piece. Further callers wait in order.
 const READY_FOR_EACH: usize = 2;
@@ -46,7 +46,7 @@ impl CpuPool {
         Ok(Self { jobs, room: Arc::new(Semaphore::new(places)) })
     }
 
-    /// Computes one piece, which should take no more than a few milliseconds. A panic in it propagates to the caller.
+    /// Runs one piece of work, which should take no more than a few milliseconds. A panic in it propagates to the caller.
     pub(crate) async fn run<T: Send + 'static>(&self, piece: impl FnOnce() -> T + Send + 'static) -> T {
         let Ok(room) = Arc::clone(&self.room).acquire_owned().await else {
             unreachable!("the semaphore is never closed");
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn cancelled_pieces_are_not_computed() {
+    async fn cancelled_work_is_skipped() {
         let pool = CpuPool::start(1).unwrap();
         let (let_go, blocked) = std::sync::mpsc::channel::<()>();
         let (begins, begun) = oneshot::channel();

@@ -125,7 +125,7 @@ impl Steps {
             let result = if is_basic {
                 self.run_step(&work, index, step, &progress, &seen).await
             } else {
-                // Boxed, so that the many events with only basic steps do not pay for the size of this future.
+                // Boxed, so that events with only basic steps (the common case) do not pay for the size of this future.
                 Box::pin(StepRun::new(self, &work, index, &progress).run(step, &seen)).await
             };
             seen.end(&result);

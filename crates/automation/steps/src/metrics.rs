@@ -10,8 +10,7 @@ use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 
-/// The buckets range from a step that is a single log command to a step that reads the largest file from another node, which may take an
-/// hour.
+/// The buckets cover everything from a single log command to reading the largest file from another node, which may take an hour.
 const STEP_BOUNDS_S: [f64; 13] = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1.0, 5.0, 30.0, 300.0, 3600.0];
 /// The buckets range from an immediate claim by an idle worker to a backlog of an hour.
 const WAIT_BOUNDS_S: [f64; 12] = [0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0, 5.0, 30.0, 300.0, 3600.0];

@@ -17,7 +17,7 @@ impl Steps {
         let state = self.log.view().state;
         let cluster_id = state.former_cluster_of(event.id).map_or(self.cluster_id, |former| former.id);
         let key = format!("{cluster_id:032x}-{}-{step}", event.id);
-        // A step runs once for each file of a run.
+        // A step runs once for each file in a run.
         let position = state
             .run_files
             .get(&event.id)
@@ -40,7 +40,7 @@ impl Steps {
             let data = data.clone();
             tokio::task::spawn_blocking(move || data.read()).await.map_err(StepFailure::internal)?
         };
-        bytes.map_err(|error| StepFailure::internal(format!("the data of the event cannot be read: {error}")))
+        bytes.map_err(|error| StepFailure::internal(format!("the event's data cannot be read: {error}")))
     }
 
     /// The nodes that hold the contents, starting with this one.

@@ -48,7 +48,8 @@ pub(super) struct StepWatch<'a> {
 impl Watch {
     pub(super) fn run(&self, work: &WorkItem, worker: WorkerId) -> RunWatch<'_> {
         let event = &work.event;
-        // Measure only the first attempt. The wait of a later one includes earlier attempts, so it does not reflect the queue.
+        // Measure only the first attempt. A later attempt's wait includes the earlier attempts, so it does not reflect the time in the
+        // queue.
         let wait = (work.lease.attempt == 1).then(|| Duration::from_millis(now_ms().saturating_sub(event.created_ms)));
         if let Some(wait) = wait {
             self.metrics.waited(wait);

@@ -5,7 +5,7 @@ use jiff::civil::{Date, Weekday};
 use crate::TimetableError;
 use crate::field::{CronField, DAY, QUARTZ_WEEKDAY, WEEKDAY, bits_of, has};
 
-/// Bounds the work for each day of a search. It is enough to list every day, counted from both ends of the month.
+/// Limits the work per day of a search. This many rules are enough to list every day, counted from both ends of the month.
 const DAY_RULES_MAX: usize = 64;
 const SHORT_NAMES: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 const SATURDAY: i8 = 6;
@@ -103,7 +103,7 @@ fn workday_near(date: Date, day: i8) -> Option<i8> {
     })
 }
 
-/// Formats weekdays by name, which means the same in every dialect.
+/// Formats weekdays by name, because names mean the same in every dialect.
 pub(crate) fn in_names(rules: &[DayRule]) -> String {
     let (mut bits, mut others) = (0, Vec::new());
     for rule in rules {

@@ -9,7 +9,7 @@ use crate::line::{CronLayout, CronLine, argument_of, is_wildcard, normalised};
 /// A line that schedulers read in different ways.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CronAmbiguity {
-    /// The reason, and the line to write for each possible meaning.
+    /// Why the line is ambiguous, and a replacement line for each possible meaning.
     pub advice: String,
     /// How a stored schedule runs, as a phrase that follows "runs".
     pub present_meaning: String,
@@ -137,7 +137,7 @@ fn zone_prefix(words: &[&str]) -> Option<String> {
     Some(format!("the time zone is a separate setting; write \"{}\" and set the time zone {zone}", rest.join(" ")))
 }
 
-/// Recognises AWS's `rate(5 minutes)`, and `@every 5m` from Go programs.
+/// Recognises AWS's `rate(5 minutes)` and Go's `@every 5m`.
 fn interval(expression: &str, words: &[&str]) -> Option<String> {
     let span = match (words, argument_of("rate", expression)) {
         ([shorthand, span], _) if shorthand.eq_ignore_ascii_case("@every") => (*span).to_owned(),

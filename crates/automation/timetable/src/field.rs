@@ -39,7 +39,7 @@ impl CronField {
         Ok(values)
     }
 
-    /// Returns a bit for each value. Not for years.
+    /// Returns a bit set of the listed values. Not usable for years.
     pub(crate) fn bits(&self, list: &str) -> Result<u64, TimetableError> {
         Ok(bits_of(self.values(list)?))
     }

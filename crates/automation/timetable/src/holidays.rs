@@ -18,7 +18,7 @@ impl Holidays {
     pub fn parse(days: &[String]) -> Result<Self, TimetableError> {
         let mut holidays = Self::default();
         for day in days.iter().map(|day| day.trim()) {
-            // The year 2000 has a 29 February.
+            // 2000 is a leap year, so 29 February parses.
             match (day.len(), day.parse::<Date>(), format!("2000-{day}").parse::<Date>()) {
                 (10, Ok(date), _) => holidays.dates.insert(date),
                 (5, _, Ok(date)) => holidays.yearly.insert((date.month(), date.day())),

@@ -68,12 +68,12 @@ impl<'a> CronLine<'a> {
         }
     }
 
-    /// The weekdays after a `+`, which requires both the day and the weekday. `+5` is just a number.
+    /// The weekdays after a `+` prefix, which means that both the day and the weekday must match. `+5` is just a number.
     pub(crate) fn required_weekdays(&self) -> Option<&'a str> {
         self.weekday.strip_prefix('+').filter(|rest| rest.starts_with(char::is_alphabetic))
     }
 
-    /// As in crontab: if neither day field begins with `*`, a match of either suffices.
+    /// As in crontab: if neither day field begins with `*`, only one of them has to match.
     pub(crate) fn takes_either_day(&self) -> bool {
         !is_wildcard(self.day) && !is_wildcard(self.weekday) && self.required_weekdays().is_none()
     }

@@ -100,7 +100,7 @@ impl Timetable {
         }
     }
 
-    /// Searches each period of constant offset in turn.
+    /// Searches one period with a constant UTC offset at a time.
     fn next_on_the_clock(&self, cron: &Cron, after: Timestamp, last_year: i16) -> Option<Timestamp> {
         let mut start = after.checked_add(ONE_SECOND).ok()?;
         loop {

@@ -23,7 +23,7 @@ pub fn cloud_event(cluster: &str, position: u64, entry: &FeedEntry) -> Value {
         }
         FeedFact::Activity { number, row } => {
             let mut data = activity_fields(*number, row);
-            // This field has no column, because the exporter may lack the right to add one to an existing table.
+            // This field has no column, because the exporter may lack the privilege to add one to an existing table.
             data["attempts"] = row.attempts().into();
             (row.who().to_owned(), data)
         }
@@ -34,7 +34,7 @@ pub fn cloud_event(cluster: &str, position: u64, entry: &FeedEntry) -> Value {
     event
 }
 
-/// The event for entries that were dropped from the feed unread. Its `sequence` is the position of the last of them.
+/// The event for entries that were dropped from the feed before they were read. Its `sequence` is the last dropped position.
 pub fn gap_event(cluster: &str, lost: RangeInclusive<u64>, at_ms: u64) -> Value {
     let mut event = envelope(cluster, *lost.end(), "gap", at_ms, gap_fields(&lost));
     // An earlier attempt may have delivered the entry at that position, so the gap needs its own id.

@@ -29,7 +29,7 @@ fn fix(status: u16) -> &'static str {
     match status {
         300..400 => "redirects are not followed, so set the final address",
         401 | 403 => "check the token",
-        404 | 405 => "check the path of the address",
+        404 | 405 => "check the path in the address",
         400 | 415 => "the receiver must accept application/cloudevents-batch+json",
         413 => "raise the receiver's size limit",
         _ => "see the receiver's log",

@@ -17,7 +17,7 @@ pub fn check_tracker(urls: &[String], settings: &TrackingSettings) -> Result<(),
         return Err(("urls", "all addresses must be of the same kind; add an integration for each kind".to_owned()));
     }
     if first.kind == ReaderKind::Postgres && !settings.types.is_empty() {
-        return Err(("types", "a database receives all types; remove types".to_owned()));
+        return Err(("types", "a database receives all types; remove the types setting".to_owned()));
     }
     let known = known_types();
     if let Some(pattern) = settings.types.iter().find(|pattern| !known.iter().any(|name| selects(pattern, name))) {
@@ -75,7 +75,7 @@ impl ReaderAddress {
             _ if url.password().is_some() || url.query_pairs().any(|(name, _)| name == "password") => {
                 "the address must not contain a password; set it as the secret"
             }
-            _ if url.host_str().is_none_or(|host| host.contains([',', '%'])) => "the address must name one host",
+            _ if url.host_str().is_none_or(|host| host.contains([',', '%'])) => "the address must name a single host",
             Http | Syslog if has_user => "the address must not contain a user",
             Syslog if has_path || url.query().is_some() => "write the address as syslog+tls://HOST:PORT",
             Postgres if !has_user || !has_path => "write the address as postgres://USER@HOST/DATABASE",
@@ -85,7 +85,7 @@ impl ReaderAddress {
                     None | Some("sslmode=disable" | "sslmode=require" | "sslmode=verify-full")
                 ) =>
             {
-                "the only option is sslmode, which is verify-full or disable"
+                "the only supported option is sslmode, which must be verify-full or disable"
             }
             _ => return Ok(Self { kind, url }),
         };

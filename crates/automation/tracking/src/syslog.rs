@@ -33,7 +33,8 @@ pub(crate) async fn send(access: &ReaderAccess, address: &ReaderAddress, events:
         within(timeout, stream.write_all(frames.as_bytes())).await?;
     }
     within(timeout, stream.flush()).await?;
-    // A close that is already in flight, such as a refusal of this client, must not be mistaken for the acknowledgement.
+    // The server may already be closing the connection, for example to reject this client. That must not be mistaken for the
+    // acknowledgement.
     if let Ok(early) = tokio::time::timeout(round_trips, stream.read(&mut [0])).await {
         let detail = early.err().filter(|error| error.kind() != ErrorKind::UnexpectedEof);
         let detail = detail.map(|error| format!(" ({error})")).unwrap_or_default();

@@ -15,7 +15,7 @@ use crate::postgres::{self, DatabaseSession};
 use crate::settings::{ReaderAddress, ReaderKind, parse_all, selects};
 use crate::{Cause, Feed, Lineage, TrackingError, check_tracker, cloud_event, gap_event, http, syslog};
 
-/// How long a failed server stays at the end of the order.
+/// For this long after a failure, a server is tried last.
 const DEMOTION: Duration = Duration::from_secs(30);
 
 /// Everything needed to reach a reader's servers.

@@ -1,4 +1,4 @@
-//! Archives as produced by Windows, macOS, mainframes and scripts, compared with what unzip, gzip and bzip2 read.
+//! Archives as Windows, macOS, mainframes and scripts produce them. The results are compared with those of unzip, gzip and bzip2.
 
 use crate::*;
 
@@ -78,7 +78,7 @@ fn decompression_fails_if_input_would_be_lost() {
         let script = format!("head -c 70k /dev/urandom >data; zip -q -s 64k c data; cat c.{part}");
         assert_error!(unpacked(&made(&script), LIMITS), Split);
     }
-    // Old programs let the number of entries overflow at 65,536.
+    // Old programs let the entry count wrap around at 65,536.
     let mut zip = made("zip -q c data other; cat c.zip");
     let end = positions(&zip, b"PK\x05\x06")[0];
     (zip[end + 8], zip[end + 10]) = (1, 1);

@@ -21,7 +21,7 @@ macro_rules! assert_error {
 
 mod as_sent;
 
-/// Runs `script` in a folder that has the file "data".
+/// Runs `script` in a folder that contains the file "data".
 fn shell(script: &str, data: &[u8]) -> Vec<u8> {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("data"), data).unwrap();

@@ -99,7 +99,7 @@ fn messages_made_with_various_sender_options_are_read() {
 }
 
 #[test]
-fn refusals_name_their_cause() {
+fn errors_name_their_cause() {
     let (gpg, key) = with_generated_key();
     let other = PrivateKey::generate("other", NOW_MS).unwrap();
     let unsigned = gpg.run("-e -r partner", TEXT);

@@ -117,7 +117,7 @@ fn deleted(state: &State, steps: &str) -> Option<String> {
 }
 
 #[test]
-fn only_existing_files_that_a_run_deletes_are_counted() {
+fn the_deletion_count_includes_only_existing_files() {
     let state = with_files(["a.csv", "a.done", "in/b.csv", "in/c.csv"].map(str::to_owned));
     for (steps, files) in [
         ("select recursive older_than=3m; delete", Some(4)),

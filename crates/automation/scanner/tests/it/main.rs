@@ -1,4 +1,4 @@
-//! Scans with c-icap and ClamAV, and with scripted servers for responses that the real ones never give.
+//! Tests against c-icap and ClamAV, and against scripted servers for responses that the real ones never send.
 
 #![allow(clippy::unwrap_used)]
 

@@ -26,7 +26,7 @@ fn in_doubt(error: SiteError) -> SiteError {
 /// A commit that has not succeeded.
 struct Unpublished {
     failure: StoreFailure,
-    /// One of its requests may have been carried out.
+    /// One of the commit's requests may have taken effect.
     is_uncertain: bool,
     /// After the last such request, the store showed that it has no object from this delivery.
     is_absent: bool,
@@ -78,7 +78,7 @@ impl S3Client {
             uploads.forget(delivery);
             return Ok(());
         };
-        // A request that got no response may still be running, even though its upload is open.
+        // A request that got no response may still be running, even if the upload is still open.
         let has_lost_answer = upload.is_in_doubt || matches!(failure.error, SiteError::Interrupted(_));
         if matches!(failure.error, SiteError::Missing(_)) {
             uploads.forget(delivery);
@@ -132,7 +132,7 @@ impl S3Client {
 
     /// Whether a commit with an unknown outcome can be repeated without creating a second object, because its upload is still open.
     pub(crate) async fn can_complete(&self, delivery: &Delivery) -> Result<bool> {
-        // Any other unknown outcome comes from another node, which had its own upload.
+        // Otherwise the unknown outcome comes from another node, which used its own upload.
         let Some(upload) = self.site.uploads.get(delivery).filter(|upload| upload.is_in_doubt) else {
             return Ok(false);
         };

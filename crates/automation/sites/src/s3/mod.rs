@@ -52,7 +52,7 @@ impl S3Client {
     pub(crate) fn new(site: Arc<SiteContext>, bucket: &str, prefix: &str) -> Result<Self> {
         let (settings, secret) = (&site.config.settings, site.config.secret.trim());
         if secret.is_empty() {
-            return Err(SiteError::Invalid("S3 needs the secret access key as the secret of the site".into()));
+            return Err(SiteError::Invalid("S3 requires the site's secret to be the secret access key".into()));
         }
         let region = settings.region.clone().unwrap_or_else(|| "us-east-1".into());
         let bucket_url = match &settings.endpoint {
@@ -93,7 +93,7 @@ impl S3Client {
         self.site.http.incoming(response, offset)
     }
 
-    /// Copies an object within the store, which is possible up to 5 GiB, and removes the original.
+    /// Copies an object within the store and removes the original. S3 can copy objects of up to 5 GiB.
     pub(crate) async fn move_object(&self, from: &str, to: &str) -> Result<()> {
         let source = encode_path(&format!("/{}/{}{from}", self.bucket, self.prefix));
         let request = self.with_encryption(self.request(Method::PUT, to, ""));
@@ -104,7 +104,7 @@ impl S3Client {
         self.remove(from).await
     }
 
-    /// Adds one page of a listing, and returns the token of the next.
+    /// Adds one page of a listing, and returns the token for the next page.
     async fn page(&self, folder: &str, token: Option<&str>, entries: &mut FolderEntries) -> Result<Option<String>> {
         let prefix = if folder.is_empty() { self.prefix.clone() } else { format!("{}{folder}/", self.prefix) };
         let token = token.map(|token| format!("&continuation-token={}", encode(token))).unwrap_or_default();
@@ -125,7 +125,7 @@ fn version(etag: &str) -> String {
     printable(etag.trim_matches('"'))
 }
 
-/// Returns the entries of a page, and the token of the next.
+/// Returns the entries of a page, and the token for the next page.
 fn read_page(root: Node<'_, '_>, prefix: &str) -> Result<(FolderEntries, Option<String>)> {
     let mut entries = FolderEntries::default();
     let is_encoded = text_of(root, "EncodingType") == "url";
@@ -177,7 +177,7 @@ impl SiteProtocol for S3Client {
         };
         let Some(response) = repeating(listing).await? else {
             return Ok("the store accepts the access key, but denies listing the bucket: \
-                       `fetch` cannot work, and the right to write is untested"
+                       `fetch` cannot work, and write access was not tested"
                 .into());
         };
         self.site.http.xml(response, "ListBucketResult", |_| Ok(())).await?;

@@ -65,9 +65,9 @@ impl StoreFailure {
             "ExpiredToken" | "InvalidToken" | "TokenRefreshRequired" => {
                 SiteError::LoginRejected(text("give the site new temporary credentials"))
             }
-            ACCESS_DENIED => SiteError::Refused(text("check the key's rights and the bucket's policy")),
+            ACCESS_DENIED => SiteError::Refused(text("check the key's permissions and the bucket's policy")),
             "InvalidObjectState" => {
-                SiteError::Refused(text("the object is in an archive class, so restore it in the bucket"))
+                SiteError::Refused(text("the object is in an archive storage class, so restore it in the bucket"))
             }
             "NoSuchBucket" => SiteError::Refused("the bucket does not exist; check its name and `endpoint`".into()),
             "RequestTimeTooSkewed" => SiteError::Failed(text("the clocks of the node and the store differ")),

@@ -22,7 +22,7 @@ use crate::{Delivery, Source};
 /// The size of a part. One part is held in memory at a time. Files above 78 GiB need larger parts.
 const PART_BYTES: u64 = 8 * 1024 * 1024;
 const PARTS_MAX: u64 = 10_000;
-/// The maximum number of remembered uploads. Beyond it, the oldest is left to the bucket's lifecycle rule.
+/// The maximum number of remembered uploads. Beyond that, the oldest is dropped and left for the bucket's lifecycle rule to clean up.
 const UNFINISHED_MAX: usize = 256;
 const DELIVERY_METADATA: &str = "x-amz-meta-flotilla-delivery";
 
@@ -172,7 +172,7 @@ impl S3Client {
             return error;
         }
         error.advising(match self.site.config.settings.kms_key {
-            Some(_) => "an upload with `kms_key` also needs rights to that key",
+            Some(_) => "an upload with `kms_key` also needs permission to use that key",
             None => "if the bucket requires encryption, set `kms_key` or `encryption`",
         })
     }
@@ -242,7 +242,7 @@ impl S3Client {
 
     pub(super) async fn abort(&self, delivery: &Delivery, upload: &MultipartUpload) {
         self.site.uploads.forget(delivery);
-        // If this fails, the parts are left to the bucket's lifecycle rule.
+        // If this fails, the bucket's lifecycle rule has to clean up the parts.
         let _ = self.send(self.upload_request(Method::DELETE, &delivery.path, upload, ""), &delivery.path).await;
     }
 }

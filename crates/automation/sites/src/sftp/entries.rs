@@ -109,8 +109,8 @@ impl SftpClient {
         Ok(answered(self.channel.call(request, kind::NAME, &self.shown(path)).await)?.is_some())
     }
 
-    /// Fetches the attributes that the listing lacks. A link to a file is treated as that file; other links stay links, with their targets'
-    /// attributes.
+    /// Fetches the attributes that the listing lacks. A link to a file is treated as that file. Other links remain links, but get their
+    /// targets' attributes.
     async fn completed(&self, folder: &str, listed: Listed) -> Result<Listed> {
         let is_complete = match listed.entry_type {
             Some(EntryType::File) => listed.attributes.length.is_some() && listed.attributes.modified_seconds.is_some(),

@@ -13,7 +13,7 @@ use super::packets::{AwaitedAnswer, SftpChannel, SftpRequest};
 use crate::error::{Result, SiteError};
 use crate::flow::Pieces;
 
-/// The size that every server must accept.
+/// The block size that every server must accept.
 const BLOCK_BYTES: usize = 32 * 1024;
 /// The maximum number of outstanding requests per transfer: 2 MiB, as in OpenSSH.
 const DEPTH_MAX: usize = 64;
@@ -141,8 +141,8 @@ impl Reading {
         let data = answer.require(kind::DATA, &self.file.path).and_then(|mut answer| answer.string());
         let is_at_expected_end = block.start == self.expected_end;
         let data = match data {
-            // Some servers respond to a read past the last byte with an error or with no data. Mailbox servers have deleted the file by
-            // then.
+            // Some servers respond to a read past the last byte with an error or with no data. By that point, a mailbox server has already
+            // deleted the file.
             Err(SiteError::Missing(_)) if is_at_expected_end && block.start > 0 => {
                 return self.finish(block.start).await;
             }

@@ -166,7 +166,7 @@ impl FileTree for SftpClient {
         }
         let rename = || self.change(SftpRequest::new(kind::RENAME, self.full(from)).string(self.full(to)), to);
         match rename().await {
-            // Version 3 has no status for an existing name, and no atomic replace.
+            // SFTP version 3 has no status code for "already exists", and no atomic replace.
             Err(error @ SiteError::Failed(_)) if self.exists(to).await? == Some(true) => {
                 match self.exists(from).await? {
                     Some(true) => {}

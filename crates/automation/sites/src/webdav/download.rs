@@ -40,7 +40,7 @@ pub(super) fn read_download(
     Ok(incoming)
 }
 
-/// Describes what the body probably is if it turns out not to have the listed size. Some servers send these headers with real files too.
+/// Guesses what the body is, for use if its size differs from the listed size. Some servers send these headers with real files too.
 fn suspicion(response: &Response, path: &str) -> Option<String> {
     let encoding = header(response, "content-encoding");
     if !encoding.is_empty() && !encoding.eq_ignore_ascii_case("identity") {

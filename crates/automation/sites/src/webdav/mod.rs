@@ -139,7 +139,7 @@ impl SiteProtocol for WebDavClient {
         match self.properties("", "0").await? {
             Some(answer) if answer.entries.folders.is_empty() => Err(SiteError::Missing(self.base.clone())),
             Some(_) => Ok("the WebDAV server grants access, and the folder exists".into()),
-            None => Ok("the server answers but has no WebDAV: login and folder are untested, \
+            None => Ok("the server responds but has no WebDAV: the login and the folder were not tested, \
                         files cannot be listed, and sending needs `skip_temporary_name`"
                 .into()),
         }
@@ -231,7 +231,7 @@ impl FileTree for WebDavClient {
             request = request.header("if-none-match", "*");
         }
         let response = self.site.http.upload(request, length, pieces).await?;
-        // A file whose folder is missing is refused with 409.
+        // The server returns 409 if the file's folder is missing.
         let is_unwritten = is_turned_away(response.status()) || response.status() == StatusCode::CONFLICT;
         match self.accepted(response, path).await {
             Err(SiteError::Failed(why)) if is_unwritten => Err(SiteError::NotOpened(why)),

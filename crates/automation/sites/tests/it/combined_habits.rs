@@ -57,7 +57,7 @@ async fn a_link_to_its_own_folder_is_not_followed_if_listings_lack_types() -> Re
 }
 
 #[tokio::test]
-async fn a_visible_file_with_a_failed_block_is_incomplete_whatever_its_size() -> Result<()> {
+async fn a_visible_file_with_a_failed_block_is_incomplete_regardless_of_size() -> Result<()> {
     let server = HabitServer::start(ServerKind::Sftp, &[fault(Operation::Write, 0, Error(0, ""))]).await?;
     let (session, file) = (session(&server, false, true).await?, TestFile::new("file", 40_000));
     let outcome = session.commit(session.stage(&file.delivery, &file).await?, &file).await;
@@ -66,7 +66,7 @@ async fn a_visible_file_with_a_failed_block_is_incomplete_whatever_its_size() ->
 }
 
 #[tokio::test]
-async fn a_collected_temporary_file_is_noticed_after_a_lost_connection() -> Result<()> {
+async fn collection_of_a_temporary_file_is_detected_after_a_lost_connection() -> Result<()> {
     let habits = [Habit::CollectsAtClosing, fault(Operation::Stat, 1, Disconnect)];
     let (server, file) = (HabitServer::start(ServerKind::Sftp, &habits).await?, TestFile::new("file", 10));
     fails(session(&server, true, false).await?.stage(&file.delivery, &file).await, "the partner may have taken it");
@@ -74,7 +74,7 @@ async fn a_collected_temporary_file_is_noticed_after_a_lost_connection() -> Resu
 }
 
 #[tokio::test]
-async fn an_early_end_fails_the_download_but_a_wrong_size_does_not() -> Result<()> {
+async fn a_download_fails_on_early_eof_but_tolerates_a_wrong_size() -> Result<()> {
     fails(download(ServerKind::Sftp, &[Habit::ShortReads, Habit::EndsEarly(0)]).await, "ended after 0 of 1000 bytes");
     for kind in [ServerKind::Sftp, ServerKind::WebDav] {
         assert_eq!(download(kind, &[Habit::Sizes(Distortion::TooLarge)]).await?, 1000);
@@ -130,14 +130,14 @@ async fn a_download_without_random_access_returns_the_whole_file_or_an_error() -
 }
 
 #[tokio::test]
-async fn an_early_end_with_a_failed_close_is_an_error_even_on_a_mailbox_server() {
+async fn early_eof_followed_by_a_failed_close_is_an_error_even_on_a_mailbox_server() {
     // The first close belongs to the listing.
     let habits = [Habit::VanishesAtOpening, Habit::EndsEarly(0), fault(Operation::Close, 1, Error(0, ""))];
     fails(download(ServerKind::Sftp, &habits).await, "with an error");
 }
 
 #[tokio::test]
-async fn ordered_reads_get_the_whole_file_where_reading_ahead_cannot() -> Result<()> {
+async fn ordered_reads_get_the_whole_file_when_read_ahead_fails() -> Result<()> {
     let contents: Vec<u8> = (0..251).cycle().take(100_000).collect();
     for habits in [
         [Habit::VanishesAtLastRead, Habit::ShortReads],

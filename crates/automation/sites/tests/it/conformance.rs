@@ -1,4 +1,4 @@
-//! Behaviour that all kinds of sites share.
+//! Behaviour common to every kind of site.
 
 use std::sync::atomic::Ordering::SeqCst;
 
@@ -80,7 +80,7 @@ pub(crate) async fn check_cuts(session: &Session, relay: &CuttingRelay, resumes:
     assert!(session.download(&remote, Some(remote.clone())).try_collect::<Vec<_>>().await?.concat() == file.bytes);
     assert!(relay.down.has_cut() && relay.down.bytes.load(SeqCst) < 15_000_000);
 
-    // Move the cut through a commit's responses until it hits the last one.
+    // Cut the connection at increasing offsets until the cut falls in the commit's last response.
     for cut in (1..3000).step_by(40) {
         let file = TestFile::new(&format!("small-{cut}"), 100);
         let staged = session.stage(&file.delivery, &file).await?;

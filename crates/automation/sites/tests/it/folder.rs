@@ -1,4 +1,4 @@
-//! Folders on the node, and the limits and checks of all sites.
+//! Tests of local folders, and of the limits and checks common to all sites.
 
 use std::os::unix::fs::symlink;
 use std::path::Path;
@@ -17,7 +17,7 @@ fn site(root: &Path, below: &str) -> SiteConfig {
 }
 
 #[tokio::test]
-async fn a_folder_conforms_with_and_without_temporary_names() -> Result<()> {
+async fn a_folder_passes_conformance_with_and_without_temporary_names() -> Result<()> {
     for (skips, finding) in [(false, Finding::NotDelivered), (true, Finding::Unknown)] {
         let root = tempfile::tempdir()?;
         test(site(root.path(), "")).await?;

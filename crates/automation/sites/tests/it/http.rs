@@ -19,7 +19,7 @@ fn site(server: &Nginx, port: u16) -> SiteConfig {
 }
 
 #[tokio::test]
-async fn nginx_conforms_and_downloads_resume() -> Result<()> {
+async fn nginx_passes_conformance_including_resumed_downloads() -> Result<()> {
     let server = Nginx::start("").await?;
     std::fs::write(server.root.join("bell\x07"), "x")?;
     let relay = CuttingRelay::start(server.port).await?;
@@ -115,7 +115,7 @@ async fn moto_conforms_and_transfers_resume() -> Result<()> {
 }
 
 #[tokio::test]
-async fn listings_are_bounded_whatever_their_shape() -> Result<()> {
+async fn listings_of_any_shape_are_bounded() -> Result<()> {
     let server = Nginx::start("location /shaped { error_page 418 =200 /answer; return 418; }").await?;
     let session = connect(site(&server, server.port)).await?;
     let list = async |entries: String| {
@@ -125,7 +125,7 @@ async fn listings_are_bounded_whatever_their_shape() -> Result<()> {
     let attributes: String = (0..100_000).map(|number| format!(" a{number}=''")).collect();
     fails(list(format!("<response{attributes}/>")).await, "more than 32 attributes");
     fails(list("<![CDATA[x]]>".repeat(100_000)).await, "CDATA sections");
-    // More large responses than may be held at a time, so each must release its permit.
+    // Request more large responses than can be held at a time, to show that each one releases its permit.
     let entry = "<response><href>/shaped/a</href><getcontentlength>1</getcontentlength></response>";
     for _ in 0..5 {
         assert_eq!(list(format!("{entry}{}", " ".repeat(1 << 20))).await?.len(), 1);

@@ -14,7 +14,7 @@ use crate::support::{TestFile, changed, config, connect, fails, read, test};
 
 /// One byte more than a part.
 const LARGE: usize = (8 << 20) + 1;
-/// More failures than a request has retries.
+/// Enough failures to exhaust a request's retries.
 const ALWAYS: u32 = 100;
 const INTERNAL: FaultAnswer = Error(500, "InternalError");
 const CONFLICT: FaultAnswer = Error(409, "ConditionalRequestConflict");
@@ -178,7 +178,7 @@ fn encryption_settings_are_checked() {
 async fn the_error_for_an_archived_object_explains_the_cause() -> Result<()> {
     let (server, session) = start(S3, &[Habit::Archived]).await?;
     server.put("box/file", "x");
-    fails(read(&session, &session.stat("file").await?.unwrap(), 0..1).await, "archive class");
+    fails(read(&session, &session.stat("file").await?.unwrap(), 0..1).await, "archive storage class");
     Ok(())
 }
 

@@ -32,7 +32,7 @@ fn is_rejected(result: Result<String>, expected: &str) {
 }
 
 #[tokio::test]
-async fn ssh_needs_no_setting_for_nist_curves_and_small_groups() -> Result<()> {
+async fn ssh_supports_nist_curves_and_small_groups_by_default() -> Result<()> {
     let moduli = tempfile::NamedTempFile::new()?;
     let all = std::fs::read_to_string("/etc/ssh/moduli")?;
     std::fs::write(&moduli, all.lines().filter(|line| line.contains(" 2047 ")).collect::<Vec<_>>().join("\n"))?;
@@ -114,7 +114,7 @@ async fn ssh_sends_key_and_password_in_the_order_the_server_requires() -> Result
 }
 
 #[tokio::test]
-async fn ssh_sends_a_wrong_password_once() -> Result<()> {
+async fn ssh_sends_a_wrong_password_only_once() -> Result<()> {
     // With `MaxAuthTries 1`, the server hangs up instead of responding.
     for options in ["KbdInteractiveAuthentication yes", "PasswordAuthentication no", "MaxAuthTries 1"] {
         let server = Sshd::start(&format!("LogLevel VERBOSE\n{options}")).await?;
@@ -142,7 +142,7 @@ async fn ssh_keeps_two_slashes_at_the_start_of_a_path() -> Result<()> {
     Ok(())
 }
 
-/// Sends over SFTP, WebDAV and S3. nginx stands in for a store that insists on a signed session token.
+/// Sends over SFTP, WebDAV and S3. nginx stands in for a store that requires a signed session token.
 #[tokio::test]
 async fn every_kind_of_site_can_log_in_to_its_proxy() -> Result<()> {
     let store = "location /bucket { if ($http_x_amz_security_token != token) { return 400; }
@@ -171,7 +171,7 @@ async fn every_kind_of_site_can_log_in_to_its_proxy() -> Result<()> {
         test(through(Some("gate"), "secret")).await?;
         is_rejected(test(through(Some("gate"), "wrong")).await, "proxy_password");
         is_rejected(test(through(None, "")).await, "proxy_user");
-        fails(test(through(Some("gate"), "")).await, "needs the part `proxy_password`");
+        fails(test(through(Some("gate"), "")).await, "needs the `proxy_password` part");
     }
     Ok(())
 }

@@ -1,4 +1,4 @@
-//! The clients against real servers on loopback.
+//! Tests of the clients against real servers on loopback.
 //!
 //! | file | subject |
 //! |---|---|

@@ -17,7 +17,7 @@ fn site(server: &Sshd, port: u16) -> SiteConfig {
 }
 
 #[tokio::test]
-async fn openssh_conforms_and_transfers_resume() -> Result<()> {
+async fn openssh_passes_conformance_including_resumed_transfers() -> Result<()> {
     let server = Sshd::start("Ciphers aes256-gcm@openssh.com").await?;
     for name in [&b"line\nbreak"[..], b"..\\up"] {
         std::fs::write(server.root.join(OsStr::from_bytes(name)), "x")?;
@@ -103,7 +103,7 @@ async fn rsa_keys_work_for_host_and_client() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_server_without_posix_rename_conforms() -> Result<()> {
+async fn a_server_without_posix_rename_passes_conformance() -> Result<()> {
     let server = Sshd::start("ForceCommand internal-sftp -P posix-rename,fsync").await?;
     conformance::check(&connect(site(&server, server.port)).await?, Finding::NotDelivered).await
 }

@@ -129,7 +129,7 @@ impl Direction {
     }
 }
 
-/// A relay to a port. It ends with the test's runtime.
+/// A TCP relay to a port. It stops with the test's runtime.
 pub(crate) struct CuttingRelay {
     pub port: u16,
     pub up: Direction,

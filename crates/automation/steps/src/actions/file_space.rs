@@ -1,4 +1,4 @@
-//! Steps that work only on file names. Each is a single command.
+//! Steps that change only file names, not contents. Each is a single command.
 
 use flotilla_api::{PlaceStep, SelectStep, WaitForStep};
 use flotilla_clock::now_ms;

@@ -34,7 +34,7 @@ use super::{SPARE_TIMEOUT, StepFailure, Steps};
 const PROPOSAL_PAUSE: Duration = Duration::from_millis(100);
 /// The number of files that a report lists by name.
 const NAMED_MAX: usize = 5;
-/// The number of site paths that one command records. They fit into a log entry even at the maximum path length.
+/// The number of site paths that one command records. This many fit into a log entry even at the maximum path length.
 const SITE_NAMES_PER_COMMAND: usize = 100;
 /// Steps that neither read the contents nor pass them on.
 const FOR_HELD_FILES: [&str; 6] = ["scan", "when", "notify", "log", "webhook", "delete"];
@@ -177,7 +177,7 @@ impl<'a> StepRun<'a> {
         }
     }
 
-    /// Runs work on a blocking thread, for work that grows with the number of files in the run or account. An error fails the step
+    /// Runs work on a blocking thread. Use it for work that grows with the number of files in the run or account. An error fails the step
     /// permanently.
     async fn computed<T: Send + 'static>(
         &self,
@@ -213,7 +213,7 @@ impl<'a> StepRun<'a> {
         let bytes = command.encoded_bytes();
         if bytes > Command::BYTES_MAX {
             return Err(StepFailure::permanent(format!(
-                "the step's change has {bytes} bytes, and at most {} are allowed: use shorter names, or fewer files in one run",
+                "the step's change is {bytes} bytes long, but the limit is {}: use shorter names, or fewer files in one run",
                 Command::BYTES_MAX
             )));
         }

@@ -34,7 +34,7 @@ pub(super) struct InputFile {
     /// Opened by the first read after a seek.
     chunks: Option<Chunks>,
     rest: Bytes,
-    /// Libraries wrap errors, so this field distinguishes a cluster fault from a damaged archive.
+    /// Distinguishes a cluster fault from a damaged archive, because libraries wrap the original error.
     failure: Arc<OnceLock<String>>,
 }
 
@@ -179,7 +179,7 @@ impl StepRun<'_> {
         Ok(stored.length)
     }
 
-    /// Applies the spelling rule for partners' file names to names from archives and sites.
+    /// Normalises a name from an archive or a site in the same way as the names that partners upload.
     pub(super) fn spelled(&self, account: &flotilla_model::AccountName, path: FilePath) -> FilePath {
         FilePath::parse(&flotilla_file_space::spelled(&self.state(), account, path.as_str())).unwrap_or(path)
     }

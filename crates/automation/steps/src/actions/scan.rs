@@ -47,7 +47,7 @@ impl StepRun<'_> {
         }
     }
 
-    /// Whether the scanner is down. A running scanner may fail on one file, but that file must not be let through.
+    /// Whether the scanner is down. If a running scanner fails on a single file, that file must not be let through.
     async fn is_down(&self, name: &str) -> bool {
         match self.steps.services.scanner(name) {
             Ok(scanner) => scanner.probe().await.is_err(),

@@ -112,7 +112,7 @@ impl StepRun<'_> {
         }
     }
 
-    /// Resolves a delivery that is in doubt. A failure never clears the doubt, because the earlier attempt's request may still take effect.
+    /// Resolves an in-doubt delivery. After a failure it stays in doubt, because the earlier attempt's request may still take effect.
     async fn settle(&self, site: &str, session: &Session, delivery: &Delivery, source: &dyn Source) -> Report {
         let mut finding = self.answer_of(site, session.find_out(delivery).await).await?;
         if finding == Finding::NotDelivered {

@@ -36,7 +36,7 @@ fn with_signers(detail: String, mut signers: Vec<String>) -> String {
     if signers.is_empty() { detail } else { format!("{detail}, signed by {}", signers.join(", ")) }
 }
 
-/// The remark for an input that had parts left out of the results.
+/// The remark for an input whose results omit some of its parts.
 fn left_out_of(name: &str, parts: &[String]) -> Option<String> {
     (!parts.is_empty()).then(|| format!("{name}: {}", parts.join(", ")))
 }

@@ -15,7 +15,7 @@ pub(super) struct ProcessGroup {
 pub(super) struct Survivors(Pid);
 
 impl ProcessGroup {
-    /// `leader` must have been started in its own process group. It gets a lower priority, like all compute work.
+    /// `leader` must have been started in its own process group. Its priority is lowered, as for all CPU-bound work.
     pub(super) fn led_by(leader: Option<u32>, niceness: i32) -> Self {
         let leader = leader.and_then(|id| Pid::from_raw(id.cast_signed()));
         if let Some(id) = leader {

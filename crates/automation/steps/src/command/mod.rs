@@ -78,9 +78,7 @@ impl Steps {
         };
         // The admin API has already checked the name, but do not rely on that for a value read from the log.
         if !Step::is_program_name(name) {
-            return Err(StepFailure::permanent(format!(
-                "{name:?} is not the plain name of a file: set the route again"
-            )));
+            return Err(StepFailure::permanent(format!("{name:?} is not a plain file name: set the route again")));
         }
         Ok((directory.clone(), directory.join(name)))
     }
@@ -120,7 +118,7 @@ fn not_started(error: &std::io::Error, program: &std::path::Path) -> StepFailure
     let shown = program.display();
     match error.kind() {
         ErrorKind::NotFound => StepFailure::permanent(format!(
-            "there is no {shown} on this node, or its interpreter is missing: put it on every node"
+            "{shown} or its interpreter is missing on this node: install it on every node"
         )),
         ErrorKind::PermissionDenied => {
             StepFailure::permanent(format!("{shown} may not be run: make it executable for the node's user"))

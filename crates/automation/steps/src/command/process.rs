@@ -20,7 +20,7 @@ use crate::cpu::NICENESS;
 
 /// How long output is read after the program exits. A process that has left the group may keep the pipe open forever.
 const OUTPUT_TIMEOUT: Duration = Duration::from_millis(500);
-/// How long to wait for a killed process to exit. It takes longer only if it hangs in the kernel, and is then reaped elsewhere.
+/// How long to wait for a killed process to exit. Only a process that hangs in the kernel takes longer, and it is then reaped elsewhere.
 const KILL_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A program to run, with its arguments, environment and time limits.
@@ -90,7 +90,7 @@ pub(super) async fn run<E: ToString>(
     Ok(Run { end, output: tail.text(), leaked })
 }
 
-/// Keeps the guard from killing the program while it is running and this node may still run it.
+/// Keeps the guard from killing the program for as long as this node is allowed to run it.
 async fn guarded_while<T>(guarded: Option<Guarded<'_>>, running: impl Future<Output = T>) -> T {
     let Some(guarded) = guarded else { return running.await };
     tokio::select! {

@@ -8,7 +8,7 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 
 use crate::plain_text::one_line;
 
-/// The bytes kept of standard output and standard error together, in arrival order.
+/// How many bytes are kept of the combined standard output and standard error, in arrival order.
 const TAIL_BYTES: usize = 1024;
 
 /// Shared by the readers of both pipes.

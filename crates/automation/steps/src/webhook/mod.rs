@@ -30,7 +30,7 @@ pub use idempotency::quoted_from;
 use verdict::Verdict;
 
 impl Steps {
-    /// `traceparent` identifies the step's span to the receiver.
+    /// `traceparent` tells the receiver which span the request belongs to.
     pub(super) async fn webhook(
         &self,
         event: &EventRecord,

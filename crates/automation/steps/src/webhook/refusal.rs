@@ -7,7 +7,7 @@ use reqwest::header::{CONTENT_ENCODING, DATE, HeaderMap, HeaderName, LOCATION, R
 
 use crate::plain_text::beginning;
 
-/// How much of the body is kept: enough for the reason, but limited, because it is stored in every node's state.
+/// How much of the body is kept. This is enough for the reason, and small because every node stores it in its state.
 const TEXT_BYTES_MAX: usize = 1024;
 /// The timeout for reading the body. It normally follows the status immediately, and a slow receiver must not tie up a worker.
 const TEXT_DEADLINE: Duration = Duration::from_secs(3);

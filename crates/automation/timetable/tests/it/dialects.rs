@@ -42,7 +42,7 @@ fn unambiguous_lines_run_when_their_authors_expect() {
 }
 
 #[test]
-fn refusals_suggest_replacement_lines() {
+fn errors_suggest_replacement_lines() {
     for (expression, lines) in [
         ("0 15 10 ? * 6L", &["0 15 10 ? * friL", "0 15 10 ? * satL"][..]),
         ("0 0 9 ? * 2-6", &["0 0 9 ? * mon-fri", "0 0 9 ? * tue-sat"]),
@@ -74,7 +74,7 @@ fn refusals_suggest_replacement_lines() {
 }
 
 #[test]
-fn other_refusals_name_the_setting_or_the_field() {
+fn other_errors_name_the_setting_or_the_field() {
     for (expression, words) in [
         ("rate(5 minutes)", "set every to 5m"),
         ("rate(1 day)", "set every to 1d"),

@@ -73,7 +73,7 @@ fn wildcard_hours_keep_firing_through_daylight_saving() {
 }
 
 #[test]
-fn holidays_are_local_days() {
+fn holidays_follow_the_local_time_zone() {
     let zone = || Zone::parse("Asia/Tokyo").unwrap();
     let holidays = || Holidays::parse(&["12-25", "2027-12-26", "02-29"].map(String::from)).unwrap();
     let daily = Timetable::cron("@daily", zone(), holidays()).unwrap();

@@ -55,7 +55,7 @@ pub(crate) async fn test(access: &ReaderAccess, address: &ReaderAddress) -> Resu
     Ok(report)
 }
 
-/// Fails if the role lacks the rights to use the tables, or to create missing ones.
+/// Fails if the role lacks the privileges to use the tables, or to create missing ones.
 async fn has_schema(session: &DatabaseSession) -> Result<bool, Cause> {
     let tables = session.query(TABLES, &[]).await?;
     for table in &tables {
@@ -96,7 +96,7 @@ async fn read_position(session: &DatabaseSession, query: &str, cluster: &str) ->
     Ok((position.try_into()?, filled.map(u64::try_from).transpose()?))
 }
 
-/// A restored cluster starts at the original cluster's position, but no later than the backup, since later positions refer to different
+/// A restored cluster starts at the original cluster's position, capped at the backup's position. Later positions refer to different
 /// entries in the two clusters.
 async fn add_position(session: &DatabaseSession, lineage: &Lineage<'_>) -> Result<(), Cause> {
     let inherit = "insert into flotilla_position (cluster, position, filled_position)

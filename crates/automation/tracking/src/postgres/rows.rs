@@ -1,4 +1,4 @@
-//! Writes rows to the database, with one statement per table. Refused rows are set aside so that they block nothing.
+//! Writes rows to the database, with one statement per table. Rejected rows are set aside so that they do not block the export.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::{Cause, Lineage, cloud_event};
 
 const TRANSFERS: &str = "flotilla_transfers";
 
-/// The rule by which a transfer replaces its existing row.
+/// How a transfer replaces its existing row.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Replacement {
     /// The transfer has changed after a restore. The row may have a position from the original cluster, which is not comparable.
@@ -48,7 +48,8 @@ impl<'a> ExportRows<'a> {
                     if cluster == self.cluster_of(row) {
                         self.add_transfer(Replacement::ByPosition, *position, row);
                     } else {
-                        // Use the newest version, because no position check prevents an older one from replacing the back-fill.
+                        // Use the newest version, because there is no position check here to stop an older version from overwriting the
+                        // back-filled row.
                         let newest = state.transfers.get(&row.id).unwrap_or(row);
                         self.add_transfer(Replacement::AfterRestore, *position, newest);
                     }

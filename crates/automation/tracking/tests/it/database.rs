@@ -106,7 +106,7 @@ async fn concurrent_killed_and_cancelled_exports_write_each_entry_once() {
 }
 
 #[tokio::test]
-async fn a_role_without_ddl_rights_exports_and_sets_refused_rows_aside() {
+async fn a_role_without_ddl_privileges_can_export_and_set_rejected_rows_aside() {
     let server = Postgres::start().await.unwrap();
     let fails = async |tracker: &Tracker, text| {
         let error = tracker.test(&server.url).await.unwrap_err().to_string();

@@ -1,4 +1,4 @@
-//! Readers of the feed, against PostgreSQL, rsyslog and scripted receivers.
+//! Tests of the feed's readers against PostgreSQL, rsyslog and scripted receivers.
 
 #![allow(clippy::unwrap_used)]
 

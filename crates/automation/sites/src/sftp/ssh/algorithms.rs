@@ -1,4 +1,4 @@
-//! The SSH algorithms offered to a site: current ones always, older ones only if the site's settings list them.
+//! The SSH algorithms offered to a site. Modern ones are always offered, older ones only if the site's settings list them.
 
 use std::borrow::Cow;
 
@@ -55,7 +55,7 @@ fn extended<T: AsRef<str> + Clone + 'static>(usual: &[T], older: &[T], allowed: 
     Cow::Owned(usual.iter().chain(older).cloned().collect())
 }
 
-/// Older algorithms come last, so a server that has a current one uses that.
+/// Older algorithms come last, so that a server picks a modern one if it can.
 pub(super) fn preferred(allowed: &[String]) -> Preferred {
     let mut preferred = Preferred::default();
     if !allowed.iter().any(|name| name == RSA_SHA1) {

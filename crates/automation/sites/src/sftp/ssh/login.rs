@@ -74,8 +74,8 @@ impl SshLogin<'_> {
         use ProofVerdict::{Accepted, Rejected, Unsent};
         let user = self.user;
         let wanted = match (methods.contains(&MethodKind::PublicKey), takes_password(methods)) {
-            (true, _) if self.key.is_none() => "a key; store it as the part `private_key` of the site's secret",
-            (_, true) if self.password.is_empty() => "a password; store it as the part `password` of the site's secret",
+            (true, _) if self.key.is_none() => "a key; store it as the `private_key` part of the site's secret",
+            (_, true) if self.password.is_empty() => "a password; store it as the `password` part of the site's secret",
             _ => "something other than one key and one password; ask the partner to allow automated logins",
         };
         let is_rsa = self.key.as_ref().is_some_and(|key| key.algorithm().is_rsa());
@@ -119,7 +119,7 @@ impl SshConnection {
         let mut answer = self.handle.authenticate_none(login.user).await.map_err(broken)?;
         let mut unsent_key = login.key.clone();
         while let AuthResult::Failure { remaining_methods: methods, .. } = answer {
-            // A lost connection looks like an empty list of methods in russh.
+            // russh reports a lost connection as an empty list of methods.
             if methods.is_empty() {
                 return Err(self.ended(&login).await);
             }
@@ -144,7 +144,7 @@ impl SshConnection {
         Ok(())
     }
 
-    /// Explains a dialogue that did not ask for the password, or asked for more.
+    /// Explains a failed interactive login in which the server did not ask for the password, or asked for something else as well.
     async fn unanswered(&mut self, login: &SshLogin<'_>, methods: &[MethodKind]) -> SiteError {
         if login.question.is_none() && self.handle.is_closed() {
             return self.ended(login).await;
@@ -152,7 +152,7 @@ impl SshConnection {
         SiteError::LoginRejected(login.failure(methods))
     }
 
-    /// Explains the end of the connection. Some servers hang up instead of rejecting a password, and count the attempt.
+    /// Explains why the connection ended. Some servers disconnect instead of rejecting a password, but still count the attempt.
     async fn ended(&mut self, login: &SshLogin<'_>) -> SiteError {
         let has_answered = matches!((&mut self.handle).await, Err(russh::Error::NoAuthMethod));
         let farewell = self.farewell.lock().take();

@@ -56,7 +56,7 @@ impl Guard {
         if let Err(error) = tell(&mut running, order) {
             tracing::warn!(%error, "the guard process is unavailable: programs would keep running if this node were killed or frozen");
             if let Some(mut former) = running.take() {
-                // The guard process has exited or accepts no more input. The next order starts a new one.
+                // The guard process has exited or accepts no more input. The next order starts a new guard.
                 let _ = former.process.kill();
                 let _ = former.process.wait();
             }
@@ -89,7 +89,7 @@ impl<'a> Limit<'a> {
 
 impl Guarded<'_> {
     fn tell(&self) {
-        // Read the clock first, so that a process that freezes in between sends an earlier deadline.
+        // Read the clock first, so that a freeze between the two reads makes the deadline earlier, not later.
         let now_ms = monotonic_ms();
         let left_ms = u64::try_from(self.limit.fence.left().as_millis()).unwrap_or(u64::MAX);
         let until_ms = now_ms.saturating_add(left_ms).saturating_add(GRACE_MS);

@@ -45,9 +45,9 @@ fn kill(groups: Vec<i32>) {
     }
 }
 
-/// Reads orders from standard input, and exits when the process that writes them does.
+/// Reads orders from standard input, and exits when the writing process exits.
 ///
-/// `catch_signals` installs handlers for the signals that stop a node. They stay installed while its result lives.
+/// `catch_signals` installs handlers for the signals that stop a node. They stay installed until its result is dropped.
 pub fn guard_commands<S>(catch_signals: fn() -> io::Result<S>) -> ExitCode {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     match runtime.and_then(|runtime| runtime.block_on(guard(catch_signals))) {
