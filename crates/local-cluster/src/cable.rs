@@ -1,7 +1,7 @@
 //! Silent packet loss on a node's network cable: all packets in one direction, or a percentage of all packets.
 //!
-//! The nftables rules sit at the bridge's end of the cable. A packet dropped there causes no error at the sender, whereas a packet dropped
-//! by the sender's own host does.
+//! The nftables rules sit at the bridge's end of the cable. A packet dropped there causes no error at the sender, unlike a packet dropped
+//! on the sender's own host.
 
 use std::io::Write;
 use std::net::Ipv4Addr;

@@ -60,8 +60,8 @@ impl LocalCluster {
         Self::start_at(Place::Loopback, binary, dir, nodes, base_port, environment, progress).await
     }
 
-    /// Like [`Self::start`], at any [`Place`]. An existing cluster has its addresses in its configuration, so it must be restarted at the
-    /// same place.
+    /// Like [`Self::start`], but in any [`Place`]. An existing cluster has its addresses in its configuration, so it must be restarted in
+    /// the same place.
     pub async fn start_at(
         place: Place,
         binary: &Path,
@@ -180,7 +180,7 @@ impl LocalCluster {
         self.nodes[index].start(&[&self.environment, environment].concat())
     }
 
-    /// Sets the binary that commands and new nodes run from now on.
+    /// Sets the binary used for later commands and new nodes.
     pub fn use_program(&mut self, binary: &Path) {
         binary.clone_into(&mut self.binary);
     }
@@ -270,7 +270,7 @@ impl LocalCluster {
         Ok(index)
     }
 
-    /// Adds a witness. A witness has no partner port to wait for.
+    /// Adds a witness. Witnesses have no partner port, so this does not wait for one.
     pub async fn add_witness(&mut self) -> Result<usize> {
         let index = self.place_node()?;
         self.join_through(index, 0, "witness").await?;

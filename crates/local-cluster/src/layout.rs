@@ -114,8 +114,8 @@ pub fn free_base_port(nodes: u16) -> Result<u16> {
     bail!("no free block of ports between 20000 and 30000")
 }
 
-/// Reserves each range of a hundred ports that the nodes need by listening on its tenth port, which no node uses. The operating system
-/// releases that port however the process exits.
+/// Reserves each block of a hundred ports that the nodes need, by listening on its tenth port, which no node uses. The operating system
+/// releases that port no matter how the process exits.
 fn reserve(base_port: u16, nodes: u16) -> Option<Vec<TcpListener>> {
     let hundreds = (0..nodes).step_by(10).map(|node| base_port + node * 10);
     hundreds.map(|hundred| TcpListener::bind((Ipv4Addr::LOCALHOST, hundred + 9)).ok()).collect()

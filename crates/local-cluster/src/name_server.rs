@@ -33,7 +33,8 @@ impl NameServer {
         address_of: impl Fn(&str) -> Option<Ipv4Addr> + Send + 'static,
     ) -> Result<Self> {
         let bind = |address| {
-            UdpSocket::bind((address, PORT)).with_context(|| format!("cannot serve names at {address}:{PORT}"))
+            UdpSocket::bind((address, PORT))
+                .with_context(|| format!("cannot start the name server at {address}:{PORT}"))
         };
         let (socket, silent) = (bind(answers_at)?, bind(silent_at)?);
         socket.set_read_timeout(Some(LOOK_EVERY))?;
@@ -86,7 +87,7 @@ fn reply(message: &[u8], address_of: &impl Fn(&str) -> Option<Ipv4Addr>) -> Opti
     let question = &message[HEADER_BYTES..message.len() - rest.len() + ADDRESS.len()];
     let address = address_of(&labels.join("."));
     let answers = address.filter(|_| kind == ADDRESS);
-    // An existing name is not an error, even if it has no record of the requested type.
+    // A query for an existing name succeeds even if the name has no record of the requested type.
     let code = if address.is_some() { 0 } else { 3 };
     let mut reply = id.to_vec();
     // The header of a response with recursion: one question, and no authority or additional records.

@@ -40,7 +40,7 @@ pub enum NameServers {
 /// Dropping this value removes the network and everything in it. The processes must have exited by then.
 #[derive(Debug)]
 pub struct Namespaces {
-    /// The name of the bridge, and the prefix of all other names.
+    /// The bridge's name, which is also the prefix of all other names.
     name: String,
     block: u32,
     /// Numbers of the nodes that have a namespace.
@@ -130,7 +130,7 @@ impl Namespaces {
         format!("{}p{number}", self.name)
     }
 
-    /// The name by which the other nodes reach a node, if names are served.
+    /// The name by which the other nodes reach a node, if the network has a name server.
     pub(crate) fn host_name(&self, number: u16) -> Option<String> {
         self.names.as_ref().map(|_| format!("node-{number}.{DOMAIN}"))
     }

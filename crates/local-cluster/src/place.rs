@@ -51,7 +51,7 @@ impl Place {
         }
     }
 
-    /// Host and address of a node.
+    /// A node's address, formatted as a host.
     pub(crate) fn host(&self, number: u16) -> String {
         self.address(number).to_string()
     }

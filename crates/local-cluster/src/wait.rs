@@ -41,7 +41,7 @@ async fn poll<T>(
     }
 }
 
-/// The interval grows with the time waited and with the cost of a poll, which leaves CPU time for the nodes.
+/// The interval grows with the elapsed time and with the cost of a poll, to leave CPU time for the nodes.
 fn pause(waited: Duration, question: Duration) -> Duration {
     (waited / 10).max(question).clamp(PAUSE_MIN, PAUSE_MAX)
 }
@@ -51,7 +51,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_polling_interval_grows_with_the_wait_and_the_cost_of_a_poll() {
+    fn the_polling_interval_grows_with_elapsed_time_and_poll_cost() {
         for (waited_ms, question_ms, pause_ms) in [(0, 1, 20), (900, 1, 90), (100, 70, 70), (60_000, 1, 200)] {
             let pause = pause(Duration::from_millis(waited_ms), Duration::from_millis(question_ms));
             assert_eq!(pause.as_millis(), pause_ms);
