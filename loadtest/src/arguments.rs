@@ -18,7 +18,7 @@ pub(crate) struct Binary {
 pub(crate) struct ClusterArguments {
     #[command(flatten)]
     binary: Binary,
-    /// Folder for the cluster; a temporary one by default, removed afterwards.
+    /// Folder for the cluster. By default, a temporary folder is used and removed afterwards.
     #[arg(long)]
     dir: Option<PathBuf>,
     /// Print one JSON document at the end.
@@ -43,7 +43,7 @@ pub(crate) struct StreamArguments {
     /// Number of events in flight, across all connections.
     #[arg(long, value_delimiter = ',', default_values_t = [1, 64, 512], value_parser = clap::value_parser!(u64).range(1..=65_536))]
     pub(crate) windows: Vec<u64>,
-    /// Size of each event's data, a JSON string, without its quotes.
+    /// Size of each event's data (a JSON string), excluding the quotes.
     #[arg(long, default_value_t = 1024, value_parser = clap::value_parser!(u32).range(1..=60_000))]
     pub(crate) data_bytes: u32,
     /// Number of connections that share the window.

@@ -50,8 +50,10 @@ enum Command {
     ///
     /// Needs root, iproute2, nftables and libfaketime. Exits with 1 if a guarantee was violated.
     Chaos(chaos::ChaosArguments),
-    /// Run random histories of puts, appends, resumes, renames and deletions over SFTP, FTPS and HTTPS against three local nodes that are
-    /// killed and frozen, and compare each response with a reference model.
+    /// Check random file operations against a reference model.
+    ///
+    /// Runs histories of puts, appends, resumes, renames and deletions over SFTP, FTPS and HTTPS, while three local nodes are killed and
+    /// frozen.
     Histories(histories::HistoriesArguments),
     /// List the built-in scenarios, or print one as a starting point for your own.
     Scenarios {
@@ -60,7 +62,7 @@ enum Command {
     },
     /// Measure a fresh cluster of three local nodes: uploads, parameter writes, events, failover, idle cost, start-up.
     Figures(figures::FiguresArguments),
-    /// Measure the event queue of a fresh cluster of three local nodes, through the stream that applications publish to.
+    /// Measure the event queue of a fresh cluster of three local nodes, using the event stream API.
     Events(events::EventsArguments),
     /// Compare two local three-node clusters, one with many files and accounts and one with few, by measuring them alternately.
     Growth(growth::GrowthArguments),
@@ -85,7 +87,7 @@ fn report_error(error: &anyhow::Error) {
     eprintln!("flotilla-loadtest: {error:#}");
 }
 
-/// A signal drops the future, which stops every server that it started.
+/// On a signal, the future is dropped, which stops every server that it started.
 async fn unless_ended(work: impl Future<Output = Result<()>>) -> Result<()> {
     let mut terminate = signal(SignalKind::terminate())?;
     tokio::select! {

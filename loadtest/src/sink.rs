@@ -1,9 +1,9 @@
 //! A webhook receiver that responds to each request after a fixed delay, to simulate an I/O step of known duration.
 //!
-//! It speaks plain HTTP/1.1 with persistent connections. It shares the machine with the servers that it measures, so it does little:
-//! requests are split off the stream without further parsing, and because all have the same delay, one FIFO queue orders the responses. A
-//! dedicated thread waits for the first of them, because the runtime's timer rounds up to whole milliseconds. That error would be a
-//! noticeable part of 50 ms, and no server could make up for it.
+//! It speaks plain HTTP/1.1 with persistent connections. It shares the machine with the servers that it measures, so it does as little as
+//! possible. Requests are split off the stream without further parsing, and because all have the same delay, one FIFO queue orders the
+//! responses. A dedicated thread waits until the next response is due, because the runtime's timer rounds up to whole milliseconds. That
+//! error would be a noticeable part of 50 ms, and no server could make up for it.
 
 mod request;
 
@@ -158,7 +158,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn each_request_is_answered_after_the_delay_and_not_much_later() {
+    async fn each_response_arrives_soon_after_the_delay() {
         const DELAY: Duration = Duration::from_millis(20);
         let sink = Sink::start(DELAY).unwrap();
         let address = sink.url.strip_prefix("http://").unwrap().strip_suffix('/').unwrap().to_owned();

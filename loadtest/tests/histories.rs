@@ -8,7 +8,7 @@ fn random_histories_agree_with_the_reference_while_nodes_fail() {
     let output = command.args(["histories", "--count", "40", "--seed", "1"]).output().unwrap();
     let (shown, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
     assert!(output.status.success(), "{shown}\n{errors}");
-    assert!(shown.starts_with("40 histories") && shown.contains("every answer agrees"), "{shown}");
+    assert!(shown.starts_with("40 histories") && shown.contains("every response matches"), "{shown}");
     assert!(shown.contains("quota refusals") && shown.contains("refused conflicts"), "{shown}");
     assert!(!shown.contains(", 0 node failures"), "{shown}");
 }

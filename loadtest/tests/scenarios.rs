@@ -33,7 +33,7 @@ fn failed_checks(run: &Value) -> Vec<String> {
 }
 
 #[test]
-fn the_smoke_scenario_passes_and_leaves_a_report() {
+fn the_smoke_scenario_passes_and_writes_a_report() {
     let folder = tempfile::tempdir().unwrap();
     let report = folder.path().join("report");
     let output = run("smoke", &report, &["--seconds", "4"]);

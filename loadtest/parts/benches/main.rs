@@ -1,7 +1,7 @@
 //! Benchmarks each part in isolation, through its public interface.
 //!
 //! Absolute times vary with the machine and its load. `reference` measures work that our changes cannot affect, and
-//! `cargo xtask parts` compares the ratio to it with the recorded ratio.
+//! `cargo xtask parts` divides each time by that reference, and compares the result with the recorded ratio.
 //!
 //! | file | subject |
 //! |---|---|

@@ -112,7 +112,7 @@ fn claim_command() -> Command {
     Command::Claim { node: NODE, session: SESSION, count: BATCH as u32, steal_after_ms: 0, now_ms: NOW_MS }
 }
 
-/// Claims a batch and returns the command that its workers would report.
+/// Claims a batch and returns the command that reports its completion.
 fn claim(state: &mut State) -> Command {
     let Outcome::Claimed { leases, .. } = state.apply(&claim_command()).unwrap() else { panic!("nothing was claimed") };
     assert_eq!(leases.len(), BATCH);

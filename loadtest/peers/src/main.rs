@@ -34,7 +34,7 @@ enum Command {
         #[arg(long)]
         programs: PathBuf,
     },
-    /// NATS JetStream: a stream of three replicas on disk.
+    /// NATS JetStream: a stream with three replicas on disk.
     Nats {
         #[command(flatten)]
         plan: PlanArguments,
@@ -42,12 +42,12 @@ enum Command {
         #[arg(long)]
         sync_always: bool,
     },
-    /// RabbitMQ: a quorum queue of three members.
+    /// RabbitMQ: a quorum queue with three members.
     Rabbitmq {
         #[command(flatten)]
         plan: PlanArguments,
     },
-    /// etcd: puts to a cluster of three members.
+    /// etcd: puts to a three-member cluster.
     Etcd {
         #[command(flatten)]
         plan: PlanArguments,
@@ -108,7 +108,7 @@ async fn measure(command: Command) -> Result<Measured> {
     }
 }
 
-/// Standard input closes when the caller exits, however it exits. The servers are then stopped, so nothing is left behind.
+/// Standard input closes when the caller exits for any reason. The servers are then stopped, so nothing is left behind.
 async fn unless_abandoned(work: impl Future<Output = Result<Measured>>) -> Result<Measured> {
     let (ended, input_ended) = tokio::sync::oneshot::channel();
     std::thread::spawn(move || {

@@ -87,7 +87,7 @@ pub(super) fn settings() -> String {
     format!("description = 'parameters'\nduration_s = 1\n{PARAMETERS}{loads}")
 }
 
-/// The faults take turns as a round's first fault, so that none is left out. The other faults of the round are random.
+/// Each fault takes a turn as a round's first fault, so that none is left out. The round's other faults are random.
 pub(super) fn plan(seed: u64, number: u32, faults: &[Fault], workload: Workload) -> Plan {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     let mut order = faults.to_vec();
@@ -152,7 +152,7 @@ mod tests {
     use crate::scenario::Scenario;
 
     #[test]
-    fn every_round_is_a_valid_scenario_determined_by_its_number() {
+    fn every_round_is_a_valid_and_reproducible_scenario() {
         let faults = Fault::value_variants();
         let mut seen = BTreeSet::new();
         for number in 1..=500 {

@@ -61,7 +61,8 @@ pub(crate) struct ChaosArguments {
     /// Only these faults and changes. [default: all]
     #[arg(long, value_enum, value_delimiter = ',')]
     only: Vec<Fault>,
-    /// Factor for the rates of all loads, down to one operation in two seconds. Less load lets several runs share a small machine.
+    /// Multiplier for the rates of all loads, down to a minimum of one operation every two seconds. A lower load lets several runs share a
+    /// small machine.
     #[arg(long, default_value_t = 1.0)]
     rate: f64,
     #[command(flatten)]
@@ -142,7 +143,7 @@ pub(crate) async fn run(arguments: &ChaosArguments) -> Result<()> {
     summary.histories.check_minima()
 }
 
-/// Detects a process that exited on its own, except to let the cluster take over.
+/// Detects a process that exited on its own, unless it did so to let the cluster take over.
 fn died(run: &Run) -> Option<Check> {
     let mut ends = run.marks.iter().map(|mark| &mark.text).filter(|text| text.contains(ENDED_BY_ITSELF));
     let detail = ends.find(|text| !text.ends_with(TAKEN_OVER))?.clone();
@@ -170,7 +171,7 @@ impl Round {
 }
 
 impl Ground {
-    /// Startup may fail on a machine that is busy with other work. That is not a finding.
+    /// Startup may fail on a machine that is busy with other work. That does not count as a breach.
     async fn new(binary: &Path, previous: Option<&Path>) -> Result<Self> {
         for _ in 1..STARTS_MAX {
             match Self::start(binary, previous).await {

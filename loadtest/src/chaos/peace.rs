@@ -1,5 +1,5 @@
-//! Health checks after a round's faults have ended, in addition to each scenario's own: every node serves, every file has its copies, the
-//! logs have no error that needs an administrator, and no process grows without bound.
+//! Health checks that run after a round's faults have ended, in addition to the scenario's own checks: every node serves requests, every
+//! file has all its copies, no log has an error that needs an administrator, and no process grows without bound.
 
 use std::time::Duration;
 
@@ -35,8 +35,8 @@ impl Peace {
         };
         let Some(own) = &site.cluster else { return Vec::new() };
         vec![
-            check("every node serves again", serving(site).await),
-            check("every file has its copies", copies(site).await),
+            check("every node serves requests again", serving(site).await),
+            check("every file has all its copies", copies(site).await),
             check("no log has an unexpected error", self.logs(own, plan)),
             check("memory and descriptors are bounded", footprint(site, own)),
         ]

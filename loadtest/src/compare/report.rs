@@ -57,7 +57,7 @@ impl Report {
         let Machine { processors, memory_mib, kernel } = &self.machine;
         let mut text = format!(
             "Medians of {} alternating rounds; {processors} processors, {memory_mib} MiB of memory, Linux {kernel}. All servers and their client \
-             share them and one disk. Above 1, Flotilla is better.\n",
+             share these resources and one disk. A ratio above 1 means that Flotilla is better.\n",
             self.rounds
         );
         for table in &self.tables {
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_ratio_above_one_means_better_for_both_rates_and_costs() {
+    fn a_ratio_above_one_is_better_for_both_rates_and_costs() {
         let subjects = subject::of(Group::Events, &[512]);
         let rounds = |rounds: [(f64, f64); 3]| rounds.map(|(rate, cost)| values(&subjects, rate, cost)).to_vec();
         let all = BTreeMap::from([

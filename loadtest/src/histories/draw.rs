@@ -25,7 +25,7 @@ pub(super) enum Action {
     Resume,
 }
 
-/// A protocol, and a number that selects among the nodes.
+/// A protocol, and a number that selects the node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Choice {
     pub(super) protocol: Protocol,
@@ -226,7 +226,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_history_is_determined_by_its_number_and_ends_every_transfer() {
+    fn a_history_is_reproducible_and_ends_every_transfer() {
         for number in 0..500 {
             let drawn = steps(7, number, true);
             assert_eq!(drawn, steps(7, number, true));

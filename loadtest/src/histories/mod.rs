@@ -114,7 +114,7 @@ pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
         bail!("{failures} histories violated a guarantee");
     }
     tally.check_minima()?;
-    terminal::print("every answer agrees with the reference\n")
+    terminal::print("every response matches the reference\n")
 }
 
 fn print_logs(site: &Site) -> Result<()> {
@@ -135,7 +135,7 @@ impl Campaign<'_> {
         continues.then_some(self.arguments.first + started)
     }
 
-    /// Runs histories in sequence. Each is verified again after the next one, because a wrong part may appear late.
+    /// Runs histories in sequence. Each is verified again after the next one, because an incorrect partial upload may show up only later.
     async fn play(&self, partner: &Arc<FilePartner>) -> Result<()> {
         let mut unverified = VecDeque::new();
         while let Some(number) = self.next() {

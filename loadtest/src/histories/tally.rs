@@ -10,7 +10,7 @@ pub(super) enum Counted {
     Histories,
     Puts,
     Appends,
-    /// Only resumes of a non-empty part count.
+    /// Only resumes of a non-empty partial upload count.
     Resumes,
     Renames,
     Deletions,
@@ -95,7 +95,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_server_that_refuses_every_resume_fails() {
+    fn a_server_that_refuses_every_resume_fails_the_check() {
         let mut tally = Tally(MINIMA.into_iter().chain([(Counted::Histories, 100)]).collect());
         tally.check_minima().unwrap();
         tally.0.remove(&Counted::Resumes);

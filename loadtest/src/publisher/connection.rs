@@ -19,7 +19,7 @@ use tokio_rustls::client::TlsStream;
 use super::lines::EventLines;
 use super::response::Response;
 
-/// Limit of the write buffer: keeps several TLS records ready and bounds the memory of a wide window.
+/// The write buffer's limit. It keeps several TLS records ready, and bounds memory use with a large window.
 const OUTGOING_BYTES_MAX: usize = 256 * 1024;
 /// One TLS record.
 const READ_BYTES: usize = 16 * 1024;

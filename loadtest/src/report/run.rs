@@ -143,8 +143,8 @@ pub(crate) struct Sample {
     pub(crate) resident_mib: f64,
     pub(crate) disk_read_mib_s: f64,
     pub(crate) disk_write_mib_s: f64,
-    /// Traffic with partners, and on the connections that this node opened to other nodes. Incoming connections count for the node that
-    /// opened them.
+    /// Traffic with partners, plus traffic on the connections that this node opened to other nodes. Each connection between nodes counts
+    /// only for the node that opened it.
     pub(crate) network_mib_s: f64,
 }
 

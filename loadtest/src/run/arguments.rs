@@ -16,7 +16,7 @@ pub(crate) struct RunScenarioArguments {
     scenario: String,
     #[command(flatten)]
     pub(crate) binary: Binary,
-    /// Folder for the cluster that is started; a temporary one by default, removed afterwards.
+    /// Folder for the new cluster. By default, a temporary folder is used and removed afterwards.
     #[arg(long, conflicts_with = "admin_url")]
     pub(crate) dir: Option<PathBuf>,
     /// An older binary for the cluster to start on; the scenario upgrades it.

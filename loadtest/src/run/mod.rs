@@ -74,7 +74,7 @@ impl Running {
         (histories.tally.clone(), histories.reports.clone())
     }
 
-    /// The requests that reached the load's webhook receiver, if it has one.
+    /// The log of requests that reached the load's webhook receiver, if it has one.
     pub(crate) fn protocol(&self) -> Option<(&str, String)> {
         let receiver = self.client.receiver.get()?;
         Some((&self.client.load.name, receiver.protocol()))

@@ -72,8 +72,8 @@ impl OwnCluster {
         Ok(())
     }
 
-    /// Restarts a node that exited on its own, as its service would, and returns its exit status. Fails if the service would not restart
-    /// it.
+    /// Restarts a node that exited on its own, as the service manager would, and returns its exit status. Fails if the service manager
+    /// would not restart it.
     pub(crate) fn revive(&self, number: u16) -> Result<Option<ExitStatus>> {
         let Some(status) = self.node(number, LocalNode::has_ended)? else { return Ok(None) };
         if stays_ended(status) {
@@ -84,7 +84,7 @@ impl OwnCluster {
         Ok(Some(status))
     }
 
-    /// Files with all CAs that the cluster's nodes trust now.
+    /// The files of all CAs that the cluster's nodes currently trust.
     pub(crate) fn authorities(&self) -> BTreeSet<PathBuf> {
         let folders = self.with(|cluster| cluster.nodes.iter().map(|node| node.dir.join("pki")).collect::<Vec<_>>());
         let is_certificate = |file: &PathBuf| file.extension().is_some_and(|extension| extension == "pem");

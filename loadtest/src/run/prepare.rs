@@ -13,7 +13,7 @@ use crate::collector::progress;
 use crate::scenario::{Kind, Work};
 use crate::sink::Sink;
 
-/// The number of concurrent requests. Hashing a password keeps a CPU busy.
+/// The number of concurrent requests. It is small because password hashing is CPU-bound.
 const AT_ONCE: usize = 4;
 /// A webhook is retried if it gets no response within its normal duration plus this time.
 const WEBHOOK_GRACE_MS: u64 = 10_000;

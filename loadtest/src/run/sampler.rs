@@ -132,7 +132,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_running_process_is_up_and_a_missing_one_is_down() {
+    async fn running_processes_count_as_up_and_missing_ones_as_down() {
         let processes: Processes = Arc::new(Mutex::new(vec![Some(std::process::id()), None]));
         let target = Arc::new(Target::new(&std::collections::BTreeSet::new()).unwrap());
         let (stop, stopped) = watch::channel(false);

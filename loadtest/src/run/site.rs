@@ -1,4 +1,4 @@
-//! The cluster of a run, either started for it or already running.
+//! The cluster that a run uses: either a new one or an existing one.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

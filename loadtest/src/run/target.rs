@@ -65,7 +65,7 @@ pub(crate) struct Target {
     pub(crate) password: String,
     /// The address at which the nodes reach programs on this machine.
     pub(crate) outside: IpAddr,
-    /// The number of the primary at the last lookup.
+    /// The primary's node number at the last lookup.
     primary: AtomicU16,
 }
 
@@ -110,7 +110,7 @@ impl Target {
         let place = self.entrances.get(self.count.fetch_add(1, Ordering::Relaxed));
         let place = place.context("too many node joins or certificate changes in one run")?;
         let former = self.entrances().into_iter().find(|entrance| entrance.number == number);
-        // No other caller can have this slot.
+        // No other caller can have claimed this slot.
         let _ = place.set(entrance);
         if let Some(former) = former {
             former.is_open.store(false, Ordering::Relaxed);
@@ -159,7 +159,7 @@ impl Target {
         }
     }
 
-    /// The number of the primary, according to the most recent information that any node has.
+    /// The primary's node number, according to the most recent information from any node.
     pub(crate) async fn find_primary(&self) -> Result<u16> {
         let status = self.ask(Client::cluster).await?;
         let leads = status.primary.context("there is no primary at the moment")?;
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn the_load_balancer_skips_nodes_that_are_not_ready_or_taken_out() {
+    fn the_load_balancer_skips_unready_and_drained_nodes() {
         let target = target(&["a", "b", "c"]);
         let chosen = || [0, 1, 2].map(|number| target.gateway(Through::Balanced, number, 0));
         assert_eq!(chosen(), ["a", "b", "c"]);

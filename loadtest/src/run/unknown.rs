@@ -57,11 +57,11 @@ pub(crate) fn webhooks(load: &LoadClient) -> Vec<Check> {
     }
     if !plan.idempotent {
         let good = "each arrived once".to_owned();
-        checks.push(check("no webhook that must not be repeated ran twice", receiver.repeated(), good));
+        checks.push(check("no non-repeatable webhook ran twice", receiver.repeated(), good));
     }
     if load.load.ordering_keys > 0 {
         let good = format!("{} keys kept their order", load.load.ordering_keys);
-        checks.push(check("events of one key run in their order, one at a time", receiver.out_of_order(), good));
+        checks.push(check("events with the same key run in order, one at a time", receiver.out_of_order(), good));
     }
     checks
 }

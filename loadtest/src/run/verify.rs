@@ -17,7 +17,7 @@ use crate::report::run::Check;
 use crate::scenario::Kind;
 
 const AT_ONCE: usize = 16;
-/// A node that has just restarted may not have all copies yet, and reports that.
+/// A node that has just restarted may report that it does not have all copies yet.
 const READ_TRIES: u64 = 60;
 /// One deadline for all files of a load, so that many lost files do not each cause a wait.
 const READ_DEADLINE: Duration = Duration::from_secs(60);
@@ -191,7 +191,7 @@ pub(crate) fn expectations(load: &LoadClient, recorder: &Recorder) -> Vec<Check>
     }];
     let mut check = |what: &str, found: f64, limit: Option<f64>, unit: &str| {
         let Some(limit) = limit else { return };
-        let detail = format!("{found:.1} {unit}, at most {limit} {unit}");
+        let detail = format!("{found:.1} {unit}; the limit is {limit} {unit}");
         checks.push(Check { name: format!("{}: {what}", load.load.name), passed: found <= limit, detail });
     };
     // If nothing was acknowledged, every latency limit fails.

@@ -1,4 +1,4 @@
-//! Computes when operations are due, from the rate, its growth, bursts and randomness.
+//! Computes when operations are due, based on the rate, its growth, bursts and random variation.
 
 use std::time::Duration;
 

@@ -37,7 +37,7 @@ pub(crate) struct Load {
     /// Size of a file's contents or an event's data.
     #[serde(default)]
     pub(crate) size: Size,
-    /// The processing applied to each file or event. Event loads should set it; without it they get no steps.
+    /// The processing applied to each file or event. Event loads should set this; otherwise their events have no steps.
     pub(crate) work: Option<Work>,
     /// Events cycle through this many ordering keys. 0 means no keys.
     #[serde(default)]
@@ -156,12 +156,15 @@ impl Load {
         match self.kind {
             Kind::Event => {
                 ensure!(self.size.largest() <= 60_000, "an event's data must be at most 60000 bytes");
-                ensure!(self.work.is_none_or(|work| work != Work::Checksum), "an event has no file to checksum");
+                ensure!(
+                    self.work.is_none_or(|work| work != Work::Checksum),
+                    "events have no file, so they cannot use checksum"
+                );
             }
             Kind::Download => ensure!((1..=100_000).contains(&self.files), "files must be in the range 1 to 100000"),
-            Kind::Parameter => ensure!(self.work.is_none(), "a parameter load cannot have work"),
+            Kind::Parameter => ensure!(self.work.is_none(), "a parameter load cannot have a work setting"),
             Kind::Rename | Kind::Delete | Kind::Refusal | Kind::Resumable | Kind::History => {
-                ensure!(self.work.is_none(), "only uploads, downloads and events can have work");
+                ensure!(self.work.is_none(), "only upload, download and event loads can have a work setting");
             }
             Kind::Upload => {}
         }

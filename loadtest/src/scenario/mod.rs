@@ -173,7 +173,11 @@ impl Scenario {
             ensure!(is_new, "two loads have the name {}", load.name);
         }
         for moment in &self.timeline {
-            ensure!((0.0..=self.duration_s).contains(&moment.s), "the action at {} s is beyond the duration", moment.s);
+            ensure!(
+                (0.0..=self.duration_s).contains(&moment.s),
+                "the action at {} s is scheduled after the end of the run",
+                moment.s
+            );
             moment.deed.check(self.cluster.nodes).with_context(|| format!("at {} s", moment.s))?;
         }
         Ok(())
@@ -206,7 +210,7 @@ mod tests {
             (&SMALL.replace("rate = 5", "rate = 0"), "above 0"),
             (&SMALL.replace("rate = 5", "rate = nan"), "0 to 1000000"),
             (&SMALL.replace("upload", "event").replace("rate", "work = 'checksum'\nrate"), "no file"),
-            (&format!("{SMALL}[[at]]\ns = 11\ndo = 'roll'"), "beyond the duration"),
+            (&format!("{SMALL}[[at]]\ns = 11\ndo = 'roll'"), "after the end of the run"),
             (&format!("{SMALL}[[at]]\ns = 1\ndo = 'kill'\nnode = 4\nfor_s = 1"), "node 4"),
             (&format!("{SMALL}[[load]]\nname = 'a'\nkind = 'event'\nrate = 1"), "two loads"),
         ] {

@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn half_the_sizes_are_below_the_median_and_none_exceeds_the_maximum() {
+    fn random_sizes_respect_the_median_and_the_maximum() {
         let size = read("{ median = '1 KiB', sigma = 1.0, max = '8 KiB' }").unwrap();
         let mut random = ChaCha8Rng::seed_from_u64(1);
         let drawn: Vec<u64> = (0..10_000).map(|_| size.draw(&mut random)).collect();

@@ -1,4 +1,4 @@
-//! The measurements. They are the same for every rival and for Flotilla.
+//! The measurements, which are the same for every rival and for Flotilla.
 
 mod failover;
 mod meter;

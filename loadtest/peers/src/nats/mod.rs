@@ -1,4 +1,4 @@
-//! NATS JetStream: a work queue of three replicas on disk, explicit acknowledgement.
+//! NATS JetStream: a work queue with three replicas on disk and explicit acknowledgements.
 
 mod access;
 mod settings;
@@ -96,7 +96,7 @@ impl Nats {
         let mut stream = self.access.context(server).await?.get_stream(STREAM).await?;
         let cluster = stream.info().await?.cluster.clone().context("the stream has no cluster")?;
         let whole = cluster.replicas.len() == 2 && cluster.replicas.iter().all(|peer| peer.current && !peer.offline);
-        ensure!(whole, "the replicas are not current");
+        ensure!(whole, "the replicas are not up to date");
         let leader = cluster.leader.context("the stream has no leader")?;
         Ok(leader.trim_start_matches('n').parse()?)
     }

@@ -1,4 +1,4 @@
-//! RabbitMQ: a quorum queue of three members, persistent messages, publisher confirms, acknowledged deliveries.
+//! RabbitMQ: a three-member quorum queue with persistent messages, publisher confirms and acknowledged deliveries.
 
 mod access;
 mod settings;

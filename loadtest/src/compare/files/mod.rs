@@ -39,7 +39,7 @@ trait FileServer {
     fn processes(&self) -> Processes;
 }
 
-/// A file and its destination.
+/// A source file and its name on the server.
 struct Upload {
     source: PathBuf,
     name: String,

@@ -34,7 +34,7 @@ impl Processes {
         self.all().into_iter().map(cpu_s).sum()
     }
 
-    /// Like [`Self::cpu_s`], but first waits until the per-connection processes have exited, so that their time counts for their parent.
+    /// Like [`Self::cpu_s`], but first waits until the per-connection processes have exited, so that their time is added to their parent's.
     pub(super) async fn settled_cpu_s(&self) -> Result<f64> {
         let settled = async || anyhow::Ok((self.all().len() <= self.resident).then_some(()));
         wait_until("the server's sessions have ended", DEADLINE, settled).await?;
@@ -54,7 +54,7 @@ impl Processes {
 }
 
 fn cpu_s(id: u32) -> Result<f64> {
-    // A session may exit between being listed and being read. Its time then counts for its parent.
+    // A session may exit between being listed and being read. Its time is then added to its parent's.
     let Ok(stat) = fs::read_to_string(format!("/proc/{id}/stat")) else { return Ok(0.0) };
     // The program name, in parentheses, may contain any character.
     let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
@@ -77,7 +77,7 @@ impl Daemon {
         let child = command.spawn().with_context(|| format!("cannot start {:?}", command.get_program()))?;
         let mut daemon = Self { child };
         let address = SocketAddr::from(([127, 0, 0, 1], port));
-        wait_until("the server listens", START_DEADLINE, async || {
+        wait_until("the server is listening", START_DEADLINE, async || {
             if let Some(status) = daemon.child.try_wait()? {
                 let text = std::fs::read_to_string(log).unwrap_or_default();
                 bail!("the server exited with {status}: {}", text.trim());

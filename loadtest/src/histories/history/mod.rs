@@ -19,9 +19,9 @@ use uploads::Upload;
 
 /// The file names shown in reports. The real names have a prefix.
 const NAMES: [&str; 2] = ["x", "y"];
-/// Long enough for the server to treat an open upload differently, which it does after the first second.
+/// Longer than one second, after which the server treats an open upload differently.
 const PAUSE: Duration = Duration::from_millis(1200);
-/// Client timeouts during a fault. The short one leaves requests behind in frozen nodes; the long one receives the late responses.
+/// Client timeouts during a fault. The short one abandons requests in frozen nodes; the long one waits for their delayed responses.
 const PATIENCES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(6)];
 /// An account change reaches all nodes within this time.
 const ACCOUNT_DELAY: Duration = Duration::from_secs(2);

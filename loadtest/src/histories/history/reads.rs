@@ -14,7 +14,7 @@ use crate::histories::tally::Counted;
 
 /// HTTPS may serve an older version until the node has applied the change. That takes milliseconds on an idle machine.
 const STALE_TOLERATED: Duration = Duration::from_secs(10);
-/// No generated fault leaves all nodes without a majority for this long.
+/// No generated fault leaves the cluster without a majority for this long.
 const FAULT_TOLERATED: Duration = Duration::from_secs(60);
 
 /// The result of reads that violated no guarantee.

@@ -18,9 +18,9 @@ const SILENCE_TOLERATED: Duration = Duration::from_secs(15);
 enum Purpose {
     Overwrite,
     Append,
-    /// Continues the file or part whose size was reported.
+    /// Continues the file or partial upload whose size was reported.
     Continue,
-    /// Continues an empty part. The server may refuse that like a resume; otherwise it is an overwrite.
+    /// Continues an empty partial upload. The server may refuse that like a resume; otherwise it is an overwrite.
     Restart,
 }
 
@@ -100,7 +100,7 @@ impl History {
         upload.sent_to = first.to;
         self.reference.sent(first);
         self.note_answer(way, &format!("#{id} open {} as {opening:?} for {piece}", NAMES[name]), &answer);
-        // Check for conflicts first, because recording this upload's own `Mark` would create one.
+        // Check for conflicts first, because recording this upload's own `Mark` would create a conflict.
         if let (Purpose::Restart, Err(failure)) = (purpose, &answer) {
             let has_conflict = self.reference.may_refuse(Change::Commit(id, piece));
             self.justify(failure, upload.connection.since, has_conflict)?;
@@ -195,7 +195,7 @@ impl History {
     /// Handles an upload that definitely did not become a file.
     async fn failed(&mut self, id: TransferId, upload: Upload, failure: Failure) -> Result<()> {
         let Upload { connection, name, piece, prepared, .. } = upload;
-        // With a tight quota, a part may lose its bytes, and a PUT may be closed before the client has read the reason.
+        // With a tight quota, a partial upload may lose its bytes, and a PUT may be closed before the client has read the reason.
         let has_reason = self.reference.may_refuse(Change::Commit(id, piece))
             || prepared.elapsed() > SILENCE_TOLERATED
             || self.is_quota_tight(prepared) && (piece.from > 0 || matches!(failure, Failure::NoAnswer(_)));

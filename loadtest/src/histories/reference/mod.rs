@@ -17,7 +17,7 @@ pub(super) use world::{Change, Name, TransferId};
 
 pub(super) struct Reference {
     worlds: BTreeSet<World>,
-    /// For each source, the highest offset sent. No part can be longer than that.
+    /// For each source, the highest offset sent. No partial upload can be longer than that.
     sent: BTreeMap<Source, usize>,
     /// Every version that each name may have had.
     versions: [BTreeSet<Contents>; 2],
@@ -77,7 +77,7 @@ impl Reference {
     /// Records a change that may have happened, or may still happen later.
     pub(super) fn unknown(&mut self, change: Change) {
         self.update(|world| world.pending.push(change));
-        // An interrupted deletion may remove the file and leave its part.
+        // An interrupted deletion may remove the file and leave its partial upload.
         if let Change::Delete { name, sees_parts: true } = change {
             self.advance(|world| {
                 let mut half_done = world.clone();
@@ -152,12 +152,12 @@ impl Reference {
         });
     }
 
-    /// Whether the transfer may continue a part of another source. No server could detect this client error.
+    /// Whether the transfer might continue a partial upload from a different source. No server could detect this client error.
     pub(super) fn would_mix(&self, id: TransferId, source: Source) -> bool {
         self.bases(id).any(|base| matches!(base, Base::Part(other) if *other != source))
     }
 
-    /// Whether the transfer definitely continues a part.
+    /// Whether the transfer definitely continues a partial upload.
     pub(super) fn is_resume(&self, id: TransferId) -> bool {
         self.bases(id).all(|base| matches!(base, Base::Part(_)))
     }
@@ -238,7 +238,7 @@ impl Reference {
         self.entries(name).filter_map(|entry| entry.file.as_ref()).map(Contents::length).max().unwrap_or(0)
     }
 
-    /// Records that parts may have expired.
+    /// Records that partial uploads may have expired.
     pub(super) fn let_parts_expire(&mut self) {
         for name in 0..2 {
             self.advance(|world| {
@@ -263,7 +263,7 @@ impl Reference {
     }
 }
 
-/// The file or part that SFTP and FTPS may show with this size.
+/// The file or partial upload that SFTP and FTPS may show with this size.
 fn shown_with_size(entry: &Entry, size: Option<usize>, sent: &BTreeMap<Source, usize>) -> Vec<Base> {
     let is_prefix = |source: &Source| {
         size.is_some_and(|size| size < source.length && size <= sent.get(source).copied().unwrap_or(0))

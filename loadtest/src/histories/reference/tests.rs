@@ -53,7 +53,7 @@ fn a_resume_must_not_continue_the_old_file() {
 }
 
 #[test]
-fn a_part_hides_the_old_file_from_sftp_and_ftps_only() {
+fn a_partial_upload_hides_the_old_file_only_from_sftp_and_ftps() {
     let (mut reference, old) = (with_part(), OLD.from(0).bytes());
     assert!(!reference.saw_file(0, &old) && reference.may_be_current(0, &old) && !reference.saw_no_file(0));
     assert!(!reference.acknowledged(Change::Rename { from: 0, sees_parts: true }));
@@ -63,7 +63,7 @@ fn a_part_hides_the_old_file_from_sftp_and_ftps_only() {
 }
 
 #[test]
-fn a_newer_file_invalidates_the_part_and_its_resume() {
+fn a_newer_file_prevents_resuming_a_partial_upload() {
     let mut reference = with_part();
     assert!(reference.begin_at_size(1, 0, Some(140), false));
     put(&mut reference, 2, LINE);
@@ -81,7 +81,7 @@ fn an_append_at_a_stale_size_cannot_succeed() {
 }
 
 #[test]
-fn an_unanswered_change_may_happen_late_but_only_once() {
+fn an_unacknowledged_change_may_take_effect_later_but_only_once() {
     let (mut reference, deletion) = (with_old_file(), Change::Delete { name: 0, sees_parts: true });
     assert!(!reference.saw_size(0, None));
     reference.unknown(deletion);
@@ -93,7 +93,7 @@ fn an_unanswered_change_may_happen_late_but_only_once() {
 }
 
 #[test]
-fn a_refused_edit_restores_only_a_longer_file() {
+fn a_refused_in_place_edit_restores_the_file_only_if_it_is_longer() {
     let mut reference = with_old_file();
     assert!(reference.acknowledged(Change::Mark(0, LINE)));
     reference.edit_refused(0, LINE);

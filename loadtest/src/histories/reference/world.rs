@@ -17,7 +17,7 @@ pub(super) struct Entry {
 }
 
 impl Entry {
-    /// A part must be shown in place of an older file. If there is no file, showing the part is optional.
+    /// A partial upload must be shown instead of an older file. If there is no file, showing the partial upload is optional.
     pub(super) fn hides_file(&self) -> bool {
         self.part.is_some() && self.file.is_some()
     }
@@ -37,7 +37,7 @@ pub(super) enum Base {
     File(Option<Contents>),
     /// A resume.
     Part(Source),
-    /// An append that began while a part was shown, and can only be refused.
+    /// An append that began while a partial upload was visible. It must be refused.
     Hidden,
 }
 
@@ -55,7 +55,7 @@ pub(in crate::histories) enum Change {
     Mark(Name, Source),
     /// A transfer of these bytes becomes a file.
     Commit(TransferId, Piece),
-    /// A rename to the other name. HTTPS does not see parts.
+    /// A rename to the other name. Partial uploads are invisible to HTTPS.
     Rename {
         from: Name,
         sees_parts: bool,
@@ -119,7 +119,7 @@ impl World {
         }
     }
 
-    /// When HTTPS removes a hidden file, the part may remain, because no resume can mix the two any more.
+    /// When HTTPS removes a hidden file, the partial upload may remain, because no resume can mix the two any more.
     fn without_file(mut self, name: Name, sees_parts: bool) -> Vec<Self> {
         let part = self.entries[name].part.filter(|_| !sees_parts);
         self.set(name, Entry { file: None, part });

@@ -34,7 +34,7 @@ async fn a_window_is_kept_full() {
 }
 
 #[tokio::test]
-async fn a_run_ends_in_time_with_every_event_acknowledged() {
+async fn a_run_ends_on_time_with_every_event_acknowledged() {
     let server = Server::start(Behaviour::Shredded).await.unwrap();
     let published = publish(server.target.clone(), 64, Until::Elapsed(Duration::from_millis(200))).await.unwrap();
     assert!(published.count > 0 && published.rate() > 0.0);
@@ -43,7 +43,7 @@ async fn a_run_ends_in_time_with_every_event_acknowledged() {
 }
 
 #[tokio::test]
-async fn a_fixed_rate_does_not_wait_for_responses() {
+async fn fixed_rate_publishing_does_not_wait_for_responses() {
     // The server acknowledges the 40 lead-in events, and then nothing until the rest have arrived.
     let server = Server::start(Behaviour::Groups { size: 40, total: 80 }).await.unwrap();
     let target = server.target.clone();

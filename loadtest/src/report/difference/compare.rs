@@ -129,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_does_not_differ_from_itself() {
+    fn a_run_compared_with_itself_shows_no_differences() {
         let difference = difference(&sample::run(), &sample::run());
         assert!(difference.warnings.is_empty(), "{:?}", difference.warnings);
         assert_eq!((difference.loads.len(), difference.nodes.len()), (2, 3));

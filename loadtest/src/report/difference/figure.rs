@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-/// A value that differs by less than this share counts as the same.
+/// Values that differ by less than this fraction count as equal.
 const SAME_WITHIN: f64 = 0.05;
 
 /// Which direction is better.

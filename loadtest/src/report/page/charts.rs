@@ -65,7 +65,7 @@ fn groups(run: &Run) -> Vec<Vec<usize>> {
     let mut groups: Vec<(f64, Vec<usize>)> = Vec::new();
     for (index, peak) in by_peak {
         match groups.last_mut() {
-            // A load without operations is flat in any chart.
+            // A load with no operations is flat in any chart.
             Some((highest, group)) if peak == 0.0 || peak >= *highest * FLAT => group.push(index),
             _ => groups.push((peak, vec![index])),
         }
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn percentiles_are_evenly_spaced_by_their_number_of_nines() {
+    fn percentiles_are_spaced_by_their_number_of_nines() {
         let run = sample::run();
         let line = distribution_line(0, &run.loads[0], 3.0);
         let xs: Vec<f64> = line.points.iter().map(|point| (point.x * 1e6).round() / 1e6).collect();

@@ -30,7 +30,7 @@ pub(super) fn header(run: &Run, sections: &[Section]) -> String {
 }
 
 pub(super) fn footer() -> &'static str {
-    "<footer><p>In charts, warm-up and drain are grey, faults and changes amber. Latency is measured from when an operation was due, so it includes any time spent \
+    "<footer><p>In charts, the warm-up and the drain are grey; faults and changes are amber. Latency is measured from when an operation was due, so it includes any time spent \
      waiting. Totals and percentiles exclude the warm-up. In charts of long runs, a point covers several seconds. \
      It shows their mean, or the highest value for p99, maxima and memory.</p>\n<p>Raw data: <a href=\"run.json\">run.json</a>, \
      <a href=\"intervals.csv\">intervals.csv</a>, <a href=\"nodes.csv\">nodes.csv</a>, \

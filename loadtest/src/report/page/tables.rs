@@ -99,7 +99,7 @@ pub(super) fn marks(run: &Run, backdrop: &Backdrop) -> Option<Section> {
     })
 }
 
-/// The script needs the times as drawn in the charts.
+/// The script needs the times as they are drawn in the charts.
 fn mark_row((index, (mark, drawn)): (usize, (&Mark, &Mark))) -> String {
     let lasted = mark.until_s.map_or_else(|| NOTHING.to_owned(), |until| duration(until - mark.at_s));
     format!(

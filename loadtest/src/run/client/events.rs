@@ -23,7 +23,7 @@ impl LoadClient {
         let key = format!("{}-{number}", self.place.run);
         match number.checked_rem(self.load.ordering_keys) {
             None => format!("{{\"kind\":\"{EVENT_KIND}\",\"idempotency_key\":\"{key}\",\"data\":\"{data}\"}}"),
-            // Repeat the key in the data, because a webhook receiver does not get it otherwise.
+            // Repeat the key in the data, because a webhook receiver would not see it otherwise.
             Some(order) => format!(
                 "{{\"kind\":\"{EVENT_KIND}\",\"idempotency_key\":\"{key}\",\"ordering_key\":\"{order}\",\
                  \"data\":{{\"key\":{order},\"text\":\"{data}\"}}}}"

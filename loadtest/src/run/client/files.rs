@@ -1,4 +1,4 @@
-//! File operations: uploads, downloads, renames, deletions and damaged uploads, and reading the files back after the load.
+//! File operations (uploads, downloads, renames, deletions and corrupt uploads), and their verification after the load.
 
 use futures::stream;
 use reqwest::{Method, StatusCode};
@@ -113,7 +113,7 @@ impl LoadClient {
         }
     }
 
-    /// Checks through a node that a file is in the state that its operation produced. The inner error describes a mismatch; the outer error
+    /// Reads a file back through a node, and checks that it reflects its operation. The inner error describes a mismatch; the outer error
     /// means that the node returned no usable response.
     pub(crate) async fn read_back(&self, number: u64, attempt: u64) -> Result<Result<(), String>, String> {
         // Use a different node from the one that accepted the file.

@@ -14,7 +14,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(50);
 #[derive(Default)]
 pub(crate) struct Histories {
     partners: BTreeMap<String, Arc<FilePartner>>,
-    /// Kept for the verification after the load.
+    /// The finished histories, kept for verification after the load.
     played: BTreeMap<u64, History>,
     pub(crate) tally: Tally,
     /// The full report of each history that found a violation.

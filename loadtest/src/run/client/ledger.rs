@@ -13,7 +13,7 @@ pub(crate) struct Ledger {
     pub(crate) uploads: BTreeMap<u64, String>,
     /// Responses that contradict an earlier acknowledgement.
     pub(crate) contradictions: Vec<String>,
-    /// Operations with an unknown outcome, each with the time since which it has been unknown. They may have taken effect.
+    /// Operations with an unknown outcome, and when each outcome became unknown. They may have taken effect.
     pub(crate) doubtful: Vec<(u64, Instant)>,
     /// Operations that were acknowledged after the backup from which the cluster was later restored. They may or may not have survived.
     pub(crate) undone: u64,
@@ -59,7 +59,7 @@ impl Ledger {
         LedgerMark { files: self.files.len(), events: self.events.len() }
     }
 
-    /// Records a restore from copies that were started at `mark`. Nothing acknowledged after that has to exist.
+    /// Records a restore from copies whose creation began at `mark`. Anything acknowledged after that may be lost.
     pub(crate) fn go_back_to(&mut self, mark: LedgerMark) {
         let later = self.files.len() - mark.files + self.events.len() - mark.events;
         self.undone += later as u64;

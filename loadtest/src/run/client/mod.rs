@@ -112,7 +112,7 @@ impl LoadClient {
         (end, first + second)
     }
 
-    /// Retries the operations with an unknown outcome once the faults are over. An outcome stays unknown if a retry could apply the
+    /// Once the faults are over, retries the operations whose outcome is unknown. An outcome stays unknown if a retry could apply the
     /// operation twice or would reveal nothing about the earlier attempts. After one failed retry, all the rest stay unknown too.
     pub(crate) async fn settle(&self) {
         let can_settle = |since: Instant| match self.load.kind {

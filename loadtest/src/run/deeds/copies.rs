@@ -115,7 +115,7 @@ impl Doer {
     }
 }
 
-/// Copies a folder with owners, modes and holes, replacing the destination.
+/// Copies a folder, preserving owners, modes and sparse files. Replaces the destination.
 async fn copy(from: &Path, to: &Path) -> Result<()> {
     let mut command = Command::new("cp");
     command.args(["--archive", "--no-target-directory"]).arg(from).arg(to);

@@ -35,7 +35,7 @@ impl Doer {
         self.own()?.start(held.number, &[])?;
         let status = self.refused(held.number).await.with_context(|| format!("{}, with a damaged log", held.name))?;
         let log = self.own()?.node(held.number, |node: &mut LocalNode| Ok(node.log_tail(3)))?;
-        // Otherwise the service would restart the node forever.
+        // Otherwise the service manager would restart the node forever.
         ensure!(stays_ended(status), "{} exited with {status} and would be restarted: {log}", held.name);
         self.replace_dead(held.number).await?;
         self.marks.over(mark);
@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn damage_hits_the_written_part_of_the_newest_segment() {
+    fn damage_is_applied_to_the_written_part_of_the_newest_segment() {
         let folder = tempfile::tempdir().unwrap();
         let path = |name: &str| folder.path().join(name);
         let written = [&[7_u8; 900][..], &[0; 100]].concat();

@@ -75,7 +75,7 @@ impl Doer {
 
     pub(super) async fn replace(&self, which: Which) -> Result<()> {
         let held = self.hold(which).await?;
-        let mark = self.marks.note(format!("{} is lost with its disk", held.name));
+        let mark = self.marks.note(format!("{} is lost along with its disk", held.name));
         self.own()?.node(held.number, LocalNode::kill)?;
         self.replace_dead(held.number).await?;
         self.marks.over(mark);

@@ -120,7 +120,7 @@ impl Doer {
         (self.marks.take(), done.and(resumed))
     }
 
-    /// Waits until an action is due, while driving those in progress.
+    /// Waits until an action is due, while polling the actions in progress.
     async fn due<F: Future<Output = Result<()>>>(
         &self,
         moment: &Moment,
@@ -177,7 +177,7 @@ impl Doer {
     }
 
     fn own(&self) -> Result<&OwnCluster> {
-        self.cluster.as_ref().context("this only works on a cluster that the harness starts")
+        self.cluster.as_ref().context("this only works on a cluster started by the harness")
     }
 
     /// Number and name of a node.

@@ -50,7 +50,7 @@ impl Doer {
             }
             let role = if number == primary { " (the primary)" } else { "" };
             let gives_notice = self.gives_notice(number).await?;
-            // If the node gives no notice of its stop, the manual tells the operator to take it out of the load balancer.
+            // If the node does not announce its shutdown, the manual tells the operator to take it out of the load balancer.
             self.target.take_out(number, !gives_notice);
             self.restart_node(number, &format!("node {number}{role}")).await?;
             self.target.take_out(number, false);
@@ -75,7 +75,7 @@ impl Doer {
         let what = format!("node {number} rejoins the cluster");
         let mut ends = 0;
         let waited = wait_until(&what, BACK_DEADLINE, async || {
-            // Cluster errors are temporary, but a node that would not be restarted is a permanent failure.
+            // Cluster errors are temporary, but it is a permanent failure if the service manager would not restart the node.
             match self.own()?.revive(number) {
                 Ok(None) => {}
                 Ok(Some(status)) => {

@@ -7,7 +7,7 @@ use flotilla_local_cluster::wait_until;
 
 use super::{Doer, ORDER_DEADLINE};
 
-/// An account that sends nothing.
+/// An account that generates no load.
 const UNUSED_ACCOUNT: &str = "loadtest-unused";
 /// SSH keys are the newest user-facing feature. The private key for this one does not exist.
 const PUBLIC_KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJhxV6cVjW9wGzPToAaPnfKay1tHyljtKtxfH/gg0jKe";

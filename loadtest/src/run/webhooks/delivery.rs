@@ -35,7 +35,7 @@ impl Request {
         let body =
             serde_json::from_slice::<serde_json::Value>(&bytes[end + 4..]).context("the body is not valid JSON")?;
         Ok(Self {
-            event: event.context("the webhook has no event")?.1.trim().parse()?,
+            event: event.context("the webhook has no event id")?.1.trim().parse()?,
             step: path.trim_start_matches('/').parse()?,
             key: body.get("key").and_then(serde_json::Value::as_u64),
         })

@@ -93,7 +93,7 @@ impl WebhookReceiver {
         if self.plan.idempotent { Vec::new() } else { rules::repeated(&self.memory.lock().deliveries) }
     }
 
-    /// Describes events that violated the order of their key.
+    /// Describes events that ran out of order within their key.
     pub(crate) fn out_of_order(&self) -> Vec<String> {
         let memory = self.memory.lock();
         rules::out_of_order(&memory.deliveries, self.plan.steps, &memory.interruptions)

@@ -49,7 +49,7 @@ fn out_of_order_in_key(deliveries: &[&Delivery], steps: u32, interruptions: &[In
         let Some(next) = of(*later).map(|delivery| delivery.began).min() else { continue };
         let done = of(*earlier).filter(|delivery| delivery.request.step == steps).filter_map(|delivery| delivery.ended);
         if done.min().is_none_or(|done| done > next) {
-            wrong.push(format!("event {later} began before event {earlier} of the same key was done"));
+            wrong.push(format!("event {later} began before event {earlier} with the same key had finished"));
         }
         let is_late = |delivery: &&&Delivery| {
             delivery.began > next && !interruptions.iter().any(|interruption| interruption.covers(delivery))
@@ -57,7 +57,7 @@ fn out_of_order_in_key(deliveries: &[&Delivery], steps: u32, interruptions: &[In
         if let Some(late) = of(*earlier).find(is_late) {
             let after = late.began - next;
             wrong.push(format!(
-                "event {earlier} continued from {}, {after:.1?} after event {later} of the same key had begun",
+                "event {earlier} continued from {}, {after:.1?} after event {later} with the same key had begun",
                 late.node
             ));
         }

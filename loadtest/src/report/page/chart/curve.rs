@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_band_is_closed() {
+    fn a_band_is_a_closed_path() {
         let upper = [Point::new(0.0, 100.0), Point::new(1.0, 100.0), Point::gap(2.0), Point::new(3.0, 100.0)];
         let lower = upper.map(|point| Point { y: point.y.map(|_| 10.0), ..point });
         assert_eq!(band(&upper, &lower, &X, &Y), "M0 0L10 0L10 100L0 100Z");
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn long_runs_keep_means_peaks_and_gaps() {
+    fn downsampling_preserves_means_and_peaks_and_gaps() {
         let points =
             [Point::new(0.5, 1.0), Point::new(1.5, 3.0), Point::gap(2.5), Point::gap(3.5), Point::new(4.0, 5.0)];
         let means = [Point::new(1.0, 2.0), Point::gap(3.0)];

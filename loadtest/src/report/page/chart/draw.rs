@@ -78,9 +78,9 @@ impl<'a> Drawing<'a> {
         let unit = self.chart.up.unit;
         let mut description = match self.chart.across {
             Across::Time { span_s } => {
-                format!("Lines over {}, with one point per {}.", duration(span_s), duration(self.width_s))
+                format!("Line chart covering {}, with one point per {}.", duration(span_s), duration(self.width_s))
             }
-            Across::Nines { .. } => "Lines over percentiles.".to_owned(),
+            Across::Nines { .. } => "Line chart by percentile.".to_owned(),
         };
         for (line, points) in &self.lines {
             let values = points.iter().filter_map(|point| point.y).filter(|value| value.is_finite());
@@ -241,7 +241,7 @@ mod tests {
         assert!(svg.contains("viewBox=\"0 0 536 224\""), "{svg}");
         assert!(svg.contains("<text class=\"up\" x=\"44\" y=\"12\">100</text>"), "{svg}");
         assert!(svg.contains("<text class=\"across\" x=\"288\" y=\"216\">2 s</text>"), "{svg}");
-        assert!(svg.contains("Lines over 4 s, with one point per 1 s. a: 0.00 /s to 100 /s.</desc>"), "{svg}");
+        assert!(svg.contains("Line chart covering 4 s, with one point per 1 s. a: 0.00 /s to 100 /s.</desc>"), "{svg}");
     }
 
     #[test]
