@@ -81,7 +81,8 @@ pub(crate) struct Cli {
     #[arg(long, global = true)]
     pub(crate) wide: bool,
 
-    /// Also accepted before the command. Shares its name with the option in [`ConnectionArguments`], for commands that have it.
+    /// Also accepted before the command. It has the same name as the option in [`ConnectionArguments`], for the commands that have that
+    /// option.
     #[arg(long, global = true, hide = true, value_name = "NAME")]
     pub(crate) profile: Option<String>,
 }
@@ -135,7 +136,7 @@ pub(crate) enum Command {
     /// Files that a virus scanner has refused.
     #[command(subcommand)]
     Quarantine(QuarantineCommand),
-    /// The feed of all transfer updates, for event monitors and databases.
+    /// The tracking feed: all transfer updates, for event monitors and databases.
     #[command(subcommand)]
     Tracking(TrackingCommand),
     /// Administrators of the cluster.
@@ -165,7 +166,7 @@ pub(crate) enum Command {
     /// The event queue: events, dead letters and lanes.
     #[command(subcommand, alias = "events")]
     Queue(QueueCommand),
-    /// The members, in order of promotion.
+    /// The cluster's members, in the order in which they become primary.
     #[command(subcommand)]
     Servers(ServersCommand),
     /// The primary: show it, or hand the role over to another node.

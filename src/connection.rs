@@ -232,7 +232,7 @@ fn by_profile(name: &str) -> Result<Access> {
     access_of(name, &profile).with_context(|| format!("profile {name}"))
 }
 
-/// Builds the access that a profile describes; the client's errors name the profile.
+/// Builds the `Access` for a profile. The client's errors include the profile's name.
 pub(crate) fn access_of(name: &str, profile: &Profile) -> Result<Access> {
     let tls = match (&profile.certificate_file, &profile.key_file) {
         (Some(certificate), Some(key)) => showing(&profile.ca_file, certificate, key)?,

@@ -2,8 +2,8 @@
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Matches the systemd unit file. It is no higher because programs run by routes inherit it, and some of them close every possible
-/// descriptor.
+/// Matches the systemd unit file. A higher limit would slow down programs run by routes: they inherit it, and some of them close every
+/// possible descriptor.
 const WANTED: u64 = 65_536;
 
 /// Raises the limit to [`WANTED`], or as far as allowed. A shell's default is 1024, which many connections and a long log can exhaust.

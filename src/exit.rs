@@ -66,7 +66,7 @@ pub(crate) fn in_full(error: &anyhow::Error) -> String {
 /// Prints the error, if any, to standard error and returns the exit code.
 pub(crate) fn report(result: Result<()>) -> ExitCode {
     let Err(error) = result else { return ExitCode::SUCCESS };
-    // If nobody reads the message, the exit code still reports the failure.
+    // Even if the message cannot be written, the exit code reports the failure.
     let text = format!("flotilla: {}\n", in_full(&error));
     let text = if journal::reads_standard_error() { journal::with_priority(&text, journal::ERROR) } else { text };
     let _ = std::io::stderr().write_all(text.as_bytes());

@@ -75,7 +75,7 @@ pub(crate) fn closed(file: &Path) -> anyhow::Error {
     coded(
         USAGE,
         format!(
-            "{name} belongs to the user {owner}, and this user may not read it: run 'sudo -u {owner} {}', or reach the cluster with a \
+            "{name} belongs to the user {owner}, and this user may not read it: run 'sudo -u {owner} {}', or connect with a \
              profile of your own: 'flotilla profile add --help'",
             command_line(std::env::args().skip(1))
         ),

@@ -61,7 +61,7 @@ impl Drop for Progress {
     }
 }
 
-/// Waits for `work` and reports its progress, using `verb` for the bytes done. `total_bytes` is 0 while the total is unknown.
+/// Waits for `work` and reports its progress; `verb` describes what is done with the bytes. `total_bytes` is 0 while the total is unknown.
 pub(crate) async fn metered<T>(
     verb: &str,
     meter: &Meter,

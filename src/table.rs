@@ -1,4 +1,4 @@
-//! Tables with one line per row on any terminal. Cells that do not fit are shortened, unless `--wide` is given.
+//! Tables that keep each row on one line, whatever the terminal's width. Cells that do not fit are shortened, unless `--wide` is given.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -58,7 +58,8 @@ fn fit<const COLUMNS: usize>(header: &[&str; COLUMNS], rows: &mut [[String; COLU
     is_shortened
 }
 
-/// Shortens a text. A sentence keeps its beginning, which matters most; a name or an address keeps both ends, which distinguish it.
+/// Shortens a text. A sentence keeps its beginning, which matters most. A name or an address keeps both ends, which distinguish it from
+/// similar ones.
 fn shortened(text: &str, length: usize) -> String {
     let characters: Vec<char> = text.chars().collect();
     let kept = length.saturating_sub(1);
@@ -72,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rows_are_shortened_to_fit_and_short_cells_are_unchanged() {
+    fn only_long_cells_are_shortened_to_fit_the_width() {
         let row =
             ["1", "ft1.example.org", "https://ft1.example.org:8444", "the disk of the receiver is full since noon"];
         let header = ["node", "name", "admin URL", "reason"];

@@ -65,7 +65,7 @@ impl Connection {
         }
     }
 
-    /// Passes on each blob exactly once and in full. Returns the blobs that no node has.
+    /// Passes each blob to the caller exactly once and in full. Returns the blobs that no node has.
     pub(super) fn contents(
         &self,
         wanted: Vec<Wanted>,
@@ -97,7 +97,7 @@ impl Connection {
         Ok(absent)
     }
 
-    /// Any error is a connection error unless it is stored in `failure`.
+    /// An error is a connection error unless it is stored in `failure`.
     fn take(
         &self,
         content: &Wanted,

@@ -73,7 +73,7 @@ impl Rounds {
             ensure!(
                 !is_hopeless || self.allows_missing,
                 "no running node has the contents of {}; start the nodes that have them ('flotilla files list \
-                 --unavailable'), or repeat with --allow-missing",
+                 --unavailable'), or retry with --allow-missing",
                 files_of(state, &missing)
             );
             former.push(state.clone());
@@ -93,7 +93,7 @@ impl Rounds {
         });
         ensure!(
             files.is_empty() || self.allows_missing,
-            "no node has the contents of {files}; delete these files ('flotilla files list --unavailable'), or repeat with \
+            "no node has the contents of {files}; delete these files ('flotilla files list --unavailable'), or retry with \
              --allow-missing"
         );
         Ok(lost)

@@ -11,7 +11,7 @@ pub(crate) struct ConnectionArguments {
     /// /etc/flotilla/flotilla.toml, then /var/lib/flotilla/flotilla.toml]
     #[arg(long, short, conflicts_with_all = ["url", "profile"])]
     pub(crate) config: Option<PathBuf>,
-    /// Profile of a cluster: see `flotilla profile`. [env: FLOTILLA_PROFILE]
+    /// Connection profile to use: see `flotilla profile`. [env: FLOTILLA_PROFILE]
     #[arg(long, value_name = "NAME", conflicts_with = "url")]
     pub(crate) profile: Option<String>,
     /// Admin URL of any node, such as https://ft1.example.org:8444; may be repeated. If one does not respond, the next is tried.

@@ -10,7 +10,7 @@ pub(crate) const STATUS: &str = "Exit codes: with --wait, 3 if the node is not r
 pub(crate) const CHANGES: &str = "Exit codes: 1 if an event was refused; the others are still changed.";
 pub(crate) const SERVERS_REMOVE: &str = "Exit codes: with --wait, 3 on timeout; the removal continues.";
 pub(crate) const TAEH_CHANGE: &str =
-    "Exit codes: 1 if nodes do not have the new secret after a minute; the change continues.";
+    "Exit codes: 1 if some nodes do not have the new secret after a minute; the change continues.";
 pub(crate) const RUN: &str = "Exit codes: 0 after a clean shutdown, 2 if the node file is invalid, 70 if an essential component failed, 71 if the node was removed from its cluster.";
 pub(crate) const BACKUP: &str = "Exit codes: with --verify, 0 if the archive can be restored, otherwise 1.";
 pub(crate) const RECOVER: &str = "Exit codes: with --dry-run, 0 if recovery is possible, even if files are missing, otherwise 1; 2 without a terminal and without --yes.";

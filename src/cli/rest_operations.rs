@@ -8,7 +8,7 @@ use super::Cli;
 
 const PAGE: &str = include_str!("../../docs/reference/rest.md");
 
-/// Method and path, and the command that calls it.
+/// Each operation's method and path, and the command that calls it.
 const COMMANDS: &[(&str, &str)] = &[
     ("GET /cluster", "status"),
     ("GET /status", "status"),
@@ -156,7 +156,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("GET /metrics", "metrics"),
 ];
 
-/// Method and path, and why no command calls it.
+/// Each operation's method and path, and why no command calls it.
 const WITHOUT: &[(&str, &str)] = &[
     ("POST /sessions", "a cookie for browsers; commands log in with each request"),
     ("GET /sessions/current", "only applies to a browser session"),
@@ -202,7 +202,7 @@ fn documented(page: &str) -> BTreeSet<String> {
 }
 
 #[test]
-fn every_operation_has_a_command_or_a_reason() {
+fn every_operation_has_a_command_or_is_listed_as_an_exception() {
     let documented = documented(PAGE);
     assert!(documented.len() > 80, "the page's tables were not found: {documented:?}");
     let listed: Vec<&str> = COMMANDS.iter().chain(WITHOUT).map(|(operation, _)| *operation).collect();

@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_bare_number_uses_the_options_default_unit() {
+    fn a_bare_number_uses_the_default_unit() {
         for given in ["3600", "3600 s", "60m", "1h"] {
             assert_eq!(seconds::<60, 604_800>(given), Ok(3600), "{given}");
         }
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lifetime_has_a_unit() {
+    fn a_lifetime_requires_a_unit() {
         for (text, seconds) in [("397d", 34_300_800), ("12h", 43_200), ("30m", 1_800), ("90s", 90), ("1.5h", 5_400)] {
             assert_eq!(text.parse(), Ok(Lifetime(seconds)));
         }

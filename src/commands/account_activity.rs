@@ -35,7 +35,7 @@ pub(crate) enum AccountUploadCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Cancel an upload and delete the bytes that have arrived.
+    /// Cancel an upload and delete the data received so far.
     Cancel {
         #[command(flatten)]
         connection: ConnectionArguments,

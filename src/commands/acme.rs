@@ -75,7 +75,7 @@ pub(crate) struct AcmeOrderArguments {
 
 #[derive(Clone, Copy, Debug, Default, ValueEnum)]
 pub(crate) enum AcmeChallengeArgument {
-    /// By a TLS handshake on the partners' port, which the CA must reach on port 443.
+    /// With a TLS handshake on the partners' port, which the CA must reach on port 443.
     #[default]
     #[value(name = "tls-alpn-01")]
     TlsAlpn01,
@@ -98,7 +98,9 @@ pub(super) async fn run(command: AcmeCommand, format: Format) -> Result<()> {
         }
         AcmeCommand::Renew { connection, alias } => {
             let done = call(connect(&connection)?.renew_acme_certificate(&alias).await)?;
-            answer(format, &done, |_| format!("a new certificate {alias} is being ordered: flotilla acme show {alias}"))
+            answer(format, &done, |_| {
+                format!("a new certificate for {alias} is being ordered: see 'flotilla acme show {alias}'")
+            })
         }
         AcmeCommand::Forget { connection, alias } => {
             let done = call(connect(&connection)?.forget_acme_certificate(&alias).await)?;
@@ -126,7 +128,7 @@ async fn order(arguments: AcmeOrderArguments, format: Format) -> Result<()> {
     let request =
         AcmeCertificateRequest { directory_url: directory, names, contacts, challenge, external_account, profile };
     let done = call(connect(&connection)?.order_acme_certificate(&alias, &request).await)?;
-    answer(format, &done, |_| format!("the certificate {alias} is being ordered: flotilla acme show {alias}"))
+    answer(format, &done, |_| format!("the certificate {alias} is being ordered: see 'flotilla acme show {alias}'"))
 }
 
 fn state(view: &AcmeCertificateView) -> String {

@@ -62,10 +62,10 @@ pub(crate) struct SearchArguments {
     /// Only paths that contain this text.
     #[arg(long)]
     contains: Option<String>,
-    /// Only from addresses that contain this text.
+    /// Only activity from addresses that contain this text.
     #[arg(long)]
     remote: Option<String>,
-    /// Only from this time on, such as 2026-11-27T08:00:00Z.
+    /// Only at or after this time, such as 2026-11-27T08:00:00Z.
     #[arg(long)]
     since: Option<Timestamp>,
     /// Only before this time.

@@ -16,7 +16,7 @@ pub(super) struct Added {
 }
 
 impl Added {
-    /// A user whose password need not be shown.
+    /// A result with no password to show.
     pub(super) fn new(name: &str) -> Self {
         Self { name: name.to_owned(), password: None }
     }

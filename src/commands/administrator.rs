@@ -79,7 +79,7 @@ pub(crate) enum AdministratorCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Disable an administrator, ending their sessions and API tokens. The last one with the administrator role cannot be disabled.
+    /// Disable an administrator, ending their sessions and API tokens. The last user with the administrator role cannot be disabled.
     Disable {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -91,7 +91,7 @@ pub(crate) enum AdministratorCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Client certificates with which administrators and their programs log in.
+    /// Client certificates that administrators and their programs use to log in.
     #[command(subcommand)]
     Certificate(AdministratorCertificateCommand),
     /// One-time codes in addition to the password.
@@ -186,7 +186,7 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
         AdministratorCommand::Disable { connection, name } => {
             let done = call(connect(&connection)?.set_administrator_enabled(&name, false).await)?;
             answer(format, &done, |_| {
-                format!("administrator {name} is disabled; their sessions and API tokens have ended")
+                format!("administrator {name} is disabled; their sessions and API tokens are no longer valid")
             })
         }
         AdministratorCommand::Enable { connection, name } => {

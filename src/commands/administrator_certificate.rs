@@ -54,7 +54,7 @@ pub(super) async fn run(command: AdministratorCertificateCommand, format: Format
             let view = call(connect(&connection)?.add_administrator_certificate(&name, &request).await)?;
             answer(format, &view, |view| {
                 format!(
-                    "certificate {} ({}) logs in as {name} until {}",
+                    "certificate {} ({}) can be used to log in as {name} until {}",
                     view.fingerprint, view.subject, view.not_after
                 )
             })

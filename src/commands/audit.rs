@@ -31,7 +31,7 @@ pub(crate) enum AuditCommand {
         /// Only rows whose subject contains this text.
         #[arg(long)]
         subject: Option<String>,
-        /// Only from this time on, such as 2026-11-27T08:00:00Z.
+        /// Only at or after this time, such as 2026-11-27T08:00:00Z.
         #[arg(long)]
         since: Option<Timestamp>,
         /// Only before this time.

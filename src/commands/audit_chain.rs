@@ -25,7 +25,7 @@ pub(super) struct Verified {
     rows: u64,
     /// Always 0, and kept for programs that read it. A row that does not reference its predecessor fails the check.
     unlinked: u64,
-    /// Partner rows that `Audit.maxRecords` removed from between the checked rows.
+    /// The number of partner rows within the checked range that `Audit.maxRecords` has removed.
     removed_partner_rows: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     newest_row: Option<u64>,
@@ -52,7 +52,7 @@ impl Verified {
             return Ok(());
         }
         let found = self.newest_hash.as_deref().unwrap_or("none");
-        let text = format!("the newest row has the hash {found}, not {wanted}: rows were cut off or added at the end");
+        let text = format!("the newest row has the hash {found}, not {wanted}: rows were removed or added at the end");
         Err(coded(CHECK_FAILED, text))
     }
 

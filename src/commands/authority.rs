@@ -65,10 +65,10 @@ pub(crate) enum AuthorityCommand {
     Renew {
         #[command(flatten)]
         place: StorePlace,
-        /// A different key type.
+        /// Use a different key type.
         #[arg(long)]
         key: Option<KeyAlgorithm>,
-        /// A different lifetime: 3650d, 12h, 30m, 90s.
+        /// Use a different lifetime, such as 3650d, 12h, 30m or 90s.
         #[arg(long)]
         lifetime: Option<Lifetime>,
     },

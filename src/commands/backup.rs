@@ -32,8 +32,8 @@ use crate::whole_file::WholeFile;
 pub(crate) struct BackupArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
-    /// Where to write the backup: a new file, a folder, or `-` for standard output. A path is a folder if it ends with / or is an existing
-    /// folder; later backups to that folder write only new files.
+    /// Where to write the backup: a new file, a folder, or `-` for standard output. A path counts as a folder if it ends with / or names an
+    /// existing folder. Later backups to the same folder write only new files.
     #[arg(long, short, value_name = "PLACE", required_unless_present = "verify")]
     pub(crate) out: Option<PathBuf>,
     /// Verify that this archive can be restored, instead of making a backup. `-` reads standard input.

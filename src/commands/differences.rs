@@ -23,7 +23,7 @@ impl ChangedValue {
     }
 }
 
-/// Returns addresses, CAs and settings by name, omitting those at their default.
+/// Returns addresses, CAs and settings by name, omitting those that have their default value.
 pub(super) fn settings_of(request: &IntegrationRequest) -> Map<String, Value> {
     let IntegrationRequest { urls, authorities_pem, directory, sign_on, edge, service, .. } = request;
     let service = service.as_ref().map_or(Value::Null, |service| json!(service)[service.kind()].take());

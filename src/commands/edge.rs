@@ -119,7 +119,7 @@ struct EdgeOptions {
     /// Maximum number of open connections from one address. Default for a new Edge: 256.
     #[arg(long, value_name = "NUMBER")]
     connections_per_address: Option<u32>,
-    /// Age at which the keys between the nodes and the Edge are replaced. Default for a new Edge: 90d.
+    /// How often the keys that the nodes and the Edge use with each other are replaced. Default for a new Edge: 90d.
     #[arg(long, value_name = "DURATION", value_parser = seconds)]
     renew_every: Option<u32>,
 }

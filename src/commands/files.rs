@@ -27,7 +27,7 @@ pub(crate) enum FilesCommand {
         #[arg(long)]
         cursor: Option<String>,
     },
-    /// Delete an account's files, or files that have no copy left.
+    /// Delete an account's files, or files that have no remaining copy.
     #[command(group = clap::ArgGroup::new("which").args(["paths", "all", "unavailable"]).multiple(true).required(true))]
     Delete {
         #[command(flatten)]

@@ -34,7 +34,7 @@ pub(crate) enum IntegrationCommand {
     Set(Box<service::ServiceArguments>),
     /// Change individual settings, addresses or secrets of an integration, and keep the rest.
     Change(Box<service::ChangeArguments>),
-    /// Change only the password, the key or another part of the secret of an integration.
+    /// Change only an integration's password, key or other secret.
     SetSecret(Box<service::ServiceSecretArguments>),
     /// Show the kinds for `set`, or the settings of one kind.
     Settings { kind: Option<String> },

@@ -23,10 +23,10 @@ pub(crate) struct LogArguments {
     /// Only the log of the node with this id.
     #[arg(long)]
     pub(crate) node: Option<u64>,
-    /// Only lines of this level or higher.
+    /// Only lines at this level or higher.
     #[arg(long, value_parser = ["error", "warn", "info", "debug", "trace"])]
     pub(crate) level: Option<String>,
-    /// Only from this time on, such as 2026-11-27T08:00:00Z.
+    /// Only at or after this time, such as 2026-11-27T08:00:00Z.
     #[arg(long)]
     pub(crate) since: Option<Timestamp>,
     /// Only lines that contain this text, ignoring case; `event=17` finds the lines about that event.
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_follower_that_is_behind_catches_up() {
+    fn a_lagging_follower_catches_up() {
         let mut query = ServerLogQuery { limit: Some(1), ..ServerLogQuery::default() };
         for (count, waits) in [(1, true), (FOLLOWED_LINES_MAX, false), (250, false), (0, true)] {
             assert_eq!(go_behind(&mut query, &answer_of(count)) > Duration::ZERO, waits, "{count}");

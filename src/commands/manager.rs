@@ -18,15 +18,15 @@ use crate::watch;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ManagerCommand {
-    /// Resume event processing on one node or all. This also ends the isolation of a copy that was restored with --stopped.
+    /// Resume event processing on one node or on all nodes. This also ends the isolation of a copy that was restored with --stopped.
     Start {
         #[command(flatten)]
         connection: ConnectionArguments,
         #[command(flatten)]
         which: WhichNodes,
     },
-    /// Stop event processing on one node or all. Events in progress have TransactionManager.GracefulShutdownTimeout to finish; the rest go
-    /// back to the queue. The node still votes, stores files and serves partners.
+    /// Stop event processing on one node or on all nodes. Events in progress have TransactionManager.GracefulShutdownTimeout to finish; the
+    /// rest go back to the queue. The node still votes, stores files and serves partners.
     Stop {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -42,7 +42,7 @@ pub(crate) enum ManagerCommand {
         connection: ConnectionArguments,
         #[command(flatten)]
         watch: WatchArguments,
-        /// Only this node, named by its id or its host.
+        /// Only this node, given by id or host name.
         node: Option<NodeName>,
     },
 }
@@ -50,7 +50,7 @@ pub(crate) enum ManagerCommand {
 #[derive(Debug, Args)]
 #[group(required = true, multiple = false)]
 pub(crate) struct WhichNodes {
-    /// The node, named by its id or its host.
+    /// The node's id or host name.
     pub(crate) node: Option<NodeName>,
     /// All nodes.
     #[arg(long)]

@@ -21,7 +21,7 @@ pub(crate) struct CompletionsArguments {
 
 #[derive(Debug, Args)]
 pub(crate) struct ManArguments {
-    /// Folder for the pages, such as /usr/local/share/man/man1: created if it is missing.
+    /// Folder for the pages, such as /usr/local/share/man/man1. It is created if it is missing.
     #[arg(long)]
     pub(crate) out: PathBuf,
 }
@@ -79,7 +79,7 @@ fn render(command: &clap::Command, page: &Man) -> Result<String> {
     Ok(plain(&String::from_utf8(text).context("the page is not text")?))
 }
 
-/// Uses only characters that every roff reads, whatever encoding it assumes.
+/// Uses only characters that every roff implementation can read, whatever encoding it assumes.
 fn plain(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     for c in text.chars() {

@@ -49,7 +49,7 @@ fn selected(text: &str, search: &str) -> String {
     text.lines().filter(is_meant).map(|line| format!("{line}\n")).collect()
 }
 
-/// The metric name in a sample, or in a line that describes one: `# HELP name …`.
+/// The metric name in a sample line, or in a metadata line such as `# HELP name …`.
 fn name_of(line: &str) -> &str {
     let name = match line.strip_prefix("# ") {
         Some(described) => described.split(' ').nth(1).unwrap_or_default(),

@@ -22,7 +22,7 @@ use crate::{descriptors, logging, memory_copies, restart};
 /// The node's folder, name and ports.
 #[derive(Debug, Args)]
 pub(crate) struct PlaceArguments {
-    /// Folder of the node; created if it is missing.
+    /// Folder for the node; created if it is missing.
     #[arg(long, default_value = "flotilla")]
     pub(crate) dir: PathBuf,
     /// Host name or address that partners and the other nodes use to reach this host.

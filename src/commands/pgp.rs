@@ -19,12 +19,12 @@ use crate::standard_input::read_line;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum PgpCommand {
-    /// Show all keys with fingerprint and expiry. `integration remove` removes one.
+    /// Show all keys with their fingerprints and expiry dates. Use `integration remove` to remove a key.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
     },
-    /// Create a private key that only the cluster has.
+    /// Generate a private key inside the cluster.
     Generate {
         #[command(flatten)]
         connection: ConnectionArguments,

@@ -25,7 +25,7 @@ pub(crate) enum PrimaryCommand {
     Handover {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// The next primary, named by its id or its host.
+        /// The next primary's id or host name.
         node: Option<NodeName>,
     },
 }

@@ -165,7 +165,7 @@ pub(super) async fn run(command: ProfileCommand, format: Format) -> Result<()> {
     }
 }
 
-/// The profile that a command without options would use here, and what selected it.
+/// The profile that a command without options would use here, and the source that selected it.
 fn in_force() -> Result<(String, Option<&'static str>)> {
     match way(&ConnectionArguments::default())? {
         Way::Profile { name, by } => Ok((name, Some(by))),

@@ -54,7 +54,7 @@ pub(super) fn next_steps(made: &FirstNode) -> String {
     }
     let step = |command: &str, purpose: &str| format!("  flotilla {command} --config {config}   # {purpose}");
     lines.push(format!("Next:\n  flotilla run --config {config}"));
-    lines.push(step("queue list --state outcome-unknown", "steps that may have been carried out since"));
+    lines.push(step("queue list --state outcome-unknown", "steps that may have run in the meantime"));
     lines.push(step("token create", "for each additional node"));
     let condition = "only if the original cluster is gone";
     if follow_up.is_isolated {

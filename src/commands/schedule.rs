@@ -71,7 +71,7 @@ pub(crate) struct ScheduleArguments {
     /// How to handle runs that could not start in time: catch up once, run them all, or skip them. [default: once]
     #[arg(long, value_parser = ["once", "all", "skip"])]
     missed: Option<String>,
-    /// Start paused: run only on `schedule run`, until `schedule resume`.
+    /// Create the schedule paused. Until `schedule resume`, only `schedule run` starts it.
     #[arg(long)]
     paused: bool,
     #[command(flatten)]

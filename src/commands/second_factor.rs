@@ -17,7 +17,7 @@ pub(crate) enum SecondFactorCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Confirm the authenticator with a code. From then on, each login needs one.
+    /// Confirm the authenticator with a code. From then on, every login requires a code.
     Confirm {
         #[command(flatten)]
         connection: ConnectionArguments,

@@ -21,7 +21,7 @@ use crate::watch;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ServersCommand {
-    /// Show the members in order of promotion.
+    /// Show the members in the order in which they become primary.
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -43,10 +43,10 @@ pub(crate) enum ServersCommand {
     Remove {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// The member, named by its id or its host.
+        /// The member's id or host name.
         node: NodeName,
-        /// First wait until the member's contents are copied and its work has finished. Without this option, other nodes restart its work,
-        /// and a member that holds the only copy of any contents is not removed.
+        /// Wait until the member's contents are copied and its work has finished, then remove it. Without this option, other nodes restart
+        /// its work, and a member that holds the only copy of any contents is not removed.
         #[arg(long)]
         wait: bool,
         /// How long to wait, in seconds or with a unit, such as 30m. After a timeout the removal continues: repeat the command, or cancel
@@ -58,14 +58,14 @@ pub(crate) enum ServersCommand {
     Keep {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// The member, named by its id or its host.
+        /// The member's id or host name.
         node: NodeName,
     },
     /// Move a member to a position in the promotion order.
     Move {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// The member, named by its id or its host.
+        /// The member's id or host name.
         node: NodeName,
         /// The new position; 1 is promoted first.
         #[arg(value_parser = clap::value_parser!(u32).range(1..=1000))]
@@ -128,7 +128,7 @@ pub(super) async fn run(command: ServersCommand, format: Format) -> Result<()> {
             let client = connect(&connection)?;
             let node = member(&client, &node).await?;
             let done = call(client.set_server_leaving(node, false).await)?;
-            answer(format, &done, |_| format!("node {node} stays a member"))
+            answer(format, &done, |_| format!("node {node} remains a member"))
         }
         ServersCommand::Move { connection, node, place } => {
             let client = connect(&connection)?;

@@ -155,7 +155,7 @@ pub(super) async fn replace(client: &Client, name: &str, request: &IntegrationRe
                 remark(&format!("{name} was the key {old}, and is now {new}"));
             }
             (Some(old), None) if setting != "public_key" => remark(&format!(
-                "{name} no longer has {setting}={old}; use 'flotilla integration change' to keep the settings that you do not name"
+                "{name} no longer has {setting}={old}; use 'flotilla integration change' to keep the settings that you do not specify"
             )),
             _ => {}
         }
@@ -173,7 +173,7 @@ pub(super) async fn set(arguments: ServiceArguments, format: Format) -> Result<(
 
 pub(super) async fn set_secret(target: &ServiceSecretArguments, format: Format) -> Result<()> {
     ensure!(target.has_secrets(), "specify --secret-stdin, --secret-file, --secret-part or --remove-secret-part");
-    // Typing a secret takes time, so the settings are read afterwards.
+    // Read the settings after the secret, because typing a secret takes time.
     let IntegrationRequest { password, secrets, passphrase, .. } = target.with_secrets(IntegrationRequest::default())?;
     let client = connect(&target.connection)?;
     let view = call(client.integration(&target.name).await)?;

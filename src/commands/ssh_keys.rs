@@ -63,7 +63,7 @@ pub(crate) enum AccountFactorCommand {
         connection: ConnectionArguments,
         name: String,
     },
-    /// Confirm the partner's authenticator with a code. From then on, SFTP asks for one.
+    /// Confirm the partner's authenticator with a code. From then on, SFTP logins require a code.
     Confirm {
         #[command(flatten)]
         connection: ConnectionArguments,
@@ -188,11 +188,11 @@ pub(super) async fn host_keys(command: HostKeyCommand, format: Format) -> Result
             let request =
                 SshHostKeyRequest { private_key: Password::new(read_text(&file, TEXT_MAX_BYTES)?.to_string()) };
             let done = call(connect(&connection)?.import_ssh_host_key(&request).await)?;
-            answer(format, &done, |_| "new connections see this host key: flotilla host-key list".to_owned())
+            answer(format, &done, |_| "new connections now get this host key: see 'flotilla host-key list'".to_owned())
         }
         HostKeyCommand::Remove { connection, algorithm } => {
             let done = call(connect(&connection)?.remove_ssh_host_key(&algorithm).await)?;
-            answer(format, &done, |_| format!("clients no longer see the host key {algorithm}"))
+            answer(format, &done, |_| format!("the host key {algorithm} is no longer offered to clients"))
         }
     }
 }

@@ -20,10 +20,10 @@ pub(crate) struct StatisticsArguments {
     /// Only this account.
     #[arg(long)]
     pub(crate) account: Option<String>,
-    /// From this time on, such as 2026-11-27T08:00:00Z. [default: seven days before --until]
+    /// Start time, such as 2026-11-27T08:00:00Z. [default: seven days before --until]
     #[arg(long)]
     pub(crate) since: Option<Timestamp>,
-    /// Before this time. [default: now]
+    /// End time (exclusive). [default: now]
     #[arg(long)]
     pub(crate) until: Option<Timestamp>,
     /// The period that each row covers. Hours and days are in UTC.

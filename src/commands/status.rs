@@ -31,7 +31,7 @@ pub(crate) struct StatusArguments {
 
 const ASK_EVERY: Duration = Duration::from_millis(200);
 
-/// The cluster as one node sees it, and that node itself.
+/// The cluster's status as one node sees it, and that node's own status.
 #[derive(Serialize)]
 struct Status {
     #[serde(flatten)]
@@ -199,7 +199,7 @@ fn certificate_warnings(cluster: &ClusterStatus, node: &NodeStatus) -> String {
         text.push_str(&format!("\ncertificate {}: refused by the CA: {reason}", view.alias));
     }
     for warning in &node.certificate.warnings {
-        let mend = if warning.is_renewable { "the node renews it" } else { "it is not renewed automatically" };
+        let mend = if warning.is_renewable { "the node will renew it" } else { "it is not renewed automatically" };
         text.push_str(&format!(
             "\ncertificate {} of node {} expires at {}; {mend}",
             warning.name, node.node, warning.expires_at

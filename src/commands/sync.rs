@@ -30,7 +30,7 @@ pub(crate) enum SyncCommand {
     Repair {
         #[command(flatten)]
         connection: ConnectionArguments,
-        /// The node, named by its id.
+        /// The node's id.
         node: u64,
     },
 }

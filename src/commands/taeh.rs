@@ -49,7 +49,7 @@ pub(crate) enum TaehCommand {
         #[arg(long, conflicts_with = "dir")]
         no_wait: bool,
     },
-    /// Change the secret of the running cluster: old and new are accepted until every node has the new one.
+    /// Change the secret of the running cluster. Both the old and the new secret are accepted until every node has the new one.
     #[command(after_help = exit_codes::TAEH_CHANGE)]
     Rotate {
         #[command(flatten)]
@@ -137,7 +137,7 @@ async fn export(place: &SecretPlace, out: Option<&Path>, format: Format) -> Resu
             let view = SecretView { fingerprint: export.fingerprint, previous: None, rotation: None };
             answer(format, &view, |view| {
                 format!(
-                    "secret {} written to {}: anybody who reads it can join a node; delete it after use",
+                    "secret {} written to {}: anybody who can read it can add a node to the cluster; delete it after use",
                     view.fingerprint,
                     file.display()
                 )
@@ -163,7 +163,7 @@ async fn rotate(client: &Client, secret: Option<String>, no_wait: bool, format: 
             Err(coded(
                 CHECK_FAILED,
                 format!(
-                    "nodes {} do not have the new secret yet: old and new are accepted until they do; bring them back, \
+                    "nodes {} do not have the new secret yet: both secrets are accepted until they do; bring them back, \
                      remove them, or cut them off with 'flotilla taeh finish --force'",
                     list(&missing)
                 ),

@@ -16,10 +16,10 @@ pub(crate) enum TrackingCommand {
     List {
         #[command(flatten)]
         connection: Box<ConnectionArguments>,
-        /// The last position that you have seen.
+        /// Only entries after this position.
         #[arg(long)]
         after: Option<u64>,
-        /// At most 1000. [default: 50]
+        /// Number of entries, at most 1000. [default: 50]
         #[arg(long)]
         limit: Option<usize>,
     },

@@ -33,13 +33,13 @@ pub(crate) struct SearchArguments {
     /// Only files whose path, previous name or delivered name contains this text.
     #[arg(long)]
     contains: Option<String>,
-    /// Only from addresses that contain this text.
+    /// Only transfers from addresses that contain this text.
     #[arg(long)]
     remote: Option<String>,
     /// Only files with this SHA-256; a prefix is enough.
     #[arg(long)]
     sha256: Option<String>,
-    /// Only files stored from this time on, such as 2026-11-27T08:00:00Z.
+    /// Only files stored at or after this time, such as 2026-11-27T08:00:00Z.
     #[arg(long)]
     since: Option<Timestamp>,
     /// Only files stored before this time.

@@ -50,7 +50,7 @@ fn shown(view: &UpgradeView) -> String {
         version => format!("node {node} ({name}) runs {version}: upgrade it"),
     }));
     if view.older_nodes.is_empty() {
-        lines.push("all nodes are upgraded: 'flotilla upgrade finish' ends the upgrade".to_owned());
+        lines.push("all nodes are upgraded: run 'flotilla upgrade finish' to complete the upgrade".to_owned());
     }
     if let Some(time) = view.finishes_at {
         lines.push(format!("it will finish automatically at {time:.0}"));

@@ -91,7 +91,7 @@ async fn build(
     let error = error.context(format!("the check failed; the nodes' logs are {}", logs.join(", ")));
     Err(match stopped {
         Ok(()) => error,
-        Err(stop_error) => error.context(format!("and stopping failed: {stop_error:#}")),
+        Err(stop_error) => error.context(format!("stopping the nodes also failed: {stop_error:#}")),
     })
 }
 
@@ -101,7 +101,7 @@ fn choose(arguments: &DemoArguments, known: Option<&Layout>) -> Result<(u16, u16
         let wanted = arguments.nodes.unwrap_or(known.nodes);
         if wanted != known.nodes {
             bail!(
-                "the cluster in {} has {} nodes: leave --nodes out, or choose another --dir",
+                "the cluster in {} has {} nodes: omit --nodes, or choose another --dir",
                 arguments.dir.display(),
                 known.nodes
             );
@@ -109,7 +109,7 @@ fn choose(arguments: &DemoArguments, known: Option<&Layout>) -> Result<(u16, u16
         let wanted = arguments.base_port.unwrap_or(known.base_port);
         if wanted != known.base_port {
             bail!(
-                "the cluster in {} has base port {}: leave --base-port out, or choose another --dir",
+                "the cluster in {} has base port {}: omit --base-port, or choose another --dir",
                 arguments.dir.display(),
                 known.base_port
             );
@@ -130,10 +130,12 @@ fn choose(arguments: &DemoArguments, known: Option<&Layout>) -> Result<(u16, u16
 fn step_text(step: &Step) -> String {
     match step {
         Step::Initialise { node } => {
-            format!("node {node}: cluster secret, internal CA, cluster certificate, first administrator")
+            format!(
+                "node {node}: creating the cluster secret, internal CA, cluster certificate and first administrator"
+            )
         }
         Step::Join { node } => {
-            format!("node {node}: joins with a one-time token; CAs are exchanged, the servers list grows")
+            format!("node {node}: joining with a one-time token, exchanging CAs, and updating the servers list")
         }
         Step::Start { node } => format!("node {node}: starts"),
         Step::Ready { node } => format!("node {node}: waiting until it is a member and serving"),

@@ -37,7 +37,7 @@ struct Stored {
 pub(super) async fn send_a_file(cluster: &LocalCluster, progress: &Progress) -> Result<Report> {
     progress.say("waiting until all nodes are full members");
     let status = settled_status(cluster).await?;
-    progress.say("account and route");
+    progress.say("creating the account and its route");
     let partner_file = cluster.dir.join("partner.json");
     let mut partner = load_or_create(cluster, &partner_file).await?;
     partner.runs += 1;
@@ -90,7 +90,7 @@ async fn settled_status(cluster: &LocalCluster) -> Result<ClusterStatus> {
     .await
 }
 
-/// Loads this folder's partner with its accounts and route. Creates them on the first run, and completes an interrupted setup.
+/// Loads the demo partner saved in this folder. Creates its accounts and route on the first run, and completes an interrupted setup.
 async fn load_or_create(cluster: &LocalCluster, file: &Path) -> Result<Partner> {
     let known: Option<Partner> = match std::fs::read(file) {
         Ok(bytes) => serde_json::from_slice(&bytes).with_context(|| format!("{} is damaged", file.display()))?,

@@ -6,7 +6,7 @@ use serde::Serialize;
 use crate::output::{bytes, list, or_dash, table};
 
 const DEVELOPMENT_BUILD: &str =
-    "This is a development build, several times slower than the real program ('cargo build --release').\n\n";
+    "This is a development build, several times slower than a release build ('cargo build --release').\n\n";
 
 /// The demo's findings: one JSON document, or a page of text.
 #[derive(Debug, Serialize)]
@@ -34,7 +34,7 @@ pub(crate) struct NodeRow {
     pub(crate) process_id: Option<u32>,
 }
 
-/// The credentials of the demo, which listens only on loopback. They are shown on purpose.
+/// The demo's credentials. They are shown on purpose, because the demo listens only on loopback.
 #[derive(Debug, Serialize)]
 pub(crate) struct Credentials {
     pub(crate) administrator: String,

@@ -149,13 +149,13 @@ impl Profile {
         }
         let ways = [self.token_file.is_some(), self.user.is_some(), self.certificate_file.is_some()];
         if ways.into_iter().filter(|is_named| *is_named).count() != 1 {
-            problems.push("it needs one of token_file, user and certificate_file".to_owned());
+            problems.push("one of token_file, user and certificate_file must be set".to_owned());
         }
         if self.certificate_file.is_some() != self.key_file.is_some() {
             problems.push("certificate_file and key_file must be set together".to_owned());
         }
         if self.password_file.is_some() && self.user.is_none() {
-            problems.push("password_file needs user".to_owned());
+            problems.push("password_file requires user".to_owned());
         }
         problems
     }
@@ -209,8 +209,8 @@ mod tests {
         let wrong = Profiles::read(text, Path::new("/d")).unwrap_err();
         for part in [
             "profile a: urls is empty",
-            "profile a: it needs one of",
-            "profile -b: it needs one of",
+            "profile a: one of token_file",
+            "profile -b: one of token_file",
             "profile -b: a name must have",
             "there is no profile \"x\"",
         ] {

@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pause_freezes_the_display_and_a_failure_keeps_the_last_data() {
+    fn the_last_data_stays_visible_after_a_pause_or_a_failure() {
         let mut app = app();
         app.take(Report::Failure("no answer".to_owned()), Instant::now());
         assert!(app.failure.is_some() && app.picture.is_some());
@@ -190,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn the_selection_moves_to_the_last_row_when_its_row_disappears() {
+    fn the_last_row_is_selected_if_the_selected_row_disappears() {
         let mut app = app();
         app.press(Key::Down);
         app.press(Key::Down);

@@ -56,7 +56,7 @@ pub(super) struct Picture {
     pub(super) cluster: ClusterStatus,
     pub(super) statistics: EventStatistics,
     pub(super) lanes: Vec<LaneView>,
-    /// Empty if this round returned no data about them.
+    /// Empty if this round returned no data about the Transaction Managers.
     pub(super) managers: Vec<ManagerView>,
     /// Each node's own status, for the nodes that responded.
     pub(super) nodes: BTreeMap<NodeId, NodeStatus>,

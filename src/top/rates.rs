@@ -7,7 +7,7 @@ use flotilla_api::{GatewayStatus, LaneView, NodeId, NodeStatus};
 
 use super::picture::Picture;
 
-/// The number of rounds kept, which is more than a terminal is wide.
+/// The number of rounds kept, which exceeds the width of a terminal.
 const ROUNDS_MAX: usize = 240;
 
 /// Traffic per second.
@@ -119,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn rates_cover_the_time_between_rounds_and_survive_a_restart() {
+    fn rates_are_computed_between_rounds_even_across_a_restart() {
         let mut history = History::default();
         let begin = Instant::now();
         let mut now = picture();

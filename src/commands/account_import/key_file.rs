@@ -4,7 +4,7 @@ use flotilla_ssh_keys::{LineError, parse_authorized_keys};
 
 use super::records::Record;
 
-/// Whether the first significant line of the text holds a key.
+/// Whether the first line that is not blank or a comment contains a key.
 pub(super) fn is_one(text: &str) -> bool {
     let first = text.lines().map(str::trim).find(|line| !line.is_empty() && !line.starts_with('#'));
     let key = first.and_then(|line| parse_authorized_keys(line).pop());
@@ -26,7 +26,7 @@ pub(super) fn partners(text: &str) -> (Vec<Record>, Vec<String>) {
         // SSH clients generate comments such as `ann@desk`.
         let name = key.key.comment.split('@').next().unwrap_or_default().trim();
         if name.is_empty() {
-            problems.push(format!("{place}: no name follows the key"));
+            problems.push(format!("{place}: the key is not followed by a name"));
             continue;
         }
         match records.iter_mut().find(|record| record.name == name) {
@@ -49,6 +49,8 @@ mod tests {
         let records = read(&text).unwrap();
         let found: Vec<_> = records.iter().map(|record| (record.name.as_str(), record.public_keys.len())).collect();
         assert_eq!(found, [("ann", 2), ("bob", 1)]);
-        assert!(read(&format!("{KEY} ann\n{KEY}\n")).unwrap_err()[0].contains("line 2: no name"));
+        assert!(
+            read(&format!("{KEY} ann\n{KEY}\n")).unwrap_err()[0].contains("line 2: the key is not followed by a name")
+        );
     }
 }

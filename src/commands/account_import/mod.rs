@@ -40,8 +40,8 @@ const TEXT_MAX_BYTES: u64 = 32 << 20;
 pub(crate) struct AccountImportArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
-    /// CSV file with a name column and optional others (see the manual), the JSON backup of an `SFTPGo` server, or an `authorized_keys`
-    /// file whose comments name the partners; `-` reads standard input.
+    /// The file to import; `-` reads standard input. It can be a CSV file with a name column (see the manual for the optional columns), the
+    /// JSON backup of an `SFTPGo` server, or an `authorized_keys` file whose comments name the partners.
     pub(crate) file: PathBuf,
     /// Run all checks and show the limits that each account would have, but create nothing.
     #[arg(long)]
@@ -136,7 +136,7 @@ async fn create(
     }
 }
 
-/// Computing thousands of hashes takes minutes. Doing it on the client neither delays the node's logins nor exceeds a load balancer's
+/// Computing thousands of hashes takes minutes. Doing it on the client avoids delaying the node's logins and exceeding a load balancer's
 /// timeout.
 async fn hash_passwords(accounts: &mut [AccountToImport]) -> Result<()> {
     let (limits, progress) = (Limits::default(), Progress::on_terminal());

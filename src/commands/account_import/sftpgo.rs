@@ -102,8 +102,8 @@ pub(super) fn users(text: &str) -> (Vec<Record>, Vec<String>) {
             let problems = users.iter().filter_map(refusal).collect();
             (users.into_iter().map(record).collect(), problems)
         }
-        Ok(_) => (Vec::new(), vec!["the JSON has no \"users\": expected the backup of an SFTPGo server".to_owned()]),
-        Err(error) => (Vec::new(), vec![format!("this is not the backup of an SFTPGo server: {error}")]),
+        Ok(_) => (Vec::new(), vec!["the JSON has no \"users\": expected an SFTPGo backup".to_owned()]),
+        Err(error) => (Vec::new(), vec![format!("this is not an SFTPGo backup: {error}")]),
     }
 }
 
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn no_user_gets_more_access_than_before() {
+    fn no_user_gains_access_through_the_import() {
         let user = |more: &str| read(&format!(r#"{{"users": [{{"username": "ann", "status": 1, {more}}}]}}"#));
         let change = |more: &str| user(more).unwrap().remove(0).change;
         assert_eq!(change(r#""filters": {"denied_protocols": ["SSH", "FTP", "DAV", "HTTP"]}"#).is_enabled, Some(false));

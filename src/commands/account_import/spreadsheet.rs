@@ -63,7 +63,7 @@ fn header_problems(header: &[String], line: u64) -> Vec<String> {
     let mut problems = Vec::new();
     for (index, name) in header.iter().enumerate().filter(|(_, name)| !name.is_empty()) {
         if !COLUMNS.contains(&name.as_str()) {
-            problems.push(format!("line {line}: the column {name:?} is unknown: use {}", COLUMNS.join(", ")));
+            problems.push(format!("line {line}: unknown column {name:?}: use {}", COLUMNS.join(", ")));
         } else if header[..index].contains(name) {
             problems.push(format!("line {line}: the column {name:?} appears twice: merge the two"));
         }
@@ -74,7 +74,7 @@ fn header_problems(header: &[String], line: u64) -> Vec<String> {
     problems
 }
 
-/// Refuses a row whose cells may have moved to other columns.
+/// Rejects a row whose cells may have shifted to other columns.
 fn check_shape(header: &[String], row: &Row<'_>) -> Result<(), String> {
     const ADVICE: &str = "put a value that contains the separator in double quotes";
     let (cells, columns) = (&row.cells, header.len());
@@ -202,14 +202,14 @@ mod tests {
     }
 
     #[test]
-    fn all_problems_are_reported_with_their_lines() {
+    fn all_problems_are_reported_with_line_numbers() {
         let text = "name,password,quota_files,enabled,ssh_keys\nann,short,,,\nno such name,,,,\nANN,,many,perhaps,\nbob,,,,rubbish\n";
         let problems = read(text).unwrap_err().join("\n");
         for part in ["line 2: password", "line 3: name", "line 4: quota_files", "line 4: enabled", "line 5: SSH keys"] {
             assert!(problems.contains(part), "{part}: {problems}");
         }
         assert!(read("name\nann\nAnn\n").unwrap_err()[0].contains("twice"));
-        assert!(read("user,pass\nann,x\n").unwrap_err()[0].contains("\"user\" is unknown"));
+        assert!(read("user,pass\nann,x\n").unwrap_err()[0].contains("unknown column \"user\""));
         assert!(read("").is_err() && read("name\n").is_err());
     }
 
@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn empty_rows_and_columns_change_nothing() {
+    fn empty_rows_and_columns_are_ignored() {
         let settings =
             |text: &str| read(text).unwrap().into_iter().map(|row| (row.name, row.change)).collect::<Vec<_>>();
         let plain = settings("name,quota_files\nann,5\nbob,6\n");

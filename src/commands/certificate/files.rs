@@ -42,7 +42,7 @@ pub(super) fn write_new(file: &Path, bytes: &[u8]) -> Result<()> {
 /// Reads the password of a certificate file. It is never passed as an argument, since other users of the host could see it.
 pub(super) fn password(arguments: &PasswordArguments) -> Result<Password> {
     let Some(file) = &arguments.file_password else {
-        return Ok(Password::new(read_line("the password of the certificate's file")?));
+        return Ok(Password::new(read_line("the password of the certificate file")?));
     };
     let password = password_in(file)?;
     ensure!(!password.as_str().is_empty(), "{} is empty", file.display());

@@ -148,7 +148,7 @@ fn warn(text: &str) {
 
 async fn revoke(place: &StorePlace, mut request: RevokeCertificate, format: Format) -> Result<()> {
     let Target::Cluster(client, node) = Target::of(place)? else {
-        return Err(coded(USAGE, "revocations are in the log of the cluster, not in a node's folder"));
+        return Err(coded(USAGE, "revocations are stored in the cluster's log, not in a node's folder"));
     };
     if request.alias.is_some() {
         request.node = match node {

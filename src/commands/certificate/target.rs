@@ -1,4 +1,4 @@
-//! One interface to both certificate locations: the nodes of a cluster, and the folder of a stopped node.
+//! A common interface to the two places that hold certificates: the nodes of a cluster, and the folder of a stopped node.
 
 use anyhow::Result;
 use flotilla_api::nodes::{NodeProblem, PkiAnswer, PkiRequest};

@@ -35,7 +35,7 @@ pub(crate) enum ParameterCommand {
         /// Override the cluster's value on the node with this id. Only some parameters allow this.
         #[arg(long)]
         node: Option<u64>,
-        /// Only if the parameter's current version is this one.
+        /// Change the parameter only if this is its current version.
         #[arg(long)]
         expected_version: Option<u64>,
     },
@@ -45,10 +45,10 @@ pub(crate) enum ParameterCommand {
         #[command(flatten)]
         connection: ConnectionArguments,
         name: String,
-        /// The node, named by its id.
+        /// The node's id.
         #[arg(long)]
         node: Option<u64>,
-        /// Only if the parameter's current version is this one.
+        /// Change the parameter only if this is its current version.
         #[arg(long)]
         expected_version: Option<u64>,
     },
@@ -84,7 +84,7 @@ pub(crate) enum ParameterCommand {
         #[arg(long)]
         out: Option<PathBuf>,
     },
-    /// Set the parameters from a file written by `export`. If one is refused, none is set.
+    /// Set the parameters from a file written by `export`. If any value is refused, nothing is changed.
     #[command(after_help = exit_codes::IMPORT)]
     Import {
         #[command(flatten)]

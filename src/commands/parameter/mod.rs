@@ -69,7 +69,7 @@ async fn set(client: &Client, change: Change<'_>, format: Format) -> Result<()> 
             (Some(value), None) => format!("{name} = {value} (version {version})"),
             (Some(value), Some(node)) => format!("{name} = {value} on node {node} (version {version})"),
             (None, None) => format!("{name} was reset to its default"),
-            (None, Some(node)) => format!("{name} has the cluster's value on node {node} again"),
+            (None, Some(node)) => format!("{name} uses the cluster's value again on node {node}"),
         }
     })
 }

@@ -28,7 +28,7 @@ pub(super) async fn import(client: &Client, file: &Path, dry_run: bool, format: 
     let file = read(file)?;
     if file.count() == 0 {
         return answer(format, &Vec::<PlannedParameter>::new(), |_| {
-            "the file sets no parameter: nothing changes".to_owned()
+            "the file sets no parameters, so there is nothing to change".to_owned()
         });
     }
     let rows = call(client.parameters().await)?;
@@ -43,7 +43,7 @@ pub(super) async fn import(client: &Client, file: &Path, dry_run: bool, format: 
     }
     answer(format, &plan, |plan| {
         if plan.is_empty() {
-            return "nothing changes: all values are already current".to_owned();
+            return "nothing to change: all values are already up to date".to_owned();
         }
         let node = |row: &PlannedParameter| row.node.map_or_else(|| "all".to_owned(), |node| node.to_string());
         let lines = plan.iter().map(|row| [row.name.clone(), node(row), row.before.clone(), row.after.clone()]);

@@ -56,8 +56,8 @@ pub(crate) enum QueueCommand {
         connection: ConnectionArguments,
         #[command(flatten)]
         selection: SelectionArguments,
-        /// Use each event's route as it is now, after you have corrected it. The event continues at its failed step, or starts again if
-        /// an earlier step has changed. An event that would repeat a delivery is refused.
+        /// Use each event's current route, for example after you have corrected it. The event continues at its failed step, or starts again
+        /// if an earlier step has changed. An event that would repeat a delivery is refused.
         #[arg(long, conflicts_with = "steps")]
         current_route: bool,
         #[command(flatten)]
@@ -152,7 +152,7 @@ pub(crate) struct FilterArguments {
     /// Only events of this kind, or of all kinds with a prefix: 'order.*'.
     #[arg(long)]
     pub(crate) kind: Option<String>,
-    /// Only events older than this: 90s, 15m, 2h, 7d, '3 months'.
+    /// Only events older than this, such as 90s, 15m, 2h, 7d or '3 months'.
     #[arg(long, value_name = "AGE", value_parser = parse_age)]
     pub(crate) older_than: Option<Duration>,
     /// Only events whose reason contains this text, ignoring case.
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn events_is_still_accepted_as_an_alias_for_queue() {
+    fn the_queue_command_still_has_the_alias_events() {
         let cli = Cli::try_parse_from(["flotilla", "events", "stats"]).unwrap();
         assert!(matches!(cli.command, Command::Queue(QueueCommand::Stats { .. })));
     }

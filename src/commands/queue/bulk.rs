@@ -124,7 +124,7 @@ fn may_have_sent(event: &EventView) -> bool {
     event.kind.starts_with("file.scheduled.") && event.steps.iter().take(event.next_step as usize + 1).any(is_send)
 }
 
-/// Changes events in as many requests as needed and prints the results. Fails if any event was refused or not reached.
+/// Changes events in as many requests as needed and prints the results. Fails if any event was refused or the command stopped early.
 async fn change(client: &Client, operation: &Operation, ids: &[u64], format: Format) -> Result<()> {
     let mut changes = Changes { selected: ids.len() as u64, ..Changes::default() };
     let progress = bar(ids.len());
@@ -155,7 +155,7 @@ async fn in_parts(
     Ok(())
 }
 
-/// Once anything has changed, the exit code must not suggest that nothing did.
+/// Once anything has changed, the exit code must not suggest that nothing changed.
 fn ended(changes: &Changes, done: Result<()>) -> Result<()> {
     let Changes { selected, changed, refused, .. } = changes;
     if let Err(error) = done {
@@ -205,7 +205,7 @@ mod tests {
     use crate::exit::{UNAVAILABLE, code_of};
 
     #[test]
-    fn a_scheduled_run_may_have_sent_files_once_it_has_reached_a_send_step() {
+    fn a_scheduled_run_that_reached_a_send_step_may_have_sent_files() {
         let event = |kind: &str, next_step: u32| {
             let steps = serde_json::json!([{"type": "schedule", "every": "1m"}, {"type": "send", "site": "bank"}, {"type": "delete"}]);
             let event = serde_json::json!({
@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn a_partial_run_does_not_report_that_nothing_changed() {
+    fn a_partial_bulk_change_does_not_report_that_nothing_changed() {
         let changes = Changes { selected: 3000, changed: 2048, ..Changes::default() };
         assert!(ended(&changes, Ok(())).is_ok());
         let error = ended(&changes, Err(coded(UNAVAILABLE, "no quorum"))).unwrap_err();

@@ -80,17 +80,17 @@ pub(super) async fn run(command: QueueCommand, format: Format) -> Result<()> {
         Q::Pause { connection, lane } => {
             let change = LaneChange { is_paused: Some(true), weight: None };
             let done = call(connect(&connection)?.set_lane(&lane, &change).await)?;
-            answer(format, &done, |_| format!("the lane {lane} is paused"))
+            answer(format, &done, |_| format!("lane {lane} is paused"))
         }
         Q::Resume { connection, lane } => {
             let change = LaneChange { is_paused: Some(false), weight: None };
             let done = call(connect(&connection)?.set_lane(&lane, &change).await)?;
-            answer(format, &done, |_| format!("the lane {lane} is running again"))
+            answer(format, &done, |_| format!("lane {lane} is running again"))
         }
         Q::Weight { connection, lane, weight } => {
             let change = LaneChange { is_paused: None, weight: Some(weight) };
             let done = call(connect(&connection)?.set_lane(&lane, &change).await)?;
-            answer(format, &done, |_| format!("the lane {lane} has weight {weight}"))
+            answer(format, &done, |_| format!("lane {lane} has weight {weight}"))
         }
     }
 }

@@ -53,7 +53,7 @@ pub(crate) struct RecoverArguments {
     /// Do not ask for confirmation.
     #[arg(long)]
     pub(crate) yes: bool,
-    /// Only `recover` uses this option, to start its rehearsal.
+    /// Internal: `recover` passes this option to start its trial run.
     #[arg(long, hide = true)]
     pub(crate) rehearse: bool,
 }

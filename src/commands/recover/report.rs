@@ -31,7 +31,8 @@ pub(super) fn of(findings: &Findings) -> String {
         format!("missing        {}", findings.missing.len()),
     ];
     lines.extend(findings.warnings.iter().map(|warning| format!("warning        {warning}")));
-    let unconfirmed = "Applied, although possibly not committed, because clients may have received an acknowledgement";
+    let unconfirmed =
+        "Applied even though they may not have been committed, because clients may have received an acknowledgement";
     lines.extend(entries(&findings.unconfirmed_entries, unconfirmed));
     lines.extend(entries(&findings.left_out_entries, "Left out"));
     if !findings.missing.is_empty() {
@@ -85,7 +86,7 @@ fn shortened(mut rows: impl Iterator<Item = String>) -> Vec<String> {
     let mut shown: Vec<_> = rows.by_ref().take(ROWS_MAX).collect();
     let rest = rows.count();
     if rest > 0 {
-        shown.push(format!("  and {rest} more: --dry-run --json lists all"));
+        shown.push(format!("  and {rest} more: --dry-run --json lists all of them"));
     }
     shown
 }

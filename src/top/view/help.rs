@@ -13,14 +13,14 @@ s                nodes: by promotion, health, lag, busy workers, traffic
 p                pause or resume
 h, ?             this help
 
-lag         entries that a node is behind the committed log
+lag         how many entries a node is behind the committed log
 round trip  from the responding node
-CPU         of its process; 100 % is one processor
+CPU         usage of the node's process; 100 % is one processor
 transfers   uploads and downloads in progress
 depth       events that are ready, waiting, blocked or in progress
 alerts      ! failing   ~ may fail soon
--           not known: a node's own numbers need a login that is
-            valid on every node, and its CA";
+-           unknown: a node's own figures require its CA and a login
+            that is valid on every node";
 
 pub(super) fn draw(frame: &mut Frame<'_>, area: Rect) {
     let lines = TEXT.lines().count() + 2;

@@ -218,7 +218,7 @@ fn problems_are_shown_first() {
 }
 
 #[test]
-fn without_a_response_the_last_data_is_shown_with_its_age() {
+fn stale_data_is_shown_with_its_age_if_no_node_responds() {
     let mut app = app(picture());
     app.take(Report::Failure("https://ft1:8444 cannot be reached".to_owned()), Instant::now());
     let screen = screen(&app, 120, 30);
@@ -230,7 +230,7 @@ fn without_a_response_the_last_data_is_shown_with_its_age() {
 }
 
 #[test]
-fn every_size_renders_and_a_small_terminal_shows_a_notice() {
+fn every_terminal_size_renders_the_view_or_a_notice() {
     let mut app = app(picture());
     for shows_help in [false, true] {
         for (width, height) in [(1, 1), (59, 40), (200, 17), (60, 18), (80, 24), (300, 100)] {
