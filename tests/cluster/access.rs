@@ -62,7 +62,7 @@ async fn code_of(response: Response) -> Result<String> {
     Ok(problem["code"].as_str().context("no code")?.to_owned())
 }
 
-/// Waits until the end of the session has reached a node, so that it rejects the cookie.
+/// Waits until a node has learned that the session has ended, and rejects the cookie.
 async fn refused(scene: &Scene, index: usize, browser: &Browser) -> Result<()> {
     wait_until("the session has ended here too", DEADLINE, async || {
         Ok((browser.status(scene, index).await? == StatusCode::UNAUTHORIZED).then_some(()))
@@ -106,7 +106,7 @@ async fn secret_of(scene: &Scene, index: usize) -> Result<SecretView> {
 }
 
 #[tokio::test]
-async fn a_session_survives_a_secret_rotation_and_can_be_ended_by_command() -> Result<()> {
+async fn a_session_survives_a_secret_rotation_and_can_be_ended_from_the_cli() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     let browser = Browser::log_in(&scene, 0, None).await?;
     // A node that is down keeps the rotation open, so both secrets stay valid on the other nodes.
@@ -144,7 +144,7 @@ async fn a_session_survives_a_secret_rotation_and_can_be_ended_by_command() -> R
 }
 
 #[tokio::test]
-async fn a_token_works_on_every_node_until_it_is_revoked_on_one() -> Result<()> {
+async fn a_token_works_on_every_node_until_it_is_revoked() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let create = ["api-token", "create", "backup", "--role", "auditor", "--days", "30"];
     let nobody = scene.cluster.command(0, &create).await.unwrap_err().to_string();
@@ -276,7 +276,7 @@ fn as_person(scene: &Scene, name: &str, password: &Path, arguments: &[&str], inp
 }
 
 #[tokio::test]
-async fn an_administrator_replaces_an_assigned_password_by_command() -> Result<()> {
+async fn an_administrator_can_replace_an_assigned_password_from_the_cli() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let add = ["admin", "add", ADA, "--role", "delegate", "--account", "alice", "--must-change", "--password-stdin"];

@@ -1,4 +1,4 @@
-//! Certificates that a cluster orders from a CA by ACME. The CA is Pebble, on loopback.
+//! Certificates that a cluster orders from a CA using ACME. The CA is Pebble, on loopback.
 
 use std::path::PathBuf;
 
@@ -70,7 +70,7 @@ impl Stage {
 }
 
 #[tokio::test]
-async fn all_nodes_present_an_ordered_certificate_after_another_node_validates_it() -> Result<()> {
+async fn all_nodes_present_an_acme_certificate_after_one_node_passes_the_challenge() -> Result<()> {
     let stage = Stage::start(3).await?;
     let scene = &stage.scene;
     let secondary = (scene.primary_as_seen_by(0).await? + 1) % 3;

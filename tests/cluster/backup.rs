@@ -124,7 +124,7 @@ async fn a_backup_taken_under_load_restores_to_a_new_cluster() -> Result<()> {
     scene.converged().await
 }
 
-/// A file may have arrived before the backup while its webhook was called after it.
+/// A file may have arrived before the backup and had its webhook called after it.
 async fn asks_before_it_repeats(scene: &Scene, receiver: &Receiver, order: u64) -> Result<()> {
     let event = wait_until("the transfer waits for an operator", DEADLINE, async || {
         let row = scene.transfer(0, order).await?;

@@ -75,7 +75,7 @@ impl Browser {
         Ok(Self { _turn: Some(turn), ..Self::start_by(Command::new("chromedriver"), "127.0.0.1").await? })
     }
 
-    /// Starts a browser with a command that runs chromedriver on `host`.
+    /// Starts a browser, using a command that runs chromedriver on `host`.
     pub(crate) async fn start_by(mut command: Command, host: &str) -> Result<Self> {
         let port = free_port()?;
         command.arg(format!("--port={port}")).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());

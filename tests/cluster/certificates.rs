@@ -294,7 +294,7 @@ async fn a_revoked_node_is_cut_off_within_a_second_and_can_be_repaired_locally()
 }
 
 #[tokio::test]
-async fn a_starting_node_presents_the_cluster_certificate_from_the_first_connection() -> Result<()> {
+async fn a_node_presents_the_cluster_certificate_from_its_first_connection() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     // This alias sorts before the alias of the active certificate.
     run(&scene, 0, &["cert", "generate", "--alias", "another"]).await?;
@@ -390,7 +390,7 @@ async fn short_lived_certificates_are_renewed_before_they_expire() -> Result<()>
 }
 
 #[tokio::test]
-async fn after_a_ca_renewal_the_old_ca_stays_trusted_until_it_is_removed() -> Result<()> {
+async fn the_old_ca_stays_trusted_after_a_renewal_until_it_is_removed() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let load = SteadyLoad::start(&scene, 0);

@@ -18,7 +18,7 @@ use crate::common::{ADA, DEADLINE, Scene, flotilla};
 
 const DAY: Duration = Duration::from_secs(86_400);
 
-/// The certificate and key files of a certificate that is unknown to the cluster.
+/// The files of a certificate and key that the cluster does not know yet.
 pub(crate) struct Pair {
     pub(crate) certificate: PathBuf,
     key: PathBuf,
@@ -74,7 +74,7 @@ fn said(output: &Output) -> String {
 }
 
 #[tokio::test]
-async fn a_certificate_works_on_every_node_until_it_is_removed_on_one() -> Result<()> {
+async fn a_certificate_works_on_every_node_until_it_is_removed() -> Result<()> {
     let scene = Scene::with_administrator(3, "operator").await?;
     let pair = pair()?;
     let file = pair.certificate.display().to_string();

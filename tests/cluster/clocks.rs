@@ -1,4 +1,4 @@
-//! A node with a wrong clock. Timestamps and expiry of the requests that it handles still follow the cluster's time.
+//! A node with a wrong clock. The timestamps and expiry times of its requests still follow the cluster's time.
 
 use std::path::PathBuf;
 
@@ -47,7 +47,7 @@ async fn a_part_through_node_3(scene: &Scene) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_wrong_clock_causes_no_early_expiry_and_no_wrong_timestamps() -> Result<()> {
+async fn a_wrong_clock_affects_neither_expiry_nor_timestamps() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     scene.cluster.command(0, &["param", "set", "Files.uploadLifetime", &(LIFETIME_MS / 1_000).to_string()]).await?;

@@ -48,7 +48,7 @@ fn bash_completes_commands_and_options() -> Result<()> {
 }
 
 #[test]
-fn supported_shells_get_a_script_and_unknown_shells_are_refused() -> Result<()> {
+fn completion_scripts_exist_only_for_supported_shells() -> Result<()> {
     for (shell, part) in [
         ("zsh", "#compdef flotilla"),
         ("fish", "complete -c flotilla"),
@@ -98,7 +98,7 @@ fn help_lists_the_exit_codes() -> Result<()> {
 }
 
 #[tokio::test]
-async fn resources_in_the_rest_reference_can_be_queried_by_command() -> Result<()> {
+async fn rest_resources_can_be_queried_from_the_cli() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let command = async |arguments: &[&str]| scene.cluster.command(0, arguments).await;

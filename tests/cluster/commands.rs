@@ -46,7 +46,7 @@ impl Stage {
 }
 
 #[tokio::test]
-async fn command_and_log_steps_receive_the_files_details() -> Result<()> {
+async fn command_and_log_steps_receive_the_file_details() -> Result<()> {
     let stage = Stage::start().await?;
     stage
         .route("cat > contents; env > facts; echo all good", &["--step", "log=a file of alice has been handed over"])
@@ -112,7 +112,7 @@ async fn a_command_that_times_out_is_killed_and_waits_for_an_operator() -> Resul
 }
 
 #[tokio::test]
-async fn processes_left_by_a_command_are_killed_and_its_worker_is_replaced() -> Result<()> {
+async fn a_command_that_leaks_processes_has_them_killed_and_its_worker_replaced() -> Result<()> {
     let stage = Stage::start().await?;
     stage.scene.cluster.command(0, &["param", "set", POOL, "1", "--node", "1"]).await?;
     stage.route("sleep 600 > /dev/null 2>&1 & echo $! > child; exit 0", &[]).await?;
@@ -136,7 +136,7 @@ async fn processes_left_by_a_command_are_killed_and_its_worker_is_replaced() -> 
 }
 
 #[tokio::test]
-async fn a_node_without_a_commands_folder_reports_how_to_fix_it() -> Result<()> {
+async fn the_error_for_a_missing_commands_folder_explains_the_fix() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &["command=anything"]).await?;
     let id = scene.upload(0, "alice", "a", b"x".to_vec()).await?;

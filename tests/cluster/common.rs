@@ -47,7 +47,7 @@ impl Scene {
     }
 
     /// Starts a cluster on a private network, so that nodes can be disconnected. Needs root; without it, `cargo xtask test` skips these
-    /// tests and reports that.
+    /// tests and prints a notice.
     pub(crate) async fn start_apart(nodes: u16) -> Result<Self> {
         Self::start_apart_with(nodes, &[]).await
     }

@@ -105,7 +105,7 @@ async fn failed_logins_lock_a_name_until_an_administrator_unlocks_it() -> Result
 }
 
 #[tokio::test]
-async fn the_cluster_page_follows_a_node_failure_and_a_change_of_primary() -> Result<()> {
+async fn the_cluster_page_updates_after_a_node_failure_and_a_change_of_primary() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "administrator").await?;
     let browser = at(&scene, 0, "cluster").await?;
     browser.reads("main", "The primary is node").await?;
@@ -133,7 +133,7 @@ async fn the_cluster_page_follows_a_node_failure_and_a_change_of_primary() -> Re
 }
 
 #[tokio::test]
-async fn a_dead_letter_is_found_and_retried() -> Result<()> {
+async fn a_dead_letter_can_be_found_and_retried() -> Result<()> {
     let scene = Scene::with_administrator(3, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("alice", &["checksum", &format!("webhook={}", receiver.url)]).await?;
@@ -161,7 +161,7 @@ async fn a_dead_letter_is_found_and_retried() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_certificate_is_renewed() -> Result<()> {
+async fn a_certificate_can_be_renewed() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let browser = at(&scene, 1, "certificates").await?;
     let serial = ".panel tbody tr:nth-child(3) td:nth-child(3)";
@@ -219,7 +219,7 @@ async fn a_read_only_user_sees_no_buttons_and_cannot_submit_forms() -> Result<()
         browser.open(&console(&scene, 0, page)).await?;
         ensure!(!browser.has("main form[method=post]").await?, "{page} has a form");
     }
-    // A forged form is refused too. Without the session's token it is refused even earlier.
+    // A forged form is refused too. Without the session's token, it fails an even earlier check.
     let forged = "const csrf = document.querySelector('[name=csrf]').value; \
         const send = (token) => fetch('/console/control/manager', {method: 'POST', body: new URLSearchParams({csrf: token, is_stopped: true})}); \
         return Promise.all([send(csrf), send('x')]).then((answers) => answers.map((answer) => answer.status));";

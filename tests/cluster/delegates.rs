@@ -37,7 +37,7 @@ fn read<T: DeserializeOwned>(output: &std::process::Output) -> Result<T> {
 }
 
 #[tokio::test]
-async fn commands_show_and_change_only_the_delegates_accounts() -> Result<()> {
+async fn delegates_can_view_and_change_only_their_own_accounts() -> Result<()> {
     let (scene, receiver) = scene().await?;
     let file = tempfile::NamedTempFile::new()?;
     std::fs::write(file.path(), ADAS_PASSWORD)?;

@@ -38,7 +38,7 @@ async fn wait_for(mut child: Child) -> Result<Output> {
 }
 
 #[tokio::test]
-async fn ctrl_c_during_setup_leaves_no_process() -> Result<()> {
+async fn ctrl_c_during_setup_leaves_no_process_running() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let base_port = free_base_port(3)?;
     let mut command = demo(dir.path(), &["--base-port", &base_port.to_string()]);
@@ -64,7 +64,7 @@ fn read_up_to(mut pty: Pty, text: &str) -> Result<Pty> {
 }
 
 #[tokio::test]
-async fn a_closed_terminal_leaves_no_process() -> Result<()> {
+async fn closing_the_terminal_leaves_no_process_running() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let base_port = free_base_port(1)?;
     let (pty, pts) = open()?;
@@ -85,7 +85,7 @@ async fn a_closed_terminal_leaves_no_process() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_demo_resumes_with_its_folders_settings_and_stops_on_ctrl_c() -> Result<()> {
+async fn the_demo_resumes_with_its_saved_settings_and_stops_on_ctrl_c() -> Result<()> {
     let dir = tempfile::tempdir()?;
     let base_port = free_base_port(1)?;
     let port = base_port.to_string();

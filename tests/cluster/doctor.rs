@@ -96,7 +96,7 @@ async fn a_join_runs_its_checks_before_it_creates_anything() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_doctor_finds_an_unacceptable_certificate_and_suggests_a_working_fix() -> Result<()> {
+async fn the_doctor_finds_a_revoked_certificate_and_suggests_a_working_fix() -> Result<()> {
     let scene = Scene::start(1).await?;
     let alias = scene.node_status(0).await?.certificate.alias;
     let reason = ["--node", "1", "--force", "--reason", "lost"];

@@ -82,7 +82,7 @@ async fn a_step_that_keeps_failing_is_dead_lettered_and_can_be_retried_manually(
 }
 
 #[tokio::test]
-async fn a_file_for_a_full_account_is_published_once_there_is_room() -> Result<()> {
+async fn publishing_to_a_full_account_succeeds_once_there_is_room() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.cluster.command(0, &["param", "set", "EventQueue.retryDelayInterval", "1"]).await?;
     scene.partner("bob", &[]).await?;

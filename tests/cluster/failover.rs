@@ -225,7 +225,7 @@ async fn a_node_without_a_majority_reports_it_and_refuses_changes() -> Result<()
 }
 
 #[tokio::test]
-async fn without_a_majority_nothing_is_accepted_or_left_half_done() -> Result<()> {
+async fn without_a_majority_uploads_are_refused_and_leave_no_partial_state() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     scene.upload(0, "alice", "before", b"before".to_vec()).await?;

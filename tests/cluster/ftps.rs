@@ -138,7 +138,7 @@ async fn curl_can_list_files_and_resume_transfers_in_both_directions() -> Result
 }
 
 #[tokio::test]
-async fn passwords_do_not_travel_in_the_clear_unless_the_account_allows_it() -> Result<()> {
+async fn passwords_are_not_sent_in_clear_text_unless_the_account_allows_it() -> Result<()> {
     let desk = Desk::start(1).await?;
     desk.file("report", 1000)?;
     let url = format!("ftp://127.0.0.1:{}/report", desk.port(0));
@@ -240,7 +240,7 @@ async fn interrupted_uploads_resume_at_the_size_that_the_client_saw() -> Result<
 }
 
 #[tokio::test]
-async fn a_node_dies_during_an_upload() -> Result<()> {
+async fn an_upload_resumes_on_another_node_after_its_node_dies() -> Result<()> {
     let mut desk = Desk::start(3).await?;
     let whole = desk.file("large", 30_000_000)?;
     let port = desk.port(0);

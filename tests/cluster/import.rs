@@ -39,7 +39,7 @@ async fn accounts_are_imported_once_and_their_partners_log_in() -> Result<()> {
 
     std::fs::write(&file, "name,quota\ndora,1\n")?;
     let refused = scene.cluster.command(0, &["account", "import", &file]).await.unwrap_err().to_string();
-    ensure!(refused.contains("nothing was imported") && refused.contains("\"quota\" is unknown"), "{refused}");
+    ensure!(refused.contains("nothing was imported") && refused.contains("unknown column \"quota\""), "{refused}");
     Ok(())
 }
 
@@ -72,7 +72,7 @@ async fn an_imported_password_hash_is_replaced_at_the_first_login() -> Result<()
 }
 
 #[tokio::test]
-async fn a_table_is_imported_atomically_and_accounts_with_keys_need_no_password() -> Result<()> {
+async fn a_table_of_key_only_accounts_is_imported_atomically() -> Result<()> {
     let (scene, folder) = (Scene::start(3).await?, tempfile::tempdir()?);
     let command = async |arguments: &[&str]| scene.cluster.command(1, arguments).await;
     let file = folder.path().join("partners.csv").display().to_string();

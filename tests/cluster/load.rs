@@ -74,7 +74,7 @@ impl SteadyLoad {
     pub(crate) async fn more(&self, requests: u64) -> Result<()> {
         let goal = self.done.load(Ordering::Relaxed) + requests;
         wait_until("requests continue", DEADLINE, async || {
-            // Panic, because the wait would keep retrying on an error.
+            // Panic, because `wait_until` would keep retrying after an error.
             if let Some(failure) = self.failure.lock().as_ref() {
                 panic!("the load has ended: {failure}");
             }

@@ -41,7 +41,7 @@ async fn a_stopped_transaction_manager_leaves_the_work_to_other_nodes() -> Resul
 }
 
 #[tokio::test]
-async fn work_not_finished_in_time_returns_to_the_queue() -> Result<()> {
+async fn work_that_does_not_finish_in_time_returns_to_the_queue() -> Result<()> {
     let (commands, seen) = (tempfile::tempdir()?, tempfile::tempdir()?);
     std::os::unix::fs::symlink("/bin/sh", commands.path().join("sh"))?;
     let variable = ("FLOTILLA_NODE__COMMANDS_DIR".to_owned(), commands.path().display().to_string());
@@ -68,7 +68,7 @@ async fn work_not_finished_in_time_returns_to_the_queue() -> Result<()> {
 }
 
 #[tokio::test]
-async fn passive_mode_serves_only_on_the_primary_and_disabled_mode_needs_one_node() -> Result<()> {
+async fn only_the_primary_serves_in_passive_mode_and_unsupported_modes_are_refused() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let leader = scene.primary_as_seen_by(0).await?;

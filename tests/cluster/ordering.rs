@@ -96,7 +96,7 @@ async fn a_node_whose_cable_is_pulled_stops_before_other_nodes_take_over() -> Re
 }
 
 #[tokio::test]
-async fn a_frozen_nodes_programs_exit_before_other_nodes_take_over() -> Result<()> {
+async fn programs_on_a_frozen_node_exit_before_other_nodes_take_over() -> Result<()> {
     let stage = Stage::start(false).await?;
     stage.scene.cluster.nodes[2].pause()?;
     stage.others_go_on().await?;
@@ -105,7 +105,7 @@ async fn a_frozen_nodes_programs_exit_before_other_nodes_take_over() -> Result<(
 }
 
 #[tokio::test]
-async fn a_killed_nodes_programs_exit_before_other_nodes_take_over() -> Result<()> {
+async fn programs_on_a_killed_node_exit_before_other_nodes_take_over() -> Result<()> {
     let mut stage = Stage::start(false).await?;
     stage.scene.cluster.nodes[2].kill()?;
     stage.others_go_on().await?;

@@ -1,4 +1,4 @@
-//! An operator's work with parameters: importing them from a file atomically, and reverting them.
+//! Operator tasks on parameters: importing them from a file atomically, and reverting them.
 
 use anyhow::{Context, Result};
 use flotilla_api::ParameterView;

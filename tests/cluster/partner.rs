@@ -104,7 +104,7 @@ async fn a_file_dropped_on_the_page_is_uploaded() -> Result<()> {
 }
 
 #[tokio::test]
-async fn folders_are_uploaded_and_nothing_is_replaced_without_confirmation() -> Result<()> {
+async fn folder_uploads_replace_nothing_without_confirmation() -> Result<()> {
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let dir = tempfile::tempdir()?;
@@ -191,7 +191,7 @@ async fn an_interrupted_upload_resumes_after_leaving_the_page() -> Result<()> {
 }
 
 #[tokio::test]
-async fn after_a_password_change_the_old_password_is_rejected() -> Result<()> {
+async fn the_old_password_is_rejected_after_a_password_change() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let browser = at(&scene, 0).await?;
@@ -222,7 +222,7 @@ async fn after_a_password_change_the_old_password_is_rejected() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_partner_adds_an_ssh_key_and_removes_it() -> Result<()> {
+async fn a_partner_can_add_and_remove_an_ssh_key() -> Result<()> {
     const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
     let scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;

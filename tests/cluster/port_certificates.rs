@@ -58,7 +58,7 @@ async fn wait_shown(scene: &Scene, port: &str, alias: &str) -> Result<PortCertif
 }
 
 #[tokio::test]
-async fn a_public_ca_certificate_serves_partners_and_is_renewed_without_a_restart() -> Result<()> {
+async fn a_public_ca_certificate_for_partners_can_be_renewed_without_a_restart() -> Result<()> {
     let (scene, desk) = (Scene::start(1).await?, Desk::new()?);
     desk.make_company()?;
     let names = format!("DNS:{SITE}");
@@ -97,7 +97,7 @@ async fn a_public_ca_certificate_serves_partners_and_is_renewed_without_a_restar
 }
 
 #[tokio::test]
-async fn the_cli_reaches_its_node_whatever_certificate_the_admin_port_presents() -> Result<()> {
+async fn the_cli_reaches_its_node_regardless_of_the_admin_port_certificate() -> Result<()> {
     let (mut scene, desk) = (Scene::start(1).await?, Desk::new()?);
     desk.make_company()?;
     let elsewhere = issue(&desk, "elsewhere", &format!("DNS:{SITE}"))?;

@@ -17,7 +17,7 @@ async fn primary(scene: &Scene, index: usize) -> Result<PrimaryView> {
 }
 
 #[tokio::test]
-async fn the_primary_role_is_handed_over_and_no_request_fails() -> Result<()> {
+async fn no_request_fails_during_a_primary_hand_over() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let mut loads = vec![SteadyLoad::start(&scene, 0), SteadyLoad::start(&scene, 1), SteadyLoad::start(&scene, 2)];
@@ -76,7 +76,7 @@ async fn an_impossible_hand_over_is_refused_with_the_reason() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_first_listed_node_takes_the_primary_role_back_only_with_failback() -> Result<()> {
+async fn the_preferred_node_becomes_primary_again_only_with_failback() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.cluster.command(0, &["servers", "move", "3", "1"]).await?;
     scene.cluster.command(0, &["servers", "move", "2", "2"]).await?;

@@ -188,7 +188,7 @@ async fn a_publisher_continues_on_another_node_when_its_node_dies() -> Result<()
 }
 
 #[tokio::test]
-async fn a_stream_ends_with_the_serving_address_when_its_node_goes_on_standby() -> Result<()> {
+async fn a_node_that_goes_on_standby_ends_its_streams_with_the_primary_address() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let leader = scene.primary_as_seen_by(0).await?;

@@ -98,7 +98,7 @@ async fn dead_letters_can_be_retried_in_bulk_or_discarded() -> Result<()> {
 }
 
 #[tokio::test]
-async fn pausing_a_lane_holds_only_its_events_and_they_can_be_cancelled() -> Result<()> {
+async fn a_paused_lane_holds_only_its_own_events_and_allows_cancelling_them() -> Result<()> {
     let scene = Scene::start(3).await?;
     for name in ["alice", "bob"] {
         scene.partner(name, &["checksum"]).await?;
@@ -234,7 +234,7 @@ async fn run_off_the_primary(scene: &Scene, account: &str, receiver: &Receiver) 
 }
 
 #[tokio::test]
-async fn work_on_another_node_runs_once_when_only_the_primary_dies() -> Result<()> {
+async fn work_on_a_secondary_is_not_repeated_when_the_primary_dies() -> Result<()> {
     // A second run would show up as a second call for an idempotent step, and as an unknown outcome for any other.
     for idempotent in [true, false] {
         let mut scene = Scene::start(3).await?;

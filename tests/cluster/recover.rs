@@ -56,7 +56,7 @@ impl Attempt {
         Ok(())
     }
 
-    /// Makes the recovered node the only one of the scene, and starts it.
+    /// Makes the recovered node the scene's only node, and starts it.
     pub(crate) async fn start(&self, scene: &mut Scene) -> Result<()> {
         scene.cluster.nodes.retain(|node| node.dir == self.new);
         fs::remove_dir_all(&self.old)?;
@@ -116,7 +116,7 @@ fn finds_small_files_in_the_log(first: &Attempt) -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_last_of_three_nodes_becomes_a_new_cluster() -> Result<()> {
+async fn the_last_surviving_node_of_three_becomes_a_new_cluster() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let receiver = Receiver::start(0, Behaviour::Answer("204 No Content"))?;
@@ -174,7 +174,7 @@ async fn the_last_of_three_nodes_becomes_a_new_cluster() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_recovery_stops_before_an_entry_and_leaves_the_old_folder_untouched() -> Result<()> {
+async fn recovery_can_stop_before_an_entry_and_leaves_the_old_folder_untouched() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     scene.partner("alice", &[]).await?;
     let early = (scene.node_status(0).await?.consensus.applied_index + 1).to_string();

@@ -12,7 +12,7 @@ use crate::common::{DEADLINE, Scene};
 use crate::uploads::{begin, part};
 
 #[tokio::test]
-async fn files_of_a_lost_node_are_copied_again() -> Result<()> {
+async fn files_on_a_lost_node_are_replicated_again() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let mut bodies = Vec::new();
@@ -41,7 +41,7 @@ async fn files_of_a_lost_node_are_copied_again() -> Result<()> {
 }
 
 #[tokio::test]
-async fn files_that_a_node_has_lost_are_copied_to_it_again() -> Result<()> {
+async fn a_node_gets_back_the_copies_that_it_has_lost() -> Result<()> {
     let mut scene = Scene::start(2).await?;
     scene.partner("alice", &[]).await?;
     for (name, length) in [("small", 2_000), ("large", 900_000)] {

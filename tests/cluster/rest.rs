@@ -76,7 +76,7 @@ async fn a_certificate_is_changed_only_if_its_etag_matches() -> Result<()> {
     let first = seen.headers().get("etag").context("no ETag")?.clone();
     let shown: Value = seen.json().await?;
     assert_eq!(first.to_str()?, format!("{}", shown["fingerprint"]), "the fingerprint in quotes");
-    // Two clients that saw the same certificate send their requests through two nodes other than the one that has it.
+    // Two clients that saw the same certificate send their requests through the two nodes that do not hold it.
     let change = async |index: usize, method: Method, path: &str, tag: &HeaderValue| -> Result<Response> {
         Ok(ask(&scene, index, method, path).header("if-match", tag).send().await?)
     };

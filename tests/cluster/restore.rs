@@ -23,7 +23,7 @@ fn copy(from: &Path, to: &Path) -> Result<()> {
 }
 
 #[tokio::test]
-async fn copies_from_different_times_converge_whichever_node_starts_last() -> Result<()> {
+async fn copies_from_different_times_converge_regardless_of_start_order() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     let backup = tempfile::tempdir()?;

@@ -97,7 +97,7 @@ const SYSTEMS: [&str; 11] = [
     "route set bob --step webhook=http://HOST/hook",
 ];
 
-/// A cluster with every kind of integration and with work for each, and the port of each system.
+/// A cluster that has every kind of integration, with work pending for each. Also returns each system's port.
 async fn production() -> Result<(Scene, Vec<(&'static str, CountingPort)>)> {
     let (scene, mut ports) = (Scene::with_administrator(1, "administrator").await?, Vec::new());
     scene.run("tm stop --all").await?;
@@ -128,7 +128,7 @@ async fn production() -> Result<(Scene, Vec<(&'static str, CountingPort)>)> {
 }
 
 #[tokio::test]
-async fn a_stopped_copy_contacts_nothing_until_it_is_started() -> Result<()> {
+async fn a_stopped_copy_contacts_no_other_system_until_it_is_started() -> Result<()> {
     let (mut former, mut ports) = production().await?;
     let backup = Backup::of(&former).await?;
     former.cluster.nodes[0].kill()?;

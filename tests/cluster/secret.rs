@@ -26,7 +26,7 @@ async fn changed(scene: &Scene, index: usize) -> Result<SecretView> {
 }
 
 #[tokio::test]
-async fn the_secret_changes_under_load_and_no_connection_drops() -> Result<()> {
+async fn the_secret_can_be_rotated_under_load_without_dropping_connections() -> Result<()> {
     let scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let before = secret_of(&scene, 0).await?.fingerprint;
@@ -70,7 +70,7 @@ async fn a_node_that_was_down_gets_the_new_secret_when_it_returns() -> Result<()
 }
 
 #[tokio::test]
-async fn a_node_that_missed_the_rotation_is_reported_and_repaired_manually() -> Result<()> {
+async fn a_node_that_missed_the_rotation_is_reported_and_can_be_repaired() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let before = secret_of(&scene, 0).await?.fingerprint;
     scene.cluster.nodes[2].kill()?;

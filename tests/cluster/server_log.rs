@@ -27,7 +27,7 @@ async fn processed(scene: &Scene, index: usize, path: &str) -> Result<u64> {
 }
 
 #[tokio::test]
-async fn the_logs_of_all_nodes_are_merged_and_a_dead_node_is_reported() -> Result<()> {
+async fn the_merged_log_covers_all_nodes_and_reports_a_dead_node() -> Result<()> {
     let mut scene = scene().await?;
     let event = processed(&scene, 1, "a.txt").await?;
     let all = log(&scene, 0, &["--limit", "1000"]).await?;

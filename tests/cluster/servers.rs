@@ -117,7 +117,7 @@ async fn a_dead_node_is_replaced_under_load() -> Result<()> {
 }
 
 #[tokio::test]
-async fn files_lost_with_a_disk_are_found_and_deleted() -> Result<()> {
+async fn files_lost_with_a_disk_can_be_listed_and_deleted() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.cluster.command(0, &["param", "set", "Files.replicas", "1"]).await?;
     scene.partner("alice", &[]).await?;
@@ -146,7 +146,7 @@ async fn files_lost_with_a_disk_are_found_and_deleted() -> Result<()> {
 }
 
 #[tokio::test]
-async fn files_held_only_by_one_member_are_copied_before_it_is_removed() -> Result<()> {
+async fn sole_copies_are_replicated_before_their_member_is_removed() -> Result<()> {
     let mut scene = Scene::start(2).await?;
     scene.cluster.command(0, &["param", "set", "Files.replicas", "1"]).await?;
     scene.partner("alice", &["checksum"]).await?;
@@ -204,7 +204,7 @@ async fn a_removal_waits_until_the_other_nodes_have_all_copies() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_server_list_can_be_reordered_by_command_or_by_import() -> Result<()> {
+async fn the_server_list_can_be_reordered_with_move_or_import() -> Result<()> {
     let scene = Scene::start(3).await?;
     let order = |rows: &[ServerView]| rows.iter().map(|row| row.node.0).collect::<Vec<_>>();
     scene.cluster.command(1, &["servers", "move", "3", "1"]).await?;

@@ -1,4 +1,5 @@
-//! A node as a service: its messages to the service manager and the journal, its signal handling, and volumes that a platform prepares.
+//! A node running as a service: its messages to the service manager and the journal, its signal handling, and volumes prepared by a
+//! container platform.
 
 use std::fs::{self, File, Permissions};
 use std::net::TcpStream;
@@ -129,7 +130,7 @@ async fn the_service_manager_is_notified_of_each_lifecycle_stage() -> Result<()>
 }
 
 #[tokio::test]
-async fn only_the_journal_gets_a_priority_on_each_log_line() -> Result<()> {
+async fn log_lines_get_a_priority_prefix_only_for_the_journal() -> Result<()> {
     let host = Host::new()?;
     File::create(host.log_file())?;
     let log = fs::metadata(host.log_file())?;
@@ -159,7 +160,7 @@ async fn only_the_journal_gets_a_priority_on_each_log_line() -> Result<()> {
 }
 
 #[tokio::test]
-async fn log_rotation_signals_are_ignored_and_stop_signals_are_obeyed() -> Result<()> {
+async fn stop_signals_end_the_node_but_log_rotation_signals_do_not() -> Result<()> {
     let host = Host::new()?;
     for stop in [Signal::TERM, Signal::INT, Signal::QUIT, Signal::POWER] {
         let mut node = host.start(&[])?;

@@ -50,7 +50,7 @@ async fn a_folder_can_be_initialised_only_once() -> Result<()> {
 }
 
 #[test]
-fn an_interrupted_init_is_repeated_with_the_existing_secret_and_ca() -> Result<()> {
+fn an_interrupted_init_can_be_rerun_and_keeps_the_secret_and_ca() -> Result<()> {
     let place = tempfile::tempdir()?;
     let (folder, file) = (place.path().join("flotilla"), place.path().join("taeh"));
     let dir = folder.display().to_string();
@@ -75,7 +75,7 @@ fn an_interrupted_init_is_repeated_with_the_existing_secret_and_ca() -> Result<(
 }
 
 #[test]
-fn an_unresolvable_name_is_refused_and_the_certificate_follows_a_name_change() -> Result<()> {
+fn the_node_name_must_resolve_and_changing_it_updates_the_certificate() -> Result<()> {
     let place = tempfile::tempdir()?;
     let folder = place.path().join("flotilla");
     let dir = folder.display().to_string();

@@ -47,7 +47,7 @@ async fn history(scene: &Scene, index: usize, arguments: &[&str]) -> Result<Hist
 }
 
 #[tokio::test]
-async fn any_node_reports_the_last_hour_of_every_node() -> Result<()> {
+async fn any_node_can_report_the_recent_history_of_all_nodes() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
     let transfer = scene.upload(1, "alice", "a.txt", vec![b'x'; 100_000]).await?;

@@ -28,7 +28,7 @@ async fn a_failed_snapshot_is_reported_and_the_node_keeps_working() -> Result<()
     for series in ["flotilla_snapshot_failing 0", "flotilla_memory_resident_bytes ", "flotilla_memory_limit_bytes "] {
         assert!(metrics.lines().any(|line| line.starts_with(series)), "{series}");
     }
-    // A folder in place of the new file makes every attempt fail.
+    // A folder at the new file's path makes every attempt fail.
     std::fs::create_dir(scene.cluster.nodes[follower].dir.join("raft/snapshot.building"))?;
     scene.cluster.command(0, &["sync", "repair", &(follower + 1).to_string()]).await?;
     wait_until("the metric shows the failure", DEADLINE, async || {

@@ -103,7 +103,7 @@ async fn a_node_with_a_damaged_state_is_found_and_repaired_under_load() -> Resul
 }
 
 #[tokio::test]
-async fn a_difference_is_reported_on_an_idle_cluster() -> Result<()> {
+async fn a_state_difference_is_reported_on_an_idle_cluster() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     let leader = scene.primary_as_seen_by(0).await?;
     let (witness, victim) = ((leader + 1) % 3, (leader + 2) % 3);

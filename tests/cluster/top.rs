@@ -92,7 +92,7 @@ async fn top_keeps_running_when_the_queried_node_dies() -> Result<()> {
 }
 
 #[tokio::test]
-async fn top_with_a_node_folder_waits_for_that_node_and_exits_on_ctrl_c() -> Result<()> {
+async fn top_started_from_a_node_folder_waits_for_that_node_and_exits_on_ctrl_c() -> Result<()> {
     let mut scene = Scene::start(1).await?;
     let config = scene.cluster.nodes[0].config_file().display().to_string();
     let mut terminal = Terminal::start(&["top", "--every", "1", "--config", &config], &[], 120, 30)?;

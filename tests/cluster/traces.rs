@@ -117,7 +117,7 @@ async fn metrics_tell_of_it(scene: &Scene, worker: usize) -> Result<()> {
     assert!(number(&text, "flotilla_event_wait_seconds_count") >= 1);
     let runs = text.lines().filter(|line| line.starts_with("flotilla_gmp_worker_runs_total{worker="));
     assert!(runs.filter_map(|line| line.rsplit(' ').next()?.parse::<u64>().ok()).sum::<u64>() >= 1, "{text}");
-    // The receiver gets the spans shortly before the node counts them.
+    // The collector gets the spans shortly before the node counts them.
     wait_until("the exported spans are counted", DEADLINE, async || {
         let exported = number(&scene.metrics(worker).await?, "flotilla_trace_spans_exported_total");
         Ok((exported >= 3).then_some(()))
@@ -218,9 +218,9 @@ async fn an_application_event_continues_the_trace_of_its_publisher() -> Result<(
     Ok(())
 }
 
-/// A receiver that accepts connections and never responds is worse than one that is down.
+/// A collector that accepts connections and never responds is worse than one that is down.
 #[tokio::test]
-async fn a_receiver_that_never_responds_delays_no_upload() -> Result<()> {
+async fn an_unresponsive_collector_does_not_delay_uploads() -> Result<()> {
     let silent = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
     let mut scene = traced_to(&format!("http://{}", silent.local_addr()?)).await?;
     scene.partner("alice", &["checksum"]).await?;

@@ -101,7 +101,7 @@ async fn an_upload_continues_on_another_node_after_its_node_is_killed() -> Resul
 }
 
 #[tokio::test]
-async fn an_isolated_node_that_was_frozen_does_not_report_new_files_as_missing() -> Result<()> {
+async fn a_frozen_and_isolated_node_does_not_report_new_files_as_missing() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
     scene.converged().await?;

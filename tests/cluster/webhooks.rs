@@ -91,7 +91,7 @@ async fn a_step_is_repeated_only_after_a_clear_refusal() -> Result<()> {
     scene.event_is(transfer, "waiting").await?;
     assert_eq!(receiver.requests().len(), calls + 1);
 
-    // A receiver that honours the idempotency key is retried after any of these responses.
+    // If the receiver honours the idempotency key, the webhook is retried after any of these responses.
     let set = ["route", "set", "alice", "--step", &format!("webhook={}", receiver.url), "--webhook-idempotent"];
     scene.cluster.command(0, &set).await?;
     receiver.behave(Behaviour::Answer("503 Service Unavailable"));
@@ -101,7 +101,7 @@ async fn a_step_is_repeated_only_after_a_clear_refusal() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_refusal_is_stored_as_text_and_logged() -> Result<()> {
+async fn a_refusal_body_is_stored_as_text_and_logged() -> Result<()> {
     let scene = Scene::start(1).await?;
     let refusal: &[u8] =
         b"HTTP/1.1 422 Unprocessable Content\r\nconnection: close\r\n\r\n<b>no order\x1b[2J</b>\r\nfor it: ";
@@ -179,7 +179,7 @@ fn signed_by(authority: &Authority) -> Result<rustls::ServerConfig> {
 }
 
 #[tokio::test]
-async fn a_receiver_signed_by_the_company_ca_is_trusted_without_a_restart() -> Result<()> {
+async fn a_receiver_with_a_company_ca_certificate_is_trusted_without_a_restart() -> Result<()> {
     let scene = Scene::start(1).await?;
     let (company, other) = (authority("Company CA")?, authority("Other CA")?);
     let receivers = [&company, &other].map(|authority| Receiver::start_secure(OK, signed_by(authority)?));

@@ -8,7 +8,7 @@ use reqwest::StatusCode;
 use crate::common::{DEADLINE, Scene};
 
 #[tokio::test]
-async fn two_nodes_with_a_witness_survive_the_loss_of_one() -> Result<()> {
+async fn two_nodes_and_a_witness_survive_the_loss_of_one_node() -> Result<()> {
     let mut scene = Scene::start(2).await?;
     scene.partner("alice", &["checksum"]).await?;
     let witness = scene.cluster.add_witness().await?;

@@ -29,7 +29,8 @@ impl Copies {
         *self.damaged.lock() == Some(node)
     }
 
-    /// The node started, so the truncated entry was never acknowledged: the crash had already removed its file name.
+    /// Records that the node started despite the truncation. The lost entry was never acknowledged: the crash had already removed its file
+    /// name.
     pub(crate) fn has_started(&self, node: NodeId) {
         let mut damaged = self.damaged.lock();
         *damaged = damaged.filter(|damaged| *damaged != node);
@@ -58,7 +59,7 @@ fn has_all_voters(status: &Status) -> bool {
     status.voters.keys().copied().collect::<BTreeSet<_>>() == BTreeSet::from(NODES) && status.next_voters.is_none()
 }
 
-/// Copies a node's durable data, but only while all nodes are voters, because a copy includes the membership of its time.
+/// Copies a node's durable data, but only while all nodes are voters, because the copy includes the membership at that time.
 pub(crate) fn back_up(world: &World, node: NodeId) {
     let Some(running) = world.running().remove(&node) else { return };
     let status = running.consensus.status();

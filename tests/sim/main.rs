@@ -97,8 +97,8 @@ fn check_same(seeds: [u64; 2], joined_by: JoinedBy) {
 }
 
 #[test]
-fn nothing_acknowledged_is_lost_whatever_happens() {
-    run_seeds(20, JoinedBy::Wires, "nothing_acknowledged_is_lost_whatever_happens");
+fn nothing_acknowledged_is_lost_under_any_fault() {
+    run_seeds(20, JoinedBy::Wires, "nothing_acknowledged_is_lost_under_any_fault");
 }
 
 #[test]

@@ -105,7 +105,7 @@ fn break_disk(world: &World, node: NodeId) {
     world.disks[&node].set_faults(faults);
 }
 
-/// Injects a suspicion that did not come from a failure detector. The primary is usually healthy, so this only causes an election.
+/// Reports the primary as suspected without involving a failure detector. The primary is usually healthy, so this only causes an election.
 async fn suspect(world: &World) {
     let primary = world.running().values().find_map(|running| running.consensus.status().leader);
     let Some(primary) = primary else { return };

@@ -1,4 +1,4 @@
-//! Small files that the log carries. Nodes write them to disks that survive the process, and report them.
+//! Small files carried in the log. Nodes write them to disks that survive the process, and report that they have stored them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

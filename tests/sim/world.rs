@@ -175,7 +175,7 @@ impl World {
         self.wires.unplug(node);
         self.disks[&node].crash();
         self.note(format!("node {node} is killed"));
-        // The rest of the process has neither disk nor network, and stops on its own.
+        // The remainder of the process has neither disk nor network, and stops on its own.
         tokio::spawn(async move { gone.consensus.shutdown().await });
     }
 

@@ -28,7 +28,7 @@ fn address(node: NodeId) -> PeerAddress {
 }
 
 impl Cluster {
-    /// Forms the cluster. The links become slow only afterwards.
+    /// Forms the cluster. The links are slowed down only afterwards.
     pub(crate) async fn form(shape: Shape) -> Self {
         let (network, traffic) = (SimNetwork::new(), Arc::<Traffic>::default());
         let mut nodes = Vec::new();

@@ -60,7 +60,8 @@ async fn per_second(cluster: &Cluster, during: impl Future<Output = ()>) -> PerS
 async fn load(cluster: &Cluster, shape: Shape) -> Vec<Duration> {
     let mut transfers = JoinSet::new();
     for number in 0..TRANSFERS {
-        // Randomise the gaps. In lockstep with the round trips, all transfers would find the links free, or all would find them busy.
+        // Randomise the gaps. If they were in lockstep with the round trips, the links would be free for all transfers or busy for all of
+        // them.
         sleep(Duration::from_micros(random_below(2 * PERIOD.as_micros() as u64))).await;
         let at = (number % shape.members) as usize;
         transfers.spawn(transfer(cluster.nodes[at].clone(), at as u64 + 1, number, shape.members));

@@ -63,7 +63,7 @@ impl Places {
         Ok(page["items"].as_array().context("no items")?.iter().map(|row| text(&row["path"])).collect())
     }
 
-    /// Waits until all places report exactly these paths as failed.
+    /// Waits until every report lists exactly these paths as failed.
     async fn agree_on(&self, paths: &[&str]) -> Result<()> {
         let (scene, expected) = (&self.scene, paths.iter().map(ToString::to_string).collect::<BTreeSet<_>>());
         wait_until("all places agree on the failures", DEADLINE, async || {

@@ -26,7 +26,7 @@ async fn run_job(scene: &Scene) -> Result<String> {
 }
 
 #[tokio::test]
-async fn the_cluster_tries_a_wrong_password_only_once_and_resumes_with_a_new_one() -> Result<()> {
+async fn a_wrong_password_is_tried_only_once_and_a_new_one_resumes_the_run() -> Result<()> {
     let (scene, sshd) = tokio::try_join!(Scene::automated(3, &[]), Sshd::start("AuthenticationMethods password"))?;
     set_site(&scene, &sshd, "the-old-password").await?;
     scene.run("route set alice --step 'send site=bank'").await?;
@@ -87,7 +87,7 @@ async fn unfetchable_files_fail_one_run_and_do_not_block_other_files() -> Result
 }
 
 #[tokio::test]
-async fn files_wait_for_their_markers_and_are_moved_with_them() -> Result<()> {
+async fn files_are_fetched_after_their_markers_arrive_and_moved_with_them() -> Result<()> {
     let (scene, sshd) = tokio::try_join!(Scene::automated(1, &[]), Sshd::start(""))?;
     set_site(&scene, &sshd, Sshd::PASSWORD).await?;
     let step = "fetch site=bank recursive stable_for=0s marker={stem}.ok move_to=done";
@@ -107,7 +107,7 @@ async fn files_wait_for_their_markers_and_are_moved_with_them() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_probe_proposes_settings_that_deliver_a_file() -> Result<()> {
+async fn the_settings_suggested_by_the_probe_work() -> Result<()> {
     let restricted = Sshd::start("ForceCommand internal-sftp -P read,rename,posix-rename,stat,lstat,fstat");
     let (scene, usual, restricted) = tokio::try_join!(Scene::automated(1, &[]), Sshd::start(""), restricted)?;
     set_site(&scene, &usual, Sshd::PASSWORD).await?;

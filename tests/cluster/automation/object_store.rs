@@ -9,7 +9,7 @@ use super::object_keys;
 use crate::common::{DEADLINE, PASSWORD, Scene, flotilla};
 
 #[tokio::test]
-async fn large_files_move_to_the_store_and_local_copies_survive_a_store_loss() -> Result<()> {
+async fn large_files_move_to_the_store_and_local_copies_are_served_if_it_fails() -> Result<()> {
     let (scene, moto) = tokio::try_join!(Scene::automated(3, &[]), Moto::start())?;
     let body: Vec<u8> = (0..300_000_u32).map(|at| (at % 251) as u8).collect();
     scene.add_bucket(&moto).await?;

@@ -9,7 +9,7 @@ use crate::common::{Scene, binary};
 use crate::receiver::{Behaviour, Receiver};
 
 #[tokio::test]
-async fn a_file_takes_the_first_matching_route() -> Result<()> {
+async fn a_file_uses_the_first_matching_route() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     scene.partner("bob", &[]).await?;
     scene.run("route set alice --step 'move folder=other'").await?;
@@ -95,7 +95,7 @@ async fn a_route_waits_for_its_trigger_and_reports_a_failure_by_mail() -> Result
 }
 
 #[tokio::test]
-async fn retention_does_what_its_preview_shows() -> Result<()> {
+async fn retention_matches_its_preview() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     for path in ["out/fetched", "out/unread", "keep"] {
         scene.process(path, path).await?;

@@ -56,7 +56,7 @@ async fn a_file_cannot_be_downloaded_before_the_scanner_releases_it() -> Result<
     assert_eq!(scene.process("marked", vec![1; 2000]).await?, "");
     scene.shows("transfers list", "not scanned: marked").await?;
 
-    // A group member without a hold of its own uploads to one of alice's folders.
+    // A group member that has no scan requirement of its own uploads to one of alice's folders.
     scene.partner("member", &[]).await?;
     scene.run("group set dealers --share orders=alice/orders=upload-only").await?;
     scene.run("account set member --group dealers").await?;

@@ -68,7 +68,7 @@ async fn a_partners_session_and_upload_can_be_viewed_and_ended() -> Result<()> {
 async fn is_for_everybody(browser: &Browser, url: &str) -> Result<()> {
     for scheme in ["dark", "light"] {
         browser.looks(false, scheme).await?;
-        // Reload, because on a page that is already shown the buttons' colours are briefly in transition.
+        // Reload, because the buttons' colours are briefly in transition on a page that is already open.
         browser.open(url).await?;
         let barriers = browser.barriers().await?;
         ensure!(barriers.is_empty(), "{scheme}: {barriers:#?}");

@@ -74,7 +74,7 @@ async fn a_certificate_is_created_on_one_node_and_imported_on_another() -> Resul
         Ok(browser.has("h1 .badge.lead").await?.then_some(()))
     })
     .await?;
-    // The certificate in use cannot be deleted, or revoked by mistake.
+    // The certificate in use cannot be deleted, and cannot be revoked by mistake.
     ensure!(!browser.has("form[action$=delete]").await?, "the certificate in use may be deleted");
     browser.click("form[action$=revoke] button").await?;
     browser.confirm().await?;
@@ -83,7 +83,7 @@ async fn a_certificate_is_created_on_one_node_and_imported_on_another() -> Resul
 }
 
 #[tokio::test]
-async fn a_certificate_is_revoked_and_deleted() -> Result<()> {
+async fn a_certificate_can_be_revoked_and_deleted() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     let browser = at(&scene, 0, "certificates").await?;
     generate_shared(&browser, "spare").await?;

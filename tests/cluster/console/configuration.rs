@@ -8,7 +8,7 @@ use crate::common::{DEADLINE, Scene};
 const RETRIES: &str = "EventQueue.maxRetryCount";
 
 #[tokio::test]
-async fn values_are_exported_compared_and_applied_together() -> Result<()> {
+async fn exported_values_can_be_compared_and_applied_in_one_change() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     scene.cluster.command(0, &["param", "set", RETRIES, "8"]).await?;
     scene.converged().await?;

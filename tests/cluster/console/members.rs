@@ -9,7 +9,7 @@ use super::{at, console};
 use crate::browser::Browser;
 use crate::common::{DEADLINE, Scene, flotilla};
 
-/// Joins a server in `folder` with the command that the page shows, and returns its configuration.
+/// Runs the join command that the page shows for a server in `folder`, and returns the server's configuration.
 pub(super) async fn joined_by_page(scene: &Scene, browser: &Browser, folder: &Path) -> Result<String> {
     browser.open(&console(scene, 0, "cluster")).await?;
     browser.click("a[href$='cluster/add']").await?;
@@ -71,7 +71,7 @@ async fn a_server_joins_with_the_displayed_command_and_leaves_gracefully() -> Re
 }
 
 #[tokio::test]
-async fn node_states_are_compared_and_one_is_rebuilt() -> Result<()> {
+async fn node_states_can_be_compared_and_repaired() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let browser = at(&scene, 1, "cluster/sync").await?;
     browser.click("form[action$=verify] button").await?;

@@ -75,7 +75,7 @@ async fn a_new_administrator_can_be_disabled_and_re_enabled() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_token_is_shown_once_and_revoked() -> Result<()> {
+async fn a_token_is_shown_once_and_can_be_revoked() -> Result<()> {
     let scene = Scene::with_administrator(1, "operator").await?;
     let browser = at(&scene, 0, "administrators").await?;
     browser.unfold().await?;
@@ -98,7 +98,7 @@ async fn a_token_is_shown_once_and_revoked() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_client_certificate_is_registered_and_removed() -> Result<()> {
+async fn a_client_certificate_can_be_registered_and_removed() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     scene
         .cluster
@@ -140,7 +140,7 @@ async fn a_client_certificate_is_registered_and_removed() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_password_is_reset() -> Result<()> {
+async fn a_password_can_be_reset() -> Result<()> {
     let scene = Scene::with_administrator(1, "auditor").await?;
     let chief = ["admin", "add", "eve", "--role", "administrator", "--password-stdin"];
     scene.cluster.command_with_input(0, &chief, "the password of eve\n").await?;

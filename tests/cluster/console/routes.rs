@@ -12,7 +12,7 @@ fn step(place: usize) -> String {
 }
 
 #[tokio::test]
-async fn a_route_is_dry_run_on_a_file_before_it_is_saved() -> Result<()> {
+async fn a_route_can_be_dry_run_before_it_is_saved() -> Result<()> {
     let scene = Scene::with_administrator(3, "administrator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("204 No Content"))?;
     scene.partner("alice", &[]).await?;

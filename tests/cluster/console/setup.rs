@@ -72,7 +72,7 @@ async fn the_checklist_tracks_completed_steps() -> Result<()> {
 }
 
 #[tokio::test]
-async fn the_checklist_points_out_a_single_server() -> Result<()> {
+async fn the_checklist_warns_about_a_single_server_cluster() -> Result<()> {
     let scene = Scene::with_administrator(1, "auditor").await?;
     let browser = at(&scene, 0, "setup").await?;
     browser.reads(".checklist li.warn", "An operator can open Diagnostics").await?;

@@ -7,7 +7,7 @@ use super::{at, console};
 use crate::common::{DEADLINE, Scene};
 
 #[tokio::test]
-async fn the_page_opens_with_account_totals_and_charts_of_the_last_hour() -> Result<()> {
+async fn the_statistics_page_shows_account_totals_and_last_hour_charts() -> Result<()> {
     let mut scene = Scene::with_administrator(3, "auditor").await?;
     scene.partner("alice", &["checksum"]).await?;
     let transfer = scene.upload(1, "alice", "a.txt", vec![b'x'; 50_000]).await?;

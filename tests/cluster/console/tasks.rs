@@ -16,7 +16,7 @@ async fn press(browser: &Browser, keys: &str) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_lost_file_is_found_by_name_and_a_group_is_retried_together() -> Result<()> {
+async fn a_failed_file_can_be_found_by_name_and_retried_with_similar_failures() -> Result<()> {
     let scene = Scene::with_administrator(3, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     scene.partner("alice", &["checksum", &format!("webhook={}", receiver.url)]).await?;
@@ -56,7 +56,7 @@ async fn a_lost_file_is_found_by_name_and_a_group_is_retried_together() -> Resul
 }
 
 #[tokio::test]
-async fn unknown_outcomes_are_resolved_in_bulk_and_failed_files_get_the_fixed_route() -> Result<()> {
+async fn bulk_actions_resolve_unknown_outcomes_and_retry_with_the_fixed_route() -> Result<()> {
     let scene = Scene::with_administrator(1, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::HangUp)?;
     let steps = ["rename name=PAY-{name}", &format!("webhook={}", receiver.url)];
@@ -99,7 +99,7 @@ async fn unknown_outcomes_are_resolved_in_bulk_and_failed_files_get_the_fixed_ro
 }
 
 #[tokio::test]
-async fn a_partner_is_added_with_a_generated_password_and_logs_in_with_it() -> Result<()> {
+async fn a_new_partner_can_log_in_with_the_generated_password() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     // On a phone, in dark mode.
     let browser = at(&scene, 0, "overview").await?;
@@ -165,7 +165,7 @@ async fn a_dead_node_is_reported_on_every_open_page() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_setting_accepts_units_and_a_chart_can_be_read_by_keyboard() -> Result<()> {
+async fn settings_accept_units_and_charts_are_keyboard_accessible() -> Result<()> {
     let scene = Scene::with_administrator(1, "administrator").await?;
     let browser = at(&scene, 0, "parameters/EventQueue.retryDelayInterval").await?;
     browser.fill("[name=value]", "2 minutes").await?;

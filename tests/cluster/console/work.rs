@@ -37,7 +37,7 @@ async fn a_drain_shows_a_countdown() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_file_is_resubmitted() -> Result<()> {
+async fn a_file_can_be_resubmitted() -> Result<()> {
     let scene = Scene::with_administrator(3, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("204 No Content"))?;
     scene.partner("alice", &[&format!("webhook={}", receiver.url)]).await?;
@@ -64,7 +64,7 @@ async fn a_file_is_resubmitted() -> Result<()> {
 }
 
 #[tokio::test]
-async fn dead_letters_are_counted_before_they_are_changed() -> Result<()> {
+async fn dead_letters_are_counted_before_a_bulk_change() -> Result<()> {
     let scene = Scene::with_administrator(3, "operator").await?;
     let receiver = Receiver::start(0, Behaviour::Answer("404 Not Found"))?;
     for account in ["alice", "bob"] {

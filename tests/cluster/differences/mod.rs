@@ -21,7 +21,7 @@ use crate::common::{PASSWORD, Scene};
 
 const ACCOUNT: &str = "bank";
 const TIMEOUT: Duration = Duration::from_secs(300);
-/// Files in folders that the account lacks rights for. `compare.py` creates the same files on the other server.
+/// Files in folders to which the account has no rights. `compare.py` creates the same files on the other server.
 const PROTECTED: [&str; 2] = ["closed/file", "readonly/file"];
 
 /// Runs `compare.py` with these arguments against a new node.

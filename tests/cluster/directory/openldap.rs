@@ -96,7 +96,7 @@ async fn directory_users_can_log_in_until_the_directory_locks_them_out() -> Resu
     assert_eq!(log_in(&scene, 0, "carol", crate::common::PASSWORD).await?, StatusCode::OK, "a local account");
     slapd.run().await?;
 
-    // A user whom the directory locks loses access, even with a key.
+    // A user who is locked in the directory loses access, even with a key.
     slapd.modify(&dn_of("ann"), "add: pwdAccountLockedTime\npwdAccountLockedTime: 000001010000Z\n")?;
     slapd.modify(&group_dn("ops"), "replace: member\nmember: uid=dave,ou=people,dc=example,dc=org\n")?;
     wait_until("the users lose access", DEADLINE, async || {
@@ -118,7 +118,7 @@ async fn an_ssh_key_from_the_directory_works_for_sftp() -> Result<()> {
     assert!(refused.contains("there is no group"), "{refused}");
     scene.cluster.command(0, &["group", "set", "banks"]).await?;
     connect(&scene, &slapd).await?;
-    // One check fails for the server that is down, and one for the group of operators, which this directory lacks.
+    // One check fails because a server is down, and another because this directory has no operators group.
     let checks = scene.cluster.command(0, &["integration", "test", "corp"]).await.unwrap_err().to_string();
     assert!(checks.contains("2 of 3 logins failed"), "{checks}");
     let key = folder.path().join("key");

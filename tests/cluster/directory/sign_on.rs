@@ -103,7 +103,7 @@ async fn signing_on(nodes: u16, is_like_ad_fs: bool) -> Result<(Scene, Provider)
 }
 
 #[tokio::test]
-async fn users_log_in_and_out_through_the_companys_provider() -> Result<()> {
+async fn users_log_in_and_out_through_the_openid_provider() -> Result<()> {
     let (scene, provider) = signing_on(2, false).await?;
     // An administrator lands on the requested page.
     let olga = Browser::start().await?;
@@ -146,7 +146,7 @@ async fn users_log_in_and_out_through_the_companys_provider() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_login_can_finish_on_another_node_and_a_logout_reaches_the_provider() -> Result<()> {
+async fn single_sign_on_survives_a_node_failure_and_logs_out_at_the_provider() -> Result<()> {
     let (mut scene, provider) = signing_on(3, true).await?;
     let urls: Vec<String> = scene.cluster.nodes.iter().map(|node| node.admin_url()).collect();
     let olga = Browser::start().await?;

@@ -193,7 +193,7 @@ async fn all_connected(scene: &Scene, edge: usize) -> Result<()> {
 }
 
 #[tokio::test]
-async fn uploads_survive_each_edge_and_node_failure_with_no_inbound_cable() -> Result<()> {
+async fn uploads_survive_edge_and_node_failures_without_an_inbound_cable() -> Result<()> {
     let network = Arc::new(Namespaces::make(OUTSIDE, false)?);
     let mut scene = Scene::start_in(&network, 3).await?;
     let content = (0..FILE_BYTES).map(|at| (at / 7 + at % 251) as u8).collect();

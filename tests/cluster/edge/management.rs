@@ -9,7 +9,7 @@ use tokio::time::timeout;
 use super::{ACCOUNT, Edge, reports};
 use crate::common::{DEADLINE, Scene};
 
-/// Runs `flotilla edge VERB NAME …`. The settings are in effect afterwards, because testing the Edge delivers them.
+/// Runs `flotilla edge VERB NAME …`. The settings are in effect on return, because this also tests the Edge, which sends them to it.
 pub(super) async fn change(scene: &Scene, arguments: &[&str]) -> Result<()> {
     scene.cluster.command(0, &[&["edge"], arguments].concat()).await?;
     scene.cluster.command(0, &["integration", "test", arguments[1]]).await.map(drop)

@@ -10,7 +10,7 @@ use crate::restored_copy::{Backup, CountingPort, loops_have_looked};
 /// Uploads files through the Edge, one connection each, and expects all of them in this cluster.
 async fn only_serves(edge: &Edge, scene: &Scene, prefix: &str) -> Result<()> {
     edge.serves().await?;
-    // Upload more files than one node has ready connections.
+    // Upload more files than one node has idle connections to the Edge.
     for name in (0..12).map(|number| format!("{prefix}-{number}")) {
         let file = edge.folder.path().join(&name);
         std::fs::write(&file, &name)?;
@@ -21,7 +21,7 @@ async fn only_serves(edge: &Edge, scene: &Scene, prefix: &str) -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_restored_cluster_gets_an_edge_only_by_taking_it_over() -> Result<()> {
+async fn a_restored_cluster_must_take_over_an_edge_to_use_it() -> Result<()> {
     let mut first = Scene::start(1).await?;
     first.partner(ACCOUNT, &[]).await?;
     let mut edge = Edge::start(&first, "edge1").await?;
@@ -36,7 +36,7 @@ async fn a_restored_cluster_gets_an_edge_only_by_taking_it_over() -> Result<()> 
     assert!(second.refusal("edge take-over edge1").await?.contains("stop them first"));
     only_serves(&edge, &first, "beside").await?;
 
-    // The cluster being served is down, and the restarted Edge loses whatever it has not persisted.
+    // The cluster that the Edge serves is down, and the restarted Edge loses whatever it has not persisted.
     first.cluster.nodes[0].kill()?;
     edge.restart()?;
     second.run("edge set edge1 --connections 100").await?;

@@ -178,7 +178,7 @@ fn only(right: Right) -> Plan {
     };
     let plan = Plan::with_files("box/a box/b box/c box/tree/* other/a other/b other/c other/tree/*");
     let plan = plan.allows(actions("box")).refuses(actions("other"));
-    // The top folder has no rights, but it leads to a folder that does.
+    // The account has no rights on the top folder, but has rights on a folder below it.
     let entering = [Enter.on(""), Enter.on("box")];
     match right {
         Right::List => plan.allows(entering),
@@ -187,7 +187,7 @@ fn only(right: Right) -> Plan {
     }
 }
 
-/// Each request is also sent for its twin path, and must get the same response.
+/// Each request is also sent for its twin path, and both must get the same response.
 fn no_rights(stored: &str, requested: &str) -> Plan {
     let path = |name: &str| format!("{requested}/{name}");
     let files = ["present-a", "present-b", "present-c", "present-d", "present-tree/*", "present-folder/"];

@@ -156,7 +156,7 @@ impl ChangeCell<'_> {
         for (transfer, end) in running.iter().zip(ends) {
             match end {
                 Ok((_, Ok(_))) => findings.faults.push(format!("{} succeeded after the change", transfer.name())),
-                // The client determined when this transfer ended.
+                // The client itself decided when this transfer ended.
                 Ok(_) if transfer.hurries => {}
                 Ok((at, _)) => findings.ended_after(at.saturating_duration_since(changed), &transfer.name()),
                 Err(_) => findings.faults.push(format!("{} continues after {END_DEADLINE:?}", transfer.name())),

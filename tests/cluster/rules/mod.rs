@@ -1,4 +1,4 @@
-//! Tests every partner rule with every way in (access method), against one real node.
+//! Tests every partner rule with every access method ("way"), against one real node.
 //!
 //! Each cell has its own accounts, so cells run concurrently. `RULES=text` runs only the cells whose names contain the text.
 //!
@@ -79,7 +79,7 @@ async fn run_cell(server: &Server, number: usize, (rule, source, way): (Rule, So
         Expected::Refusal(status) => Some(status),
         Expected::NoRefusal => None,
         Expected::NotApplicable(reason) => {
-            // An access method that gains an operation must lose its exemption.
+            // Once an access method supports an operation, it must no longer be exempt.
             let Rule::Limit(limit) = rule else { return None };
             let (_, action) = Plan::of(limit, source, way).attempts.pop()?;
             findings.faults.push(format!("the table says \"{reason}\", but the way has {action:?}"));

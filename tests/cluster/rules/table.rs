@@ -28,16 +28,16 @@ pub(super) enum Spelling {
 /// A rule that refuses or limits individual operations. `attempts` lists the operations for each rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Limit {
-    /// The folder has all other rights.
+    /// All other rights are granted on the folder.
     Without(Right),
     /// A subfolder lacks the right, and the operation targets its parent folder.
     WithoutBelow(Right),
-    /// The folder has only this right, and the rest of the account has none.
+    /// Only this right is granted on the folder, and none on the rest of the account.
     Only(Right),
     NoRights,
     /// An upload-only partner sends a file under a temporary name.
     TemporaryName,
-    /// A folder has no rights. Its name is stored in a different spelling from the one in the request.
+    /// No rights are granted on a folder whose stored name is spelled differently from the name in the request.
     Spelled {
         rule: Spelling,
         request: Spelling,
@@ -89,7 +89,7 @@ pub(super) enum Expected {
     Refusal(Status),
     /// The access method is tried, and nothing is refused.
     NoRefusal,
-    /// The reason why there is nothing to try.
+    /// Why there is nothing to test.
     NotApplicable(&'static str),
 }
 

@@ -12,10 +12,10 @@ const MIB: usize = 1 << 20;
 const CLIENTS: usize = 4;
 
 #[tokio::test]
-async fn uploads_of_a_killed_node_are_resumed_on_another() -> Result<()> {
+async fn uploads_resume_on_another_node_after_their_node_is_killed() -> Result<()> {
     let mut desk = Desk::start(3).await?;
     let content = desk.file("large.bin", 40 * MIB)?;
-    // The quota has no room for a part in addition to the last complete file.
+    // The quota has no room for a partial upload in addition to the last complete file.
     let quota = (CLIENTS * content.len()).to_string();
     desk.scene.run(&format!("account set {ACCOUNT} --quota-bytes {quota}")).await?;
     let mut clients = Vec::new();

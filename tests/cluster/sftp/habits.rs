@@ -29,7 +29,7 @@ async fn kept_bytes(desk: &Desk) -> Result<Vec<u64>> {
 }
 
 #[tokio::test]
-async fn a_sender_can_stat_and_set_the_time_of_a_file_that_a_route_has_taken() -> Result<()> {
+async fn stat_and_set_time_still_work_after_a_route_has_removed_the_file() -> Result<()> {
     let desk = Desk::start(1).await?;
     desk.scene.run(&format!("route set {ACCOUNT} --step delete")).await?;
     finish(start(&desk, "taken")?).await

@@ -13,14 +13,14 @@ use totp_rs::Totp;
 use super::desk::{ACCOUNT, Desk};
 use crate::common::DEADLINE;
 
-/// The name, failure and key of a login. An empty string means none.
+/// A login's user name, failure reason and key. An empty string means none.
 type Row = [String; 3];
 
 fn row(name: &str, failure: &str, key: &str) -> Row {
     [name, failure, key].map(str::to_owned)
 }
 
-/// Waits until the log has as many logins as expected, and compares them in any order.
+/// Waits until the log has as many logins as expected, then compares them, ignoring order.
 async fn expect(desk: &Desk, mut expected: Vec<Row>) -> Result<()> {
     let mut rows = wait_until("the logins are recorded", DEADLINE, async || {
         let listed = desk.scene.cluster.command(0, &["activity", "list", "--kind", "login"]).await?;

@@ -6,10 +6,10 @@
 //! | `openssh` | `sftp` and `scp`: files, resumed uploads, logins, refusals |
 //! | `logins` | the record of refused keys, certificates, codes and plain FTP |
 //! | `programs` | rclone, curl, lftp, psftp, sshfs |
-//! | `libraries` | paramiko, asyncssh, ssh2 for Node.js, JSch of 2016 |
-//! | `habits` | checks after an upload, pauses, careless resumptions; over FTPS, too |
+//! | `libraries` | paramiko, asyncssh, ssh2 for Node.js, a 2016 version of JSch |
+//! | `habits` | checks after an upload, pauses, unchecked resumes; also over FTPS |
 //! | `failures` | a node that is killed, a cluster that has lost its majority |
-//! | `rights` | folders, networks, protocols and expiry, over HTTPS, too |
+//! | `rights` | folders, networks, protocols and expiry; also over HTTPS |
 //! | `shared` | shared folders; limits on connections, bandwidth and passwords |
 //! | `port` | algorithms, host keys of another server, the PROXY protocol, many idle clients |
 //! | `clients` | the scripts that use the libraries |

@@ -10,7 +10,7 @@ use super::desk::{ACCOUNT, Desk};
 const MIB: usize = 1 << 20;
 
 #[tokio::test]
-async fn files_transfer_both_ways_and_an_interrupted_upload_resumes_on_another_node() -> Result<()> {
+async fn openssh_clients_transfer_both_ways_and_resume_on_another_node() -> Result<()> {
     let desk = Desk::start(3).await?;
     let large = desk.file("large.bin", 100 * MIB)?;
     desk.sftp(0, "mkdir in\nput large.bin in/large.bin\n").await?;
@@ -45,7 +45,7 @@ async fn files_transfer_both_ways_and_an_interrupted_upload_resumes_on_another_n
 }
 
 #[tokio::test]
-async fn contents_are_intact_for_any_request_size_and_number_in_flight() -> Result<()> {
+async fn contents_are_intact_for_any_request_size_and_pipeline_depth() -> Result<()> {
     let desk = Desk::start(1).await?;
     let content = desk.file("data", 50_001)?;
     for size in ["5", "1000", "32000", "64000"] {

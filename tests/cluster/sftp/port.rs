@@ -41,7 +41,7 @@ async fn an_audit_flags_only_the_nist_curves_which_can_be_disabled() -> Result<(
 }
 
 #[tokio::test]
-async fn only_the_legacy_port_offers_weak_algorithms_and_only_until_its_last_day() -> Result<()> {
+async fn weak_algorithms_are_offered_only_on_the_legacy_port_until_it_expires() -> Result<()> {
     let port = free_port()?.to_string();
     let settings = |last_day: &str| {
         [("LISTEN", format!("127.0.0.1:{port}")), ("UNTIL", last_day.to_owned())]

@@ -162,7 +162,7 @@ async fn the_partners_page_offers_only_what_is_allowed() -> Result<()> {
     browser.fill("[name=name]", ACCOUNT).await?;
     browser.fill("[name=password]", PASSWORD).await?;
     browser.click("main button").await?;
-    // The top folder lists only the folders that the partner has rights for.
+    // The top folder lists only the folders to which the partner has rights.
     browser.reads("#files", "in/").await?;
     assert!(!browser.text().await?.contains("top"), "a file that the partner may not see");
     browser.click("a[href$='/out/']").await?;

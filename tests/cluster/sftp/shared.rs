@@ -14,7 +14,7 @@ use crate::browser::Browser;
 use crate::common::{DEADLINE, PASSWORD};
 
 #[tokio::test]
-async fn partners_of_a_group_share_a_folder() -> Result<()> {
+async fn partners_in_a_group_share_a_folder() -> Result<()> {
     let desk = Desk::start(3).await?;
     let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
     for partner in ["ann", "eve"] {
@@ -53,7 +53,7 @@ async fn partners_of_a_group_share_a_folder() -> Result<()> {
 }
 
 #[tokio::test]
-async fn an_account_is_held_to_its_connection_and_bandwidth_limits() -> Result<()> {
+async fn connection_and_bandwidth_limits_are_enforced_per_account() -> Result<()> {
     let desk = Desk::start(1).await?;
     let set = async |arguments: &[&str]| {
         desk.scene.cluster.command(0, &[&["account", "set", ACCOUNT], arguments].concat()).await
@@ -114,7 +114,7 @@ async fn a_password_alone_is_not_enough_for_https_when_a_code_is_required() -> R
         browser.click("main button").await?;
         browser.find("[name=code]").await.map(drop)
     };
-    // The first login sets the authenticator up.
+    // The first login sets up the authenticator.
     let browser = Browser::start().await?;
     log_in(&browser, 0).await?;
     browser.picture("partner-second-factor").await?;

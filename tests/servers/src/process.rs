@@ -21,7 +21,7 @@ pub(crate) fn reserve_port() -> Result<(u16, UdpSocket)> {
 /// A server process, stopped on drop.
 pub(crate) struct Daemon {
     child: Child,
-    /// The signal that stops the server. With `KILL`, some servers leave child processes and shared memory behind.
+    /// The signal that stops the server. `KILL` would make some servers leave child processes and shared memory behind.
     pub(crate) signal: &'static str,
 }
 

@@ -25,7 +25,7 @@ enum Answer {
     Contact(Option<View>, u64),
 }
 
-/// The workers with their queue.
+/// The workers and their queue.
 #[derive(Default)]
 struct Workers {
     queued: VecDeque<Arc<WorkItem>>,

@@ -18,7 +18,7 @@ use super::Process;
 const LONG_STEPS_PERCENT: u64 = 8;
 const WORKER: WorkerId = WorkerId(1);
 
-/// A run as the pool holds it; clones share it.
+/// The pool's handle to a run. Clones share the run.
 #[derive(Clone)]
 pub(super) struct Run {
     pub(super) lease: (EventId, u32),

@@ -29,7 +29,7 @@ fn change(world: &World, node: NodeId, client: u64, number: u64) -> (Key, Comman
             name: name.clone(),
             node: None,
             value: Some("x".repeat(random_below(300) as usize)),
-            // Applying the change a second time would be refused, which exposes a change that was made twice.
+            // Applying the change a second time would be refused, so a duplicate is detected.
             expected_version: Some(0),
             changed_by: "simulation".to_owned(),
             now_ms: world.now_ms(),

@@ -20,7 +20,7 @@ enum Known {
 pub(crate) enum Key {
     Parameter(String),
     File(String),
-    /// A file that the log carries.
+    /// A small file whose contents are carried in the log.
     SmallFile(String),
     /// An event, identified by its data.
     Event(String),

@@ -19,7 +19,7 @@ struct Effect {
 struct Seen {
     running: BTreeMap<u64, Effect>,
     begun: u64,
-    /// Steps that must not be repeated, once they have taken effect.
+    /// The non-repeatable steps that have taken effect.
     taken: BTreeSet<(EventId, u32)>,
 }
 

@@ -20,7 +20,7 @@ use crate::world::NODES;
 
 /// The same limit as in the mesh.
 const SILENCE: Duration = Duration::from_secs(1);
-/// A reset and a refused dial take this long at most.
+/// The maximum time for a connection reset followed by a refused dial.
 const EVIDENCE_MS: u64 = 20;
 
 /// A running process.
@@ -34,7 +34,7 @@ struct Known {
     running: BTreeMap<NodeId, Process>,
     /// The time from which other nodes can detect that the process is gone.
     gone: BTreeMap<NodeId, Instant>,
-    /// The time since which nothing has arrived from the other end.
+    /// When each link went silent.
     cut: BTreeMap<(NodeId, NodeId), Instant>,
 }
 

@@ -34,7 +34,7 @@ pub(super) struct Sample {
     pub path: Vec<u8>,
     /// The part of the file's name that identifies it in a failure message.
     pub label: String,
-    /// The corresponding label of the subfolder or link through which the file is reached.
+    /// The label of the subfolder or link through which the file is reached.
     pub folder: Option<String>,
     /// Whether the name cannot be stored, or the file is reached through a link.
     pub is_odd: bool,
@@ -80,7 +80,7 @@ impl Case {
         };
         let mut case = Self { seed, kind, habits: Vec::new(), task, files: Vec::new(), links: Vec::new() };
         case.draw_files(random);
-        // Half of the cases get only habits that the step must be able to handle.
+        // Half of the cases get only quirks that the step must be able to handle.
         let must_succeed: bool = random.random();
         for _ in 0..random.random_range(1..=4_u32) + 3 * u32::from(must_succeed) {
             let habit = if random.random_ratio(1, 3) { Habit::Fault(case.fault(random)) } else { case.habit(random) };
@@ -99,7 +99,7 @@ impl Case {
             (ServerKind::S3, Write, _) => {
                 fault.takes_effect && fault.answer != FaultAnswer::Disconnect && self.collects()
             }
-            // A temporary file that is collected after a failed upload looks like one that has never arrived.
+            // A temporary file that is collected after a failed upload looks like one that never arrived.
             (ServerKind::WebDav, Write, Task::Send { skip_temporary_name: false, .. }) => {
                 fault.takes_effect && self.has(Habit::CollectsAtClosing)
             }

@@ -1,4 +1,4 @@
-//! Combinations that must not fail. Without them, a program that always fails would satisfy the rule.
+//! Combinations that must not fail. Without them, a program that always fails would pass the test.
 
 use flotilla_test_servers::habits::{Fault, FaultAnswer, Habit, Operation, ServerKind};
 
@@ -47,7 +47,7 @@ impl Case {
         }
     }
 
-    /// Whether a sender can be sure that a retry delivers no second copy.
+    /// Whether a sender can be sure that a retry will not deliver a second copy.
     fn can_repeat_after(&self, fault: Fault, writes_final_name: bool) -> bool {
         let is_blind =
             [Operation::Stat, Operation::Read, Operation::List].iter().any(|right| self.has(Habit::Forbids(*right)));

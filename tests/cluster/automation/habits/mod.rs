@@ -1,4 +1,4 @@
-//! `fetch` and `send` against servers with random habits. Each file arrives intact and once, or stays where it was and is named in a failure.
+//! `fetch` and `send` against servers with random quirks (habits). Each file arrives intact and once, or stays where it was and is named in a failure.
 //!
 //! `HABIT_SEEDS=n` runs the first n seeds, and `HABIT_SEED=n` runs one.
 //!
@@ -7,7 +7,7 @@
 //! | `case` | the server, step and files of a seed |
 //! | `harmless` | combinations that must not fail |
 //! | `rule` | the verdict on a case |
-//! | `repeats` | habits that show only over several runs |
+//! | `repeats` | quirks that appear only over several runs |
 //! | `logins` | a wrong secret, at servers that lock the account |
 
 mod case;
@@ -33,7 +33,7 @@ const SEEDS_DEFAULT: u64 = 120;
 const BATCH: usize = 120;
 
 #[tokio::test]
-async fn each_file_arrives_intact_exactly_once_or_is_named_in_a_failure() -> Result<()> {
+async fn each_file_arrives_intact_exactly_once_or_is_reported_as_failed() -> Result<()> {
     let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().context(name)).transpose();
     let seeds: Vec<_> = match number("HABIT_SEED")? {
         Some(seed) => vec![seed],

@@ -1,4 +1,4 @@
-//! Habits that could duplicate a file or hide a failure in a later run.
+//! Server quirks that could duplicate a file or hide a failure in a later run.
 
 use anyhow::Result;
 use flotilla_test_servers::habits::{Fault, FaultAnswer, Habit, HabitServer, Operation, ServerKind};

@@ -49,7 +49,7 @@ impl<E: std::error::Error> From<E> for Reply {
     }
 }
 
-/// One session of a cell's account. It logs in with its first request, and never again after that has succeeded.
+/// One session of a cell's account. It logs in with its first request, and never logs in again once that has succeeded.
 pub(super) struct Visitor<'a> {
     fixture: &'a Fixture<'a>,
     way: Way,

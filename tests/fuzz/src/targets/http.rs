@@ -19,7 +19,7 @@ pub(super) fn bodies() -> Vec<Vec<u8>> {
     ])
 }
 
-/// Checks that a response that echoes the elements of an accepted body is well-formed, and has the same names, attributes and text.
+/// Checks that a response echoing the elements of an accepted body is well-formed and has the same names, attributes and text.
 pub(super) fn check_body(input: &[u8]) -> bool {
     let Ok(body) = str::from_utf8(input) else { return false };
     let Some(answer) = repeat_elements(body) else { return false };

@@ -55,7 +55,7 @@ fn account() -> AccountName {
     AccountName::parse("alice").expect("the name is valid")
 }
 
-/// Asserts that an accepted path is either the top folder or can be read back unchanged by the state.
+/// Asserts that an accepted path is either the top folder or a path that the state can store unchanged.
 fn assert_storable(path: &str) {
     if !path.is_empty() {
         assert_eq!(FilePath::parse(path).as_ref().map(FilePath::as_str), Ok(path), "an accepted path is refused later");

@@ -63,7 +63,8 @@ pub(super) fn files() -> Vec<Vec<u8>> {
         .collect()
 }
 
-/// Checks that a state whose event data stays in the file equals one that is read fully into memory, and that a wrong checksum is rejected.
+/// Checks that the state is the same whether its event data stays in the file or is read into memory, and that a wrong checksum is
+/// rejected.
 pub(super) fn check_file(input: &[u8]) -> bool {
     let meta_bytes = input.get(10..).and_then(<[u8]>::first_chunk).map_or(0, |length| u32::from_le_bytes(*length));
     let (head, rest) = input.split_at(input.len().min(14 + meta_bytes as usize));

@@ -71,7 +71,7 @@ pub enum Habit {
     ForbidsSubfolders,
     /// New names must not begin with a dot, nor end in `.part`, `.filepart` or `.tmp`.
     ForbidsTemporaryNames,
-    /// SFTP: a read returns only a part of the requested bytes.
+    /// SFTP: a read returns only some of the requested bytes.
     ShortReads,
     /// SFTP: the first read past this offset returns end of file.
     EndsEarly(usize),
