@@ -33,7 +33,7 @@ pub(crate) fn check(options: &Options) -> Result<()> {
     let clone = fetch(&deny, local.as_deref())?;
     let date =
         output_of(Command::new("git").arg("-C").arg(clone).args(["log", "-1", "--format=%cs (%cr, commit %h)"]))?;
-    let database = format!("the advisory database of {}", String::from_utf8(date)?.trim());
+    let database = format!("the advisory database dated {}", String::from_utf8(date)?.trim());
 
     let mut command = Command::new(deny);
     command.args(["--workspace", "--locked", "check", "--disable-fetch"]);
@@ -69,7 +69,7 @@ fn fetch(deny: &Path, local: Option<&Path>) -> Result<PathBuf> {
     let mut entries = fs::read_dir(CLONES)?.flatten().map(|entry| entry.path());
     let clone = entries.find(|path| path.is_dir()).with_context(|| format!("{CLONES} contains no clone"))?;
     // Any other repository with a `crates` folder could pass as an empty database, so look for a known advisory. RustSec never deletes
-    // one.
+    // advisories.
     ensure!(clone.join("crates/rsa").is_dir(), "nothing was checked: {source} is not RustSec's advisory database");
     Ok(clone)
 }

@@ -49,7 +49,7 @@ fn output_within(command: &mut Command, deadline: Duration) -> Result<String> {
     });
     let Ok(text) = receiver.recv_timeout(deadline) else {
         end(&mut child, &receiver, GRACE)?;
-        bail!("the command did not end within {} s", deadline.as_secs());
+        bail!("the command did not finish within {} s", deadline.as_secs());
     };
     let status = child.wait()?;
     ensure!(status.success(), "the command exited with {status}");
@@ -91,7 +91,7 @@ mod tests {
         assert_eq!(output_within(&mut shell("echo done"), second).unwrap(), "done\n");
         assert!(output_within(&mut shell("echo done; exit 3"), second).is_err());
         let error = output_within(&mut shell("exec sleep 60"), Duration::from_millis(50)).unwrap_err();
-        assert!(error.to_string().contains("did not end"), "{error}");
+        assert!(error.to_string().contains("did not finish"), "{error}");
     }
 
     #[test]
@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn a_report_lists_three_nodes() {
+    fn the_report_must_list_three_nodes() {
         assert!(check_report(r#"{"nodes": [{}, {}, {}]}"#).is_ok());
         for bad in ["", "nodes", r#"{"nodes": [{}]}"#, "{}", r#"{"nodes": [{}, {}, {}]} and more"#] {
             assert!(check_report(bad).is_err(), "{bad}");

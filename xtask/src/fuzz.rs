@@ -21,7 +21,7 @@ const LIMITS: [&str; 2] = ["-timeout=10", "-rss_limit_mb=1024"];
 pub(crate) struct Options {
     /// The targets to run; all of them if none is named
     targets: Vec<String>,
-    /// How long each target runs
+    /// How long each target runs, in seconds
     #[arg(long, default_value = "600")]
     seconds: NonZero<u32>,
     /// How many targets run at the same time; by default, one for each processor
@@ -46,7 +46,10 @@ pub(crate) fn run(options: &Options) -> Result<()> {
     };
     let failed: Vec<&str> = std::thread::scope(|scope| {
         let workers: Vec<_> = (0..jobs.get()).map(|_| scope.spawn(work)).collect();
-        workers.into_iter().flat_map(|worker| worker.join().unwrap_or_else(|_| vec!["a worker of xtask"])).collect()
+        workers
+            .into_iter()
+            .flat_map(|worker| worker.join().unwrap_or_else(|_| vec!["an xtask worker thread"]))
+            .collect()
     });
     if !failed.is_empty() {
         bail!("{}; fix each failure and save its input in tests/fuzz/regressions/TARGET/", failed.join(", "));
@@ -115,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_unknown_target_is_refused_with_the_known_names() {
+    fn the_error_for_an_unknown_target_lists_the_valid_names() {
         let all = || vec!["ber".to_owned(), "cron".to_owned()];
         assert_eq!(choose(all(), &[]).unwrap(), all());
         assert_eq!(choose(all(), &["cron".to_owned()]).unwrap(), ["cron"]);

@@ -57,8 +57,8 @@ enum Chore {
     },
     /// Run clippy on all targets, with warnings denied
     Lint,
-    /// Check rules that clippy cannot: function length, public functions that only tests use, comment openings, file tables and crate
-    /// layers
+    /// Check the rules that clippy cannot check: function length, public functions that only tests use, comment openings, file tables and
+    /// crate layers
     Tidy,
     /// Run linters and type checkers on new JavaScript, Python and shell files
     Scripts,

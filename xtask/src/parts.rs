@@ -1,6 +1,6 @@
-//! Benchmarks the parts (`loadtest/parts`), as ratios to reference work that our changes cannot affect.
+//! Benchmarks the components (`loadtest/parts`) relative to a reference workload that our changes cannot affect.
 //!
-//! The ratios of a short run are compared with recorded ones. Only a large difference fails, because machines differ and may be busy.
+//! The ratios from a short run are compared with the recorded ones. Only a large difference fails, because machines differ and may be busy.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,7 +14,7 @@ use crate::step::{cargo, run};
 
 const RECORDED: &str = "loadtest/parts/recorded.json";
 const MEASURED: &str = "target/parts";
-/// A part fails if it exceeds its recorded ratio by this factor.
+/// A benchmark fails if it exceeds its recorded ratio by this factor.
 const GROSS: f64 = 6.0;
 
 /// Each part, and the reference work that it is compared with.

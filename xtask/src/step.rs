@@ -46,7 +46,7 @@ pub(crate) fn run_last(name: &str, mut command: Command) -> Result<()> {
     println!("\n==> {name}: {line}");
     let status = command.status().with_context(|| format!("{name}: cannot start {line}"))?;
     if !status.success() {
-        bail!("{name} ended with {status}\nrepeat it with: {line}");
+        bail!("{name} exited with {status}\nrepeat it with: {line}");
     }
     Ok(())
 }
@@ -57,7 +57,7 @@ pub(crate) fn run_quietly(name: &str, mut command: Command) -> Result<()> {
     let output = command.output().with_context(|| format!("{name}: cannot start {line}"))?;
     if !output.status.success() {
         let (out, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
-        bail!("{name} ended with {}\n{out}{errors}repeat it with: {line}", output.status);
+        bail!("{name} exited with {}\n{out}{errors}repeat it with: {line}", output.status);
     }
     println!("==> {name}: passed in {:.1} s", started.elapsed().as_secs_f64());
     Ok(())
@@ -66,7 +66,7 @@ pub(crate) fn run_quietly(name: &str, mut command: Command) -> Result<()> {
 /// The standard output of a command that must succeed.
 pub(crate) fn output_of(command: &mut Command) -> Result<Vec<u8>> {
     let output = command.stderr(Stdio::inherit()).output().with_context(|| describe(command))?;
-    ensure!(output.status.success(), "{} ended with {}", describe(command), output.status);
+    ensure!(output.status.success(), "{} exited with {}", describe(command), output.status);
     Ok(output.stdout)
 }
 
@@ -106,7 +106,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_failed_step_says_how_to_repeat_it() {
+    fn a_failed_step_prints_the_command_to_repeat_it() {
         let mut command = Command::new("/bin/sh");
         command.args(["-c", "false"]).env("SIM_SEEDS", "7");
         let error = run("shell", command).unwrap_err().to_string();

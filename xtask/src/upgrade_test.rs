@@ -1,4 +1,4 @@
-//! Tests an upgrade from an earlier release and the downgrade back, with real processes under load: the scenario `upgrade-and-back`.
+//! Runs the scenario `upgrade-and-back`: an upgrade from an earlier release and a downgrade, with real processes under load.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,7 +1,7 @@
-//! Tests the REST interface against its own description. Schemathesis sends both valid and invalid requests to a real node.
+//! Tests the REST interface against its OpenAPI document. Schemathesis sends both valid and invalid requests to a real node.
 //!
 //! The test fails on an undocumented server error (503, temporarily unavailable, is documented), an undocumented status or content type, a
-//! body that does not match its schema, an accepted method that should be refused, and a missing credentials check.
+//! body that does not match its schema, an accepted method that should be refused, or a missing credentials check.
 
 mod node;
 mod schemathesis;

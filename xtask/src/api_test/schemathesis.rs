@@ -54,8 +54,8 @@ pub(super) fn command(program: &Path, node: &Node, examples: u32, seed: u64) -> 
     Ok(command)
 }
 
-/// The OpenAPI document without HTTP Basic and without streams. A wrong password for each operation would soon hit the limit on failed
-/// logins, and a stream never ends.
+/// The OpenAPI document without HTTP Basic and without streams. Trying a wrong password on each operation would soon hit the limit on
+/// failed logins, and a stream never ends.
 fn description() -> Result<String> {
     let text = std::fs::read_to_string("docs/reference/openapi.json").context("cannot read the OpenAPI document")?;
     let mut description: Value = serde_json::from_str(&text)?;

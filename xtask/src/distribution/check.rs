@@ -18,7 +18,7 @@ const SCRIPT: &str = include_str!("check/use.sh");
 pub(super) fn check(packages: &Path) -> Result<()> {
     if !can_copy_the_system() {
         bail!(LeftOut {
-            checks: "the installation of the packages".to_owned(),
+            checks: "the package installation tests".to_owned(),
             cause: "only root can mount a copy of the system".to_owned(),
             remedy: repeat_as_root(),
         });

@@ -48,7 +48,7 @@ pub(super) fn lay_out(program: &Path, root: &Path, place: &Place) -> Result<()> 
     put(&root.join("bin/flotilla"), &fs::read(program)?, 0o755)?;
     let unit =
         fs::read_to_string(UNIT)?.replace("ExecStart=/usr/local/bin/flotilla", &format!("ExecStart={}", place.program));
-    ensure!(unit.contains(&format!("ExecStart={} run", place.program)), "{UNIT} starts another program");
+    ensure!(unit.contains(&format!("ExecStart={} run", place.program)), "{UNIT} starts a different program");
     put(&root.join("lib/systemd/system/flotilla.service"), unit.as_bytes(), 0o644)?;
     put_licences(&root.join(place.licence))?;
     for (shell, file) in [

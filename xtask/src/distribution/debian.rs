@@ -36,8 +36,8 @@ pub(super) fn make(program: &Path, is_fast: bool) -> Result<()> {
          Depends: libc6 (>= {major}.{minor}), libgcc-s1, passwd\n\
          Recommends: ca-certificates\n\
          Description: active/active cluster of secure file-transfer servers\n \
-         Partners send and fetch files through any node; what was acknowledged is on disk\n \
-         on two nodes. This package has the server and its command line.\n"
+         Partners send and fetch files through any node. Acknowledged files are on disk\n \
+         on two nodes. This package contains the server and its command line.\n"
     );
     put(&root.join("DEBIAN/control"), control.as_bytes(), 0o644)?;
     for (name, script) in SCRIPTS {

@@ -19,7 +19,7 @@ const DATA: &str = "var/lib/flotilla";
 const AUTHORITIES: &str = "/etc/ssl/certs/ca-certificates.crt";
 /// The Debian packages that the libraries and the CAs are copied from.
 const SYSTEM_PACKAGES: [&str; 3] = ["libc6", "libgcc-s1", "ca-certificates"];
-/// The texts in `/usr/share/common-licenses` for the copied files. The notices of those packages only refer to them.
+/// The licence texts in `/usr/share/common-licenses` that apply to the copied files. The packages' own notices only refer to these texts.
 const SYSTEM_LICENCES: [&str; 4] = ["GPL-2", "GPL-3", "LGPL-2.1", "MPL-2.0"];
 
 pub(super) fn make(program: &Path) -> Result<()> {

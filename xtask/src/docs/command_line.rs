@@ -90,7 +90,7 @@ pub(super) fn page() -> Result<String> {
     Ok(page)
 }
 
-/// Adds a section for each command that can be run, rather than only grouping subcommands.
+/// Adds a section for each runnable command. Commands that only group subcommands get none.
 fn add_commands(command: &[&str], common: &[&str], page: &mut String) -> Result<()> {
     let help = help(command)?;
     let children = children(&help);

@@ -7,7 +7,6 @@ use anyhow::{Context, Result, ensure};
 use crate::build::built;
 use crate::step::describe;
 
-/// The OpenAPI document.
 pub(super) fn openapi() -> Result<String> {
     printed("openapi")
 }

@@ -17,7 +17,7 @@ For `checksum`, `publish`, `webhook`, `command` and `log`, see [accounts and rou
 const SERVICES: &str = "# Services
 
 The settings of `flotilla integration set KIND NAME KEY=VALUE…`. Each call replaces all settings and keeps the stored secret.
-`flotilla integration change NAME KEY=VALUE…` changes single settings and keeps the others.
+`flotilla integration change NAME KEY=VALUE…` changes individual settings and keeps the rest.
 In REST they are `service.KIND` of `PUT` and `PATCH /integrations/NAME`.
 ";
 

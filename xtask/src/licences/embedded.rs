@@ -21,7 +21,7 @@ const fn row(subject: &'static str, terms: &'static str, crates: &'static [&'sta
     Embedded { subject, terms, crates }
 }
 
-const AS_THE_CRATE: &str = "those of the crate";
+const AS_THE_CRATE: &str = "same as the crate";
 
 const EMBEDDED: &[Embedded] = &[
     row("Rust's standard library, with its Unicode tables", "(MIT OR Apache-2.0) AND Unicode-3.0", &[]),

@@ -25,7 +25,7 @@ Each package contains their licence texts and copyright notices in the file `THI
 
 `cargo install` does not install that file. If you distribute a program that you built, add the file: `cargo xtask licences` writes it to `target`.
 
-## Libraries of the system
+## System libraries
 
 The program loads the system's GNU C library (LGPL-2.1-or-later) and `libgcc_s` (GPL-3.0-or-later WITH GCC-exception-3.1), and reads the system's CA certificates.
 Only the container image contains copies of these three. Their notices are in its `/usr/share/doc`, where `flotilla/SYSTEM-PACKAGES` names their source packages.
@@ -44,7 +44,7 @@ pub(crate) fn page() -> Result<String> {
     }
     page.push_str(
         "\n## Crates\n\n\
-         These crates are linked into the program for Linux on x86-64 or AArch64, all of them unchanged. Macros, build scripts and the libraries of tests are not listed.\n\
+         These crates are linked into the program for Linux on x86-64 or AArch64, all of them unchanged. Macros, build scripts and test dependencies are not listed.\n\
          The source of each crate, including those under the MPL, is at `https://crates.io/crates/NAME/VERSION`.\n\n\
          | crate | version | licence |\n|---|---|---|\n",
     );

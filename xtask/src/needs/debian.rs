@@ -9,8 +9,8 @@ use std::sync::{Mutex, PoisonError};
 use super::{Lack, report_failure, rights};
 use crate::step::{run_quietly, works};
 
-/// The reason for each package that apt failed to install, so that a later step does not try again. The lock also keeps threads from
-/// running apt at the same time.
+/// Why apt failed to install each package, so that a later step does not try again. The lock also keeps threads from running apt at the
+/// same time.
 static FAILURES: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
 
 #[derive(Clone, Copy)]
@@ -19,7 +19,7 @@ pub(super) struct Package<'a> {
     pub(super) probe: Probe<'a>,
 }
 
-/// A probe looks where the tests look rather than at dpkg's records, so a program from another source counts too.
+/// A check for a package. It looks where the tests look rather than at dpkg's records, so a program from another source counts too.
 #[derive(Clone, Copy)]
 pub(super) enum Probe<'a> {
     /// A program on the `PATH`.

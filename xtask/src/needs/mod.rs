@@ -38,7 +38,7 @@ pub(crate) enum Scope<'a> {
     Tests { package: &'a str, names: &'a [String] },
 }
 
-/// A need that this machine does not meet.
+/// A requirement that this machine does not meet.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Unmet {
     pub(crate) left_out: LeftOut,
@@ -50,14 +50,14 @@ pub(crate) struct Unmet {
 }
 
 impl Unmet {
-    /// Whether this need keeps a test from running.
+    /// Whether this unmet requirement keeps a test from running.
     pub(crate) fn leaves_out(&self, package: &str, test: &str) -> bool {
         self.affected.iter().any(|tests| tests.package == package && tests.contains(test))
     }
 }
 
 struct Need<'a> {
-    /// Completes the phrase "the tests with".
+    /// Completes the phrase "the tests with …" in messages.
     name: &'a str,
     source: Source<'a>,
     /// Empty if the need belongs to a step other than the tests.
@@ -70,7 +70,7 @@ enum Source<'a> {
     Right(Right),
 }
 
-/// The part of an [`Unmet`] that depends on the need's source.
+/// The part of an [`Unmet`] that depends on where the missing item comes from.
 #[derive(Debug)]
 struct Lack {
     cause: String,
@@ -78,7 +78,7 @@ struct Lack {
     debian_packages: Vec<String>,
 }
 
-/// Installs what `scope` needs, as far as this user's privileges allow, and returns the unmet needs.
+/// Installs what `scope` needs, as far as this user's privileges allow, and returns the unmet requirements.
 pub(crate) fn supply(scope: Scope<'_>) -> Vec<Unmet> {
     supply_all(&table::NEEDS.iter().filter(|need| need.is_in(scope)).collect::<Vec<_>>())
 }
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scope_includes_only_the_needs_of_its_checks() {
+    fn a_scope_includes_only_the_requirements_of_its_checks() {
         let of = |package, test: &str| names(Scope::Tests { package, names: &[test.to_owned()] });
         assert_eq!(of("flotilla-tracking", "database::any_test"), ["PostgreSQL"]);
         assert_eq!(of("flotilla-model", "database::any_test"), [""; 0]);
@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_program_is_reported_with_its_tests_and_only_its_own_package() {
+    fn a_missing_program_is_reported_with_its_package_and_affected_tests() {
         assert_eq!(unmet(&["sh"], &[]), None);
         let found = unmet(&["sh", "absent-a"], &[Tests::of("p", &["m::"])]).unwrap();
         assert_eq!(
@@ -255,7 +255,7 @@ mod tests {
 
     #[test]
     fn the_failure_reason_is_the_first_error_from_the_installer() {
-        let apt = anyhow!("packages ended with 100\nReading lists\nE: Failed to fetch a\nE: Unable to fetch");
+        let apt = anyhow!("packages exited with 100\nReading lists\nE: Failed to fetch a\nE: Unable to fetch");
         assert_eq!(report_failure(&apt), "E: Failed to fetch a");
         assert_eq!(report_failure(&anyhow!("not found").context("cannot start")), "cannot start: not found");
     }

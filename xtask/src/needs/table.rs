@@ -1,4 +1,4 @@
-//! Every need, with the tests that have it. A new test that starts a program belongs here, unless its module is listed already.
+//! Every requirement, with the tests that depend on it. Add a new test here if it starts a program, unless its module is already listed.
 //!
 //! The shell, coreutils, diffutils, util-linux and awk are taken for granted.
 
@@ -8,11 +8,11 @@ use super::rights::Right;
 use super::tools::{Installer, Tools};
 use super::{Need, Source};
 
-/// The Cargo packages whose tests with needs all start clusters of real nodes.
+/// The Cargo packages in which every test listed here starts a cluster of real nodes.
 pub(super) const WITH_CLUSTERS: [&str; 3] = ["flotilla", "flotilla-loadtest", "flotilla-tests"];
 
 pub(super) const NEEDS: &[Need<'static>] = &[
-    // Clients of partners.
+    // Partner clients.
     Need {
         name: "curl",
         source: Source::Debian(&[program("curl", "curl")]),
@@ -322,7 +322,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: npm("target/tools/oidc-provider", &["oidc-provider@8.8.1"]),
         tests: &[cluster(&["directory::sign_on::"])],
     },
-    // Load balancers, servers of partners, scanners, and readers of the tracking feed.
+    // Load balancers, partner servers, scanners, and readers of the tracking feed.
     Need {
         name: "HAProxy",
         source: Source::Debian(&[file("/usr/sbin/haproxy", "haproxy")]),
@@ -501,7 +501,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[file("/usr/lib/*/faketime/libfaketime.so.1", "faketime")]),
         tests: &[cluster(&["clocks::"])],
     },
-    // Rights.
+    // Privileges.
     Need { name: "network namespaces", source: Source::Right(Right::Networks), tests: &[CABLES, CHAOS] },
     Need {
         name: "a mount namespace for sshd",
@@ -511,7 +511,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     Need { name: "a mount namespace for vsftpd", source: Source::Right(Right::Mounts), tests: &[VSFTPD] },
     Need { name: "FUSE", source: Source::Right(Right::Fuse), tests: &[SSHFS] },
     Need {
-        name: "files of other users",
+        name: "files owned by other users",
         source: Source::Right(Right::Ownership),
         tests: &[
             cluster(&["secret::files_repaired_by_root_stay_owned_by_the_service_user"]),
@@ -549,7 +549,7 @@ pub(super) const PROTOC: Need<'static> = Need {
     tests: &[],
 };
 
-// Tests that several needs share.
+// Test selections that several requirements share.
 const SSHD_SITES: Tests = Tests::of("flotilla-sites", &["sftp::", "logins::"])
     .except(&["logins::client_certificate_alerts_count_as_rejected_logins"]);
 const PROXY_LOGINS: &str = "logins::every_kind_of_site_can_log_in_to_its_proxy";

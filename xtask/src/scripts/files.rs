@@ -23,7 +23,7 @@ pub(super) enum Language {
     JavaScript(Runtime),
     Python,
     Shell,
-    /// No tool here can check the file. The text is the remedy.
+    /// No tool here can check the file. Holds the suggested remedy.
     Refused(&'static str),
 }
 
@@ -35,7 +35,7 @@ pub(super) enum Runtime {
 }
 
 const NOT_JAVASCRIPT: Language =
-    Language::Refused("nothing here compiles TypeScript or JSX; write JavaScript with JSDoc types");
+    Language::Refused("TypeScript and JSX are not compiled in this repository; write JavaScript with JSDoc types");
 const NO_EXTENSION: Language = Language::Refused("tsc cannot read this script; give it the extension .mjs or .cjs");
 
 #[derive(Debug)]

@@ -30,7 +30,7 @@ pub(crate) fn install() -> Result<()> {
     installation::provide().map(drop)
 }
 
-/// Runs every tool that is available. A finding takes precedence over [`LeftOut`].
+/// Runs every tool that is available. A finding takes precedence over a [`LeftOut`] error.
 pub(crate) fn check() -> Result<()> {
     println!("\n==> scripts");
     let started = Instant::now();

@@ -12,7 +12,7 @@ struct Sample {
     /// The name determines the language and the runtime, as it does for real scripts.
     name: &'static str,
     source: &'static str,
-    /// Text that the report must contain. A clean sample has none, and the report must not name it.
+    /// Text that the report must contain. `None` for a clean sample, which the report must not mention.
     fault: Option<&'static str>,
 }
 

@@ -124,7 +124,7 @@ fn findings(mut command: Command) -> Result<String> {
     let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
     // A tool that was killed by a signal may have printed only some of its findings.
     let is_complete = output.status.code().is_some() && !text.trim().is_empty();
-    Ok(if is_complete { text } else { format!("{text}{line} ended with {}\n", output.status) })
+    Ok(if is_complete { text } else { format!("{text}{line} exited with {}\n", output.status) })
 }
 
 /// tsc also reports errors in imported files. Each error begins with `PATH(LINE,COLUMN)` and continues on indented lines.
@@ -168,7 +168,7 @@ mod tests {
 
     #[test]
     fn a_failure_without_output_is_a_finding() {
-        assert!(findings(Command::new("false")).unwrap().contains("false ended with"));
+        assert!(findings(Command::new("false")).unwrap().contains("false exited with"));
         assert_eq!(findings(Command::new("true")).unwrap(), "");
     }
 }

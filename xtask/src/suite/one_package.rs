@@ -51,7 +51,7 @@ pub(super) fn test(record: &mut Record, package: &str, filter: Option<&str>) -> 
     runner.run(&format!("package(={package})"), filter, &unmet)
 }
 
-/// Also selecting the program gives the libraries their usual features. Naming the crate's targets avoids building the program.
+/// The program is selected too, so that the libraries get their usual features. Naming the crate's targets avoids building the program.
 fn selection(workspace: &Workspace, name: &str) -> Result<Vec<String>> {
     let Some(package) = workspace.packages.iter().find(|package| package.name == name) else {
         let mut names: Vec<&str> = workspace.packages.iter().map(|package| package.name.as_str()).collect();

@@ -27,7 +27,7 @@ impl Runner {
         command
     }
 
-    /// Runs the tests of a filterset whose names contain `name`, except those with an unmet need.
+    /// Runs the tests that match the filterset and contain `name`, except those with an unmet requirement.
     pub(super) fn run(&self, wanted: &str, name: Option<&str>, unmet: &[Unmet]) -> Result<()> {
         let mut command = self.command("run");
         // Tests with real nodes spend much of their time waiting.

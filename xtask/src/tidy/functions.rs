@@ -11,9 +11,9 @@ const LINES_MAX: usize = 70;
 /// Code that exists for tests: a cluster of real processes, a simulated disk and network.
 const FOR_TESTS: [&str; 3] = ["tests/servers", "crates/local-cluster/", "crates/cluster/consensus/src/sim/"];
 
-/// The marker in the comment of a function that other crates need for their tests.
+/// Marks, in its doc comment, a function that other crates need for their tests.
 const FOR_OTHERS_TESTS: &str = "For tests";
-/// The marker in the comment of a function that consists of an exhaustive match.
+/// Marks, in its doc comment, a function that consists of one exhaustive match.
 const ONE_MATCH: &str = "One match";
 
 pub(super) fn too_long(files: &[File<'_>]) -> Vec<Finding> {

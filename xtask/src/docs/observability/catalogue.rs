@@ -20,7 +20,7 @@ impl Catalogue {
         for row in page.lines().filter(|line| line.starts_with("| `flotilla_")) {
             let cells: Vec<&str> = row.trim_matches('|').split('|').map(str::trim).collect();
             let [metric, kind, unit, labels, meaning] = cells[..] else {
-                problems.push(format!("metrics.md: the row is not five cells long: {row}"));
+                problems.push(format!("metrics.md: the row does not have five cells: {row}"));
                 continue;
             };
             let metric = metric.trim_matches('`');
@@ -60,7 +60,7 @@ impl Catalogue {
     pub(super) fn unknown_in(&self, expression: &str) -> Vec<String> {
         let asked = selectors(expression);
         if asked.is_empty() {
-            return vec![format!("the expression asks for no series: {expression}")];
+            return vec![format!("the expression selects no series: {expression}")];
         }
         asked.iter().flat_map(|selector| self.unknown(selector)).collect()
     }
@@ -101,7 +101,7 @@ mod tests {
             ("job:flotilla_runs:rate1m", "rate1m is not"),
             ("flotilla_ready{lane=\"a\"}", "no label lane"),
             ("flotilla_wait_seconds_sum{le=\"1.0\"}", "no label le"),
-            ("1 > 0", "asks for no series"),
+            ("1 > 0", "selects no series"),
         ] {
             let found = catalogue.unknown_in(unknown);
             assert!(found.len() == 1 && found[0].contains(part), "{unknown}: {found:?}");
@@ -111,7 +111,7 @@ mod tests {
     #[test]
     fn incomplete_rows_are_reported() {
         for (row, part) in [
-            ("| `flotilla_a` | gauge | 1 | – |", "not five cells"),
+            ("| `flotilla_a` | gauge | 1 | – |", "not have five cells"),
             ("| `flotilla_a` | number | 1 | – | a |", "needs a type"),
             ("| `flotilla_a` | gauge |  | – | a |", "a unit"),
             ("| `flotilla_a` | counter | 1 | – | a |", "end in _total"),

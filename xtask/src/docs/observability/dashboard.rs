@@ -29,7 +29,7 @@ pub(super) fn problems(text: &str, catalogue: &Catalogue) -> Result<Vec<String>>
     for panel in list(&dashboard["panels"]) {
         let title = panel["title"].as_str().unwrap_or("a panel without a title");
         if !ids.insert(panel["id"].as_u64()) {
-            problems.push(format!("grafana.json: {title}: another panel has its id"));
+            problems.push(format!("grafana.json: {title}: another panel has the same id"));
         }
         if panel["type"] != "row" {
             problems

@@ -69,7 +69,7 @@ pub(super) fn problems(rules: &[Rule], catalogue: &mut Catalogue) -> Vec<String>
             }
             (None, Some(name)) => name,
             _ => {
-                problems.push(format!("alerts.yml: neither an alert nor a record: {}", rule.expr));
+                problems.push(format!("alerts.yml: neither an alerting rule nor a recording rule: {}", rule.expr));
                 continue;
             }
         };

@@ -20,9 +20,9 @@ pub(super) fn problems(
     let mut problems = Vec::new();
     for Alert { name, runbook } in alerts {
         match runbook.strip_prefix(FOLDER).and_then(|page| pages.get(page)) {
-            None => problems.push(format!("alerts.yml: {name}: its runbook {runbook} is not there")),
+            None => problems.push(format!("alerts.yml: {name}: its runbook {runbook} does not exist")),
             Some(text) if text.lines().next() != Some(&format!("# {name}")) => {
-                problems.push(format!("{runbook}: the runbook for {name} has to begin with its name"));
+                problems.push(format!("{runbook}: the runbook for {name} must begin with the alert's name"));
             }
             Some(_) => {}
         }
@@ -30,7 +30,7 @@ pub(super) fn problems(
     for (page, text) in pages {
         let has_alert = alerts.iter().any(|alert| alert.runbook.strip_prefix(FOLDER) == Some(page));
         if !has_alert && !WITHOUT_ALERT.contains(&page.as_str()) {
-            problems.push(format!("{FOLDER}{page}: no alert leads to it"));
+            problems.push(format!("{FOLDER}{page}: no alert links to it"));
         }
         if !index.contains(&format!("](runbooks/{page})")) {
             problems.push(format!("docs/README.md does not link to runbooks/{page}"));

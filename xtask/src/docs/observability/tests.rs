@@ -1,4 +1,4 @@
-//! A small set of correct files, and each mistake that can be introduced into it.
+//! A small set of correct files, and the mistakes that the tests introduce into it.
 
 use super::*;
 
@@ -71,19 +71,19 @@ fn each_mistake_is_found() {
         ("lacks a severity", &|f| change(&mut f.alerts, "severity: critical", "severity: loud")),
         ("lacks summary", &|f| change(&mut f.alerts, "summary: Nobody serves", "summary: ''")),
         ("lacks runbook_url", &|f| change(&mut f.alerts, "runbook_url: docs/runbooks/not-ready.md", "")),
-        ("neither an alert nor a record", &|f| {
+        ("neither an alerting rule nor a recording rule", &|f| {
             change(&mut f.alerts, "- alert: FlotillaNotReady", "- record: a\n        alert: b")
         }),
-        ("runbook docs/runbooks/none.md is not there", &|f| change(&mut f.alerts, "not-ready.md", "none.md")),
-        ("no alert leads to it", &|f| change(&mut f.alerts, "not-ready.md", "none.md")),
-        ("has to begin with its name", &|f| page(f, "# FlotillaNotReady", "# Not ready")),
+        ("runbook docs/runbooks/none.md does not exist", &|f| change(&mut f.alerts, "not-ready.md", "none.md")),
+        ("no alert links to it", &|f| change(&mut f.alerts, "not-ready.md", "none.md")),
+        ("must begin with the alert's name", &|f| page(f, "# FlotillaNotReady", "# Not ready")),
         ("lacks the section ## Remedy", &|f| page(f, "## Remedy\n", "")),
         ("no command flotilla state", &|f| page(f, "flotilla status", "flotilla state")),
         ("does not link to runbooks/not-ready.md", &|f| f.index.clear()),
         ("Ready: flotilla_redy is not", &|f| change(&mut f.dashboard, "\"flotilla_ready{", "\"flotilla_redy{")),
         ("it has no unit", &|f| change(&mut f.dashboard, "\"unit\": \"short\"", "")),
         ("its data source is not", &|f| change(&mut f.dashboard, "\"uid\": \"${datasource}\"", "\"uid\": \"PA1\"")),
-        ("another panel has its id", &|f| change(&mut f.dashboard, "\"id\": 2", "\"id\": 1")),
+        ("another panel has the same id", &|f| change(&mut f.dashboard, "\"id\": 2", "\"id\": 1")),
         ("there is no variable instance", &|f| {
             change(&mut f.dashboard, "\"instance\", \"query\"", "\"host\", \"query\"")
         }),
