@@ -33,26 +33,26 @@ pub(super) async fn measure(
     collector: &mut Collector,
 ) -> Result<()> {
     let (queue, driver) = (Queue::of(bed)?, Driver::new(bed, stream).await?);
-    collector.add(queue.resident_mib("backlog: resident memory per node with an empty queue")?);
+    collector.add(queue.resident_mib("backlog: resident memory of each node before it")?);
     let empty = rates(&queue, &driver, run, stream).await?;
     let before = queue.statistics().await?.queue.waiting;
     fill(&queue, &driver, backlog, collector).await?;
     let waiting = queue.statistics().await?.queue.waiting;
     // Each connection's warm-up events are queued too.
     ensure!(waiting - before >= backlog.count, "{} events are queued instead of {}", waiting - before, backlog.count);
-    collector.add(queue.resident_mib(&format!("backlog: resident memory per node with {} events", backlog.count))?);
+    collector.add(queue.resident_mib(&format!("backlog: the same with {} events", backlog.count))?);
     let full = rates(&queue, &driver, run, stream).await?;
-    collector.add(queue.resident_mib("backlog: resident memory per node after measuring the rates")?);
+    collector.add(queue.resident_mib("backlog: the same after the rates on top of it")?);
     compare(empty, full, collector);
-    collector.add(Figure::of("backlog: start-up time per node", "s", bed.restart_each().await?));
+    collector.add(Figure::of("backlog: start of each node until it is ready", "s", bed.restart_each().await?));
     let queue = Queue::of(bed)?;
     let after = queue.statistics().await?.queue.waiting;
     ensure!(after == waiting, "{after} events are queued after the restarts instead of {waiting}");
-    collector.add(queue.resident_mib("backlog: resident memory per node after a restart")?);
+    collector.add(queue.resident_mib("backlog: resident memory of each node after its restart")?);
     Ok(())
 }
 
-/// Measurements of the two rates that a backlog could reduce.
+/// Runs of the two rates that a backlog could slow down.
 struct Rates {
     publish: Vec<f64>,
     end_to_end: Vec<f64>,
@@ -72,12 +72,12 @@ fn compare(empty: Rates, full: Rates, collector: &mut Collector) {
     for (what, empty, full) in
         [("publish", empty.publish, full.publish), ("publish + claim + complete", empty.end_to_end, full.end_to_end)]
     {
-        let empty = Figure::of(format!("backlog: {what} with an empty queue"), "/s", empty);
-        let full = Figure::of(format!("backlog: {what} with the backlog"), "/s", full);
+        let empty = Figure::of(format!("backlog: {what} without it"), "/s", empty);
+        let full = Figure::of(format!("backlog: {what} on top of it"), "/s", full);
         let share = full.median / empty.median * 100.0;
         collector.add(empty);
         collector.add(full);
-        collector.add(Figure::of(format!("backlog: {what}, relative to an empty queue"), "%", vec![share]));
+        collector.add(Figure::of(format!("backlog: {what}, share of the rate without it"), "%", vec![share]));
     }
 }
 
@@ -96,6 +96,6 @@ async fn fill(queue: &Queue<'_>, driver: &Driver, backlog: Backlog, collector: &
             memory.runs
         ));
     }
-    collector.add(Figure::of("backlog: publish rate while the queue fills", "/s", rates));
+    collector.add(Figure::of("backlog: publish while it grows", "/s", rates));
     Ok(())
 }

@@ -14,7 +14,7 @@ use crate::bed::{ACCOUNT, Bed, PASSWORD};
 use crate::meter::{Meter, Usage};
 use crate::publisher::{Connection, EventLines, Published, Target, Until, closed_loop, on_own_thread, paced};
 
-/// The number of uncounted events published on each connection, so that the login is verified and the buffers have grown before the run.
+/// Uncounted events published on each connection, so that the login is verified and the buffers have grown before the run.
 const WARM_UP: u64 = 64;
 
 /// Publishes events as configured by [`StreamArguments`].

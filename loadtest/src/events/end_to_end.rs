@@ -41,5 +41,5 @@ pub(super) fn collect(collector: &mut Collector, runs: &[EndToEnd]) {
     let name = format!("publish + claim + complete, window {END_TO_END_WINDOW}");
     collector.add_of(&name, "/s", runs, |run| run.rate);
     collector.add_of(format!("{name}: published meanwhile"), "/s", runs, |run| run.publish_rate);
-    collector.add_of(format!("{name}: CPU used by other processes"), "%", runs, |run| run.others_percent);
+    collector.add_of(format!("{name}: processors used by others"), "%", runs, |run| run.others_percent);
 }

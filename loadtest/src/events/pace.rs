@@ -42,5 +42,5 @@ pub(super) fn collect(collector: &mut Collector, runs: &[Paced]) {
     let name = format!("publish at {RATE}/s");
     collector.add_of(format!("{name}: p50"), "ms", runs, |run| run.p50_ms);
     collector.add_of(format!("{name}: p99"), "ms", runs, |run| run.p99_ms);
-    collector.add_of(format!("{name}: CPU used by other processes"), "%", runs, |run| run.others_percent);
+    collector.add_of(format!("{name}: processors used by others"), "%", runs, |run| run.others_percent);
 }

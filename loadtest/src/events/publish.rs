@@ -64,7 +64,7 @@ pub(super) fn collect(collector: &mut Collector, window: u64, runs: &[Publishing
     collector.add_of(format!("{name}: p99"), "ms", runs, |run| run.p99_ms);
     collector.add_of(format!("{name}: processor time, nodes"), "µs", runs, |run| run.nodes_us);
     collector.add_of(format!("{name}: processor time, client"), "µs", runs, |run| run.client_us);
-    collector.add_of(format!("{name}: CPU used by other processes"), "%", runs, |run| run.others_percent);
+    collector.add_of(format!("{name}: processors used by others"), "%", runs, |run| run.others_percent);
     if runs.iter().all(|run| run.drain_rate.is_some()) {
         collector.add_of(format!("{name}: worked off"), "/s", runs, |run| run.drain_rate.unwrap_or_default());
     }

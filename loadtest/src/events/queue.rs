@@ -89,7 +89,7 @@ impl<'a> Queue<'a> {
 
     /// Waits until `goal` events have been completed since the cluster was created. All of them must have succeeded.
     pub(crate) async fn wait_completed(&self, goal: u64, deadline: Duration) -> Result<()> {
-        let what = format!("{goal} events have completed");
+        let what = format!("{goal} events are completed");
         let after = wait_closely(&what, deadline, async || {
             let now = self.statistics().await?;
             Ok((now.completed_total >= goal || now.queue.dead + now.queue.outcome_unknown > 0).then_some(now))
@@ -101,7 +101,7 @@ impl<'a> Queue<'a> {
         Ok(())
     }
 
-    /// Resident memory of each node, in node order.
+    /// Resident memory of each node, in the nodes' order.
     pub(crate) fn resident_mib(&self, name: &str) -> Result<Figure> {
         let nodes = (0..self.clients.len()).map(|index| self.bed.resident_mib(index)).collect::<Result<_>>()?;
         Ok(Figure::of(name, "MiB", nodes))

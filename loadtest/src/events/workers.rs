@@ -15,7 +15,7 @@ use crate::sink::Sink;
 const STEP: Duration = Duration::from_millis(50);
 /// Time for the workers to reach a steady rate.
 const WARM_UP: Duration = Duration::from_secs(1);
-/// Extra work to queue, expressed as time at the ideal rate, so that the queue does not run dry before the measurement ends.
+/// Extra work to queue, as time at the ideal rate: the queue must not run dry before the measurement ends.
 const RESERVE: Duration = Duration::from_secs(3);
 const PUBLISH_WINDOW: u64 = 512;
 
@@ -29,7 +29,7 @@ pub(crate) struct Working {
     pub(crate) others_percent: f64,
 }
 
-/// One run with a total of `workers` workers in the cluster.
+/// One run with `workers` in the whole cluster.
 pub(crate) async fn run(
     queue: &Queue<'_>,
     driver: &Driver,
@@ -71,10 +71,10 @@ pub(crate) async fn run(
 }
 
 pub(super) fn collect(collector: &mut Collector, workers: u64, runs: &[Working]) {
-    let name = format!("{} ms steps, {workers} workers", STEP.as_millis());
+    let name = format!("steps of {} ms by {workers} workers", STEP.as_millis());
     collector.add_of(&name, "/s", runs, |run| run.rate);
-    collector.add_of(format!("{name}: share of the ideal rate"), "%", runs, |run| run.share_percent);
-    collector.add_of(format!("{name}: step duration"), "ms", runs, |run| run.step_ms);
+    collector.add_of(format!("{name}: share of the ideal"), "%", runs, |run| run.share_percent);
+    collector.add_of(format!("{name}: the step itself"), "ms", runs, |run| run.step_ms);
     collector.add_of(format!("{name}: processor time, nodes"), "µs", runs, |run| run.nodes_us);
-    collector.add_of(format!("{name}: CPU used by other processes"), "%", runs, |run| run.others_percent);
+    collector.add_of(format!("{name}: processors used by others"), "%", runs, |run| run.others_percent);
 }

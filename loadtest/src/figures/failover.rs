@@ -29,7 +29,7 @@ enum Fate {
 pub(super) async fn measure(bed: &mut Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     for (fate, name) in [(Fate::Killed, "kill -9 of the primary"), (Fate::Frozen, "freeze of the primary")] {
         let gaps_ms = gaps_ms(bed, fate, arguments.kills).await?;
-        collector.add(Figure::of(format!("failover: time from {name} to the next write"), "ms", gaps_ms));
+        collector.add(Figure::of(format!("failover: {name} to next write"), "ms", gaps_ms));
     }
     Ok(())
 }
@@ -43,11 +43,7 @@ pub(super) async fn measure_cuts(
 ) -> Result<()> {
     let mut bed = Bed::start_at(Place::namespaces(3)?, binary, dir).await?;
     let gaps_ms = gaps_ms(&mut bed, Fate::CutOff, arguments.kills).await?;
-    collector.add(Figure::of(
-        "failover: time from silent disconnection of the primary to the next write",
-        "ms",
-        gaps_ms,
-    ));
+    collector.add(Figure::of("failover: silent cut of the primary to next write", "ms", gaps_ms));
     bed.cluster.stop().await
 }
 
@@ -99,7 +95,7 @@ async fn first_write(clients: &[(reqwest::Client, String)], round: u32, begun: I
     let mut number = 0u64;
     loop {
         tokio::select! {
-            done = receiver.recv() => return done.context("all writers have stopped"),
+            done = receiver.recv() => return done.context("no writer is left"),
             _ = tick.tick() => {
                 if begun.elapsed() > DEADLINE {
                     bail!("no write was acknowledged within {DEADLINE:?}");

@@ -32,7 +32,7 @@ pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: 
         failed.push(seen.failed as f64);
     }
     collector.add(Figure::of("hand-over: longest time without an acknowledgement", "ms", gaps_ms));
-    collector.add(Figure::of("  … failed writes", "", failed));
+    collector.add(Figure::of("  … writes that failed", "", failed));
     Ok(())
 }
 

@@ -42,6 +42,6 @@ pub(super) async fn start_up(bed: &mut Bed, arguments: &FiguresArguments, collec
         bed.cluster.wait_ready(index).await?;
         runs.push(begun.elapsed().as_secs_f64() * 1000.0);
     }
-    collector.add(Figure::of("node start-up time", "ms", runs));
+    collector.add(Figure::of("start-up of a node until it is ready", "ms", runs));
     Ok(())
 }

@@ -42,8 +42,8 @@ pub(crate) struct FiguresArguments {
     /// Size of the large upload in MiB.
     #[arg(long, default_value_t = 1024)]
     large_mib: u64,
-    /// Run only the groups whose name contains this text: idle, uploads, large, parameters, events, upload-events, hand-over, failover,
-    /// start, cut (requires root).
+    /// Only groups whose name contains this text: idle, uploads, large, parameters, events, upload-events, hand-over, failover,
+    /// start, cut (as root only).
     #[arg(long)]
     only: Option<String>,
 }
@@ -54,7 +54,7 @@ impl FiguresArguments {
     }
 }
 
-/// Uses a separate cluster, which needs root. Without root, this measurement is skipped unless `--only` selects it.
+/// Uses a separate cluster, which needs root. Without root it is skipped, unless `--only` selects it.
 async fn cuts(arguments: &FiguresArguments, dir: &Path, collector: &mut Collector) -> Result<()> {
     if arguments.only.is_none() && !rustix::process::geteuid().is_root() {
         progress("cut: not measured, because network namespaces require root");

@@ -32,8 +32,8 @@ pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: 
         completed.push(count as f64 / begun.elapsed().as_secs_f64());
     }
     queue.reset_workers().await?;
-    collector.add(Figure::of(format!("file events, {PUBLISHERS} clients uploading 1 KiB files"), "/s", published));
-    collector.add(Figure::of("file events, uploaded and completed", "/s", completed));
+    collector.add(Figure::of(format!("events of files, {PUBLISHERS} uploaders of 1 KiB"), "/s", published));
+    collector.add(Figure::of("events of files, uploaded and completed", "/s", completed));
     Ok(())
 }
 

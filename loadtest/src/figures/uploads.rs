@@ -21,7 +21,7 @@ const CHUNK_BYTES: usize = 1 << 20;
 static NAMES: AtomicU64 = AtomicU64::new(0);
 
 fn next_name() -> String {
-    // Put a thousand files in each folder, because real partners' folders are limited in size too.
+    // Put a thousand files in each folder, because partners' folders are of limited size too.
     let number = NAMES.fetch_add(1, Ordering::Relaxed);
     format!("{}/{number}.bin", number / 1000)
 }
@@ -37,7 +37,7 @@ pub(super) async fn small_files(bed: &Bed, arguments: &FiguresArguments, collect
             medians.push(percentile_ms(&histogram, 0.5));
             tails.push(percentile_ms(&histogram, 0.99));
         }
-        collector.add(Figure::of(format!("64 KiB uploads, {clients} clients"), "/s", rates));
+        collector.add(Figure::of(format!("uploads of 64 KiB, {clients} clients"), "/s", rates));
         collector.add(Figure::of("  … p50", "ms", medians));
         collector.add(Figure::of("  … p99", "ms", tails));
     }
@@ -108,7 +108,7 @@ pub(super) async fn large_file(bed: &Bed, arguments: &FiguresArguments, collecto
         let answer = client.delete(&url).basic_auth(PLAIN_ACCOUNT, Some(PASSWORD)).send().await?;
         answer.error_for_status().context("the file could not be removed")?;
     }
-    let name = format!("large upload ({} MiB), 2 replicas", arguments.large_mib);
+    let name = format!("large upload of {} MiB, 2 replicas", arguments.large_mib);
     collector.add(Figure::of(name, "MB/s", up));
     collector.add(Figure::of("large download", "MB/s", down));
     Ok(())

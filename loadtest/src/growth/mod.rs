@@ -32,7 +32,7 @@ pub(crate) struct GrowthArguments {
     accounts: u64,
 }
 
-/// A cluster and the number of files that were added to it.
+/// A cluster and how many files it was given.
 struct Grown {
     bed: Bed,
     files: u64,
@@ -72,13 +72,13 @@ pub(crate) async fn run(arguments: &GrowthArguments) -> Result<()> {
         small.measure(duration).await?;
         large.measure(duration).await?;
     }
-    compare("1 KiB uploads, 32 clients", &small.uploads, &large.uploads, &mut collector);
-    compare("1 KiB downloads, 32 clients", &small.downloads, &large.downloads, &mut collector);
-    collector.add(small.resident_mib("resident memory per node, small cluster")?);
-    collector.add(large.resident_mib("resident memory per node, large cluster")?);
+    compare("uploads of 1 KiB, 32 clients", &small.uploads, &large.uploads, &mut collector);
+    compare("downloads of 1 KiB, 32 clients", &small.downloads, &large.downloads, &mut collector);
+    collector.add(small.resident_mib("resident memory of each node, few")?);
+    collector.add(large.resident_mib("resident memory of each node, many")?);
     small.bed.cluster.stop().await?;
-    collector.add(Figure::of("start-up time per node, large cluster", "s", large.bed.restart_each().await?));
-    collector.add(large.resident_mib("resident memory per node after a restart, large cluster")?);
+    collector.add(Figure::of("start of each node until it is ready, many", "s", large.bed.restart_each().await?));
+    collector.add(large.resident_mib("resident memory of each node after its restart, many")?);
     large.bed.cluster.stop().await?;
     if arguments.cluster.json {
         collector.print_json()?;
@@ -87,9 +87,9 @@ pub(crate) async fn run(arguments: &GrowthArguments) -> Result<()> {
 }
 
 fn compare(what: &str, few: &[f64], many: &[f64], collector: &mut Collector) {
-    collector.add(Figure::of(format!("{what}, small cluster"), "/s", few.to_vec()));
-    collector.add(Figure::of(format!("{what}, large cluster"), "/s", many.to_vec()));
+    collector.add(Figure::of(format!("{what}, few"), "/s", few.to_vec()));
+    collector.add(Figure::of(format!("{what}, many"), "/s", many.to_vec()));
     // Each ratio compares two runs that were measured back to back.
     let shares = few.iter().zip(many).map(|(few, many)| many / few * 100.0).collect();
-    collector.add(Figure::of(format!("{what}, relative to the small cluster"), "%", shares));
+    collector.add(Figure::of(format!("{what}, share of the rate with few"), "%", shares));
 }
