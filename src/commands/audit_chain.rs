@@ -199,7 +199,7 @@ mod tests {
         assert!(refused(&joined(&[&first, lines[1], lines[2]])).starts_with("row 1 "));
         let last = lines[2].replace("\"who\":\"", "\"who\":\"x");
         assert!(refused(&joined(&[lines[0], lines[1], &last])).starts_with("row 3 "));
-        assert!(refused(&joined(&[lines[0], lines[2]])).contains("after row 1 comes row 3"));
+        assert!(refused(&joined(&[lines[0], lines[2]])).contains("row 1 is followed by row 3"));
         assert!(refused(&joined(&[lines[0], "{}"])).contains("line 2 is not from"));
         assert!(refused(&"x".repeat(2 << 20)).contains("longer than any row"));
         assert_eq!(verify(&b""[..]).unwrap().rows, 0);

@@ -94,7 +94,7 @@ async fn failed_logins_lock_a_name_until_an_administrator_unlocks_it() -> Result
     // The lock applies on every node, even with the right password.
     browser.open(&console(&scene, 1, "cluster")).await?;
     log_in(&browser, ADAS_PASSWORD).await?;
-    browser.reads("[role=alert]", "locked for some minutes").await?;
+    browser.reads("[role=alert]", "locked out for a few minutes").await?;
     browser.picture("login-locked").await?;
     scene.cluster.command(2, &["admin", "unlock", ADA]).await?;
     wait_until("the name is unlocked", DEADLINE, async || Ok((!is_locked().await?).then_some(()))).await?;

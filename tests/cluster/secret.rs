@@ -43,7 +43,7 @@ async fn the_secret_can_be_rotated_under_load_without_dropping_connections() -> 
     assert_eq!(links.len(), 2);
     assert!(links.iter().all(|link| link.is_connected && link.reconnects == 0), "{links:?}");
     let again = scene.cluster.command(0, &["taeh", "finish", "--force"]).await.unwrap_err().to_string();
-    assert!(again.contains("no change of the cluster secret is under way"), "{again}");
+    assert!(again.contains("no rotation of the cluster secret is in progress"), "{again}");
     Ok(())
 }
 

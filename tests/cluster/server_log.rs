@@ -33,7 +33,7 @@ async fn the_merged_log_covers_all_nodes_and_reports_a_dead_node() -> Result<()>
     let all = log(&scene, 0, &["--limit", "1000"]).await?;
     ensure!(all.nodes.iter().all(|node| node.failure.is_none() && node.kept > Some(0)), "{:?}", all.nodes);
     for node in 1..=3 {
-        ensure!(all.items.iter().any(|line| line.node.0 == node && line.message == "the node serves"), "{node}");
+        ensure!(all.items.iter().any(|line| line.node.0 == node && line.message == "the node is serving"), "{node}");
     }
     ensure!(all.items.is_sorted_by(|later, earlier| later.at >= earlier.at), "newest first");
     // Search all nodes for the log lines about one event.
@@ -90,7 +90,7 @@ async fn following_the_log_survives_a_node_restart() -> Result<()> {
     scene.cluster.wait_ready(2).await?;
     watch.says("the node is there", &watch.complaints, 0, "the log of node 3 is available again").await?;
     watch
-        .says("what it said meanwhile", &watch.out, 0, "node 3 INFO  flotilla_node::assembly: the node serves")
+        .says("what it said meanwhile", &watch.out, 0, "node 3 INFO  flotilla_node::assembly: the node is serving")
         .await?;
     assert_eq!(watch.interrupted().await?, Some(0));
     Ok(())
@@ -161,7 +161,7 @@ async fn the_console_shows_the_log_live() -> Result<()> {
     browser.fill("[name=password]", ADAS_PASSWORD).await?;
     browser.click("main button").await?;
     browser.arrives_at("/console/log").await?;
-    browser.reads("main .records", "the node serves").await?;
+    browser.reads("main .records", "the node is serving").await?;
     processed(&scene, 2, "e.txt").await?;
     browser.reads("main .records li:first-child", "node").await?;
     wait_until("the line of the step is shown", DEADLINE, async || {

@@ -155,7 +155,7 @@ async fn sole_copies_are_replicated_before_their_member_is_removed() -> Result<(
         assert_eq!(scene.ended(0, id).await?.state, "Processed");
     }
     let refused = scene.cluster.command(0, &["servers", "remove", "2"]).await.unwrap_err().to_string();
-    assert!(refused.contains("20 contents are stored on node") && refused.contains("--wait"), "{refused}");
+    assert!(refused.contains("the only copies of 20 files are on node") && refused.contains("--wait"), "{refused}");
     scene.cluster.command(1, &["servers", "list"]).await?;
 
     // An operator can cancel the removal.

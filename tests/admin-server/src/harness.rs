@@ -13,7 +13,7 @@ use flotilla_client::{Client, LocalToken, Login};
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_model::{
     AccountName, AdministratorRole, AdmitMember, ApiToken, Authority, Command, CreateApiToken, MemberRole, NodeId,
-    NodeStarted, SessionId,
+    NodeStarted, Password, SessionId,
 };
 use flotilla_pki::{
     Alias, AuthorityParameters, ClusterSecret, Credentials, CredentialsHandle, CredentialsParts, Fingerprint,

@@ -1,8 +1,8 @@
 //! Shared helpers for the queue tests: accounts with routes, application events, and work on those events.
 
 use flotilla_model::{
-    AccountName, Command, EventId, EventKey, KindName, KindPattern, LaneName, NewEvent, NodeId, Outcome, Payload,
-    Publication, PutAccount, Step, StepReport, StepResult, WorkEnd, WorkResult, WorkerId,
+    AccountName, Command, EventId, EventKey, KindName, KindPattern, LaneName, NewEvent, NodeId, Outcome, Password,
+    Payload, Publication, PutAccount, Step, StepReport, StepResult, Webhook, WorkEnd, WorkResult, WorkerId,
 };
 use flotilla_replicated_log::MemoryLog;
 

@@ -37,7 +37,7 @@ async fn a_partners_session_and_upload_can_be_viewed_and_ended() -> Result<()> {
     browser.click("#uploads form button").await?;
     let question = browser.confirm().await?;
     ensure!(
-        question.contains("The 200 kB that were received are deleted") && question.contains("cannot be undone"),
+        question.contains("The 200 kB received so far will be deleted") && question.contains("cannot be undone"),
         "{question}"
     );
     browser.reads("[role=status]", "The upload was cancelled").await?;
@@ -52,7 +52,7 @@ async fn a_partners_session_and_upload_can_be_viewed_and_ended() -> Result<()> {
     alice.arrives_at("/web/files/").await?;
     browser.click("#sessions form button").await?;
     let question = browser.confirm().await?;
-    ensure!(question.contains("has to log in again"), "{question}");
+    ensure!(question.contains("will have to log in again"), "{question}");
     browser.reads("[role=status]", "The session was ended").await?;
     browser.reads("#sessions .empty", "Nobody is logged in").await?;
     wait_until("the partner is redirected to the login", DEADLINE, async || {

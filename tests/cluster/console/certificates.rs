@@ -91,7 +91,7 @@ async fn a_certificate_can_be_revoked_and_deleted() -> Result<()> {
     browser.fill("[name=reason]", "the key was copied").await?;
     browser.click("form[action$=revoke] button").await?;
     let question = browser.confirm().await?;
-    ensure!(question.contains("All nodes refuse it"), "{question}");
+    ensure!(question.contains("All nodes will refuse it"), "{question}");
     browser.reads("[role=status]", "The certificate was revoked").await?;
     // The node reissues the certificate immediately. Only the certificate that the page showed can be deleted.
     wait_until("the page shows the new one", DEADLINE, async || {

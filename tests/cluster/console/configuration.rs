@@ -34,7 +34,7 @@ async fn exported_values_can_be_compared_and_applied_in_one_change() -> Result<(
     browser.open(&console(&scene, 1, "parameters")).await?;
     std::fs::write(&file, exported.replace("\"8\"", "\"9\""))?;
     compare(&browser, &file).await?;
-    browser.reads("[role=status]", "Nothing is changed yet").await?;
+    browser.reads("[role=status]", "Nothing has been changed yet").await?;
     assert_eq!((browser.text_of("del").await?, browser.text_of("ins").await?), ("8".to_owned(), "9".to_owned()));
     browser.picture("parameters-compare").await?;
     // The change applies only to the values that were compared: it does not overwrite a concurrent change.

@@ -16,7 +16,7 @@ pub(super) async fn joined_by_page(scene: &Scene, browser: &Browser, folder: &Pa
     browser.arrives_at("/console/cluster/add").await?;
     browser.fill("form[action$=token] [name=host]", "127.0.0.1").await?;
     browser.click("form[action$=token] button").await?;
-    browser.reads("[role=status]", "not shown again").await?;
+    browser.reads("[role=status]", "will not be shown again").await?;
     browser.picture("join-token").await?;
     let (token, command) = (browser.text_of("#secret").await?, browser.text_of("#command").await?);
     let (line, _) = command.split_once('\n').context("the command has one line")?;
@@ -47,20 +47,20 @@ async fn a_server_joins_with_the_displayed_command_and_leaves_gracefully() -> Re
     browser.open(&console(&scene, 0, "cluster/nodes/3")).await?;
     browser.click("form[action$=remove] button").await?;
     let question = browser.confirm().await?;
-    ensure!(question.contains("now and for good"), "{question}");
+    ensure!(question.contains("Permanently remove"), "{question}");
     browser.reads("[role=status]", "The node was removed").await?;
 
     // A running node leaves gracefully.
     browser.open(&console(&scene, 0, "cluster/nodes/2")).await?;
     browser.click("form[action$=leave] button").await?;
     browser.confirm().await?;
-    browser.reads("[aria-labelledby=leaving]", "without loss").await?;
+    browser.reads("[aria-labelledby=leaving]", "without losing data").await?;
     browser.picture("node-leaves").await?;
     browser.click("form[action$=stay] button").await?;
     browser.reads("[role=status]", "The node stays").await?;
     browser.click("form[action$=leave] button").await?;
     browser.confirm().await?;
-    browser.reads("[aria-labelledby=leaving]", "without loss").await?;
+    browser.reads("[aria-labelledby=leaving]", "without losing data").await?;
     browser.click("form[action$=remove] button").await?;
     browser.confirm().await?;
     browser.reads("[role=status]", "The node was removed").await?;

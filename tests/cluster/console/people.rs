@@ -42,7 +42,7 @@ async fn a_new_administrator_can_be_disabled_and_re_enabled() -> Result<()> {
     ada.picture("administrator").await?;
     ada.click("form[action$=disable] button").await?;
     let question = ada.confirm().await?;
-    ensure!(question.contains("Sessions and API tokens end now"), "{question}");
+    ensure!(question.contains("API tokens will be revoked immediately"), "{question}");
     ada.reads("h1", "disabled").await?;
     scene.converged().await?;
     bob.open(&console(&scene, 1, "queue")).await?;
@@ -83,7 +83,7 @@ async fn a_token_is_shown_once_and_can_be_revoked() -> Result<()> {
     browser.fill("#token [name=name]", "backup").await?;
     browser.choose("#token [name=role]", "auditor").await?;
     browser.click("#token button").await?;
-    browser.reads("[role=status]", "not shown again").await?;
+    browser.reads("[role=status]", "will not be shown again").await?;
     let token = browser.text_of("#secret").await?;
     browser.picture("token-once").await?;
     let ask = || scene.cluster.client().get(format!("{}/api/v2.0/cluster", scene.cluster.nodes[0].admin_url()));
@@ -132,7 +132,7 @@ async fn a_client_certificate_can_be_registered_and_removed() -> Result<()> {
     // Rows are sorted by name, so the first one is ada's own.
     browser.click("form[action$='client-certificates/remove'] button").await?;
     let question = browser.confirm().await?;
-    ensure!(question.contains("of ada") && question.contains("refused from now on"), "{question}");
+    ensure!(question.contains("of ada") && question.contains("will be refused"), "{question}");
     browser.reads("[role=status]", "The client certificate was removed").await?;
     assert_eq!(pasted.client(&scene)?.get(&url).send().await?.status(), StatusCode::UNAUTHORIZED);
     assert_eq!(chosen.client(&scene)?.get(&url).send().await?.status(), StatusCode::OK);
@@ -172,7 +172,7 @@ async fn a_second_factor_is_enrolled() -> Result<()> {
     let scene = Scene::with_administrator(1, "operator").await?;
     let browser = at(&scene, 0, "password").await?;
     browser.click("form[action$=second-factor] button").await?;
-    browser.reads("[role=status]", "They are not shown again").await?;
+    browser.reads("[role=status]", "They will not be shown again").await?;
     let barriers = browser.barriers().await?;
     ensure!(barriers.is_empty(), "{barriers:#?}");
     let uri = browser.find("a[href^='otpauth:']").await?.attr("href").await?.unwrap_or_default();

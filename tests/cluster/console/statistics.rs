@@ -42,6 +42,6 @@ async fn the_statistics_page_shows_account_totals_and_last_hour_charts() -> Resu
     // The page names a node that is down.
     scene.cluster.nodes[2].kill()?;
     browser.open(&console(&scene, 0, "statistics")).await?;
-    browser.reads("main", "did not answer").await?;
+    browser.reads("main", "did not respond").await?;
     browser.close().await
 }

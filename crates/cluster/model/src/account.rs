@@ -25,7 +25,7 @@ pub struct Account {
     pub quota_files: Option<u64>,
     /// In the order in which they were set. [`State::options_of`] also finds those of the account's groups.
     #[serde(default, skip_serializing_if = "crate::named::is_default")]
-    pub(crate) options: Vec<AccountOption>,
+    pub options: Vec<AccountOption>,
     /// In the log's time.
     pub created_ms: u64,
     /// Incremented by every change, which invalidates logins cached for older versions.

@@ -12,8 +12,8 @@ use flotilla_files::{
     BlobStore, BlobStoreConfig, ByteRange, ChunkStream, FileService, FilesConfig, ReplicaError, Replicator, Seal,
 };
 use flotilla_model::{
-    AccountName, AdmitMember, Authority, EncodedCommand, FilePath, FileStored, MemberRole, NodeStarted, Payload,
-    Protocol, PutAccount, PutCondition, Release, SessionId, Sha256,
+    AccountName, AdmitMember, Authority, EncodedCommand, FilePath, FileStored, MemberRole, NodeStarted, Password,
+    Payload, Protocol, PutAccount, PutCondition, Release, SessionId, Sha256, StoreFile,
 };
 use tempfile::TempDir;
 use tokio::runtime::Handle;

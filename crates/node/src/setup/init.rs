@@ -4,14 +4,14 @@ use flotilla_client::{LocalToken, LocalTokenError};
 use flotilla_clock::now_ms;
 use flotilla_credentials::{CredentialError, Limits, Passwords, random_bytes, random_password};
 use flotilla_model::{
-    AccountName, AdministratorRole, AdmitMember, Authority, Command, MemberRole, NameError, NodeId, Release,
-    parameter_names,
+    AccountName, AdministratorRole, AdmitMember, Authority, MemberRole, NameError, NodeId, Release, parameter_names,
 };
 use flotilla_pki::{ClusterSecret, SecretError, Store, StoreError};
 
 use super::Place;
 use super::preflight::{self, Obstacles};
 use super::trust::{CLUSTER_ALIAS, TrustError, load_or_make_authority, store_trust};
+use crate::bootstrap::FirstCommand;
 use crate::data_dir::{DataDir, DataDirError, Identity};
 
 /// The settings with which `init` creates a cluster and its first node.
@@ -89,10 +89,10 @@ pub async fn init(options: &InitOptions) -> Result<InitReport, InitError> {
     let password_hash = Passwords::new(Limits::default())?.hash(&password).await?;
     let authority_fingerprint = authority.fingerprint().to_string();
     let mut commands = first_commands(options, cluster_id, &authority);
-    commands.push(Command::PutAdministrator {
+    commands.push(FirstCommand::PutAdministrator {
         name: administrator,
-        password: Some(Password::Hash(password_hash)),
-        role: Some(AdministratorRole::Administrator),
+        password_hash,
+        role: AdministratorRole::Administrator,
         must_change_password: true,
         now_ms: now_ms(),
     });
@@ -121,14 +121,14 @@ pub async fn init(options: &InitOptions) -> Result<InitReport, InitError> {
     })
 }
 
-fn first_commands(options: &InitOptions, cluster_id: u128, authority: &flotilla_pki::Authority) -> Vec<Command> {
+fn first_commands(options: &InitOptions, cluster_id: u128, authority: &flotilla_pki::Authority) -> Vec<FirstCommand> {
     let now_ms = now_ms();
     let mut parameters = flotilla_config::parameters::defaults();
     parameters.push((parameter_names::QUOTED_KEYS_FROM.to_owned(), "0".to_owned()));
     parameters.push((parameter_names::FORMATS.to_owned(), Release::newest().to_string()));
     vec![
-        Command::CreateCluster { id: cluster_id, name: options.cluster_name.clone(), parameters, now_ms },
-        Command::AdmitMember(AdmitMember {
+        FirstCommand::CreateCluster { id: cluster_id, name: options.cluster_name.clone(), parameters, now_ms },
+        FirstCommand::AdmitMember(AdmitMember {
             token: None,
             name: options.place.name.clone(),
             role: MemberRole::Full,

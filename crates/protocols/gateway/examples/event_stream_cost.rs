@@ -21,7 +21,9 @@ use flotilla_files::{
     BlobDigest, BlobStore, BlobStoreConfig, ByteRange, ChunkStream, Files, FilesConfig, ReplicaError, Replicator, Seal,
 };
 use flotilla_gateway::{Dependencies, Gateway, GatewayConfig, Metrics};
-use flotilla_model::{AccountName, BlobId, Command, EventId, NodeId, Outcome, Publication, PutAccount, State};
+use flotilla_model::{
+    AccountName, BlobId, Command, EventId, NodeId, Outcome, Password, Publication, PutAccount, State,
+};
 use flotilla_pki::{ClusterSecret, SecretHandle, SecretSet};
 use flotilla_replicated_log::{Applied, Changes, ProposalError, ReplicatedLog, View};
 use rustls::pki_types::{PrivatePkcs8KeyDer, ServerName};

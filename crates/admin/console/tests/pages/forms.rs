@@ -64,7 +64,7 @@ fn account(harness: &Harness, name: &str) -> Account {
 }
 
 async fn lets_in(account: &Account, password: &str) -> bool {
-    passwords().verify(account.name.as_str(), Some(&account.password_hash), password).await.unwrap()
+    passwords().verify(account.name.as_str(), account.password.hash(), password).await.unwrap()
 }
 
 #[actix_web::test]

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use actix_web::web;
 use flotilla_api::{AccountImport, AccountToImport, ImportResult, ImportedAccount, Page};
 use flotilla_credentials::{PasswordRules, random_bytes};
-use flotilla_model::{Account, AccountName, Command, NewAccount, Protocol, PutAccount, State};
+use flotilla_model::{Account, Command, NewAccount, Protocol, PutAccount, State};
 use flotilla_replicated_log::ProposalError;
 use flotilla_ssh_keys::NewKeys;
 

@@ -36,11 +36,7 @@ pub async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<Gro
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-pub async fn show(
-    admin: web::Data<Admin>,
-    _: Read,
-    name: web::Path<String>,
-) -> Result<Tagged<GroupView>, ApiError> {
+pub async fn show(admin: web::Data<Admin>, _: Read, name: web::Path<String>) -> Result<Tagged<GroupView>, ApiError> {
     let (name, state) = (typed_name(&name)?, admin.view().state);
     let group = state.partner_groups.get(&name);
     let group = group.ok_or_else(|| ApiError::not_found(format!("there is no group {name}")))?;

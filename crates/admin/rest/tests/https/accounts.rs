@@ -19,7 +19,16 @@ async fn accounts_can_be_created_changed_and_removed() {
     assert_eq!((view.name.as_str(), view.is_enabled, view.quota_bytes), ("ann", true, None));
     assert_eq!(Some(view.version), made.version);
 
-    let stored = harness.log.state().accounts.get(&AccountName::parse("ann").unwrap()).unwrap().password_hash.clone();
+    let stored = harness
+        .log
+        .state()
+        .accounts
+        .get(&AccountName::parse("ann").unwrap())
+        .unwrap()
+        .password
+        .hash()
+        .unwrap()
+        .to_owned();
     let passwords = Passwords::new(Limits::default()).unwrap();
     assert_eq!(passwords.verify("ann", Some(&stored), "first password").await, Ok(true));
 
@@ -61,7 +70,7 @@ async fn an_account_can_use_a_password_hash_from_another_server() {
     let brought = AccountChange { password_hash: Some(hash.clone()), ..AccountChange::default() };
     client.put_account("ann", &brought, None).await.unwrap();
     let name = AccountName::parse("ann").unwrap();
-    assert_eq!(harness.log.state().accounts.get(&name).unwrap().password_hash, hash);
+    assert_eq!(harness.log.state().accounts.get(&name).unwrap().password.hash().unwrap(), hash);
     for change in [
         AccountChange { password: Some("another password".to_owned()), ..brought },
         AccountChange { password_hash: Some("$2y$10$abcdefghijklmnopqrstuv".to_owned()), ..AccountChange::default() },
@@ -69,7 +78,7 @@ async fn an_account_can_use_a_password_hash_from_another_server() {
         let error = client.put_account("ann", &change, None).await.unwrap_err();
         assert_eq!(error.problem().unwrap().field.as_deref(), Some("password_hash"), "{error}");
     }
-    assert_eq!(harness.log.state().accounts.get(&name).unwrap().password_hash, hash);
+    assert_eq!(harness.log.state().accounts.get(&name).unwrap().password.hash().unwrap(), hash);
     harness.stop().await;
 }
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use flotilla_api::{ApiTokenRequest, BASE_PATH, Problem};
-use flotilla_model::AdministratorRole;
+use flotilla_model::{AdministratorRole, Password};
 use reqwest::Method;
 use serde_json::Value;
 

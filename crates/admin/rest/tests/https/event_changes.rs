@@ -1,7 +1,7 @@
 //! Manual operations on events, singly and in bulk.
 
 use flotilla_api::{EventQuery, Resolution, ResolveRequest, StepChange};
-use flotilla_model::{EventId, Step, WorkEnd};
+use flotilla_model::{EventId, Step, Webhook, WorkEnd};
 
 use crate::harness::{Harness, PASSWORD, code};
 use crate::queue::{add_publisher, bury, claim, complete, event, failed, publish};

@@ -2,8 +2,8 @@
 
 use flotilla_api::{ActivityQuery, EventQuery, Resolution, ResolveRequest, TransferQuery};
 use flotilla_model::{
-    AccountName, Activity, ActivityKind, BlobId, Command, EventId, FilePath, FileStored, NodeId, Outcome, Protocol,
-    PutAccount, PutCondition, Release, Sha256, Step, WorkEnd, WorkResult, WorkerId,
+    AccountName, Activity, ActivityKind, BlobId, Command, EventId, FilePath, FileStored, NodeId, Outcome, Password,
+    Protocol, PutAccount, PutCondition, Release, Sha256, Step, Webhook, WorkEnd, WorkResult, WorkerId,
 };
 use flotilla_replicated_log::{MemoryLog, ReplicatedLog};
 

@@ -1,6 +1,6 @@
 //! Changing individual settings or parts of a secret leaves the rest unchanged.
 
-use flotilla_model::{AccountName, Feature, Release};
+use flotilla_model::{Feature, Release};
 use serde_json::{Value, json};
 
 use crate::harness::{Harness, NOW_MS, code};
@@ -73,7 +73,7 @@ async fn nodes_of_the_previous_release_get_only_rows_that_they_can_use() {
     let replacement = json!({"secrets": {"private_key": *key, "password": null}});
     client.patch_integration("bank", &document(replacement)).await.unwrap();
     let state = harness.log.state();
-    let row = state.integrations.get(&AccountName::parse("bank").unwrap()).unwrap();
+    let row = state.integrations.get(&"bank".parse().unwrap()).unwrap();
     assert_eq!(row.settings, r#"{"site":{"user":"acme"}}"#);
     harness.stop().await;
 }

@@ -1,7 +1,7 @@
 //! Ambiguous partner settings are refused, and lists show each user's source and state.
 
 use flotilla_api::{IntegrationRequest, LoginState};
-use flotilla_model::{AccountName, Command, DirectoryPerson, FilePath, PutAccount};
+use flotilla_model::{AccountName, Command, DirectoryPerson, FilePath, Password, PutAccount};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
@@ -77,7 +77,7 @@ async fn a_mapped_group_must_exist_and_cannot_be_removed() {
         assert_eq!(code(client.delete_group("banks").await), "wrong-state");
 
         // An earlier release could leave this state behind.
-        harness.log.apply(Command::RemovePartnerGroup { name: self::name("banks"), expected_version: None });
+        harness.log.apply(Command::RemovePartnerGroup { name: "banks".parse().unwrap(), expected_version: None });
         assert!(client.integration(name).await.unwrap().failure.unwrap().contains("there is no group"));
         let checks = client.test_integration(name).await.unwrap();
         assert!(checks.iter().any(|check| !check.succeeded && check.detail.contains("there is no group")));
@@ -102,20 +102,20 @@ async fn lists_show_the_source_and_the_effective_state() {
     harness.log.apply(Command::Tick { now_ms });
     for (of, directory, is_gone) in [("c", "corp", true), ("d", "corp", false), ("e", "sso", false), ("f", "x", false)]
     {
-        let password_hash =
-            Some(DirectoryPerson { directory: directory.to_owned(), id: of.to_owned(), is_gone }.to_hash());
-        let (name, hash) = (name(of), password_hash.clone());
+        let password = Some(Password::Directory(DirectoryPerson {
+            directory: directory.parse().unwrap(),
+            id: of.to_owned(),
+            is_gone,
+        }));
+        let name = name(of);
         harness.log.apply(Command::PutAdministrator {
             name: name.clone(),
-            password: hash.map(Password::Hash),
+            password: password.clone(),
             role: None,
             must_change_password: false,
             now_ms,
         });
-        harness.log.apply(Command::PutAccount(PutAccount {
-            password: password_hash.map(Password::Hash),
-            ..PutAccount::new(name, now_ms)
-        }));
+        harness.log.apply(Command::PutAccount(PutAccount { password, ..PutAccount::new(name, now_ms) }));
     }
     for _ in 0..3 {
         harness.log.apply(Command::DirectoryAnswered { name: name("d"), was_right: false, now_ms });
@@ -143,7 +143,7 @@ async fn the_doctor_finds_a_rule_that_an_earlier_release_misread() {
     let harness = upgraded().await;
     let rule = |folder: &str| flotilla_model::FolderRights { folder: folder.to_owned(), rights: Vec::new() };
     harness.log.apply(Command::PutPartnerGroup(flotilla_model::PutPartnerGroup {
-        name: name("banks"),
+        name: "banks".parse().unwrap(),
         options: vec![flotilla_model::AccountOption::Rights(vec![rule("in=upload-only, out"), rule("old")])],
         quota_bytes: None,
         quota_files: None,

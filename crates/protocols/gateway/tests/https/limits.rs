@@ -31,7 +31,7 @@ async fn xml_over_a_limit_is_refused_and_changes_nothing() {
     let many = |count: usize| "<n:a/>".repeat(count);
     for (methods, namespace_bytes, inner, reason) in [
         (&all[..], 1, "<a>".repeat(4000) + &"</a>".repeat(4000), "nested"),
-        (&all, 20_000, many(4000), "a namespace has more"),
+        (&all, 20_000, many(4000), "a namespace is longer"),
         (&naming, 1, many(257), "256 properties"),
         (&naming, 1000, many(17), "16384 bytes of names"),
         (&["PROPPATCH"], 1000, format!("<n:a>{}</n:a>", many(4000)), "the values exceed"),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_model::{AccountOption, Command, EncodedCommand, Protocol, PutAccount};
+use flotilla_model::{AccountOption, Command, Protocol, PutAccount};
 
 use crate::log::name;
 use crate::rig::{PASSWORD, Rig, rig, rig_with};

@@ -1,6 +1,6 @@
 //! `GET` and `DELETE /events/{id}`.
 
-use flotilla_model::{Command, NodeId, SessionId, Step};
+use flotilla_model::{Command, NodeId, SessionId, Step, Webhook};
 use flotilla_replicated_log::Trouble;
 use reqwest::Response;
 use serde_json::{Value, json};
