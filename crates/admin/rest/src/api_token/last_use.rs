@@ -40,7 +40,7 @@ mod tests {
             Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 },
             Command::PutAdministrator {
                 name: name("ada"),
-                password: Some(Password::Hash("x".to_owned())),
+                password: Some(flotilla_model::Password::Hash("x".to_owned())),
                 role: Some(role),
                 must_change_password: false,
                 now_ms: 1,

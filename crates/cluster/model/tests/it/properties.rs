@@ -33,7 +33,7 @@ proptest! {
         let (mut first, mut second) = (three_nodes(), three_nodes());
         for (index, command) in commands.iter().enumerate() {
             // The second replica decodes the command from its wire format, and is restored from a snapshot along the way.
-            let decoded = EncodedCommand::new(command).decode().unwrap();
+            let decoded = flotilla_model::EncodedCommand::new(command).decode().unwrap();
             prop_assert_eq!(&decoded, command);
             prop_assert_eq!(first.apply(command), second.apply(&decoded));
             prop_assert_eq!(first.digest(), second.digest());
