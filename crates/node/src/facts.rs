@@ -1,7 +1,7 @@
 //! The node's status, collected from the values that its components publish, for administration and metrics.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use flotilla_actor_ports::Links;
@@ -13,14 +13,13 @@ use flotilla_actors::ports::{LinkLevel, LinkView, MeshLinks};
 use flotilla_actors::supervision::{ActorState, Observer, Supervisor};
 use flotilla_actors::ticker::TickerStatus;
 use flotilla_api::{
-    ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GatewayStatus, GmpStatus,
-    LinkStatus, NodeRole, NodeStatus, PortCertificate, ReadyStatus, from_ms,
+    ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GmpStatus, LinkStatus, NodeRole,
+    NodeStatus, PortCertificate, ReadyStatus, from_ms,
 };
 use flotilla_clock::machine_ms;
 use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::{Consensus, Role, Status};
 use flotilla_files::BlobStore;
-use flotilla_gateway::Metrics;
 use flotilla_model::{NodeId, SessionId, State};
 use flotilla_rest::{NodeFacts, PeerFacts, SyncFacts};
 use flotilla_supervised_tasks::{LoopStatus, Loops};
@@ -29,6 +28,7 @@ use prometheus_client::registry::Registry;
 
 use crate::fitness::Health;
 use crate::metrics::Measured;
+use crate::partner_ports::PartnerPorts;
 use crate::replication::ReplicationCounters;
 use crate::standby::partners_elsewhere;
 use crate::tls_ports::PortCredentials;
@@ -49,10 +49,7 @@ pub(crate) struct Facts {
     pub(crate) failover: Observer<FailoverStatus>,
     pub(crate) store: BlobStore,
     pub(crate) replication: Arc<ReplicationCounters>,
-    pub(crate) gateway: Arc<Metrics>,
-    pub(crate) sftp: Arc<flotilla_sftp::Metrics>,
-    pub(crate) ftps: Arc<flotilla_ftp::Metrics>,
-    pub(crate) gateway_open: AtomicBool,
+    pub(crate) partner_ports: Arc<PartnerPorts>,
     pub(crate) ports: PortCredentials,
     pub(crate) certificates: Observer<CertificatesStatus>,
     pub(crate) health: Arc<Health>,
@@ -131,32 +128,6 @@ impl Facts {
             under_replicated: self.replication.under_replicated(state),
             repaired_total: self.replication.repaired.load(Ordering::Relaxed),
             damaged_total: counters.corrupt_found,
-        }
-    }
-
-    fn gateway_status(&self) -> GatewayStatus {
-        let load = |counter: &std::sync::atomic::AtomicU64| counter.load(Ordering::Relaxed);
-        let succeeded = |method: &str| {
-            let index = flotilla_gateway::METHODS.iter().position(|name| *name == method).unwrap_or_default();
-            // The 2xx status class.
-            load(&self.gateway.requests[index][1])
-        };
-        let uploads = load(&self.gateway.shared.uploads_in_flight);
-        let streams = load(&self.gateway.event_streams) + load(&self.gateway.followers);
-        GatewayStatus {
-            connections: load(&self.gateway.connections_open)
-                + load(&self.sftp.connections.open)
-                + load(&self.ftps.connections.open),
-            uploads,
-            downloads: load(&self.gateway.requests_in_flight).saturating_sub(uploads + streams),
-            uploads_total: succeeded("PUT") + load(&self.sftp.uploads) + load(&self.ftps.uploads),
-            downloads_total: succeeded("GET") + load(&self.sftp.downloads) + load(&self.ftps.downloads),
-            bytes_in_total: load(&self.gateway.shared.bytes_in),
-            bytes_out_total: load(&self.gateway.shared.bytes_out),
-            shed_total: load(&self.gateway.shared.uploads_shed)
-                + load(&self.gateway.connections_refused)
-                + load(&self.sftp.connections.refused)
-                + load(&self.ftps.connections.refused),
         }
     }
 
@@ -261,7 +232,7 @@ impl NodeFacts for Facts {
             queue: state.queue_statistics().into(),
             gmp: self.pool_status(),
             files: self.files_status(&state),
-            gateway: self.gateway_status(),
+            gateway: self.partner_ports.status(),
             certificate: self.certificate_status(),
             actors: self.actor_statuses(),
             integration_problems: self.measured.integrations.problems(),
@@ -328,7 +299,7 @@ impl NodeFacts for Facts {
                 "the node cannot vote until it has caught up: its data is from an earlier release or a copy",
             ),
             (is_witness, "the node is a witness: it serves no partners"),
-            (!is_witness && !self.gateway_open.load(Ordering::Relaxed), "the port for partners is not open"),
+            (!is_witness && !self.partner_ports.is_serving(), "the port for partners is not open"),
             (partners_elsewhere(&self.consensus).is_some(), "the cluster is passive and this node is on standby"),
             (self.health.is_draining(), "the node is stopping"),
             (status.fatal_error.is_some(), "the node's log has failed"),

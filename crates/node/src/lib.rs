@@ -6,6 +6,7 @@
 //! | `run`, `assembly`, `shutdown`, `signals`, `service_manager` | a node's lifecycle |
 //! | `data_dir`, `addresses`, `damage` | its data folder |
 //! | `wiring`, `credentials`, `tls_ports` | ports between crates, and the certificates that they use |
+//! | `partner_ports` | HTTPS, SFTP and FTPS |
 //! | `automation` | schedules, the tracking feed and object stores |
 //! | `background`, `replication`, `rescue`, `directories`, `dead_letters` | background loops other than actors |
 //! | `operations`, `removal`, `upgrade`, `standby` | its part in the cluster |
@@ -28,6 +29,7 @@ mod history;
 mod memory_limit;
 mod metrics;
 mod operations;
+mod partner_ports;
 mod removal;
 mod replication;
 mod rescue;

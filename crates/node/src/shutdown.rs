@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::future::Future;
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use flotilla_clock::now_ms;
@@ -48,20 +47,21 @@ pub(crate) async fn stop(node: Node, is_fatal: bool, is_removed: bool) {
     let parameters = Parameters(|name: &str| state.parameter(name, Some(id)).map(|row| row.value.clone()));
     let (http, manager) = (parameters.http_shutdown_timeout(), parameters.transaction_manager_shutdown_timeout());
     node.health.drain();
-    if let Some(gateway) = node.partners.gateway.as_ref().filter(|_| !is_fatal) {
+    let partner_ports = &node.facts.partner_ports;
+    if partner_ports.is_serving() && !is_fatal {
         // Load balancers see `/readyz` return 503 and send new connections elsewhere. Connections that arrive in the meantime are still
         // served.
         let delay = parameters.http_shutdown_delay();
-        gateway.announce_stop();
+        partner_ports.announce_stop();
         phase("announcement", delay + PART_BUDGET, tokio::time::sleep(delay)).await;
     }
-    node.facts.gateway_open.store(false, Ordering::Relaxed);
+    partner_ports.end_service();
     let Node { log, mesh, consensus, actors, session, .. } = node;
 
     if !is_fatal {
         // Partners' transfers and workers' events finish concurrently.
         let transfers = phase("transfers", http + PART_BUDGET, async {
-            node.partners.stop(http).await;
+            partner_ports.stop(http).await;
             if let Some(answers) = node.http_answers {
                 answers.stop().await;
             }

@@ -17,8 +17,9 @@ struct Rule {
 
 const METRICS: (&str, &str) = ("crates/admin/rest/src/resources", "docs/reference/metrics.md");
 
-/// The folder in which the node registers its metrics. The names there do not show which metrics are counters and thus get `_total`.
+/// The folders in which the node registers its metrics. The names there do not show which metrics are counters and thus get `_total`.
 const MEASURED: &str = "crates/node/src/metrics";
+const PORTS: &str = "crates/node/src/partner_ports";
 
 const RULES: &[Rule] = &[
     Rule { sources: METRICS.0, around: ("gauge(registry, \"", "\""), page: METRICS.1, shown: ("`flotilla_", "`") },
@@ -29,7 +30,8 @@ const RULES: &[Rule] = &[
         shown: ("`flotilla_", "_total`"),
     },
     Rule { sources: METRICS.0, around: ("register(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "`") },
-    Rule { sources: MEASURED, around: ("counter(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "_total`") },
+    Rule { sources: PORTS, around: ("counter(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "_total`") },
+    Rule { sources: PORTS, around: ("register(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "") },
     Rule { sources: MEASURED, around: ("register(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "") },
     Rule {
         sources: "crates/automation/steps/src/metrics.rs",
@@ -37,7 +39,7 @@ const RULES: &[Rule] = &[
         page: METRICS.1,
         shown: ("`flotilla_", ""),
     },
-    Rule { sources: MEASURED, around: ("encode_descriptor(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "`") },
+    Rule { sources: PORTS, around: ("encode_descriptor(\"", "\""), page: METRICS.1, shown: ("`flotilla_", "`") },
     Rule {
         sources: "docs/reference/openapi.json",
         around: (" \"/api/v2.0", "\": {"),

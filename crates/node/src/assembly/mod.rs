@@ -5,11 +5,9 @@
 //! | `ground` | the node's folder, its mesh and its log |
 //! | `actors` | the actors, wired to their ports |
 //! | `parts` | files, integrations and status; the loops and the administration that use them |
-//! | `partner_ports` | HTTPS, SFTP and FTPS |
 
 mod actors;
 mod ground;
-mod partner_ports;
 mod parts;
 
 use std::net::{SocketAddr, TcpListener};
@@ -35,7 +33,6 @@ use tokio::task::JoinHandle;
 
 pub(crate) use self::actors::Actors;
 use self::ground::{Core, Ground};
-pub(crate) use self::partner_ports::PartnerServers;
 use self::parts::Parts;
 use crate::bootstrap::make_cluster;
 use crate::credentials::follow_clock;
@@ -63,7 +60,6 @@ pub(crate) struct Node {
     pub(crate) health: Arc<Health>,
     pub(crate) facts: Arc<Facts>,
     pub(crate) admin: AdminServer,
-    pub(crate) partners: PartnerServers,
     /// Present only if the node file configures a port for it.
     pub(crate) http_answers: Option<HttpAnswers>,
     pub(crate) telemetry: Telemetry,
@@ -117,7 +113,7 @@ impl Node {
         let partners = parts.partners(&telemetry);
         let (rescues, of_loop) = (parts.rescues.clone(), Arc::clone(&partners));
         background.push(tokio::spawn(loops.keep("rescues", move || rescues.clone().run(Arc::clone(&of_loop)))));
-        let partners = PartnerServers::start(&parts, partners).await?;
+        parts.start_partner_ports(partners).await?;
         let http_answers =
             acme_listener.map(|listener| HttpAnswers::start(listener, http_answers(consensus.clone()))).transpose()?;
         tracing::info!(node = %id, after_ms = started.elapsed().as_millis() as u64, "the node serves");
@@ -133,7 +129,6 @@ impl Node {
             health: Arc::clone(&parts.facts.health),
             facts: parts.facts,
             admin,
-            partners,
             http_answers,
             telemetry,
             removal: parts.removal,

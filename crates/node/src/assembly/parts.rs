@@ -1,7 +1,6 @@
 //! The components between the log and the ports (files, actors, integrations and status), and the loops and services that use them.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use anyhow::{Result, anyhow};
@@ -15,7 +14,7 @@ use flotilla_edge::{Edges, OwnPorts};
 use flotilla_file_space::{Partners, PartnersConfig, Services};
 use flotilla_files::{BlobStore, BlobStoreConfig, DiskProbe, FileService, Files, FilesConfig};
 use flotilla_ldap::Directories;
-use flotilla_model::{Member, NodeId};
+use flotilla_model::{Member, NodeId, Protocol};
 use flotilla_oidc::SignOns;
 use flotilla_rest::{Admin, AdminParts};
 use flotilla_supervised_tasks::Loops;
@@ -33,6 +32,7 @@ use crate::fitness::Health;
 use crate::history::History;
 use crate::metrics::{IntegrationMetrics, Measured};
 use crate::operations::{Keys, Operations};
+use crate::partner_ports::{PartnerPorts, PortParts};
 use crate::removal::Removal;
 use crate::replication::Replication;
 use crate::replication::carried::carried;
@@ -99,7 +99,8 @@ impl Parts {
         let actors = start_actors(&ground, &core, &supervisor, &files, &health, &links, &watch)?;
         health.watch(actors.gmp.status().clone());
         let logins = Logins::new(&ground, &core, &dialler)?;
-        let edges = Arc::new(edges(&ground, &core, &dialler));
+        let partner_ports = Arc::new(PartnerPorts::new(&ground.config));
+        let edges = Arc::new(edges(&ground, &core, &dialler, &partner_ports));
 
         let integrations = IntegrationMetrics {
             log: Arc::clone(&core.log),
@@ -108,7 +109,6 @@ impl Parts {
             edges: Arc::clone(&edges),
             services: Arc::clone(&core.services),
         };
-        let (gateway, sftp, ftps) = Default::default();
         let facts = Arc::new(Facts {
             node,
             session: ground.session,
@@ -125,15 +125,12 @@ impl Parts {
             replication: Arc::default(),
             measured: Measured::new(
                 watch.metrics,
-                (&gateway, &sftp, &ftps),
+                Arc::clone(&partner_ports),
                 core.mesh.clone(),
                 telemetry,
                 integrations,
             ),
-            gateway,
-            sftp,
-            ftps,
-            gateway_open: AtomicBool::new(false),
+            partner_ports,
             ports: ground.ports.clone(),
             certificates: actors.certificates.status().clone(),
             health,
@@ -177,8 +174,6 @@ impl Parts {
     /// Builds the admin service. From then on, this node also handles admin requests from other nodes over the mesh.
     pub(super) fn administration(&self) -> Result<Admin> {
         let Self { ground, core, logins, facts, .. } = self;
-        let (sftp, ftps) = (&ground.config.sftp, &ground.config.ftps);
-        let partner_ports = [sftp.listen, ftps.listen, ftps.implicit_listen.filter(|_| ftps.listen.is_some())];
         let operations = Arc::new(Operations {
             node: facts.node,
             consensus: core.consensus.clone(),
@@ -203,9 +198,9 @@ impl Parts {
             sign_ons: Arc::clone(&logins.sign_ons),
             edges: Arc::clone(&self.edges),
             services: Arc::clone(&core.services),
-            partner_ports: partner_ports.into_iter().flatten().map(|address| address.port()).collect(),
         });
         let _ = core.handler.operations.set(Arc::clone(&operations));
+        let port_of = |protocol| facts.partner_ports.address(protocol).map(|address| address.port());
         Ok(Admin::new(AdminParts {
             log: core.log.clone(),
             facts: facts.clone(),
@@ -219,8 +214,8 @@ impl Parts {
             secrets: ground.secrets.clone(),
             local_token: LocalToken::load_or_create(ground.dir.root())?,
             admin_url: ground.config.admin.url.clone(),
-            sftp_port: sftp.listen.map(|address| address.port()),
-            ftps_port: ftps.listen.map(|address| address.port()),
+            sftp_port: port_of(Protocol::Sftp),
+            ftps_port: port_of(Protocol::Ftps),
         }))
     }
 
@@ -236,7 +231,25 @@ impl Parts {
             secrets: self.ground.secrets.clone(),
             tracer: telemetry.tracer(),
         };
-        Partners::new(PartnersConfig::default(), services, Arc::clone(&self.facts.gateway.shared))
+        Partners::new(PartnersConfig::default(), services, self.facts.partner_ports.counters())
+    }
+
+    /// Starts serving partners, unless this node is a witness.
+    pub(super) async fn start_partner_ports(&self, partners: Arc<Partners>) -> Result<()> {
+        let Self { ground, core, logins, facts, .. } = self;
+        if !core.consensus.view().state.members.get(&facts.node).is_none_or(Member::is_full) {
+            return Ok(());
+        }
+        let parts = PortParts {
+            cluster_id: ground.cluster_id,
+            consensus: core.consensus.clone(),
+            partners,
+            sign_ons: Arc::clone(&logins.sign_ons),
+            credentials: ground.ports.partners.clone(),
+            connections_max: ground.config.limits.gateway_connections_max,
+            loops: facts.loops.clone(),
+        };
+        facts.partner_ports.start(&parts).await
     }
 }
 
@@ -257,8 +270,8 @@ fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore,
     Ok((store, files, rescues))
 }
 
-fn edges(ground: &Ground, core: &Core, dialler: &Dialler) -> Edges {
-    let own_ports = OwnPorts { https: Some(ground.config.gateway.listen), sftp: ground.config.sftp.listen };
+fn edges(ground: &Ground, core: &Core, dialler: &Dialler, ports: &PartnerPorts) -> Edges {
+    let own_ports = OwnPorts { https: ports.address(Protocol::Https), sftp: ports.address(Protocol::Sftp) };
     let (node, name) = (ground.identity.node, ground.config.node.name.clone());
     let (stands_by, consensus) = (standby(&core.consensus), core.consensus.clone());
     let is_serving = move || {

@@ -52,8 +52,6 @@ pub(crate) struct Operations {
     pub(crate) sign_ons: Arc<SignOns>,
     pub(crate) edges: Arc<Edges>,
     pub(crate) services: Arc<flotilla_integrations::Services>,
-    /// This node's SFTP and FTPS ports.
-    pub(crate) partner_ports: Vec<u16>,
 }
 
 impl Operations {

@@ -30,7 +30,7 @@ impl Operations {
     pub(super) async fn examine(&self) -> Examination {
         let state = self.consensus.view().state.clone();
         let mut targets = targets::of(&state);
-        targets.extend(targets::of_partners(&state, self.node, &self.partner_ports));
+        targets.extend(targets::of_partners(&state, self.node, &self.facts.partner_ports.checked_ports()));
         let contents = contents::look_at(self.node, self.consensus.clone(), self.facts.store.clone());
         let (targets, disk, contents) =
             tokio::join!(network::look_at(targets, &self.http), self.look_at_disk(), contents);

@@ -1,9 +1,18 @@
-//! The gateway's requests by method, with their status and duration.
+//! The HTTPS port, which the gateway serves.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
 
-use flotilla_gateway::{LATENCY_BOUNDS_MS, METHODS, Metrics};
+use anyhow::Result;
+use async_trait::async_trait;
+use flotilla_config::{GatewaySection, NodeConfig};
+use flotilla_file_space::Counters;
+use flotilla_gateway::{Dependencies, Gateway, GatewayConfig, LATENCY_BOUNDS_MS, METHODS, Metrics};
+use flotilla_model::Protocol;
+use flotilla_pki::{answer_acme_challenges, https_server_config};
+use parking_lot::Mutex;
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeLabelSet, NoLabelSet};
 use prometheus_client::metrics::MetricType;
@@ -11,6 +20,9 @@ use prometheus_client::metrics::counter::{ConstCounter, Counter};
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
+
+use super::{PartnerPort, PortParts, Traffic, load};
+use crate::wiring::tls_answers;
 
 const CLASSES: [&str; 6] = ["1xx", "2xx", "3xx", "4xx", "5xx", "507"];
 
@@ -25,12 +37,97 @@ struct MethodLabels {
     method: &'static str,
 }
 
-#[derive(Clone, Debug)]
-pub(crate) struct GatewayMetrics(pub(crate) Arc<Metrics>);
+pub(super) struct HttpsPort {
+    settings: GatewaySection,
+    metrics: Arc<Metrics>,
+    server: Mutex<Option<Gateway>>,
+}
 
-impl GatewayMetrics {
-    pub(crate) fn register(&self, registry: &mut Registry) {
-        let metrics = &self.0;
+impl HttpsPort {
+    pub(super) fn new(config: &NodeConfig, counters: &Arc<Counters>) -> Self {
+        let metrics = Arc::new(Metrics { shared: Arc::clone(counters), ..Metrics::default() });
+        Self { settings: config.gateway.clone(), metrics, server: Mutex::default() }
+    }
+
+    fn requests(&self) -> Family<RequestLabels, Counter> {
+        let family = Family::<RequestLabels, Counter>::default();
+        for (method, classes) in METHODS.into_iter().zip(&self.metrics.requests) {
+            for (status, count) in CLASSES.into_iter().zip(classes) {
+                let count = load(count);
+                // Most combinations never occur.
+                if count > 0 {
+                    family.get_or_create(&RequestLabels { method, status }).inc_by(count);
+                }
+            }
+        }
+        family
+    }
+}
+
+#[async_trait]
+impl PartnerPort for HttpsPort {
+    fn protocol(&self) -> Protocol {
+        Protocol::Https
+    }
+
+    fn address(&self) -> Option<SocketAddr> {
+        Some(self.settings.listen)
+    }
+
+    /// The doctor checks this port through the member's URL, which may name another port number.
+    fn checked_ports(&self) -> Vec<u16> {
+        Vec::new()
+    }
+
+    async fn start(&self, parts: &PortParts) -> Result<()> {
+        let mut config = GatewayConfig::new(self.settings.listen);
+        config.connections_max = parts.connections_max;
+        config.proxy_protocol.clone_from(&self.settings.proxy_protocol);
+        config.forwarded_for.clone_from(&self.settings.forwarded_for);
+        config.loops = parts.loops.clone();
+        let dependencies = Dependencies {
+            cluster_id: parts.cluster_id,
+            partners: Arc::clone(&parts.partners),
+            sign_ons: Some(Arc::clone(&parts.sign_ons)),
+            metrics: Arc::clone(&self.metrics),
+        };
+        let mut tls = https_server_config(&parts.credentials)?;
+        answer_acme_challenges(&mut tls, tls_answers(parts.consensus.clone()));
+        let server = Gateway::start(config, tls, dependencies).await?;
+        *self.server.lock() = Some(server);
+        Ok(())
+    }
+
+    fn announce_stop(&self) {
+        if let Some(server) = &*self.server.lock() {
+            server.announce_stop();
+        }
+    }
+
+    async fn stop(&self, patience: Duration) {
+        let Some(server) = self.server.lock().take() else { return };
+        server.stop(patience).await;
+    }
+
+    fn traffic(&self) -> Traffic {
+        let metrics = &self.metrics;
+        let succeeded = |method: &str| {
+            let index = METHODS.iter().position(|name| *name == method).unwrap_or_default();
+            // The 2xx status class.
+            load(&metrics.requests[index][1])
+        };
+        let others = load(&metrics.shared.uploads_in_flight) + load(&metrics.event_streams) + load(&metrics.followers);
+        Traffic {
+            connections: load(&metrics.connections_open),
+            downloads: load(&metrics.requests_in_flight).saturating_sub(others),
+            uploads_total: succeeded("PUT"),
+            downloads_total: succeeded("GET"),
+            connections_refused_total: load(&metrics.connections_refused),
+        }
+    }
+
+    fn register_metrics(&self, registry: &mut Registry) {
+        let metrics = &self.metrics;
         registry.register("gateway_requests", "Requests by method and status class", self.requests());
         registry.register_collector(Box::new(Durations(Arc::clone(metrics))));
         let mut counter = |name: &str, help: &str, value: &AtomicU64| {
@@ -71,20 +168,6 @@ impl GatewayMetrics {
         gauge("gateway_event_streams", "Streams on which applications publish", &metrics.event_streams);
         gauge("gateway_followers", "Consumers that follow events", &metrics.followers);
     }
-
-    fn requests(&self) -> Family<RequestLabels, Counter> {
-        let family = Family::<RequestLabels, Counter>::default();
-        for (method, classes) in METHODS.into_iter().zip(&self.0.requests) {
-            for (status, count) in CLASSES.into_iter().zip(classes) {
-                let count = load(count);
-                // Most combinations never occur.
-                if count > 0 {
-                    family.get_or_create(&RequestLabels { method, status }).inc_by(count);
-                }
-            }
-        }
-        family
-    }
 }
 
 /// Exports the gateway's own histograms unchanged.
@@ -113,24 +196,24 @@ impl Collector for Durations {
     }
 }
 
-pub(super) fn load(counter: &AtomicU64) -> u64 {
-    counter.load(Ordering::Relaxed)
-}
-
 #[cfg(test)]
 mod tests {
+    use std::sync::atomic::Ordering;
+
     use super::*;
+    use crate::partner_ports::tests::config;
 
     #[test]
     fn requests_and_their_durations_are_reported_by_method() {
-        let metrics = Arc::new(Metrics::default());
+        let port = HttpsPort::new(&config(""), &Arc::default());
+        let metrics = &port.metrics;
         metrics.requests[2][1].store(3, Ordering::Relaxed);
         metrics.requests[2][5].store(2, Ordering::Relaxed);
         metrics.latency[2].buckets[0].store(1, Ordering::Relaxed);
         metrics.latency[2].buckets[14].store(2, Ordering::Relaxed);
         metrics.latency[2].sum_us.store(2_500_000, Ordering::Relaxed);
         let mut registry = Registry::with_prefix("flotilla");
-        GatewayMetrics(metrics).register(&mut registry);
+        port.register_metrics(&mut registry);
         let mut text = String::new();
         prometheus_client::encoding::text::encode(&mut text, &registry).unwrap();
         for line in [
