@@ -7,24 +7,19 @@ use std::time::Instant;
 use flotilla_actor_ports::Links;
 use flotilla_actors::certificates::{CertificatesStatus, alias_in_force};
 use flotilla_actors::config_sync::ConfigSyncStatus;
-use flotilla_actors::failover::{FailoverStatus, PeerStatus};
+use flotilla_actors::failover::FailoverStatus;
 use flotilla_actors::gmp::PoolStatus;
-use flotilla_actors::ports::{LinkLevel, LinkView, MeshLinks};
 use flotilla_actors::supervision::{ActorState, Observer, Supervisor};
 use flotilla_actors::ticker::TickerStatus;
 use flotilla_api::{
-    ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GmpStatus, LinkStatus, NodeRole,
-    NodeStatus, PortCertificate, ReadyStatus, from_ms,
+    ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GmpStatus, NodeRole, NodeStatus,
+    PortCertificate, ReadyStatus, from_ms,
 };
-use flotilla_clock::machine_ms;
 use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::{Consensus, Role, Status};
 use flotilla_files::BlobStore;
 use flotilla_model::{NodeId, SessionId, State};
-use flotilla_rest::{NodeFacts, PeerFacts, SyncFacts};
 use flotilla_supervised_tasks::{LoopStatus, Loops};
-use prometheus_client::metrics::gauge::ConstGauge;
-use prometheus_client::registry::Registry;
 
 use crate::fitness::Health;
 use crate::metrics::Measured;
@@ -69,6 +64,29 @@ fn role(role: Role) -> NodeRole {
 }
 
 impl Facts {
+    pub(crate) fn status(&self) -> NodeStatus {
+        let status = self.consensus.status();
+        let state = Arc::clone(&self.consensus.view().state);
+        NodeStatus {
+            node: self.node,
+            name: self.name.clone(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            process_id: std::process::id(),
+            started_at: from_ms(self.started_ms),
+            uptime_ms: self.started.elapsed().as_millis() as u64,
+            is_stopping: self.health.is_draining(),
+            consensus: self.consensus_status(&status),
+            queue: state.queue_statistics().into(),
+            gmp: self.pool_status(),
+            files: self.files_status(&state),
+            gateway: self.partner_ports.status(),
+            certificate: self.certificate_status(),
+            actors: self.actor_statuses(),
+            integration_problems: self.measured.integrations.problems(),
+            process: process_usage(),
+        }
+    }
+
     fn consensus_status(&self, status: &Status) -> ConsensusStatus {
         let view = self.consensus.view();
         ConsensusStatus {
@@ -197,91 +215,7 @@ impl Facts {
         all
     }
 
-    fn link(view: &LinkView) -> LinkStatus {
-        let (is_connected, since_ms) = match view.level {
-            LinkLevel::Connected { since_ms } => (true, since_ms),
-            LinkLevel::Connecting { since_ms }
-            | LinkLevel::Gone { since_ms }
-            | LinkLevel::Left { since_ms }
-            | LinkLevel::Silent { since_ms } => (false, since_ms),
-        };
-        LinkStatus {
-            is_connected,
-            // The last measurement of a link that is down is stale.
-            round_trip_us: view.round_trip_us.filter(|_| is_connected),
-            heard_ms_ago: Some(if is_connected { 0 } else { machine_ms().saturating_sub(since_ms) }),
-            reconnects: view.connects.saturating_sub(1),
-            failure: if is_connected { None } else { view.last_error.clone() },
-        }
-    }
-}
-
-impl NodeFacts for Facts {
-    fn status(&self) -> NodeStatus {
-        let status = self.consensus.status();
-        let state = Arc::clone(&self.consensus.view().state);
-        NodeStatus {
-            node: self.node,
-            name: self.name.clone(),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            process_id: std::process::id(),
-            started_at: from_ms(self.started_ms),
-            uptime_ms: self.started.elapsed().as_millis() as u64,
-            is_stopping: self.health.is_draining(),
-            consensus: self.consensus_status(&status),
-            queue: state.queue_statistics().into(),
-            gmp: self.pool_status(),
-            files: self.files_status(&state),
-            gateway: self.partner_ports.status(),
-            certificate: self.certificate_status(),
-            actors: self.actor_statuses(),
-            integration_problems: self.measured.integrations.problems(),
-            process: process_usage(),
-        }
-    }
-
-    fn peers(&self) -> Vec<PeerFacts> {
-        let status = self.consensus.status();
-        let known = self.failover.get();
-        let role_of = |node: NodeId| {
-            let follower = if status.voters.contains_key(&node) {
-                Some(NodeRole::Secondary)
-            } else {
-                status.learners.contains_key(&node).then_some(NodeRole::Learner)
-            };
-            if status.leader == Some(node) { Some(NodeRole::Primary) } else { follower }
-        };
-        let heard = |node: NodeId| -> Option<&PeerStatus> { known.peers.iter().find(|peer| peer.node == node) };
-        let facts = |view: LinkView| PeerFacts {
-            node: view.node,
-            role: role_of(view.node),
-            // Reachable members share this node's term.
-            term: heard(view.node).map(|_| status.term),
-            applied_index: heard(view.node).and_then(|peer| peer.applied_index),
-            link: Self::link(&view),
-        };
-        self.links.links().into_iter().map(facts).collect()
-    }
-
-    fn sync(&self) -> SyncFacts {
-        let known = self.config_sync.get();
-        SyncFacts {
-            // Each component reads its parameters from the view at every use.
-            parameters_index: self.consensus.view().index,
-            pending_parameters: Vec::new(),
-            agreed: known.agreed.into_iter().map(|(node, one)| (node, (one.index, one.at_ms))).collect(),
-            differs: known.drifts.iter().map(|drift| (drift.node, drift.index)).collect(),
-        }
-    }
-
-    fn register(&self, registry: &mut Registry) {
-        self.measured.register(registry);
-        let error_s = self.ticker.get().clock_error_ms.unwrap_or(0) as f64 / 1000.0;
-        let help = "How far this node's clock is ahead of most other nodes' clocks, if more than a minute";
-        registry.register("clock_error_seconds", help, ConstGauge::new(error_s));
-    }
-
-    fn ready(&self) -> ReadyStatus {
+    pub(crate) fn ready(&self) -> ReadyStatus {
         let status = self.consensus.status();
         let view = self.consensus.view();
         let announced = view.state.members.get(&self.node).is_some_and(|member| member.session == Some(self.session));

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 use toml::{Table, Value};
 
-use super::Finding;
+use super::{File, Finding};
 
 const BASE: &str = "crates/base/";
 const MODEL: &str = "crates/cluster/model";
@@ -13,6 +13,7 @@ const AUTOMATION: &str = "crates/automation/";
 const API: &str = "crates/admin/api";
 const CLIENT: &str = "crates/admin/client";
 const REST: &str = "crates/admin/rest";
+const NODE: &str = "crates/node";
 
 /// Folders of crates, and the folders that they may depend on. The first row that matches applies.
 const LAYERS: &[(&str, &[&str])] = &[
@@ -72,12 +73,17 @@ const LAYERS: &[(&str, &[&str])] = &[
             "crates/protocols/edge",
         ],
     ),
-    (
-        "crates/node",
-        &["config", "actors", BASE, "crates/cluster/", SECURITY, "crates/protocols/", AUTOMATION, "crates/admin/"],
-    ),
+    (NODE, &["config", "actors", BASE, "crates/cluster/", SECURITY, "crates/protocols/", AUTOMATION, "crates/admin/"]),
     ("crates/local-cluster", &[]),
 ];
+
+/// The LDAP client, and the only crates that may depend on it: those that log people in, and the node, which creates it.
+const LDAP: (&str, &[&str]) =
+    ("crates/security/ldap", &["crates/security/oidc", "crates/protocols/file-space", REST, NODE]);
+
+/// The crates of the admin server, and the only folder of the node that may use them.
+const ADMINISTRATION: ([&str; 2], &str) =
+    (["flotilla_rest", "flotilla_console"], "crates/node/src/assembly/administration/");
 
 /// Checks the workspace in the current folder. Dev-dependencies are not restricted.
 pub(super) fn wrong_directions() -> Result<Vec<Finding>> {
@@ -101,8 +107,23 @@ fn breaches<'a>(folder: &str, dependencies: impl Iterator<Item = &'a str>) -> Ve
     let Some((_, allowed)) = LAYERS.iter().find(|(layer, _)| is_in(folder, layer)) else {
         return vec!["the crate is not assigned to a layer; see xtask/src/tidy/layers.rs".to_owned()];
     };
-    let forbidden = dependencies.filter(|other| !allowed.iter().any(|layer| is_in(other, layer)));
+    let is_allowed =
+        |other: &str| allowed.iter().any(|layer| is_in(other, layer)) && (other != LDAP.0 || LDAP.1.contains(&folder));
+    let forbidden = dependencies.filter(|other| !is_allowed(other));
     forbidden.map(|other| format!("the crate must not depend on {other}")).collect()
+}
+
+/// Finds code in the node that uses the admin server outside its folder. Types that both need belong in `flotilla_api` or lower.
+pub(super) fn stray_administration(files: &[File<'_>]) -> Vec<Finding> {
+    let (crates, folder) = ADMINISTRATION;
+    let mut found = Vec::new();
+    for file in files.iter().filter(|file| file.path.starts_with(NODE) && !file.path.starts_with(folder)) {
+        for token in file.tokens.iter().filter(|token| crates.iter().any(|name| token.is(name))) {
+            let text = format!("only {folder} may use `{}`; move shared types to `flotilla_api`", token.text);
+            found.push(Finding { path: file.path.clone(), line: token.line, text });
+        }
+    }
+    found
 }
 
 #[cfg(test)]
@@ -118,5 +139,23 @@ mod tests {
         assert_eq!(count("crates/admin/rest", "crates/node"), 1);
         assert_eq!(count("crates/admin/rest", "crates/admin/console"), 1);
         assert_eq!(count("crates/new", "config"), 1);
+    }
+
+    #[test]
+    fn only_crates_that_log_people_in_may_depend_on_the_ldap_client() {
+        let count = |folder| breaches(folder, ["crates/security/ldap"].into_iter()).len();
+        assert_eq!(count("crates/protocols/file-space"), 0);
+        assert_eq!(count("crates/protocols/edge"), 1);
+        assert_eq!(count("crates/automation/integrations"), 1);
+    }
+
+    #[test]
+    fn only_one_folder_of_the_node_may_use_the_admin_server() {
+        let count = |path, source| stray_administration(&[File::new(path, source)]).len();
+        let import = "use flotilla_rest::NodeFacts;";
+        assert_eq!(count("crates/node/src/history/mod.rs", import), 1);
+        assert_eq!(count("crates/node/src/history/mod.rs", "// See flotilla_rest."), 0);
+        assert_eq!(count("crates/node/src/assembly/administration/facts.rs", import), 0);
+        assert_eq!(count("crates/admin/console/src/lib.rs", import), 0);
     }
 }

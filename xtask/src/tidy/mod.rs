@@ -68,6 +68,7 @@ pub(crate) fn check() -> Result<()> {
         functions::too_long(&files),
         functions::only_tested(&files, &templates),
         layers::wrong_directions()?,
+        layers::stray_administration(&files),
         profiles::too_many_exceptions(&std::fs::read_to_string("Cargo.toml")?)?,
     ];
     let lines: Vec<_> =

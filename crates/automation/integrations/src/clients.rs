@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use flotilla_api::{SecretPart, Service};
-use flotilla_ldap::HealthOfAll;
+use flotilla_integration_core::HealthOfAll;
 use flotilla_mail::Mailer;
 use flotilla_model::{AccountName, Integration, NodeId};
 use flotilla_openpgp::{PrivateKey, PublicKey};

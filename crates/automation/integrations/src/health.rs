@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_api::{Service, from_ms};
 use flotilla_clock::now_ms;
-use flotilla_ldap::{Check, Health};
+use flotilla_integration_core::{Check, Health};
 use flotilla_model::{AccountName, Feature, Integration};
 use futures::future::join_all;
 

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use flotilla_api::settings::SettingError;
 use flotilla_api::{Password, SecretChanges, SecretPart, Service, from_ms};
-use flotilla_ldap::secret_context;
+use flotilla_integration_core::secret_context;
 use flotilla_model::{AccountName, Integration};
 use flotilla_pki::{ClientIdentity, ClientIdentityError, Purpose, SecretSet};
 use flotilla_ssh_keys::{is_private_key, unlock_private_key};

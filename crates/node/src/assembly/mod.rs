@@ -4,9 +4,11 @@
 //! |---|---|
 //! | `ground` | the node's folder, its mesh and its log |
 //! | `actors` | the actors, wired to their ports |
-//! | `parts` | files, integrations and status; the loops and the administration that use them |
+//! | `parts` | files, integrations and status; the loops and the operations that use them |
+//! | `administration` | the admin server and its ports |
 
 mod actors;
+mod administration;
 mod ground;
 mod parts;
 
@@ -25,13 +27,13 @@ use flotilla_consensus::{Consensus, PeerAddress, Role};
 use flotilla_files::BlobStore;
 use flotilla_mesh::Mesh;
 use flotilla_model::{NodeId, SessionId};
-use flotilla_rest::AdminServer;
 use flotilla_supervised_tasks::Loops;
 use flotilla_telemetry::{ProcessLog, Telemetry};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 pub(crate) use self::actors::Actors;
+use self::administration::AdminServer;
 use self::ground::{Core, Ground};
 use self::parts::Parts;
 use crate::bootstrap::make_cluster;
@@ -92,18 +94,12 @@ impl Node {
         let (ground, consensus) = (&parts.ground, &parts.core.consensus);
         let mut background = parts.start_loops();
 
-        let admin = parts.administration()?;
         // Operators can connect before the log is current, so start with the aliases in this node's own state.
         let alias_of = |port| alias_in_force(&consensus.view().state, id, port);
         for reason in ground.ports.change().follow(&ground.pki, alias_of) {
             tracing::warn!(reason, "a port is starting with a fallback certificate");
         }
-        let admin = AdminServer::start(
-            admin_listener,
-            ground.config.limits.admin_connections_max,
-            admin,
-            flotilla_console::configure,
-        )?;
+        let admin = administration::start(admin_listener, &parts)?;
 
         take_part(&parts).await?;
         let of_loop = consensus.clone();

@@ -6,7 +6,6 @@ use std::time::Instant;
 use anyhow::{Result, anyhow};
 use flotilla_actor_ports::Links;
 use flotilla_actors::supervision::Supervisor;
-use flotilla_client::LocalToken;
 use flotilla_config::parameters::Parameters;
 use flotilla_consensus::Consensus;
 use flotilla_credentials::{Limits, Passwords};
@@ -16,7 +15,6 @@ use flotilla_files::{BlobStore, BlobStoreConfig, DiskProbe, FileService, Files, 
 use flotilla_ldap::Directories;
 use flotilla_model::{Member, NodeId, Protocol};
 use flotilla_oidc::SignOns;
-use flotilla_rest::{Admin, AdminParts};
 use flotilla_supervised_tasks::Loops;
 use flotilla_tcp::Dialler;
 use flotilla_telemetry::{ProcessLog, RecentLines, Telemetry};
@@ -38,7 +36,7 @@ use crate::replication::Replication;
 use crate::replication::carried::carried;
 use crate::rescue::Rescues;
 use crate::standby::standby;
-use crate::wiring::{AnyNode, Contents, Replicas};
+use crate::wiring::Replicas;
 use crate::{directories, upgrade};
 use flotilla_steps::Watch;
 
@@ -49,8 +47,8 @@ pub(super) struct Parts {
     pub(super) removal: Arc<Removal>,
     pub(super) rescues: Rescues,
     pub(super) logins: Logins,
-    files: Files,
-    edges: Arc<Edges>,
+    pub(super) files: Files,
+    pub(super) edges: Arc<Edges>,
     history: History,
     recent_lines: RecentLines,
     dialler: Dialler,
@@ -61,8 +59,8 @@ pub(super) struct Parts {
 
 /// The authentication methods for partners and administrators.
 pub(super) struct Logins {
-    passwords: Passwords,
-    directories: Arc<Directories>,
+    pub(super) passwords: Passwords,
+    pub(super) directories: Arc<Directories>,
     pub(super) sign_ons: Arc<SignOns>,
 }
 
@@ -171,8 +169,8 @@ impl Parts {
         tasks
     }
 
-    /// Builds the admin service. From then on, this node also handles admin requests from other nodes over the mesh.
-    pub(super) fn administration(&self) -> Result<Admin> {
+    /// Builds this node's operations. From then on, other nodes can also request them over the mesh.
+    pub(super) fn operations(&self) -> Arc<Operations> {
         let Self { ground, core, logins, facts, .. } = self;
         let operations = Arc::new(Operations {
             node: facts.node,
@@ -200,23 +198,7 @@ impl Parts {
             services: Arc::clone(&core.services),
         });
         let _ = core.handler.operations.set(Arc::clone(&operations));
-        let port_of = |protocol| facts.partner_ports.address(protocol).map(|address| address.port());
-        Ok(Admin::new(AdminParts {
-            log: core.log.clone(),
-            facts: facts.clone(),
-            nodes: Arc::new(AnyNode { own: operations, mesh: core.mesh.clone() }),
-            contents: Arc::new(Contents(self.files.clone())),
-            passwords: logins.passwords.clone(),
-            directories: Some(Arc::clone(&logins.directories)),
-            sign_ons: Some(Arc::clone(&logins.sign_ons)),
-            edges: Some(Arc::clone(&self.edges)),
-            credentials: ground.ports.administration.clone(),
-            secrets: ground.secrets.clone(),
-            local_token: LocalToken::load_or_create(ground.dir.root())?,
-            admin_url: ground.config.admin.url.clone(),
-            sftp_port: port_of(Protocol::Sftp),
-            ftps_port: port_of(Protocol::Ftps),
-        }))
+        operations
     }
 
     /// Builds the layer that all partner protocols share.

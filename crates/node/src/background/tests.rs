@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use flotilla_config::NodeConfig;
 use flotilla_model::Command;
-use flotilla_rest::NodeFacts;
 use flotilla_telemetry::ProcessLog;
 
 use super::*;

@@ -12,7 +12,6 @@ use std::time::Duration;
 
 use flotilla_api::{SAMPLE_EVERY_MS, Sample};
 use flotilla_clock::now_ms;
-use flotilla_rest::NodeFacts;
 use tokio::time::{MissedTickBehavior, interval};
 
 use self::archive::Archive;

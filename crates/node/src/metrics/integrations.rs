@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use flotilla_api::IntegrationProblem;
 use flotilla_edge::Edges;
+use flotilla_integration_core::Health;
 use flotilla_integrations::Services;
-use flotilla_ldap::{Directories, Health};
+use flotilla_ldap::Directories;
 use flotilla_model::AccountName;
 use flotilla_oidc::SignOns;
 use flotilla_replicated_log::ReplicatedLog;

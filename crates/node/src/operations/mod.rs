@@ -23,7 +23,6 @@ use flotilla_mesh::Mesh;
 use flotilla_model::{AccountName, NodeId};
 use flotilla_oidc::SignOns;
 use flotilla_pki::SecretHandle;
-use flotilla_rest::NodeFacts;
 use flotilla_telemetry::RecentLines;
 
 pub(crate) use self::pki::Keys;

@@ -5,10 +5,9 @@
 //! | `mesh_handler` | requests from other nodes |
 //! | `transport`, `replicas`, `operations`, `state_stream` | Raft, blobs, operations and states over the mesh |
 //! | `credentials`, `secrets`, `acme` | keys on disk, for the actors |
-//! | `contents`, `traces` | contents for backups; the export of traces |
+//! | `traces` | the export of traces |
 
 mod acme;
-mod contents;
 mod credentials;
 mod mesh_handler;
 mod operations;
@@ -19,7 +18,6 @@ mod traces;
 mod transport;
 
 pub(crate) use acme::{AcmeProtocol, http_answers, tls_answers};
-pub(crate) use contents::Contents;
 pub(crate) use credentials::{NodeCredentials, assemble, issue_usable};
 pub(crate) use mesh_handler::MeshHandler;
 pub(crate) use operations::AnyNode;

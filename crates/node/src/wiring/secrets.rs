@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use flotilla_actors::ports::SecretStore;
 use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
-use flotilla_ldap::secret_context;
+use flotilla_integration_core::secret_context;
 use flotilla_model::{
     AcmeChange, Command, EventKind, KindPattern, Route, Sealed, SecretRotation, SshAccessChange, SshHostKeyChange,
     State, Step,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use flotilla_clock::now_ms;
 use flotilla_config::{EdgeSettings, HostPort};
-use flotilla_ldap::secret_context;
+use flotilla_integration_core::secret_context;
 use flotilla_model::{AccountName, Command, Integration, Sealed};
 use flotilla_pki::{Fingerprint, Purpose};
 use flotilla_replicated_log::ProposalError;

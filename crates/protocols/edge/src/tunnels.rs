@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_config::{EdgeService, EdgeSettings, HostPort};
-use flotilla_ldap::{Health, HealthOfAll, secret_context};
+use flotilla_integration_core::{Health, HealthOfAll, secret_context};
 use flotilla_model::{AccountName, Feature, Integration, Isolated};
 use flotilla_pki::{Fingerprint, Purpose, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;

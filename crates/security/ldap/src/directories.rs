@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_clock::now_ms;
 use flotilla_config::{DirectoryServer, DirectorySettings};
+use flotilla_integration_core::{Health, HealthOfAll, secret_context};
 use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, State};
 use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;
@@ -18,7 +19,6 @@ use zeroize::Zeroizing;
 
 use crate::admission::{AdmissionError, Refusal, Side, Source, record};
 use crate::directory::{Directory, DirectoryError, Who};
-use crate::health::{Health, HealthOfAll};
 use crate::local_name;
 use crate::person::Person;
 
@@ -61,11 +61,6 @@ pub struct Directories {
     turns: Vec<tokio::sync::Mutex<()>>,
     turn_of: RandomState,
     health: HealthOfAll,
-}
-
-/// The context for sealing an integration's password.
-pub fn secret_context(name: &AccountName) -> Vec<u8> {
-    format!("flotilla v1 integration {name}").into_bytes()
 }
 
 impl Directories {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_config::{DirectoryKind, DirectoryServer, DirectorySettings};
+use flotilla_integration_core::Check;
 use flotilla_tcp::Dialler;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -36,15 +37,6 @@ pub enum DirectoryError {
     NotLetIn { dn: String, reason: String },
     #[error("the directory refused a search: {0}")]
     Refused(String),
-}
-
-/// One step of a test.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Check {
-    pub server: String,
-    pub took_ms: u64,
-    /// The result, or the reason for the failure.
-    pub result: Result<String, String>,
 }
 
 /// The person to find.

@@ -13,20 +13,17 @@
 //! | `directory` | the client for one directory: finds people and checks passwords |
 //! | `admission` | the creation of accounts and administrators for people |
 //! | `directories` | all directories of the cluster: logins, and a limit on wrong passwords |
-//! | `health` | whether each directory responds |
 
 mod admission;
 mod connection;
 mod directories;
 mod directory;
 mod groups;
-mod health;
 mod local_name;
 mod person;
 
 pub use admission::{AdmissionError, Refusal, Side, Source};
-pub use directories::{Answer, Directories, REFUSALS_MAX, secret_context};
-pub use directory::{Check, Directory, DirectoryError};
-pub use health::{Health, HealthOfAll};
+pub use directories::{Answer, Directories, REFUSALS_MAX};
+pub use directory::{Directory, DirectoryError};
 pub use local_name::local_name;
 pub use person::Person;

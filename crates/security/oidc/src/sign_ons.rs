@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use flotilla_clock::now_ms;
 use flotilla_config::SignOnSettings;
-use flotilla_ldap::{AdmissionError, Health, HealthOfAll, Person, Refusal, Side, Source, secret_context};
+use flotilla_integration_core::{Health, HealthOfAll, secret_context};
+use flotilla_ldap::{AdmissionError, Person, Refusal, Side, Source};
 use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, Rejection, State};
 use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};

@@ -2,8 +2,8 @@
 
 use actix_web::web;
 use flotilla_api::{Done, IntegrationPatch, IntegrationRequest, SecretPart, Service};
+use flotilla_integration_core::secret_context;
 use flotilla_integrations::{NewSecrets, SecretParts};
-use flotilla_ldap::secret_context;
 use flotilla_model::{AccountName, Feature, Integration, Sealed, State};
 use flotilla_pki::Purpose;
 use serde::Serialize;

@@ -1,7 +1,7 @@
 //! Checks whether an archive's secrets decrypt the sealed values in its state.
 
 use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
-use flotilla_ldap::secret_context;
+use flotilla_integration_core::secret_context;
 use flotilla_model::{Route, Sealed, State};
 use flotilla_pki::{ClusterSecret, Key, Purpose};
 

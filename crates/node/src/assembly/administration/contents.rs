@@ -5,7 +5,7 @@ use flotilla_files::{BlobDigest, ByteRange, Files, ReadRequest};
 use flotilla_rest::{ContentSource, ContentStream, WantedContent};
 use futures::{StreamExt, TryStreamExt};
 
-pub(crate) struct Contents(pub(crate) Files);
+pub(super) struct Contents(pub(super) Files);
 
 #[async_trait]
 impl ContentSource for Contents {

@@ -1,4 +1,4 @@
-//! Tracks whether each directory responds to this node.
+//! Tracks whether each integration responds to this node.
 
 use std::collections::BTreeMap;
 
@@ -41,4 +41,13 @@ impl HealthOfAll {
     pub fn all(&self) -> BTreeMap<AccountName, Health> {
         self.0.lock().clone()
     }
+}
+
+/// One step of a test.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Check {
+    pub server: String,
+    pub took_ms: u64,
+    /// The result, or the reason for the failure.
+    pub result: Result<String, String>,
 }

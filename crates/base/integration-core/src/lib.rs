@@ -1,0 +1,14 @@
+//! The parts that the clients of all integrations share: directories, OpenID providers, Edges, sites and the other services.
+//!
+//! This crate contains no client, so that one client never depends on another for these types.
+
+mod health;
+
+use flotilla_model::AccountName;
+
+pub use health::{Check, Health, HealthOfAll};
+
+/// The context for sealing an integration's password.
+pub fn secret_context(name: &AccountName) -> Vec<u8> {
+    format!("flotilla v1 integration {name}").into_bytes()
+}

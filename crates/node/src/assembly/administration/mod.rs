@@ -1,0 +1,40 @@
+//! Starts the admin server and implements its ports. No other part of the node uses `flotilla_rest` or `flotilla_console`.
+
+mod contents;
+mod facts;
+
+use std::net::TcpListener;
+use std::sync::Arc;
+
+use anyhow::Result;
+use flotilla_client::LocalToken;
+use flotilla_model::Protocol;
+pub(super) use flotilla_rest::AdminServer;
+use flotilla_rest::{Admin, AdminParts};
+
+use self::contents::Contents;
+use super::parts::Parts;
+use crate::wiring::AnyNode;
+
+/// Serves the REST API and the console on a bound listener.
+pub(super) fn start(listener: TcpListener, parts: &Parts) -> Result<AdminServer> {
+    let Parts { ground, core, logins, facts, .. } = parts;
+    let port_of = |protocol| facts.partner_ports.address(protocol).map(|address| address.port());
+    let admin = Admin::new(AdminParts {
+        log: core.log.clone(),
+        facts: facts.clone(),
+        nodes: Arc::new(AnyNode { own: parts.operations(), mesh: core.mesh.clone() }),
+        contents: Arc::new(Contents(parts.files.clone())),
+        passwords: logins.passwords.clone(),
+        directories: Some(Arc::clone(&logins.directories)),
+        sign_ons: Some(Arc::clone(&logins.sign_ons)),
+        edges: Some(Arc::clone(&parts.edges)),
+        credentials: ground.ports.administration.clone(),
+        secrets: ground.secrets.clone(),
+        local_token: LocalToken::load_or_create(ground.dir.root())?,
+        admin_url: ground.config.admin.url.clone(),
+        sftp_port: port_of(Protocol::Sftp),
+        ftps_port: port_of(Protocol::Ftps),
+    });
+    Ok(AdminServer::start(listener, ground.config.limits.admin_connections_max, admin, flotilla_console::configure)?)
+}
