@@ -1,34 +1,29 @@
 //! The node's status, collected from the values that its components publish, for administration and metrics.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 
 use flotilla_actor_ports::Links;
 use flotilla_actors::certificates::{CertificatesStatus, alias_in_force};
 use flotilla_actors::config_sync::ConfigSyncStatus;
-use flotilla_actors::failover::{FailoverStatus, PeerStatus};
+use flotilla_actors::failover::FailoverStatus;
 use flotilla_actors::gmp::PoolStatus;
-use flotilla_actors::ports::{LinkLevel, LinkView, MeshLinks};
 use flotilla_actors::supervision::{ActorState, Observer, Supervisor};
 use flotilla_actors::ticker::TickerStatus;
 use flotilla_api::{
-    ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GatewayStatus, GmpStatus,
-    LinkStatus, NodeRole, NodeStatus, PortCertificate, ReadyStatus, from_ms,
+    ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GmpStatus, NodeRole, NodeStatus,
+    PortCertificate, ReadyStatus, from_ms,
 };
-use flotilla_clock::machine_ms;
 use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::{Consensus, Role, Status};
 use flotilla_files::BlobStore;
-use flotilla_gateway::Metrics;
 use flotilla_model::{NodeId, SessionId, State};
-use flotilla_rest::{NodeFacts, PeerFacts, SyncFacts};
 use flotilla_supervised_tasks::{LoopStatus, Loops};
-use prometheus_client::metrics::gauge::ConstGauge;
-use prometheus_client::registry::Registry;
 
 use crate::fitness::Health;
 use crate::metrics::Measured;
+use crate::partner_ports::PartnerPorts;
 use crate::replication::ReplicationCounters;
 use crate::standby::partners_elsewhere;
 use crate::tls_ports::PortCredentials;
@@ -49,10 +44,7 @@ pub(crate) struct Facts {
     pub(crate) failover: Observer<FailoverStatus>,
     pub(crate) store: BlobStore,
     pub(crate) replication: Arc<ReplicationCounters>,
-    pub(crate) gateway: Arc<Metrics>,
-    pub(crate) sftp: Arc<flotilla_sftp::Metrics>,
-    pub(crate) ftps: Arc<flotilla_ftp::Metrics>,
-    pub(crate) gateway_open: AtomicBool,
+    pub(crate) partner_ports: Arc<PartnerPorts>,
     pub(crate) ports: PortCredentials,
     pub(crate) certificates: Observer<CertificatesStatus>,
     pub(crate) health: Arc<Health>,
@@ -72,6 +64,29 @@ fn role(role: Role) -> NodeRole {
 }
 
 impl Facts {
+    pub(crate) fn status(&self) -> NodeStatus {
+        let status = self.consensus.status();
+        let state = Arc::clone(&self.consensus.view().state);
+        NodeStatus {
+            node: self.node,
+            name: self.name.clone(),
+            version: env!("CARGO_PKG_VERSION").to_owned(),
+            process_id: std::process::id(),
+            started_at: from_ms(self.started_ms),
+            uptime_ms: self.started.elapsed().as_millis() as u64,
+            is_stopping: self.health.is_draining(),
+            consensus: self.consensus_status(&status),
+            queue: state.queue_statistics().into(),
+            gmp: self.pool_status(),
+            files: self.files_status(&state),
+            gateway: self.partner_ports.status(),
+            certificate: self.certificate_status(),
+            actors: self.actor_statuses(),
+            integration_problems: self.measured.integrations.problems(),
+            process: process_usage(),
+        }
+    }
+
     fn consensus_status(&self, status: &Status) -> ConsensusStatus {
         let view = self.consensus.view();
         ConsensusStatus {
@@ -131,32 +146,6 @@ impl Facts {
             under_replicated: self.replication.under_replicated(state),
             repaired_total: self.replication.repaired.load(Ordering::Relaxed),
             damaged_total: counters.corrupt_found,
-        }
-    }
-
-    fn gateway_status(&self) -> GatewayStatus {
-        let load = |counter: &std::sync::atomic::AtomicU64| counter.load(Ordering::Relaxed);
-        let succeeded = |method: &str| {
-            let index = flotilla_gateway::METHODS.iter().position(|name| *name == method).unwrap_or_default();
-            // The 2xx status class.
-            load(&self.gateway.requests[index][1])
-        };
-        let uploads = load(&self.gateway.shared.uploads_in_flight);
-        let streams = load(&self.gateway.event_streams) + load(&self.gateway.followers);
-        GatewayStatus {
-            connections: load(&self.gateway.connections_open)
-                + load(&self.sftp.connections.open)
-                + load(&self.ftps.connections.open),
-            uploads,
-            downloads: load(&self.gateway.requests_in_flight).saturating_sub(uploads + streams),
-            uploads_total: succeeded("PUT") + load(&self.sftp.uploads) + load(&self.ftps.uploads),
-            downloads_total: succeeded("GET") + load(&self.sftp.downloads) + load(&self.ftps.downloads),
-            bytes_in_total: load(&self.gateway.shared.bytes_in),
-            bytes_out_total: load(&self.gateway.shared.bytes_out),
-            shed_total: load(&self.gateway.shared.uploads_shed)
-                + load(&self.gateway.connections_refused)
-                + load(&self.sftp.connections.refused)
-                + load(&self.ftps.connections.refused),
         }
     }
 
@@ -226,91 +215,7 @@ impl Facts {
         all
     }
 
-    fn link(view: &LinkView) -> LinkStatus {
-        let (is_connected, since_ms) = match view.level {
-            LinkLevel::Connected { since_ms } => (true, since_ms),
-            LinkLevel::Connecting { since_ms }
-            | LinkLevel::Gone { since_ms }
-            | LinkLevel::Left { since_ms }
-            | LinkLevel::Silent { since_ms } => (false, since_ms),
-        };
-        LinkStatus {
-            is_connected,
-            // If a link is down, its last measurement is stale.
-            round_trip_us: view.round_trip_us.filter(|_| is_connected),
-            heard_ms_ago: Some(if is_connected { 0 } else { machine_ms().saturating_sub(since_ms) }),
-            reconnects: view.connects.saturating_sub(1),
-            failure: if is_connected { None } else { view.last_error.clone() },
-        }
-    }
-}
-
-impl NodeFacts for Facts {
-    fn status(&self) -> NodeStatus {
-        let status = self.consensus.status();
-        let state = Arc::clone(&self.consensus.view().state);
-        NodeStatus {
-            node: self.node,
-            name: self.name.clone(),
-            version: env!("CARGO_PKG_VERSION").to_owned(),
-            process_id: std::process::id(),
-            started_at: from_ms(self.started_ms),
-            uptime_ms: self.started.elapsed().as_millis() as u64,
-            is_stopping: self.health.is_draining(),
-            consensus: self.consensus_status(&status),
-            queue: state.queue_statistics().into(),
-            gmp: self.pool_status(),
-            files: self.files_status(&state),
-            gateway: self.gateway_status(),
-            certificate: self.certificate_status(),
-            actors: self.actor_statuses(),
-            integration_problems: self.measured.integrations.problems(),
-            process: process_usage(),
-        }
-    }
-
-    fn peers(&self) -> Vec<PeerFacts> {
-        let status = self.consensus.status();
-        let known = self.failover.get();
-        let role_of = |node: NodeId| {
-            let follower = if status.voters.contains_key(&node) {
-                Some(NodeRole::Secondary)
-            } else {
-                status.learners.contains_key(&node).then_some(NodeRole::Learner)
-            };
-            if status.leader == Some(node) { Some(NodeRole::Primary) } else { follower }
-        };
-        let heard = |node: NodeId| -> Option<&PeerStatus> { known.peers.iter().find(|peer| peer.node == node) };
-        let facts = |view: LinkView| PeerFacts {
-            node: view.node,
-            role: role_of(view.node),
-            // Reachable members share this node's term.
-            term: heard(view.node).map(|_| status.term),
-            applied_index: heard(view.node).and_then(|peer| peer.applied_index),
-            link: Self::link(&view),
-        };
-        self.links.links().into_iter().map(facts).collect()
-    }
-
-    fn sync(&self) -> SyncFacts {
-        let known = self.config_sync.get();
-        SyncFacts {
-            // No parameter is ever pending, because each component reads its parameters from the view at every use.
-            parameters_index: self.consensus.view().index,
-            pending_parameters: Vec::new(),
-            agreed: known.agreed.into_iter().map(|(node, one)| (node, (one.index, one.at_ms))).collect(),
-            differs: known.drifts.iter().map(|drift| (drift.node, drift.index)).collect(),
-        }
-    }
-
-    fn register(&self, registry: &mut Registry) {
-        self.measured.register(registry);
-        let error_s = self.ticker.get().clock_error_ms.unwrap_or(0) as f64 / 1000.0;
-        let help = "How far this node's clock is ahead of the majority's, if by more than a minute";
-        registry.register("clock_error_seconds", help, ConstGauge::new(error_s));
-    }
-
-    fn ready(&self) -> ReadyStatus {
+    pub(crate) fn ready(&self) -> ReadyStatus {
         let status = self.consensus.status();
         let view = self.consensus.view();
         let announced = view.state.members.get(&self.node).is_some_and(|member| member.session == Some(self.session));
@@ -328,7 +233,7 @@ impl NodeFacts for Facts {
                 "the node cannot vote until it has caught up: its data is from an earlier release or a copy",
             ),
             (is_witness, "the node is a witness: it serves no partners"),
-            (!is_witness && !self.gateway_open.load(Ordering::Relaxed), "the partner port is not open"),
+            (!is_witness && !self.partner_ports.is_serving(), "the partner port is not open"),
             (partners_elsewhere(&self.consensus).is_some(), "the cluster is passive and this node is on standby"),
             (self.health.is_draining(), "the node is stopping"),
             (status.fatal_error.is_some(), "the node's log has failed"),

@@ -4,12 +4,12 @@
 //! |---|---|
 //! | `ground` | the node's folder, its mesh and its log |
 //! | `actors` | the actors, wired to their ports |
-//! | `parts` | files, integrations and status; the loops and the administration that use them |
-//! | `partner_ports` | HTTPS, SFTP and FTPS |
+//! | `parts` | files, integrations and status; the loops and the operations that use them |
+//! | `administration` | the admin server and its ports |
 
 mod actors;
+mod administration;
 mod ground;
-mod partner_ports;
 mod parts;
 
 use std::net::{SocketAddr, TcpListener};
@@ -27,15 +27,14 @@ use flotilla_consensus::{Consensus, PeerAddress, Role};
 use flotilla_files::BlobStore;
 use flotilla_mesh::Mesh;
 use flotilla_model::{NodeId, SessionId};
-use flotilla_rest::AdminServer;
 use flotilla_supervised_tasks::Loops;
 use flotilla_telemetry::{ProcessLog, Telemetry};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
 
 pub(crate) use self::actors::Actors;
+use self::administration::AdminServer;
 use self::ground::{Core, Ground};
-pub(crate) use self::partner_ports::PartnerServers;
 use self::parts::Parts;
 use crate::bootstrap::make_cluster;
 use crate::credentials::follow_clock;
@@ -63,7 +62,6 @@ pub(crate) struct Node {
     pub(crate) health: Arc<Health>,
     pub(crate) facts: Arc<Facts>,
     pub(crate) admin: AdminServer,
-    pub(crate) partners: PartnerServers,
     /// Present only if the node file configures a port for it.
     pub(crate) http_answers: Option<HttpAnswers>,
     pub(crate) telemetry: Telemetry,
@@ -96,18 +94,12 @@ impl Node {
         let (ground, consensus) = (&parts.ground, &parts.core.consensus);
         let mut background = parts.start_loops();
 
-        let admin = parts.administration()?;
         // Operators can connect before the log is current, so start with the aliases in this node's own state.
         let alias_of = |port| alias_in_force(&consensus.view().state, id, port);
         for reason in ground.ports.change().follow(&ground.pki, alias_of) {
             tracing::warn!(reason, "a port is starting with a fallback certificate");
         }
-        let admin = AdminServer::start(
-            admin_listener,
-            ground.config.limits.admin_connections_max,
-            admin,
-            flotilla_console::configure,
-        )?;
+        let admin = administration::start(admin_listener, &parts)?;
 
         take_part(&parts).await?;
         let of_loop = consensus.clone();
@@ -117,7 +109,7 @@ impl Node {
         let partners = parts.partners(&telemetry);
         let (rescues, of_loop) = (parts.rescues.clone(), Arc::clone(&partners));
         background.push(tokio::spawn(loops.keep("rescues", move || rescues.clone().run(Arc::clone(&of_loop)))));
-        let partners = PartnerServers::start(&parts, partners).await?;
+        parts.start_partner_ports(partners).await?;
         let http_answers =
             acme_listener.map(|listener| HttpAnswers::start(listener, http_answers(consensus.clone()))).transpose()?;
         tracing::info!(node = %id, after_ms = started.elapsed().as_millis() as u64, "the node is serving");
@@ -133,7 +125,6 @@ impl Node {
             health: Arc::clone(&parts.facts.health),
             facts: parts.facts,
             admin,
-            partners,
             http_answers,
             telemetry,
             removal: parts.removal,

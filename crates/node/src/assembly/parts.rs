@@ -1,13 +1,11 @@
 //! The components between the log and the ports (files, actors, integrations and status), and the loops and services that use them.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Instant;
 
 use anyhow::{Result, anyhow};
 use flotilla_actor_ports::Links;
 use flotilla_actors::supervision::Supervisor;
-use flotilla_client::LocalToken;
 use flotilla_config::parameters::Parameters;
 use flotilla_consensus::Consensus;
 use flotilla_credentials::{Limits, Passwords};
@@ -15,9 +13,8 @@ use flotilla_edge::{Edges, OwnPorts};
 use flotilla_file_space::{Partners, PartnersConfig, Services};
 use flotilla_files::{BlobStore, BlobStoreConfig, DiskProbe, FileService, Files, FilesConfig};
 use flotilla_ldap::Directories;
-use flotilla_model::{Member, NodeId};
+use flotilla_model::{Member, NodeId, Protocol};
 use flotilla_oidc::SignOns;
-use flotilla_rest::{Admin, AdminParts};
 use flotilla_supervised_tasks::Loops;
 use flotilla_tcp::Dialler;
 use flotilla_telemetry::{ProcessLog, RecentLines, Telemetry};
@@ -33,12 +30,13 @@ use crate::fitness::Health;
 use crate::history::History;
 use crate::metrics::{IntegrationMetrics, Measured};
 use crate::operations::{Keys, Operations};
+use crate::partner_ports::{PartnerPorts, PortParts};
 use crate::removal::Removal;
 use crate::replication::Replication;
 use crate::replication::carried::carried;
 use crate::rescue::Rescues;
 use crate::standby::standby;
-use crate::wiring::{AnyNode, Contents, Replicas};
+use crate::wiring::Replicas;
 use crate::{directories, upgrade};
 use flotilla_steps::Watch;
 
@@ -49,8 +47,8 @@ pub(super) struct Parts {
     pub(super) removal: Arc<Removal>,
     pub(super) rescues: Rescues,
     pub(super) logins: Logins,
-    files: Files,
-    edges: Arc<Edges>,
+    pub(super) files: Files,
+    pub(super) edges: Arc<Edges>,
     history: History,
     recent_lines: RecentLines,
     dialler: Dialler,
@@ -61,8 +59,8 @@ pub(super) struct Parts {
 
 /// The authentication methods for partners and administrators.
 pub(super) struct Logins {
-    passwords: Passwords,
-    directories: Arc<Directories>,
+    pub(super) passwords: Passwords,
+    pub(super) directories: Arc<Directories>,
     pub(super) sign_ons: Arc<SignOns>,
 }
 
@@ -99,7 +97,8 @@ impl Parts {
         let actors = start_actors(&ground, &core, &supervisor, &files, &health, &links, &watch)?;
         health.watch(actors.gmp.status().clone());
         let logins = Logins::new(&ground, &core, &dialler)?;
-        let edges = Arc::new(edges(&ground, &core, &dialler));
+        let partner_ports = Arc::new(PartnerPorts::new(&ground.config));
+        let edges = Arc::new(edges(&ground, &core, &dialler, &partner_ports));
 
         let integrations = IntegrationMetrics {
             log: Arc::clone(&core.log),
@@ -108,7 +107,6 @@ impl Parts {
             edges: Arc::clone(&edges),
             services: Arc::clone(&core.services),
         };
-        let (gateway, sftp, ftps) = Default::default();
         let facts = Arc::new(Facts {
             node,
             session: ground.session,
@@ -125,15 +123,12 @@ impl Parts {
             replication: Arc::default(),
             measured: Measured::new(
                 watch.metrics,
-                (&gateway, &sftp, &ftps),
+                Arc::clone(&partner_ports),
                 core.mesh.clone(),
                 telemetry,
                 integrations,
             ),
-            gateway,
-            sftp,
-            ftps,
-            gateway_open: AtomicBool::new(false),
+            partner_ports,
             ports: ground.ports.clone(),
             certificates: actors.certificates.status().clone(),
             health,
@@ -174,11 +169,9 @@ impl Parts {
         tasks
     }
 
-    /// Builds the admin service. From then on, this node also handles admin requests from other nodes over the mesh.
-    pub(super) fn administration(&self) -> Result<Admin> {
+    /// Builds this node's operations. From then on, other nodes can also request them over the mesh.
+    pub(super) fn operations(&self) -> Arc<Operations> {
         let Self { ground, core, logins, facts, .. } = self;
-        let (sftp, ftps) = (&ground.config.sftp, &ground.config.ftps);
-        let partner_ports = [sftp.listen, ftps.listen, ftps.implicit_listen.filter(|_| ftps.listen.is_some())];
         let operations = Arc::new(Operations {
             node: facts.node,
             consensus: core.consensus.clone(),
@@ -203,25 +196,9 @@ impl Parts {
             sign_ons: Arc::clone(&logins.sign_ons),
             edges: Arc::clone(&self.edges),
             services: Arc::clone(&core.services),
-            partner_ports: partner_ports.into_iter().flatten().map(|address| address.port()).collect(),
         });
         let _ = core.handler.operations.set(Arc::clone(&operations));
-        Ok(Admin::new(AdminParts {
-            log: core.log.clone(),
-            facts: facts.clone(),
-            nodes: Arc::new(AnyNode { own: operations, mesh: core.mesh.clone() }),
-            contents: Arc::new(Contents(self.files.clone())),
-            passwords: logins.passwords.clone(),
-            directories: Some(Arc::clone(&logins.directories)),
-            sign_ons: Some(Arc::clone(&logins.sign_ons)),
-            edges: Some(Arc::clone(&self.edges)),
-            credentials: ground.ports.administration.clone(),
-            secrets: ground.secrets.clone(),
-            local_token: LocalToken::load_or_create(ground.dir.root())?,
-            admin_url: ground.config.admin.url.clone(),
-            sftp_port: sftp.listen.map(|address| address.port()),
-            ftps_port: ftps.listen.map(|address| address.port()),
-        }))
+        operations
     }
 
     /// Builds the layer that all partner protocols share.
@@ -236,7 +213,25 @@ impl Parts {
             secrets: self.ground.secrets.clone(),
             tracer: telemetry.tracer(),
         };
-        Partners::new(PartnersConfig::default(), services, Arc::clone(&self.facts.gateway.shared))
+        Partners::new(PartnersConfig::default(), services, self.facts.partner_ports.counters())
+    }
+
+    /// Starts serving partners, unless this node is a witness.
+    pub(super) async fn start_partner_ports(&self, partners: Arc<Partners>) -> Result<()> {
+        let Self { ground, core, logins, facts, .. } = self;
+        if !core.consensus.view().state.members.get(&facts.node).is_none_or(Member::is_full) {
+            return Ok(());
+        }
+        let parts = PortParts {
+            cluster_id: ground.cluster_id,
+            consensus: core.consensus.clone(),
+            partners,
+            sign_ons: Arc::clone(&logins.sign_ons),
+            credentials: ground.ports.partners.clone(),
+            connections_max: ground.config.limits.gateway_connections_max,
+            loops: facts.loops.clone(),
+        };
+        facts.partner_ports.start(&parts).await
     }
 }
 
@@ -257,8 +252,8 @@ fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore,
     Ok((store, files, rescues))
 }
 
-fn edges(ground: &Ground, core: &Core, dialler: &Dialler) -> Edges {
-    let own_ports = OwnPorts { https: Some(ground.config.gateway.listen), sftp: ground.config.sftp.listen };
+fn edges(ground: &Ground, core: &Core, dialler: &Dialler, ports: &PartnerPorts) -> Edges {
+    let own_ports = OwnPorts { https: ports.address(Protocol::Https), sftp: ports.address(Protocol::Sftp) };
     let (node, name) = (ground.identity.node, ground.config.node.name.clone());
     let (stands_by, consensus) = (standby(&core.consensus), core.consensus.clone());
     let is_serving = move || {

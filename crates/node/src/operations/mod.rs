@@ -23,7 +23,6 @@ use flotilla_mesh::Mesh;
 use flotilla_model::{IntegrationName, NodeId};
 use flotilla_oidc::SignOns;
 use flotilla_pki::SecretHandle;
-use flotilla_rest::NodeFacts;
 use flotilla_telemetry::RecentLines;
 
 pub(crate) use self::pki::Keys;
@@ -52,8 +51,6 @@ pub(crate) struct Operations {
     pub(crate) sign_ons: Arc<SignOns>,
     pub(crate) edges: Arc<Edges>,
     pub(crate) services: Arc<flotilla_integrations::Services>,
-    /// This node's SFTP and FTPS ports.
-    pub(crate) partner_ports: Vec<u16>,
 }
 
 impl Operations {
