@@ -9,6 +9,6 @@ use flotilla_model::AccountName;
 pub use health::{Check, Health, HealthOfAll};
 
 /// The context for sealing an integration's password.
-pub fn secret_context(name: &AccountName) -> Vec<u8> {
+pub fn secret_context(name: &IntegrationName) -> Vec<u8> {
     format!("flotilla v1 integration {name}").into_bytes()
 }
