@@ -58,7 +58,7 @@ use crate::commands::upgrade::UpgradeCommand;
 use crate::demo::DemoArguments;
 use crate::top::TopArguments;
 
-pub(crate) use connection::{ConnectionArguments, StorePlace};
+pub(crate) use connection::{ConnectionArguments, KeyStoreArguments};
 pub(crate) use node_name::NodeName;
 pub(crate) use units::Lifetime;
 pub(crate) use watch::WatchArguments;

@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use flotilla_api::{ClusterStatus, NodeRole};
 use flotilla_client::{Client, LocalToken, Login};
 use flotilla_local_cluster::{
-    LocalCluster, LocalNode, Place, free_base_port, https_client, tls_client_config, wait_until,
+    LocalCluster, LocalNode, NodeNetwork, free_base_port, https_client, tls_client_config, wait_until,
 };
 
 use crate::meter::process_cpu_s;
@@ -25,11 +25,11 @@ pub(crate) struct Bed {
 
 impl Bed {
     pub(crate) async fn start(binary: &Path, dir: &Path) -> Result<Self> {
-        Self::start_at(Place::Loopback, binary, dir).await
+        Self::start_at(NodeNetwork::Loopback, binary, dir).await
     }
 
-    pub(crate) async fn start_at(place: Place, binary: &Path, dir: &Path) -> Result<Self> {
-        let cluster = LocalCluster::start_at(place, binary, dir, 3, free_base_port(3)?, &[], |_| {}).await?;
+    pub(crate) async fn start_at(network: NodeNetwork, binary: &Path, dir: &Path) -> Result<Self> {
+        let cluster = LocalCluster::start_at(network, binary, dir, 3, free_base_port(3)?, &[], |_| {}).await?;
         let bed = Self { cluster };
         bed.settled().await?;
         let password = format!("{PASSWORD}\n");

@@ -39,7 +39,7 @@ struct Counters {
 
 /// A snapshot of the receiver's counters.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Seen {
+pub(crate) struct SinkTotals {
     pub(crate) answered: u64,
     pub(crate) held_us: u64,
     /// Connections that closed in the middle of a request or sent an invalid one, plus responses that could not be written.
@@ -85,10 +85,10 @@ impl Sink {
         Ok(Self { url, counters, _stop: stop })
     }
 
-    pub(crate) fn seen(&self) -> Seen {
+    pub(crate) fn totals(&self) -> SinkTotals {
         let read = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         let Counters { answered, held_us, broken } = &*self.counters;
-        Seen { answered: read(answered), held_us: read(held_us), broken: read(broken) }
+        SinkTotals { answered: read(answered), held_us: read(held_us), broken: read(broken) }
     }
 }
 
@@ -181,8 +181,8 @@ mod tests {
         for client in clients.collect::<Vec<_>>() {
             client.await.unwrap();
         }
-        let seen = sink.seen();
-        assert_eq!((seen.answered, seen.broken), (40, 0));
-        assert!(seen.held_us >= 40 * 20_000);
+        let totals = sink.totals();
+        assert_eq!((totals.answered, totals.broken), (40, 0));
+        assert!(totals.held_us >= 40 * 20_000);
     }
 }

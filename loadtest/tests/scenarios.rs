@@ -116,9 +116,9 @@ fn exceeded_limits_and_invalid_scenarios_fail_the_run() {
     assert!(failed.len() == 1 && failed[0].contains("up: p50"), "{failed:?}");
 
     // A run fails unless every action was performed. Here the second action is due before the first has finished.
-    let deeds = "[[at]]\ns = 0.5\ndo = 'kill'\nnode = 1\nfor_s = 1\n[[at]]\ns = 0.6\ndo = 'restart'\nnode = 1\n";
+    let actions = "[[at]]\ns = 0.5\ndo = 'kill'\nnode = 1\nfor_s = 1\n[[at]]\ns = 0.6\ndo = 'restart'\nnode = 1\n";
     let report = folder.path().join("late");
-    std::fs::write(&scenario, format!("{load}{deeds}")).unwrap();
+    std::fs::write(&scenario, format!("{load}{actions}")).unwrap();
     let output = run(scenario.to_str().unwrap(), &report, &[]);
     assert_eq!(output.status.code(), Some(1));
     let failed = failed_checks(&report_of(&output, &report));

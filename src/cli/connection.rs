@@ -39,7 +39,7 @@ pub(crate) struct ConnectionArguments {
 
 /// Selects the key store of a cluster node, or the one in a stopped node's folder.
 #[derive(Debug, Args)]
-pub(crate) struct StorePlace {
+pub(crate) struct KeyStoreArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
     /// Node id. [default: the node that responds; for `list`, all nodes]

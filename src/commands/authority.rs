@@ -9,7 +9,7 @@ use flotilla_pki::{KeyAlgorithm, certificates_to_pem, read_certificates};
 use serde_json::json;
 
 use super::certificate::{Target, read_file};
-use crate::cli::{Lifetime, StorePlace};
+use crate::cli::{KeyStoreArguments, Lifetime};
 use crate::exit::{CHECK_FAILED, coded};
 use crate::output::{Format, answer, or_dash, print, table};
 
@@ -18,7 +18,7 @@ pub(crate) enum AuthorityCommand {
     /// Create the internal CA of a node that has none.
     Generate {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         /// Common name. [default: derived from the node's name]
         #[arg(long)]
         common_name: Option<String>,
@@ -32,19 +32,19 @@ pub(crate) enum AuthorityCommand {
     /// Show the trusted CAs.
     List {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
     },
     /// Show one CA, with its certificate in PEM.
     Show {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         /// Fingerprint, or `ca-old-…`. [default: the node's internal CA]
         name: Option<String>,
     },
     /// Write the certificate of a CA, in PEM.
     Export {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         /// Fingerprint, or `ca-old-…`. [default: the node's internal CA]
         name: Option<String>,
         /// File to write instead of standard output.
@@ -57,14 +57,14 @@ pub(crate) enum AuthorityCommand {
     /// Trust the CA certificates in a file: PEM, DER or PKCS#7 (.p7b).
     Import {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         /// The file; `-` reads standard input.
         file: PathBuf,
     },
     /// Replace the internal CA of a node. The old one stays trusted as ca-old-SERIAL.
     Renew {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         /// A different key type.
         #[arg(long)]
         key: Option<KeyAlgorithm>,
@@ -75,7 +75,7 @@ pub(crate) enum AuthorityCommand {
     /// Stop trusting a CA.
     Remove {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         /// Fingerprint, or `ca-old-…`.
         name: String,
         /// Remove the CA even if it has unexpired certificates. Nodes that use them are disconnected.
@@ -87,41 +87,43 @@ pub(crate) enum AuthorityCommand {
 pub(super) async fn run(command: AuthorityCommand, format: Format) -> Result<()> {
     use AuthorityCommand as C;
     match command {
-        C::Generate { place, common_name, key, lifetime } => {
+        C::Generate { key_store, common_name, key, lifetime } => {
             let lifetime_s = lifetime.map(|lifetime| lifetime.0);
             let request = GenerateAuthority { node: None, common_name, algorithm: key, lifetime_s };
-            let view = Target::of(&place)?.generate_authority(request).await?;
+            let view = Target::of(&key_store)?.generate_authority(request).await?;
             answer(format, &view, |view| format!("{}\nSHA-256 {}", view.subject, view.fingerprint))
         }
-        C::List { place } => answer(format, &Target::of_all(&place)?.authorities().await?, |rows| table_of(rows)),
-        C::Show { place, name } => {
-            let view = chosen_one(&Target::of(&place)?, name.as_deref()).await?;
+        C::List { key_store } => {
+            answer(format, &Target::of_all(&key_store)?.authorities().await?, |rows| table_of(rows))
+        }
+        C::Show { key_store, name } => {
+            let view = chosen_one(&Target::of(&key_store)?, name.as_deref()).await?;
             answer(format, &view, one)
         }
-        C::Export { place, name, out, all } => {
-            let target = if all { Target::of_all(&place)? } else { Target::of(&place)? };
+        C::Export { key_store, name, out, all } => {
+            let target = if all { Target::of_all(&key_store)? } else { Target::of(&key_store)? };
             let rows = chosen(&target, name.as_deref(), all).await?;
             export(&rows, out.as_deref(), format)
         }
-        C::Import { place, file } => {
+        C::Import { key_store, file } => {
             // Only the certificates leave this host, whatever else is in the file.
             let certificates = read_certificates(read_file(&file)?.bytes());
             let pem = certificates.map(|certificates| certificates_to_pem(&certificates));
             let pem = pem.map_err(|error| coded(CHECK_FAILED, format!("{}: {error}", file.display())))?;
-            let rows = Target::of_all(&place)?.import_authorities(&pem).await?;
+            let rows = Target::of_all(&key_store)?.import_authorities(&pem).await?;
             answer(format, &rows, |rows| format!("trusted\n{}", table_of(rows)))
         }
-        C::Renew { place, key, lifetime } => {
+        C::Renew { key_store, key, lifetime } => {
             let lifetime_s = lifetime.map(|lifetime| lifetime.0);
             let request = RenewAuthority { node: None, algorithm: key, lifetime_s };
-            let view = Target::of(&place)?.renew_authority(request).await?;
+            let view = Target::of(&key_store)?.renew_authority(request).await?;
             answer(format, &view, |view| {
                 let (subject, fingerprint) = (&view.subject, &view.fingerprint);
                 format!("{subject}\nSHA-256 {fingerprint}\nthe old one stays trusted until you remove it")
             })
         }
-        C::Remove { place, name, force } => {
-            Target::of_all(&place)?.remove_authority(&name, force).await?;
+        C::Remove { key_store, name, force } => {
+            Target::of_all(&key_store)?.remove_authority(&name, force).await?;
             answer(format, &json!({ "removed": name }), |_| format!("{name} is no longer trusted"))
         }
     }

@@ -20,7 +20,7 @@ use zeroize::Zeroizing;
 use super::call;
 use crate::backup::{Connection, Rounds};
 use crate::cli::ConnectionArguments;
-use crate::commands::node::PlaceArguments;
+use crate::commands::node::LocationArguments;
 use crate::connection::connect;
 use crate::exit::{CHECK_FAILED, USAGE, code_of, coded};
 use crate::output::{Format, answer, bytes, remark};
@@ -55,7 +55,7 @@ pub(crate) struct RestoreArguments {
     /// The backup: a file, a folder, or `-` for standard input.
     pub(crate) archive: PathBuf,
     #[command(flatten)]
-    pub(crate) place: PlaceArguments,
+    pub(crate) place: LocationArguments,
     /// File with the archive's password, readable only by its owner (mode 0600).
     #[arg(long, value_name = "FILE")]
     pub(crate) archive_password_file: Option<PathBuf>,

@@ -9,7 +9,7 @@ use clap::Args;
 use flotilla_config::NodeConfig;
 use flotilla_model::MemberRole;
 use flotilla_node::RunEnd;
-use flotilla_node::setup::{self, InitOptions, JoinOptions, Permission, Place};
+use flotilla_node::setup::{self, InitOptions, JoinOptions, NodeLocation, Permission};
 use flotilla_supervised_tasks::Loops;
 use serde::Serialize;
 
@@ -21,7 +21,7 @@ use crate::{descriptors, logging, memory_copies, restart};
 
 /// The node's folder, name and ports.
 #[derive(Debug, Args)]
-pub(crate) struct PlaceArguments {
+pub(crate) struct LocationArguments {
     /// Folder of the node; created if it is missing.
     #[arg(long, default_value = "flotilla")]
     pub(crate) dir: PathBuf,
@@ -51,7 +51,7 @@ pub(crate) struct PlaceArguments {
 #[derive(Debug, Args)]
 pub(crate) struct InitArguments {
     #[command(flatten)]
-    pub(crate) place: PlaceArguments,
+    pub(crate) place: LocationArguments,
     /// Display name of the cluster.
     #[arg(long, default_value = "flotilla")]
     pub(crate) cluster_name: String,
@@ -63,7 +63,7 @@ pub(crate) struct InitArguments {
 #[derive(Debug, Args)]
 pub(crate) struct JoinArguments {
     #[command(flatten)]
-    pub(crate) place: PlaceArguments,
+    pub(crate) place: LocationArguments,
     /// Admin URL of the node that created the token.
     #[arg(long)]
     pub(crate) primary: String,
@@ -91,8 +91,8 @@ pub(crate) struct RunArguments {
 
 const BREATHE_EVERY: Duration = Duration::from_secs(5);
 
-pub(super) fn place(arguments: &PlaceArguments) -> Place {
-    Place {
+pub(super) fn place(arguments: &LocationArguments) -> NodeLocation {
+    NodeLocation {
         dir: arguments.dir.clone(),
         name: arguments.name.clone(),
         bind: arguments.bind,

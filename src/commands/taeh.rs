@@ -25,12 +25,12 @@ pub(crate) enum TaehCommand {
     /// Show the fingerprint of the cluster secret, and the progress of any rotation.
     ShowFingerprint {
         #[command(flatten)]
-        place: SecretPlace,
+        store: SecretStoreArguments,
     },
     /// Write the cluster secret to a file that only its owner can read, or to standard output.
     Export {
         #[command(flatten)]
-        place: SecretPlace,
+        store: SecretStoreArguments,
         /// File to write; it must not exist yet.
         #[arg(long)]
         out: Option<PathBuf>,
@@ -39,7 +39,7 @@ pub(crate) enum TaehCommand {
     #[command(after_help = exit_codes::TAEH_CHANGE)]
     Import {
         #[command(flatten)]
-        place: SecretPlace,
+        store: SecretStoreArguments,
         /// File written by `export`; `-` reads standard input.
         file: PathBuf,
         /// Replace the secret if the folder already has a different one.
@@ -70,7 +70,7 @@ pub(crate) enum TaehCommand {
 
 /// Selects a cluster, or the folder of a stopped node.
 #[derive(Debug, Args)]
-pub(crate) struct SecretPlace {
+pub(crate) struct SecretStoreArguments {
     #[command(flatten)]
     pub(crate) connection: ConnectionArguments,
     /// Use the folder of a stopped node instead of a cluster.
@@ -86,17 +86,17 @@ const WAIT_MAX: Duration = Duration::from_secs(60);
 
 pub(super) async fn run(command: TaehCommand, format: Format) -> Result<()> {
     match command {
-        TaehCommand::ShowFingerprint { place } => show(&place, format).await,
-        TaehCommand::Export { place, out } => export(&place, out.as_deref(), format).await,
-        TaehCommand::Import { place, file, replace, no_wait } => {
+        TaehCommand::ShowFingerprint { store } => show(&store, format).await,
+        TaehCommand::Export { store, out } => export(&store, out.as_deref(), format).await,
+        TaehCommand::Import { store, file, replace, no_wait } => {
             let text = read_text(&file, FILE_MAX_BYTES)?;
-            match &place.dir {
+            match &store.dir {
                 Some(dir) => {
                     let fingerprint = import_secret(dir, &text, replace).map_err(|error| coded(CHECK_FAILED, error))?;
                     let view = SecretView { fingerprint, previous: None, rotation: None };
                     answer(format, &view, |view| format!("{} has the secret {}", dir.display(), view.fingerprint))
                 }
-                None => rotate(&connect(&place.connection)?, Some(text.to_string()), no_wait, format).await,
+                None => rotate(&connect(&store.connection)?, Some(text.to_string()), no_wait, format).await,
             }
         }
         TaehCommand::Rotate { connection, no_wait } => rotate(&connect(&connection)?, None, no_wait, format).await,
@@ -108,25 +108,25 @@ pub(super) async fn run(command: TaehCommand, format: Format) -> Result<()> {
     }
 }
 
-async fn show(place: &SecretPlace, format: Format) -> Result<()> {
-    let view = match &place.dir {
+async fn show(store: &SecretStoreArguments, format: Format) -> Result<()> {
+    let view = match &store.dir {
         Some(dir) => {
             let secret = folder_secret(dir).map_err(|error| coded(CHECK_FAILED, error))?;
             SecretView { fingerprint: secret.fingerprint(), previous: None, rotation: None }
         }
-        None => call(connect(&place.connection)?.secret().await)?,
+        None => call(connect(&store.connection)?.secret().await)?,
     };
     report(&view, format)
 }
 
-async fn export(place: &SecretPlace, out: Option<&Path>, format: Format) -> Result<()> {
-    let export = match &place.dir {
+async fn export(store: &SecretStoreArguments, out: Option<&Path>, format: Format) -> Result<()> {
+    let export = match &store.dir {
         Some(dir) => {
             let wrong = |error| coded(CHECK_FAILED, error);
             let fingerprint = folder_secret(dir).map_err(wrong)?.fingerprint();
             SecretExport { fingerprint, secret: export_secret(dir).map_err(wrong)?.to_string() }
         }
-        None => call(connect(&place.connection)?.export_secret().await)?,
+        None => call(connect(&store.connection)?.export_secret().await)?,
     };
     match (out, format) {
         (Some(file), _) => {

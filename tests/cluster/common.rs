@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_api::{ClusterStatus, EventStatistics, NodeRole, NodeStatus, Page, TransferView};
-use flotilla_local_cluster::{LocalCluster, Namespaces, Place, free_base_port, wait_until};
+use flotilla_local_cluster::{LocalCluster, Namespaces, NodeNetwork, free_base_port, wait_until};
 use reqwest::{Response, StatusCode};
 use serde::de::DeserializeOwned;
 use tempfile::TempDir;
@@ -43,7 +43,7 @@ impl Scene {
 
     /// Starts a cluster with these variables in every node's environment.
     pub(crate) async fn start_with(nodes: u16, environment: &[(String, String)]) -> Result<Self> {
-        Self::start_at(Place::Loopback, nodes, environment).await
+        Self::start_at(NodeNetwork::Loopback, nodes, environment).await
     }
 
     /// Starts a cluster on a private network, so that nodes can be disconnected. Needs root; without it, `cargo xtask test` skips these
@@ -54,20 +54,20 @@ impl Scene {
 
     /// Like [`Self::start_apart`], with these environment variables.
     pub(crate) async fn start_apart_with(nodes: u16, environment: &[(String, String)]) -> Result<Self> {
-        Self::start_at(Place::namespaces(nodes)?, nodes, environment).await
+        Self::start_at(NodeNetwork::namespaces(nodes)?, nodes, environment).await
     }
 
     /// Starts a cluster on a network that the caller has created.
     pub(crate) async fn start_in(network: &Arc<Namespaces>, nodes: u16) -> Result<Self> {
-        Self::start_at(Place::Namespaces(Arc::clone(network)), nodes, &[]).await
+        Self::start_at(NodeNetwork::Namespaces(Arc::clone(network)), nodes, &[]).await
     }
 
-    async fn start_at(place: Place, nodes: u16, environment: &[(String, String)]) -> Result<Self> {
+    async fn start_at(network: NodeNetwork, nodes: u16, environment: &[(String, String)]) -> Result<Self> {
         let dir = tempfile::tempdir()?;
         let base_port = free_base_port(nodes)?;
-        let is_apart = matches!(place, Place::Namespaces(_));
+        let is_apart = matches!(network, NodeNetwork::Namespaces(_));
         let cluster =
-            LocalCluster::start_at(place, binary(), dir.path(), nodes, base_port, environment, |_| {}).await?;
+            LocalCluster::start_at(network, binary(), dir.path(), nodes, base_port, environment, |_| {}).await?;
         let scene = Self { cluster, is_apart, _dir: dir };
         scene.settled().await?;
         Ok(scene)

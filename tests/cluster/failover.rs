@@ -209,8 +209,8 @@ async fn a_node_without_a_majority_reports_it_and_refuses_changes() -> Result<()
     let shown = String::from_utf8(flotilla(&["status", "--config", &config])?.stdout)?;
     assert!(shown.contains("NO QUORUM"), "{shown}");
     let generate = ["cert", "generate", "--alias", "extra"];
-    for deed in [&generate[..], &["ca", "renew"]] {
-        let refused = scene.cluster.command(alone, deed).await.unwrap_err().to_string();
+    for command in [&generate[..], &["ca", "renew"]] {
+        let refused = scene.cluster.command(alone, command).await.unwrap_err().to_string();
         assert!(refused.contains("nothing was changed"), "{refused}");
     }
     for index in [primary, other] {

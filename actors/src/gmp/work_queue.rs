@@ -28,7 +28,7 @@ pub(crate) struct WorkerEntry {
 }
 
 /// Where an event is, from its hand-over until its result is collected.
-enum Place {
+enum EventLocation {
     Queued,
     /// The event is queued, but must be skipped.
     Revoked,
@@ -51,7 +51,7 @@ pub(crate) struct WorkQueue {
     results: SegQueue<(WorkResult, u64)>,
     changed: watch::Sender<()>,
     /// Locked before a slot, never the other way round.
-    assigned: Mutex<HashMap<(EventId, u32), Place>>,
+    assigned: Mutex<HashMap<(EventId, u32), EventLocation>>,
     busy: AtomicU32,
     /// The monotonic time at which a worker last took an event.
     taken_ms: AtomicU64,
@@ -83,7 +83,7 @@ impl WorkQueue {
 
     pub(crate) fn hand(&self, work: Arc<WorkItem>) {
         let lease = (work.event.id, work.lease.attempt);
-        self.assigned.lock().insert(lease, Place::Queued);
+        self.assigned.lock().insert(lease, EventLocation::Queued);
         match self.waiting.push(work) {
             Ok(()) => self.queued.add_permits(1),
             Err(work) => self.report(returned(work.event.id, work.lease.attempt), 0),
@@ -114,7 +114,7 @@ impl WorkQueue {
             }
             let Some(work) = self.waiting.pop() else { continue };
             let lease = (work.event.id, work.lease.attempt);
-            if let Some(Place::Revoked) = assigned.insert(lease, Place::Slot(Arc::clone(slot))) {
+            if let Some(EventLocation::Revoked) = assigned.insert(lease, EventLocation::Slot(Arc::clone(slot))) {
                 assigned.remove(&lease);
                 continue;
             }
@@ -158,10 +158,10 @@ impl WorkQueue {
 
     /// Handles a lost lease: a queued event is skipped, and a running one is stopped.
     pub(crate) fn revoke(&self, event: EventId, attempt: u32) {
-        if let Some(place) = self.assigned.lock().get_mut(&(event, attempt)) {
-            match place {
-                Place::Slot(slot) => slot.revoke(event, attempt),
-                Place::Queued | Place::Revoked => *place = Place::Revoked,
+        if let Some(location) = self.assigned.lock().get_mut(&(event, attempt)) {
+            match location {
+                EventLocation::Slot(slot) => slot.revoke(event, attempt),
+                EventLocation::Queued | EventLocation::Revoked => *location = EventLocation::Revoked,
             }
         }
     }

@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use flotilla_model::{Command, Member, NodeId, NodeStarted, SessionId};
 
 use super::status::MembershipStatus;
-use super::voters::{Standing, desired_voters};
+use super::voters::{VoterFacts, desired_voters};
 use crate::ports::{Now, Peer, RaftStatus, View};
 
 /// The details that this node announces about its process.
@@ -219,10 +219,10 @@ impl MembershipCore {
                 }
             }
         }
-        let standing = |node: &NodeId| {
+        let facts = |node: &NodeId| {
             let member = members.get(node)?;
             let gone_ms = now.unix_ms.saturating_sub(member.changed_ms);
-            Some(Standing {
+            Some(VoterFacts {
                 node: *node,
                 votes: voters.contains(node),
                 // Raft may elect a node that has just lost its vote, and it reports no replication progress for the primary itself.
@@ -232,8 +232,8 @@ impl MembershipCore {
         };
         // A node about to be removed gives up its vote while still running: with two voters, the other could not make that change alone.
         let may_vote = |node: &&NodeId| **node == own || view.state.keeps_contents(**node);
-        let standings: Vec<_> = view.state.servers().iter().filter(may_vote).filter_map(standing).collect();
-        let desired = desired_voters(&standings, own);
+        let voter_facts: Vec<_> = view.state.servers().iter().filter(may_vote).filter_map(facts).collect();
+        let desired = desired_voters(&voter_facts, own);
         (desired != voters || raft.next_voters.is_some()).then(|| Effect::ChangeVoters(desired.into_iter().collect()))
     }
 }

@@ -20,7 +20,7 @@ pub(crate) fn voter_count(members: usize) -> usize {
 
 /// The facts that decide whether a member should vote.
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Standing {
+pub(crate) struct VoterFacts {
     pub(crate) node: NodeId,
     pub(crate) votes: bool,
     /// The member is up and has replicated almost the whole log.
@@ -30,18 +30,18 @@ pub(crate) struct Standing {
 }
 
 /// The desired voters, given the members in promotion order. `keep` (the primary) remains a voter.
-pub(crate) fn desired_voters(standings: &[Standing], keep: NodeId) -> BTreeSet<NodeId> {
-    let wanted = voter_count(standings.len());
-    let spare = standings.iter().filter(|other| !other.votes && other.caught_up).count();
-    let gone = standings.iter().filter(|other| other.votes && other.long_gone).count();
+pub(crate) fn desired_voters(members: &[VoterFacts], keep: NodeId) -> BTreeSet<NodeId> {
+    let wanted = voter_count(members.len());
+    let spare = members.iter().filter(|other| !other.votes && other.caught_up).count();
+    let gone = members.iter().filter(|other| other.votes && other.long_gone).count();
     // An absent voter loses its vote only if a running member can replace it.
     let mut replaced = gone.min(spare);
     let mut stays = Vec::new();
-    for standing in standings.iter().rev().filter(|standing| standing.votes) {
-        if replaced > 0 && standing.long_gone {
+    for facts in members.iter().rev().filter(|facts| facts.votes) {
+        if replaced > 0 && facts.long_gone {
             replaced -= 1;
         } else {
-            stays.push(standing.node);
+            stays.push(facts.node);
         }
     }
     // If there are too many voters, the last in promotion order lose their vote first.
@@ -55,7 +55,7 @@ pub(crate) fn desired_voters(standings: &[Standing], keep: NodeId) -> BTreeSet<N
     let before = stays.len();
     let mut voters: BTreeSet<_> = stays.into_iter().collect();
     let fresh: Vec<_> =
-        standings.iter().filter(|other| !other.votes && other.caught_up).map(|other| other.node).collect();
+        members.iter().filter(|other| !other.votes && other.caught_up).map(|other| other.node).collect();
     for node in fresh {
         if voters.len() < wanted {
             voters.insert(node);
@@ -63,7 +63,7 @@ pub(crate) fn desired_voters(standings: &[Standing], keep: NodeId) -> BTreeSet<N
     }
     // Go from three voters to five without stopping at four: wait until both new members are ready.
     if voters.len() > before && voters.len() > 2 && voters.len() % 2 == 0 && before % 2 == 1 {
-        let newest = standings.iter().rev().find(|other| !other.votes && voters.contains(&other.node));
+        let newest = members.iter().rev().find(|other| !other.votes && voters.contains(&other.node));
         if let Some(newest) = newest {
             voters.remove(&newest.node);
         }
@@ -75,9 +75,9 @@ pub(crate) fn desired_voters(standings: &[Standing], keep: NodeId) -> BTreeSet<N
 mod tests {
     use super::*;
 
-    fn standing(text: &str) -> Vec<Standing> {
+    fn facts(text: &str) -> Vec<VoterFacts> {
         // One letter per member: V votes, v votes and is long gone, C has caught up, c has not.
-        let one = |(index, letter): (usize, char)| Standing {
+        let one = |(index, letter): (usize, char)| VoterFacts {
             node: NodeId(index as u64 + 1),
             votes: letter.eq_ignore_ascii_case(&'v'),
             caught_up: letter == 'C',
@@ -108,14 +108,14 @@ mod tests {
             ("VvvC", vec![1, 2, 4]),
             ("VVVVVc", vec![1, 2, 3, 4, 5]),
         ] {
-            let voters: Vec<_> = desired_voters(&standing(members), NodeId(1)).into_iter().map(|node| node.0).collect();
+            let voters: Vec<_> = desired_voters(&facts(members), NodeId(1)).into_iter().map(|node| node.0).collect();
             assert_eq!(voters, expected, "{members}");
         }
     }
 
     #[test]
     fn the_primary_keeps_its_vote() {
-        let voters = desired_voters(&standing("VVVV"), NodeId(4));
+        let voters = desired_voters(&facts("VVVV"), NodeId(4));
         assert_eq!(voters, [1, 2, 4].map(NodeId).into());
     }
 

@@ -31,7 +31,7 @@ async fn a_draining_actor_still_gets_turns() {
     within(handle.life().wait_for(|life| life.state == ActorState::Stopping)).await;
     let ticks = handle.status().get().ticks;
     within(handle.status().wait_for(|status| status.ticks > ticks + 1)).await;
-    orders.ask(Deed::Finish);
+    orders.ask(ProbeCommand::Finish);
     assert_eq!(within(stopping).await.unwrap(), Ok(()));
     within(supervisor.shutdown()).await.unwrap();
 }
@@ -63,7 +63,7 @@ async fn an_actor_that_was_never_stopped_is_reported_as_leaked() {
 async fn an_actor_may_finish_by_itself() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy());
-    orders.ask(Deed::Finish);
+    orders.ask(ProbeCommand::Finish);
     within(handle.stopped()).await;
     assert_eq!(handle.life().get().restarts, 0);
     within(supervisor.shutdown()).await.unwrap();

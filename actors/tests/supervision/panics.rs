@@ -13,7 +13,7 @@ async fn the_handle_survives_a_panic_in_a_turn() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy());
     incarnation(&handle, 1).await;
-    orders.ask(Deed::Panic);
+    orders.ask(ProbeCommand::Panic);
     incarnation(&handle, 2).await;
     let life = within(handle.life().wait_for(|life| life.state == ActorState::Running)).await;
     assert_eq!((life.restarts, life.panics, life.errors, life.stops), (1, 1, 0, 0));
@@ -27,7 +27,7 @@ async fn a_panic_in_a_spawned_future_restarts_the_actor() {
     for offloaded in [false, true] {
         let supervisor = supervisor();
         let (handle, orders) = spawn(&supervisor, "probe", policy());
-        orders.ask(Deed::PanicInFuture { offloaded });
+        orders.ask(ProbeCommand::PanicInFuture { offloaded });
         incarnation(&handle, 2).await;
         assert_eq!(handle.life().get().last_failure.unwrap().message, "a future of the probe panicked");
         end(supervisor, handle).await;
@@ -38,7 +38,7 @@ async fn a_panic_in_a_spawned_future_restarts_the_actor() {
 async fn errors_are_counted_separately_from_panics() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy());
-    orders.ask(Deed::Fail);
+    orders.ask(ProbeCommand::Fail);
     let life = within(handle.life().wait_for(|life| life.restarts == 1)).await;
     assert_eq!((life.panics, life.errors, life.stops), (0, 1, 0));
     assert_eq!(life.last_failure.unwrap().message, "the probe reports an error");
@@ -80,7 +80,7 @@ async fn an_ordinary_actor_is_suspended_for_a_while_when_it_runs_out_of_restarts
     let restart = RestartPolicy { window: Duration::from_secs(2), ..quick() };
     let (handle, orders) = spawn(&supervisor, "probe", policy().with_restart(restart));
     // Use errors, because printing the backtraces of panics may take longer than the window.
-    (0..4).for_each(|_| orders.ask(Deed::Fail));
+    (0..4).for_each(|_| orders.ask(ProbeCommand::Fail));
     let life = within(handle.life().wait_for(|life| life.state == ActorState::Failed)).await;
     assert_eq!((life.restarts, life.errors), (3, 4));
     incarnation(&handle, 5).await;
@@ -91,7 +91,7 @@ async fn an_ordinary_actor_is_suspended_for_a_while_when_it_runs_out_of_restarts
 async fn an_exhausted_restart_budget_is_fatal_for_a_critical_actor() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", Policy::critical("probes").with_restart(quick()));
-    (0..4).for_each(|_| orders.ask(Deed::Panic));
+    (0..4).for_each(|_| orders.ask(ProbeCommand::Panic));
     let reason = within(supervisor.fatal()).await;
     assert!(reason.starts_with("actor probe: ") && reason.contains("the probe was told to panic"), "{reason}");
     end(supervisor, handle).await;

@@ -25,7 +25,7 @@ async fn the_thread_and_its_other_actors_survive_a_panic() {
     let (handle, orders) = spawn(&supervisor, "probe", policy());
     let (neighbour, others) = spawn(&supervisor, "neighbour", policy());
     let before = incarnation(&neighbour, 1).await.changes;
-    orders.ask(Deed::Panic);
+    orders.ask(ProbeCommand::Panic);
     incarnation(&handle, 2).await;
     others.asked.send_replace(());
     let status = within(neighbour.status().wait_for(|status| status.changes > before)).await;
@@ -38,7 +38,7 @@ async fn the_thread_and_its_other_actors_survive_a_panic() {
 async fn actors_outlive_the_thread_of_their_group() {
     let supervisor = supervisor();
     let (handle, orders) = spawn(&supervisor, "probe", policy());
-    orders.ask(Deed::EndThread);
+    orders.ask(ProbeCommand::EndThread);
     let status = within(handle.status().wait_for(|status| status.incarnation > 1)).await;
     assert_eq!(status.thread, "probes");
     let life = handle.life().get();

@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::sync::watch;
 
-pub(crate) enum Deed {
+pub(crate) enum ProbeCommand {
     Panic,
     PanicInFuture {
         offloaded: bool,
@@ -32,29 +32,29 @@ pub(crate) enum Deed {
 /// The state that a probe keeps across its incarnations.
 #[derive(Default)]
 pub(crate) struct Orders {
-    deeds: Mutex<VecDeque<Deed>>,
+    commands: Mutex<VecDeque<ProbeCommand>>,
     pub(crate) asked: watch::Sender<()>,
     born: AtomicU32,
-    /// Makes a stop wait for [`Deed::Finish`].
+    /// Makes a stop wait for [`ProbeCommand::Finish`].
     pub(crate) drains: AtomicBool,
 }
 
 impl Orders {
-    pub(crate) fn ask(&self, deed: Deed) {
-        self.deeds.lock().push_back(deed);
+    pub(crate) fn ask(&self, command: ProbeCommand) {
+        self.commands.lock().push_back(command);
         self.asked.send_replace(());
     }
 
     /// Blocks the actor's thread until the returned sender is dropped.
     pub(crate) fn block(&self) -> blocking::Sender<()> {
         let (unblock, blocked) = blocking::channel();
-        self.ask(Deed::Block(blocked));
+        self.ask(ProbeCommand::Block(blocked));
         unblock
     }
 
     /// Waits until the probe has started all requested actions.
     pub(crate) async fn begun(&self) {
-        while !self.deeds.lock().is_empty() {
+        while !self.commands.lock().is_empty() {
             tokio::task::yield_now().await;
         }
     }
@@ -82,19 +82,19 @@ impl Supervised for Probe {
             Cause::Tick => self.status.ticks += 1,
             Cause::Change => self.status.changes += 1,
         }
-        let next = || self.orders.deeds.lock().pop_front();
-        while let Some(deed) = next() {
-            match deed {
-                Deed::Panic => panic!("the probe was told to panic"),
-                Deed::PanicInFuture { offloaded } => {
+        let next = || self.orders.commands.lock().pop_front();
+        while let Some(command) = next() {
+            match command {
+                ProbeCommand::Panic => panic!("the probe was told to panic"),
+                ProbeCommand::PanicInFuture { offloaded } => {
                     let future = async { panic!("a future of the probe panicked") };
                     if offloaded { ctx.offload(future, |_, (), _| {}) } else { ctx.spawn(future, |_, (), _| {}) }
                 }
                 // The remaining actions are left for the next incarnation.
-                Deed::Fail => return ctx.fail("the probe reports an error"),
-                Deed::Finish => ctx.finish(),
-                Deed::EndThread => actix_rt::System::current().stop(),
-                Deed::Block(blocked) => drop(blocked.recv()),
+                ProbeCommand::Fail => return ctx.fail("the probe reports an error"),
+                ProbeCommand::Finish => ctx.finish(),
+                ProbeCommand::EndThread => actix_rt::System::current().stop(),
+                ProbeCommand::Block(blocked) => drop(blocked.recv()),
             }
         }
     }

@@ -11,8 +11,8 @@ use serde_json::Value;
 use crate::client::https_client;
 use crate::layout::{Layout, NodePorts};
 use crate::node::LocalNode;
-use crate::place::Place;
-use crate::program::{place_arguments, run_command, run_with_input, strings};
+use crate::node_network::NodeNetwork;
+use crate::program::{location_arguments, run_command, run_with_input, strings};
 use crate::wait::wait_until;
 
 /// How long a node may take to become ready. A debug build on a busy machine needs many seconds.
@@ -34,7 +34,7 @@ pub struct LocalCluster {
     pub layout: Layout,
     pub nodes: Vec<LocalNode>,
     /// Declared after the nodes, so that their private network is dropped after them.
-    pub(crate) place: Place,
+    pub(crate) network: NodeNetwork,
     pub(crate) binary: PathBuf,
     environment: Vec<(String, String)>,
     client: reqwest::Client,
@@ -57,13 +57,13 @@ impl LocalCluster {
         environment: &[(String, String)],
         progress: impl FnMut(Step),
     ) -> Result<Self> {
-        Self::start_at(Place::Loopback, binary, dir, nodes, base_port, environment, progress).await
+        Self::start_at(NodeNetwork::Loopback, binary, dir, nodes, base_port, environment, progress).await
     }
 
-    /// Like [`Self::start`], at any [`Place`]. An existing cluster has its addresses in its configuration, so it must be restarted at the
+    /// Like [`Self::start`], at any [`NodeNetwork`]. An existing cluster has its addresses in its configuration, so it must be restarted at the
     /// same place.
     pub async fn start_at(
-        place: Place,
+        network: NodeNetwork,
         binary: &Path,
         dir: &Path,
         nodes: u16,
@@ -76,7 +76,7 @@ impl LocalCluster {
         let known = Layout::load(&dir)?;
         let resumed = known.is_some();
         let (size, first) = known.as_ref().map_or((nodes, base_port), |known| (known.nodes, known.base_port));
-        if place.is_loopback()
+        if network.is_loopback()
             && let Some(port) = (1..=size).find_map(|number| NodePorts::of(first, number).first_busy())
         {
             let way_out = if resumed { "" } else { ", or choose another --base-port" };
@@ -86,11 +86,11 @@ impl LocalCluster {
             Some(layout) => layout,
             None => {
                 progress(Step::Initialise { node: 1 });
-                Self::initialise(&place, binary, &dir, nodes, base_port).await?
+                Self::initialise(&network, binary, &dir, nodes, base_port).await?
             }
         };
         let node =
-            |number| LocalNode::new(number, Layout::node_dir(&dir, number), layout.ports(number), &place, binary);
+            |number| LocalNode::new(number, Layout::node_dir(&dir, number), layout.ports(number), &network, binary);
         let client = https_client(&[node(1).authority_file()])?;
         let mut cluster = Self {
             nodes: (1..=layout.nodes).map(node).collect(),
@@ -99,7 +99,7 @@ impl LocalCluster {
             environment: environment.to_vec(),
             client,
             layout,
-            place: place.clone(),
+            network: network.clone(),
         };
         if resumed {
             cluster.resume(&mut progress).await?;
@@ -109,7 +109,13 @@ impl LocalCluster {
         Ok(cluster)
     }
 
-    async fn initialise(place: &Place, binary: &Path, dir: &Path, nodes: u16, base_port: u16) -> Result<Layout> {
+    async fn initialise(
+        network: &NodeNetwork,
+        binary: &Path,
+        dir: &Path,
+        nodes: u16,
+        base_port: u16,
+    ) -> Result<Layout> {
         let mut layout =
             Layout { nodes, base_port, administrator: String::new(), administrator_password: String::new() };
         let node_dir = Layout::node_dir(dir, 1);
@@ -122,9 +128,9 @@ impl LocalCluster {
             );
         }
         let mut arguments = strings(&["init"]);
-        arguments.extend(place_arguments(place, &node_dir, &layout, 1));
+        arguments.extend(location_arguments(network, &node_dir, &layout, 1));
         arguments.extend(strings(&["--cluster-name", "local"]));
-        let answer: InitAnswer = serde_json::from_value(run_command(place.command(1, binary), arguments).await?)?;
+        let answer: InitAnswer = serde_json::from_value(run_command(network.command(1, binary), arguments).await?)?;
         layout.administrator = answer.administrator;
         layout.administrator_password = answer.password;
         Ok(layout)
@@ -227,7 +233,7 @@ impl LocalCluster {
 
     /// A command that runs the program on that node's network.
     pub(crate) fn program(&self, index: usize) -> Command {
-        self.place.command(self.nodes[index].number, &self.binary)
+        self.network.command(self.nodes[index].number, &self.binary)
     }
 
     /// Runs a CLI command against node `index` (0-based) and returns its JSON output. The future borrows nothing, so the cluster may change
@@ -288,9 +294,9 @@ impl LocalCluster {
     }
 
     fn place_node_numbered(&mut self, number: u16) -> Result<usize> {
-        self.place.add(number)?;
+        self.network.add(number)?;
         let dir = Layout::node_dir(&self.dir, number);
-        self.nodes.push(LocalNode::new(number, dir, self.layout.ports(number), &self.place, &self.binary));
+        self.nodes.push(LocalNode::new(number, dir, self.layout.ports(number), &self.network, &self.binary));
         Ok(self.nodes.len() - 1)
     }
 
@@ -304,7 +310,7 @@ impl LocalCluster {
         let token = self.command(sponsor, &["token", "create"]);
         let node = &self.nodes[index];
         let mut arguments = strings(&["join"]);
-        arguments.extend(place_arguments(&self.place, &node.dir, &self.layout, node.number));
+        arguments.extend(location_arguments(&self.network, &node.dir, &self.layout, node.number));
         arguments.extend(["--role".to_owned(), role.to_owned()]);
         arguments.extend(["--primary".to_owned(), self.nodes[sponsor].admin_url(), "--token".to_owned()]);
         let program = self.program(index);

@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `cluster`, `node`, `layout` | processes, their folders and ports |
 //! | `program`, `client`, `wait` | commands, HTTPS clients, waiting for conditions |
-//! | `place`, `namespaces`, `cable`, `name_server`, `network_turn` | a private network for the nodes, and its faults |
+//! | `node_network`, `namespaces`, `cable`, `name_server`, `network_turn` | a private network for the nodes, and its faults |
 
 mod cable;
 mod client;
@@ -17,7 +17,7 @@ mod name_server;
 mod namespaces;
 mod network_turn;
 mod node;
-mod place;
+mod node_network;
 mod program;
 mod wait;
 
@@ -28,5 +28,5 @@ pub use layout::{Layout, NodePorts, free_base_port};
 pub use namespaces::{NameServers, Namespaces};
 pub use network_turn::NetworkTurn;
 pub use node::LocalNode;
-pub use place::Place;
+pub use node_network::NodeNetwork;
 pub use wait::{wait_closely, wait_until};

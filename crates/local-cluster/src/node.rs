@@ -12,7 +12,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use crate::cable::Packets;
 use crate::layout::NodePorts;
 use crate::namespaces::NameServers;
-use crate::place::Place;
+use crate::node_network::NodeNetwork;
 use crate::wait::wait_until;
 
 /// A node's folder and, while it runs, its process. The process is killed when this is dropped.
@@ -20,14 +20,14 @@ pub struct LocalNode {
     pub number: u16,
     pub dir: PathBuf,
     pub ports: NodePorts,
-    place: Place,
+    network: NodeNetwork,
     binary: PathBuf,
     child: Option<Child>,
 }
 
 impl LocalNode {
-    pub(crate) fn new(number: u16, dir: PathBuf, ports: NodePorts, place: &Place, binary: &Path) -> Self {
-        Self { number, dir, ports, place: place.clone(), binary: binary.to_owned(), child: None }
+    pub(crate) fn new(number: u16, dir: PathBuf, ports: NodePorts, network: &NodeNetwork, binary: &Path) -> Self {
+        Self { number, dir, ports, network: network.clone(), binary: binary.to_owned(), child: None }
     }
 
     pub fn config_file(&self) -> PathBuf {
@@ -43,16 +43,16 @@ impl LocalNode {
     }
 
     pub fn admin_url(&self) -> String {
-        format!("https://{}:{}", self.place.host(self.number), self.ports.admin)
+        format!("https://{}:{}", self.network.host(self.number), self.ports.admin)
     }
 
     pub fn transfer_url(&self) -> String {
-        format!("https://{}:{}", self.place.host(self.number), self.ports.transfer)
+        format!("https://{}:{}", self.network.host(self.number), self.ports.transfer)
     }
 
     /// The address that the node listens on and sends its requests from.
     pub fn host(&self) -> IpAddr {
-        self.place.address(self.number)
+        self.network.address(self.number)
     }
 
     /// The process id, if the node is running.
@@ -61,7 +61,7 @@ impl LocalNode {
     }
 
     pub fn sftp_address(&self) -> String {
-        format!("{}:{}", self.place.host(self.number), self.ports.sftp)
+        format!("{}:{}", self.network.host(self.number), self.ports.sftp)
     }
 
     /// The program that runs as this node.
@@ -70,7 +70,7 @@ impl LocalNode {
     }
 
     pub fn ftps_address(&self) -> String {
-        format!("{}:{}", self.place.host(self.number), self.ports.ftps())
+        format!("{}:{}", self.network.host(self.number), self.ports.ftps())
     }
 
     /// Starts the process; its log goes to `node.log` in its folder.
@@ -78,16 +78,16 @@ impl LocalNode {
         if self.child.is_some() && self.has_ended()?.is_none() {
             bail!("node {} is already running", self.number);
         }
-        if self.place.is_loopback()
+        if self.network.is_loopback()
             && let Some(port) = self.ports.first_busy()
         {
             bail!("port {port} is in use: stop the program that listens on it");
         }
         let log =
             File::options().create(true).append(true).open(self.log_file()).context("cannot write the node's log")?;
-        let mut command = self.place.command(self.number, &self.binary);
+        let mut command = self.network.command(self.number, &self.binary);
         command.arg("run").arg("--config").arg(self.config_file());
-        if let Some(name) = self.place.host_name(self.number) {
+        if let Some(name) = self.network.host_name(self.number) {
             command.env("FLOTILLA_CLUSTER__ADVERTISE", format!("{name}:{}", self.ports.cluster));
         }
         let options = options_of_init(&self.binary)?;
@@ -140,28 +140,28 @@ impl LocalNode {
 
     /// Silently disconnects the node from everything else: no connection is reset. Not available on loopback.
     pub fn cut(&self) -> Result<()> {
-        self.place.network()?.cut(self.number)
+        self.network.namespaces()?.cut(self.number)
     }
 
     /// Reconnects the node.
     pub fn join(&self) -> Result<()> {
-        self.place.network()?.join(self.number)
+        self.network.namespaces()?.join(self.number)
     }
 
     /// Silently drops packets between the node and the other nodes; `None` removes the block. Programs on this machine still reach the
     /// node. Not available on loopback.
     pub fn block(&self, packets: Option<Packets>) -> Result<()> {
-        self.place.network()?.block(self.number, packets)
+        self.network.namespaces()?.block(self.number, packets)
     }
 
     /// Drops a percentage of the packets to and from the node. Not available on loopback.
     pub fn lose_packets(&self, percent: u8) -> Result<()> {
-        self.place.network()?.lose(self.number, percent)
+        self.network.namespaces()?.lose(self.number, percent)
     }
 
-    /// Changes the node's name servers. Available only in [`Place::named_namespaces`].
+    /// Changes the node's name servers. Available only in [`NodeNetwork::named_namespaces`].
     pub fn resolve_through(&self, servers: NameServers) -> Result<()> {
-        self.place.network()?.resolve_through(self.number, servers)
+        self.network.namespaces()?.resolve_through(self.number, servers)
     }
 
     /// Sets the binary for the next start.

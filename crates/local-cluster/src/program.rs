@@ -7,18 +7,18 @@ use anyhow::{Context, Result, bail};
 use serde_json::Value;
 
 use crate::layout::Layout;
-use crate::place::Place;
+use crate::node_network::NodeNetwork;
 
 pub(crate) fn strings(words: &[&str]) -> Vec<String> {
     words.iter().map(|word| (*word).to_owned()).collect()
 }
 
 /// The arguments of `init` and `join` that set a node's folder and addresses.
-pub(crate) fn place_arguments(place: &Place, dir: &Path, layout: &Layout, number: u16) -> Vec<String> {
+pub(crate) fn location_arguments(network: &NodeNetwork, dir: &Path, layout: &Layout, number: u16) -> Vec<String> {
     let ports = layout.ports(number);
     let mut arguments = strings(&["--dir"]);
     arguments.push(dir.display().to_string());
-    let host = place.host(number);
+    let host = network.host(number);
     arguments.extend(strings(&["--name", &host, "--bind", &host, "--cluster-port"]));
     arguments.push(ports.cluster.to_string());
     arguments.extend(["--admin-port".to_owned(), ports.admin.to_string()]);

@@ -88,8 +88,8 @@ impl Fault {
     /// The scenario lines that apply this fault to the node at position `node`, starting at second `s`.
     pub(super) fn moments(self, node: usize, s: f64, random: &mut ChaCha8Rng) -> String {
         let for_s = random.random_range(10..=35_u32) as f64 / 10.0;
-        let on_node = |deed: &str| moment(s, &format!("{deed}\nnode = {node}"));
-        let lasting = |deed: &str| moment(s, &format!("{deed}\nnode = {node}\nfor_s = {for_s}"));
+        let on_node = |action: &str| moment(s, &format!("{action}\nnode = {node}"));
+        let lasting = |action: &str| moment(s, &format!("{action}\nnode = {node}\nfor_s = {for_s}"));
         match self {
             Self::Kill => lasting("do = 'kill'"),
             Self::KillPrimary => moment(s, &format!("do = 'kill'\nnode = 'primary'\nfor_s = {for_s}")),
@@ -141,11 +141,11 @@ pub(super) fn choose(only: &[Fault], has_previous: bool) -> Vec<Fault> {
 }
 
 /// An action that may overlap those in progress.
-fn moment(s: f64, deed: &str) -> String {
-    format!("\n[[at]]\ns = {s:.1}\noverlaps = true\n{deed}\n")
+fn moment(s: f64, action: &str) -> String {
+    format!("\n[[at]]\ns = {s:.1}\noverlaps = true\n{action}\n")
 }
 
 /// An action that waits until those in progress have finished.
-fn after(s: f64, deed: &str) -> String {
-    format!("\n[[at]]\ns = {s:.1}\n{deed}\n")
+fn after(s: f64, action: &str) -> String {
+    format!("\n[[at]]\ns = {s:.1}\n{action}\n")
 }

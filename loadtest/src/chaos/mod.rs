@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use flotilla_local_cluster::Place;
+use flotilla_local_cluster::NodeNetwork;
 
 use crate::arguments::Binary;
 use crate::collector::progress;
@@ -184,9 +184,9 @@ impl Ground {
     async fn start(binary: &Path, previous: Option<&Path>) -> Result<Self> {
         progress("starting a new cluster");
         let folder = tempfile::tempdir()?;
-        let place = Place::named_namespaces(NODES)?;
+        let network = NodeNetwork::named_namespaces(NODES)?;
         let dir = folder.path().join("cluster");
-        let mut site = Site::start_own(place, previous.unwrap_or(binary), &dir, NODES).await?;
+        let mut site = Site::start_own(network, previous.unwrap_or(binary), &dir, NODES).await?;
         site.binary = Some(binary.to_owned());
         site.set_parameters(&Scenario::parse("settings", &draw::settings())?).await?;
         Ok(Self { site, peace: Peace::default(), rounds: 0, former: Vec::new(), loads: Vec::new(), folder })

@@ -50,21 +50,21 @@ pub(crate) async fn run(
     queue.resume().await?;
 
     tokio::time::sleep(WARM_UP).await;
-    let (meter, begun, from, seen) =
-        (Meter::start(processes.to_vec())?, Instant::now(), queue.statistics().await?, sink.seen());
+    let (meter, begun, from, totals) =
+        (Meter::start(processes.to_vec())?, Instant::now(), queue.statistics().await?, sink.totals());
     tokio::time::sleep(duration).await;
-    let (usage, elapsed, to, seen_later) = (meter.stop()?, begun.elapsed(), queue.statistics().await?, sink.seen());
+    let (usage, elapsed, to, seen_later) = (meter.stop()?, begun.elapsed(), queue.statistics().await?, sink.totals());
     ensure!(to.queue.ready > 0, "the queue ran dry: {:?}", to.queue);
     queue.wait_completed(before.completed_total + driven.acknowledged, DRAIN_DEADLINE).await?;
-    ensure!(sink.seen().broken == 0, "{} webhook requests were interrupted", sink.seen().broken);
+    ensure!(sink.totals().broken == 0, "{} webhook requests were interrupted", sink.totals().broken);
 
     let completed = to.completed_total - from.completed_total;
     let rate = completed as f64 / elapsed.as_secs_f64();
-    let answered = seen_later.answered - seen.answered;
+    let answered = seen_later.answered - totals.answered;
     Ok(Working {
         rate,
         share_percent: rate / ideal * 100.0,
-        step_ms: (seen_later.held_us - seen.held_us) as f64 / 1000.0 / answered as f64,
+        step_ms: (seen_later.held_us - totals.held_us) as f64 / 1000.0 / answered as f64,
         nodes_us: usage.nodes_us_each(completed),
         others_percent: usage.others_percent,
     })

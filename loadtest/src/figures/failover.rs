@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use flotilla_local_cluster::Place;
+use flotilla_local_cluster::NodeNetwork;
 
 use super::FiguresArguments;
 use crate::bed::{Bed, PASSWORD, PLAIN_ACCOUNT};
@@ -41,7 +41,7 @@ pub(super) async fn measure_cuts(
     arguments: &FiguresArguments,
     collector: &mut Collector,
 ) -> Result<()> {
-    let mut bed = Bed::start_at(Place::namespaces(3)?, binary, dir).await?;
+    let mut bed = Bed::start_at(NodeNetwork::namespaces(3)?, binary, dir).await?;
     let gaps_ms = gaps_ms(&mut bed, Fate::CutOff, arguments.kills).await?;
     collector.add(Figure::of("failover: silent cut of the primary to next write", "ms", gaps_ms));
     bed.cluster.stop().await

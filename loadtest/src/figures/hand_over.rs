@@ -19,7 +19,7 @@ const AROUND: Duration = Duration::from_millis(500);
 
 /// Acknowledgements and failures that the writers observed.
 #[derive(Default)]
-struct Seen {
+struct WriteOutcomes {
     acknowledged: Vec<Instant>,
     failed: u64,
 }
@@ -27,24 +27,24 @@ struct Seen {
 pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     let (mut gaps_ms, mut failed) = (Vec::new(), Vec::new());
     for round in 0..arguments.kills {
-        let seen = hand_over(bed, round).await?;
-        gaps_ms.push(longest_gap(seen.acknowledged).as_secs_f64() * 1000.0);
-        failed.push(seen.failed as f64);
+        let outcomes = hand_over(bed, round).await?;
+        gaps_ms.push(longest_gap(outcomes.acknowledged).as_secs_f64() * 1000.0);
+        failed.push(outcomes.failed as f64);
     }
     collector.add(Figure::of("hand-over: longest time without an acknowledgement", "ms", gaps_ms));
     collector.add(Figure::of("  … writes that failed", "", failed));
     Ok(())
 }
 
-async fn hand_over(bed: &Bed, round: u32) -> Result<Seen> {
+async fn hand_over(bed: &Bed, round: u32) -> Result<WriteOutcomes> {
     let primary = bed.primary().await?;
-    let ((stop, stopped), seen) = (watch::channel(false), Arc::<Mutex<Seen>>::default());
+    let ((stop, stopped), outcomes) = (watch::channel(false), Arc::<Mutex<WriteOutcomes>>::default());
     let mut writers = JoinSet::new();
     for (index, node) in bed.cluster.nodes.iter().enumerate() {
         let (client, url) = (bed.client()?, node.transfer_url());
         // Connect and log in before the hand-over.
         put(&client, &url, &format!("before-{round}-{index}")).await?;
-        writers.spawn(write(client, url, format!("hand-over-{round}-{index}"), stopped.clone(), Arc::clone(&seen)));
+        writers.spawn(write(client, url, format!("hand-over-{round}-{index}"), stopped.clone(), Arc::clone(&outcomes)));
     }
     tokio::time::sleep(AROUND).await;
     bed.cluster.command(primary, &["primary", "handover"]).await?;
@@ -54,7 +54,7 @@ async fn hand_over(bed: &Bed, round: u32) -> Result<Seen> {
         ended?;
     }
     bed.settled().await?;
-    Ok(std::mem::take(&mut *seen.lock()))
+    Ok(std::mem::take(&mut *outcomes.lock()))
 }
 
 /// An open loop: sends one write per period, regardless of response times.
@@ -63,20 +63,21 @@ async fn write(
     url: String,
     name: String,
     stopped: watch::Receiver<bool>,
-    seen: Arc<Mutex<Seen>>,
+    outcomes: Arc<Mutex<WriteOutcomes>>,
 ) {
     let (mut tick, mut writes) = (tokio::time::interval(PERIOD), JoinSet::new());
     let mut number = 0u64;
     while !*stopped.borrow() {
         tick.tick().await;
-        let (client, url, seen, name) = (client.clone(), url.clone(), Arc::clone(&seen), format!("{name}-{number}"));
+        let (client, url, outcomes, name) =
+            (client.clone(), url.clone(), Arc::clone(&outcomes), format!("{name}-{number}"));
         number += 1;
         writes.spawn(async move {
             let put = put(&client, &url, &name).await;
-            let mut seen = seen.lock();
+            let mut outcomes = outcomes.lock();
             match put {
-                Ok(()) => seen.acknowledged.push(Instant::now()),
-                Err(_) => seen.failed += 1,
+                Ok(()) => outcomes.acknowledged.push(Instant::now()),
+                Err(_) => outcomes.failed += 1,
             }
         });
     }

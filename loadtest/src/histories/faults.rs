@@ -11,12 +11,12 @@ use rand_chacha::ChaCha8Rng;
 
 use super::partner::Period;
 use crate::run::{Site, Target};
-use crate::scenario::{Deed, Moment, Role, Which};
+use crate::scenario::{Moment, Role, TimelineAction, Which};
 
 const RECOVERY_DEADLINE: Duration = Duration::from_secs(120);
 
 /// The overlapping actions that make up one failure. Each kind occurs once in every five failures.
-fn draw(seed: u64, number: u64) -> Vec<Deed> {
+fn draw(seed: u64, number: u64) -> Vec<TimelineAction> {
     let mut random = ChaCha8Rng::seed_from_u64(seed);
     let mut kinds = [0, 1, 2, 3, 4];
     // A kill and a freeze come first, because a short run may not have time for more.
@@ -25,11 +25,11 @@ fn draw(seed: u64, number: u64) -> Vec<Deed> {
     random.set_stream(number);
     let (primary, secondary) = (Which::Role(Role::Primary), Which::Role(Role::Secondary));
     let (first, for_s) = (random.random_range(1..=3_u16), f64::from(random.random_range(10..=30_u32)) / 10.0);
-    let pause = |node| Deed::Pause { node, for_s: for_s + 1.0 };
+    let pause = |node| TimelineAction::Pause { node, for_s: for_s + 1.0 };
     match kinds[number as usize % kinds.len()] {
-        0 => vec![Deed::Kill { node: primary, for_s }],
+        0 => vec![TimelineAction::Kill { node: primary, for_s }],
         1 => vec![pause(secondary)],
-        2 => vec![Deed::Kill { node: secondary, for_s }],
+        2 => vec![TimelineAction::Kill { node: secondary, for_s }],
         3 => vec![pause(primary)],
         // With two nodes frozen, the third has no majority. It must not report existing files as missing.
         _ => vec![pause(Which::Number(first)), pause(Which::Number(first % 3 + 1))],
@@ -39,7 +39,7 @@ fn draw(seed: u64, number: u64) -> Vec<Deed> {
 /// Causes a failure, waits until the cluster has recovered, and returns what was done.
 pub(super) async fn cause(site: &Site, period: &Period, seed: u64, number: u64) -> Result<String> {
     let timeline: Vec<Moment> =
-        draw(seed, number).into_iter().map(|deed| Moment { s: 0.0, overlaps: true, deed }).collect();
+        draw(seed, number).into_iter().map(|action| Moment { s: 0.0, overlaps: true, action }).collect();
     period.begin();
     let marks = site.perform(&timeline).await?;
     recovered(&site.target).await?;

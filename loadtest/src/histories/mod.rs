@@ -27,7 +27,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
-use flotilla_local_cluster::Place;
+use flotilla_local_cluster::NodeNetwork;
 use futures::future::try_join_all;
 use tokio::sync::watch;
 
@@ -93,8 +93,8 @@ struct Campaign<'a> {
 pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
     let folder = tempfile::tempdir()?;
     progress(format!("starting a cluster of {NODES} nodes"));
-    let site =
-        Site::start_own(Place::Loopback, &arguments.binary.path()?, &folder.path().join("cluster"), NODES).await?;
+    let site = Site::start_own(NodeNetwork::Loopback, &arguments.binary.path()?, &folder.path().join("cluster"), NODES)
+        .await?;
     let (faults, started) = (Arc::new(Period::default()), watch::Sender::new(0));
     let campaign = Campaign { arguments, faults, started, failures: Cell::new(0), tally: RefCell::default() };
     let mut partners = Vec::new();

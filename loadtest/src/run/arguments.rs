@@ -70,7 +70,7 @@ impl RunScenarioArguments {
         scenario.seed = self.seed.unwrap_or(scenario.seed);
         scenario.cluster.nodes = self.nodes.unwrap_or(scenario.cluster.nodes);
         if self.admin_url.is_some() {
-            let is_ours = scenario.timeline.iter().all(|moment| !moment.deed.needs_own_cluster());
+            let is_ours = scenario.timeline.iter().all(|moment| !moment.action.needs_own_cluster());
             ensure!(is_ours, "{} stops nodes, which only works on a cluster that the harness starts", scenario.name);
             let has_histories = scenario.loads.iter().any(|load| load.kind == Kind::History);
             ensure!(!has_histories, "history loads only work on a cluster that the harness starts");

@@ -3,14 +3,14 @@
 //! | file | subject |
 //! |---|---|
 //! | `arguments`, `site`, `own_cluster`, `target`, `prepare` | the cluster of a run |
-//! | `generator`, `client`, `contents`, `webhooks`, `deeds`, `unknown` | the load and the faults |
+//! | `generator`, `client`, `contents`, `webhooks`, `actions`, `unknown` | the load and the faults |
 //! | `recorder`, `sampler`, `progress` | figures during the run |
 //! | `verify` | checks after the run |
 
+mod actions;
 mod arguments;
 mod client;
 mod contents;
-mod deeds;
 mod generator;
 mod own_cluster;
 mod prepare;
@@ -33,10 +33,10 @@ use futures::future::join_all;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+use actions::ActionRunner;
+pub(crate) use actions::ENDED_BY_ITSELF;
 pub(crate) use arguments::{RunScenarioArguments, list};
-use client::{LoadClient, Place};
-use deeds::Doer;
-pub(crate) use deeds::ENDED_BY_ITSELF;
+use client::{LoadClient, LoadIdentity};
 pub(crate) use own_cluster::OwnCluster;
 use recorder::Recorder;
 pub(crate) use sampler::state_and_memory;
@@ -133,8 +133,8 @@ pub(crate) async fn trial(site: &Site, scenario: &Scenario) -> (Result<Run>, Vec
     let started_at = jiff::Timestamp::now();
     let running = |(index, load): (usize, &crate::scenario::Load)| {
         // The prefix keeps the names distinct from those of other runs on the same cluster.
-        let place = Place { index, seed: scenario.seed, run: format!("l{:x}", started_at.as_millisecond()) };
-        let client = Arc::new(LoadClient::new(load.clone(), place, Arc::clone(&site.target)));
+        let identity = LoadIdentity { index, seed: scenario.seed, run: format!("l{:x}", started_at.as_millisecond()) };
+        let client = Arc::new(LoadClient::new(load.clone(), identity, Arc::clone(&site.target)));
         Running { client, recorder: Arc::new(Recorder::new(Duration::from_secs_f64(scenario.warm_up_s))) }
     };
     let loads: Vec<Running> = scenario.loads.iter().enumerate().map(running).collect();
@@ -205,10 +205,10 @@ async fn drive(site: &Site, scenario: &Scenario, loads: &[Running]) -> Result<Dr
     }
     let clients = loads.iter().map(|load| Arc::clone(&load.client)).collect();
     let programs = (site.binary.clone(), site.previous.clone());
-    let doer = Doer::new(Arc::clone(&site.target), site.cluster.clone(), programs, clients, begun);
+    let action_runner = ActionRunner::new(Arc::clone(&site.target), site.cluster.clone(), programs, clients, begun);
     let (stop_waiting, mut done) = watch::channel(!scenario.until_done);
     let deeds = async {
-        let deeds = doer.run(&scenario.timeline, issue).await;
+        let deeds = action_runner.run(&scenario.timeline, issue).await;
         // The receiver is gone if the load is over.
         let _ = stop_waiting.send(true);
         deeds

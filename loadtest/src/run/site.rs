@@ -7,17 +7,17 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 use flotilla_api::NodeRole;
 use flotilla_client::{Client, Login};
-use flotilla_local_cluster::{LocalCluster, Place, free_base_port, tls_client_config, wait_until};
+use flotilla_local_cluster::{LocalCluster, NodeNetwork, free_base_port, tls_client_config, wait_until};
 use tokio::sync::watch;
 
 use super::RunScenarioArguments;
-use super::deeds::Doer;
+use super::actions::ActionRunner;
 use super::own_cluster::OwnCluster;
 use super::sampler::Processes;
 use super::target::Target;
 use crate::collector::progress;
 use crate::report::run::Mark;
-use crate::scenario::{Deed, Moment, Scenario};
+use crate::scenario::{Moment, Scenario, TimelineAction};
 
 const SETTLE_DEADLINE: Duration = Duration::from_secs(60);
 
@@ -76,14 +76,14 @@ impl Site {
         let nodes = scenario.cluster.nodes;
         progress(format!("starting a cluster of {nodes} nodes"));
         let binary = arguments.binary.path()?;
-        let needs = |what: fn(&Deed) -> bool| scenario.timeline.iter().any(|moment| what(&moment.deed));
-        let place = match (needs(Deed::needs_names), needs(Deed::needs_namespaces)) {
-            (true, _) => Place::named_namespaces(nodes)?,
-            (false, true) => Place::namespaces(nodes)?,
-            (false, false) => Place::Loopback,
+        let needs = |what: fn(&TimelineAction) -> bool| scenario.timeline.iter().any(|moment| what(&moment.action));
+        let network = match (needs(TimelineAction::needs_names), needs(TimelineAction::needs_namespaces)) {
+            (true, _) => NodeNetwork::named_namespaces(nodes)?,
+            (false, true) => NodeNetwork::namespaces(nodes)?,
+            (false, false) => NodeNetwork::Loopback,
         };
         let first = arguments.previous.as_ref().unwrap_or(&binary);
-        let mut site = Self::start_own(place, first, &dir, nodes).await?;
+        let mut site = Self::start_own(network, first, &dir, nodes).await?;
         site.binary = Some(binary);
         site.previous.clone_from(&arguments.previous);
         site._folder = folder;
@@ -91,10 +91,10 @@ impl Site {
     }
 
     /// Starts a cluster for the harness's exclusive use, and waits until all nodes are full members.
-    pub(crate) async fn start_own(place: Place, binary: &Path, dir: &Path, nodes: u16) -> Result<Self> {
-        let outside = place.outside();
+    pub(crate) async fn start_own(network: NodeNetwork, binary: &Path, dir: &Path, nodes: u16) -> Result<Self> {
+        let outside = network.outside();
         let port = free_base_port(nodes)?;
-        let cluster = LocalCluster::start_at(place, binary, dir, nodes, port, &[], |_| {}).await?;
+        let cluster = LocalCluster::start_at(network, binary, dir, nodes, port, &[], |_| {}).await?;
         let processes = Processes::default();
         let own = OwnCluster::new(cluster, Arc::clone(&processes));
         let mut target = Target::new(&own.authorities())?;
@@ -135,9 +135,10 @@ impl Site {
     /// Performs a timeline without a scenario's loads, and returns what was done.
     pub(crate) async fn perform(&self, timeline: &[Moment]) -> Result<Vec<Mark>> {
         let programs = (self.binary.clone(), self.previous.clone());
-        let doer = Doer::new(Arc::clone(&self.target), self.cluster.clone(), programs, Vec::new(), Instant::now());
+        let action_runner =
+            ActionRunner::new(Arc::clone(&self.target), self.cluster.clone(), programs, Vec::new(), Instant::now());
         let (_never_stopped, stop) = watch::channel(false);
-        let (marks, done) = doer.run(timeline, stop).await;
+        let (marks, done) = action_runner.run(timeline, stop).await;
         done.map(|()| marks)
     }
 

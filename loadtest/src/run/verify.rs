@@ -214,7 +214,7 @@ pub(super) fn examples(all: &[String]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::run::client::{Ledger, Place};
+    use crate::run::client::{Ledger, LoadIdentity};
     use crate::scenario::Scenario;
 
     fn load(kind: &str, ledger: Ledger) -> Arc<LoadClient> {
@@ -222,7 +222,7 @@ mod tests {
             format!("description = 'd'\nduration_s = 9\n[[load]]\nname = 'a'\nkind = '{kind}'\nrate = 5\nwork = 'log'");
         let load = Scenario::parse("x", &text).unwrap().loads.remove(0);
         let target = Arc::new(Target::new(&std::collections::BTreeSet::new()).unwrap());
-        let client = LoadClient::new(load, Place { index: 0, seed: 1, run: "r".to_owned() }, target);
+        let client = LoadClient::new(load, LoadIdentity { index: 0, seed: 1, run: "r".to_owned() }, target);
         *client.ledger.lock() = ledger;
         Arc::new(client)
     }

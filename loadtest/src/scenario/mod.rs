@@ -24,7 +24,7 @@ pub(crate) use arrivals::{Arrivals, Due};
 pub(crate) use library::{LIBRARY, Shipped};
 pub(crate) use load::{ArrivalKind, Kind, Load, Through};
 pub(crate) use size::Size;
-pub(crate) use timeline::{Damage, Deed, Moment, Role, Silent, Which};
+pub(crate) use timeline::{Damage, Moment, Role, Silent, TimelineAction, Which};
 pub(crate) use work::{Webhooks, Work};
 
 /// The maximum size of a cluster that the harness starts.
@@ -126,8 +126,8 @@ impl Scenario {
 
     /// Names of the parameters that the scenario may change.
     pub(crate) fn parameters_touched(&self) -> BTreeSet<&str> {
-        let set = self.timeline.iter().filter_map(|moment| match &moment.deed {
-            Deed::Set { parameter, .. } => Some(parameter.as_str()),
+        let set = self.timeline.iter().filter_map(|moment| match &moment.action {
+            TimelineAction::Set { parameter, .. } => Some(parameter.as_str()),
             _ => None,
         });
         let written = self.loads.iter().filter(|load| load.kind == Kind::Parameter).map(|_| PARAMETER);
@@ -174,7 +174,7 @@ impl Scenario {
         }
         for moment in &self.timeline {
             ensure!((0.0..=self.duration_s).contains(&moment.s), "the action at {} s is beyond the duration", moment.s);
-            moment.deed.check(self.cluster.nodes).with_context(|| format!("at {} s", moment.s))?;
+            moment.action.check(self.cluster.nodes).with_context(|| format!("at {} s", moment.s))?;
         }
         Ok(())
     }

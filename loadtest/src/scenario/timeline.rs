@@ -12,12 +12,12 @@ pub(crate) struct Moment {
     #[serde(default)]
     pub(crate) overlaps: bool,
     #[serde(flatten)]
-    pub(crate) deed: Deed,
+    pub(crate) action: TimelineAction,
 }
 
 #[derive(Clone, Debug, PartialEq, Deserialize)]
 #[serde(tag = "do", rename_all = "kebab-case", deny_unknown_fields)]
-pub(crate) enum Deed {
+pub(crate) enum TimelineAction {
     /// Kills the node with `kill -9`, and restarts it after `for_s` seconds.
     Kill { node: Which, for_s: f64 },
     /// Freezes the node with `SIGSTOP`. It stops responding, and its connections stay open.
@@ -105,7 +105,7 @@ pub(crate) enum Damage {
     Flip,
 }
 
-impl Deed {
+impl TimelineAction {
     pub(crate) fn check(&self, nodes: u16) -> Result<()> {
         if let Some(for_s) = self.for_s() {
             ensure!((0.0..=86_400.0).contains(&for_s), "for_s must be in the range 0 to 86400");
@@ -195,16 +195,28 @@ mod tests {
 
     #[test]
     fn each_action_is_parsed_as_its_own_kind() {
-        let read = |text: &str| toml::from_str::<Moment>(text).map(|moment| moment.deed);
+        let read = |text: &str| toml::from_str::<Moment>(text).map(|moment| moment.action);
         let node = Which::Role(Role::Primary);
-        assert_eq!(read("s = 1\ndo = 'kill'\nnode = 'primary'\nfor_s = 2").unwrap(), Deed::Kill { node, for_s: 2.0 });
-        assert_eq!(read("s = 1\ndo = 'restart'\nnode = 2").unwrap(), Deed::Restart { node: Which::Number(2) });
-        assert_eq!(read("s = 1\ndo = 'cut'\nnode = 'primary'\nfor_s = 2").unwrap(), Deed::Cut { node, for_s: 2.0 });
-        assert_eq!(read("s = 1\ndo = 'hand-over'").unwrap(), Deed::HandOver {});
+        assert_eq!(
+            read("s = 1\ndo = 'kill'\nnode = 'primary'\nfor_s = 2").unwrap(),
+            TimelineAction::Kill { node, for_s: 2.0 }
+        );
+        assert_eq!(
+            read("s = 1\ndo = 'restart'\nnode = 2").unwrap(),
+            TimelineAction::Restart { node: Which::Number(2) }
+        );
+        assert_eq!(
+            read("s = 1\ndo = 'cut'\nnode = 'primary'\nfor_s = 2").unwrap(),
+            TimelineAction::Cut { node, for_s: 2.0 }
+        );
+        assert_eq!(read("s = 1\ndo = 'hand-over'").unwrap(), TimelineAction::HandOver {});
         let one_way = "s = 1\noverlaps = true\ndo = 'block'\nnode = 'primary'\npackets = 'incoming'\nfor_s = 2";
-        assert_eq!(read(one_way).unwrap(), Deed::Block { node, packets: Packets::Incoming, for_s: 2.0 });
-        assert_eq!(read("s = 1\ndo = 'restore'").unwrap(), Deed::Restore { node: None });
-        assert_eq!(read("s = 1\ndo = 'restore'\nnode = 'primary'").unwrap(), Deed::Restore { node: Some(node) });
+        assert_eq!(read(one_way).unwrap(), TimelineAction::Block { node, packets: Packets::Incoming, for_s: 2.0 });
+        assert_eq!(read("s = 1\ndo = 'restore'").unwrap(), TimelineAction::Restore { node: None });
+        assert_eq!(
+            read("s = 1\ndo = 'restore'\nnode = 'primary'").unwrap(),
+            TimelineAction::Restore { node: Some(node) }
+        );
         for bad in [
             "s = 1\ndo = 'explode'",
             "s = 1\ndo = 'kill'\nfor_s = 1",
@@ -219,16 +231,16 @@ mod tests {
     #[test]
     fn impossible_actions_are_rejected() {
         let node = Which::Number(1);
-        for (deed, nodes) in [
-            (Deed::LosePackets { node, percent: 0, for_s: 1.0 }, 3),
-            (Deed::LosePackets { node, percent: 5, for_s: -1.0 }, 3),
-            (Deed::Restore { node: Some(Which::Number(4)) }, 3),
-            (Deed::Leave { node }, 1),
-            (Deed::Replace { node }, 2),
+        for (action, nodes) in [
+            (TimelineAction::LosePackets { node, percent: 0, for_s: 1.0 }, 3),
+            (TimelineAction::LosePackets { node, percent: 5, for_s: -1.0 }, 3),
+            (TimelineAction::Restore { node: Some(Which::Number(4)) }, 3),
+            (TimelineAction::Leave { node }, 1),
+            (TimelineAction::Replace { node }, 2),
         ] {
-            assert!(deed.check(nodes).is_err(), "{deed:?}");
-            assert!(deed.needs_own_cluster());
+            assert!(action.check(nodes).is_err(), "{action:?}");
+            assert!(action.needs_own_cluster());
         }
-        assert!(Deed::Leave { node }.check(2).is_ok());
+        assert!(TimelineAction::Leave { node }.check(2).is_ok());
     }
 }

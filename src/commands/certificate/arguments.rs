@@ -4,14 +4,14 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 
-use crate::cli::{ConnectionArguments, Lifetime, StorePlace};
+use crate::cli::{ConnectionArguments, KeyStoreArguments, Lifetime};
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum CertificateCommand {
     /// Issue a certificate from a node's internal CA.
     Generate {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         #[command(flatten)]
         alias: AliasArgument,
         /// Issue a certificate that is not bound to a node. Distribute it with `cert export` and `cert import`.
@@ -29,19 +29,19 @@ pub(crate) enum CertificateCommand {
     /// Show the certificates of all nodes, or of one.
     List {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
     },
     /// Show one certificate, and its chain in PEM.
     Show {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         #[command(flatten)]
         alias: AliasArgument,
     },
     /// Write a certificate with its chain and key to a password-protected file.
     Export {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         #[command(flatten)]
         alias: AliasArgument,
         /// File to write; it must not exist yet.
@@ -58,7 +58,7 @@ pub(crate) enum CertificateCommand {
     /// Import a certificate and its key into a node, from PKCS#12 or PEM.
     Import {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         /// The file; `-` reads standard input.
         file: PathBuf,
         /// Alias of the certificate. [default: the name in the file]
@@ -76,14 +76,14 @@ pub(crate) enum CertificateCommand {
     /// Renew a certificate from an internal CA, with the same names and lifetime and a new key.
     Renew {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         #[command(flatten)]
         alias: AliasArgument,
     },
     /// Revoke a certificate on all nodes. Takes effect within a second, even on open connections.
     Revoke {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         /// Serial number, in hexadecimal.
         #[arg(long, required_unless_present = "alias", conflicts_with = "alias")]
         serial: Option<String>,
@@ -105,14 +105,14 @@ pub(crate) enum CertificateCommand {
     /// Remove a certificate and its key.
     Delete {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         #[command(flatten)]
         alias: AliasArgument,
     },
     /// Create a key, which stays on the node, and a request (PKCS#10) for another CA.
     Csr {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         #[command(flatten)]
         alias: AliasArgument,
         #[command(flatten)]
@@ -127,12 +127,12 @@ pub(crate) enum CertificateCommand {
     /// Show a node's pending certificate requests.
     Requests {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
     },
     /// Import the certificate that a CA has issued for a request.
     ImportReply {
         #[command(flatten)]
-        place: StorePlace,
+        key_store: KeyStoreArguments,
         #[command(flatten)]
         alias: AliasArgument,
         /// PEM, DER or PKCS#7 (.p7b), with the chain if the CA sends it; `-` reads standard input.

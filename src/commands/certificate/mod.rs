@@ -15,7 +15,7 @@ use flotilla_api::{
 use serde_json::json;
 
 use super::call;
-use crate::cli::StorePlace;
+use crate::cli::KeyStoreArguments;
 use crate::commands::certificate::arguments::{CertificateCommand, FileFormat, PasswordArguments, SubjectArguments};
 use crate::connection::connect;
 use crate::exit::{USAGE, coded};
@@ -27,7 +27,7 @@ pub(super) use target::Target;
 pub(super) async fn run(command: CertificateCommand, format: Format) -> Result<()> {
     use CertificateCommand as C;
     match command {
-        C::Generate { place, alias, shared, subject, lifetime, replace } => {
+        C::Generate { key_store, alias, shared, subject, lifetime, replace } => {
             let SubjectArguments { common_name, san, key } = subject;
             let request = GenerateCertificate {
                 alias: alias.alias,
@@ -39,48 +39,54 @@ pub(super) async fn run(command: CertificateCommand, format: Format) -> Result<(
                 lifetime_s: lifetime.map(|lifetime| lifetime.0),
                 replace,
             };
-            show("was issued", &Target::of(&place)?.generate(request).await?, format)
+            show("was issued", &Target::of(&key_store)?.generate(request).await?, format)
         }
-        C::List { place } => answer(format, &Target::of(&place)?.list().await?, |rows| views::table_of(rows)),
-        C::Show { place, alias } => answer(format, &Target::of(&place)?.show(&alias.alias).await?, views::with_chain),
-        C::Export { place, alias, out, format: form, password, no_password } => {
+        C::List { key_store } => answer(format, &Target::of(&key_store)?.list().await?, |rows| views::table_of(rows)),
+        C::Show { key_store, alias } => {
+            answer(format, &Target::of(&key_store)?.show(&alias.alias).await?, views::with_chain)
+        }
+        C::Export { key_store, alias, out, format: form, password, no_password } => {
             let export = export_of(form, &password, no_password)?;
-            export_to(&Target::of(&place)?, &alias.alias, export, &out, format).await
+            export_to(&Target::of(&key_store)?, &alias.alias, export, &out, format).await
         }
-        C::Import { place, file, alias, password, no_password, replace } => {
+        C::Import { key_store, file, alias, password, no_password, replace } => {
             let contents = read_file(&file)?;
             let password = import_password((&file, contents.bytes()), &password, no_password)?;
             let request = ImportCertificate { alias, node: None, file: contents, password, replace };
-            show("was imported", &Target::of(&place)?.import(request).await?, format)
+            show("was imported", &Target::of(&key_store)?.import(request).await?, format)
         }
-        C::Renew { place, alias } => show("was renewed", &Target::of(&place)?.renew(&alias.alias).await?, format),
-        C::Revoke { place, serial, alias, reason, force } => {
+        C::Renew { key_store, alias } => {
+            show("was renewed", &Target::of(&key_store)?.renew(&alias.alias).await?, format)
+        }
+        C::Revoke { key_store, serial, alias, reason, force } => {
             let request = RevokeCertificate { serial, alias, reason, force, node: None };
-            revoke(&place, request, format).await
+            revoke(&key_store, request, format).await
         }
         C::Revocations { connection } => {
             let rows = call(connect(&connection)?.revocations().await)?;
             answer(format, &rows, |rows| views::revocations(rows))
         }
-        C::Delete { place, alias } => {
-            Target::of(&place)?.delete(&alias.alias).await?;
+        C::Delete { key_store, alias } => {
+            Target::of(&key_store)?.delete(&alias.alias).await?;
             answer(format, &json!({ "deleted": alias.alias }), |_| format!("{} deleted", alias.alias))
         }
-        C::Csr { place, alias, cancel: true, .. } => {
-            Target::of(&place)?.delete_request(&alias.alias).await?;
+        C::Csr { key_store, alias, cancel: true, .. } => {
+            Target::of(&key_store)?.delete_request(&alias.alias).await?;
             let given_up = |_: &_| format!("the request for {} was cancelled", alias.alias);
             answer(format, &json!({ "cancelled": alias.alias }), given_up)
         }
-        C::Csr { place, alias, subject, out, cancel: false } => {
+        C::Csr { key_store, alias, subject, out, cancel: false } => {
             let SubjectArguments { common_name, san, key } = subject;
             let request =
                 RequestCertificate { alias: alias.alias, node: None, common_name, names: san, algorithm: key };
-            request_to(&Target::of(&place)?, request, out.as_deref(), format).await
+            request_to(&Target::of(&key_store)?, request, out.as_deref(), format).await
         }
-        C::Requests { place } => answer(format, &Target::of(&place)?.requests().await?, |rows| views::requests(rows)),
-        C::ImportReply { place, alias, file } => {
+        C::Requests { key_store } => {
+            answer(format, &Target::of(&key_store)?.requests().await?, |rows| views::requests(rows))
+        }
+        C::ImportReply { key_store, alias, file } => {
             let reply = ImportReply { alias: alias.alias, node: None, file: read_file(&file)? };
-            show("was taken", &Target::of(&place)?.import_reply(reply).await?, format)
+            show("was taken", &Target::of(&key_store)?.import_reply(reply).await?, format)
         }
     }
 }
@@ -146,8 +152,8 @@ fn warn(text: &str) {
     eprintln!("warning: {text}");
 }
 
-async fn revoke(place: &StorePlace, mut request: RevokeCertificate, format: Format) -> Result<()> {
-    let Target::Cluster(client, node) = Target::of(place)? else {
+async fn revoke(key_store: &KeyStoreArguments, mut request: RevokeCertificate, format: Format) -> Result<()> {
+    let Target::Cluster(client, node) = Target::of(key_store)? else {
         return Err(coded(USAGE, "revocations are in the log of the cluster, not in a node's folder"));
     };
     if request.alias.is_some() {

@@ -9,7 +9,7 @@ use flotilla_api::{
 use flotilla_client::Client;
 use flotilla_node::setup::FolderPki;
 
-use crate::cli::StorePlace;
+use crate::cli::KeyStoreArguments;
 use crate::commands::call;
 use crate::connection::{connect, connect_to_this_node};
 use crate::exit::{CHECK_FAILED, coded};
@@ -58,20 +58,20 @@ async fn node_of(client: &Client, node: Option<NodeId>) -> Result<NodeId> {
 }
 
 impl Target {
-    pub(in crate::commands) fn of(place: &StorePlace) -> Result<Self> {
-        match &place.dir {
+    pub(in crate::commands) fn of(key_store: &KeyStoreArguments) -> Result<Self> {
+        match &key_store.dir {
             Some(dir) => Ok(Self::Folder(FolderPki::open(dir).map_err(|error| coded(CHECK_FAILED, error))?)),
             // Unless a node is named, use the keys of the node that we connect to.
-            None if place.node.is_none() => Ok(Self::Cluster(connect_to_this_node(&place.connection)?, None)),
-            None => Self::of_all(place),
+            None if key_store.node.is_none() => Ok(Self::Cluster(connect_to_this_node(&key_store.connection)?, None)),
+            None => Self::of_all(key_store),
         }
     }
 
     /// For requests whose result is the same on every node.
-    pub(in crate::commands) fn of_all(place: &StorePlace) -> Result<Self> {
-        match &place.dir {
-            Some(_) => Self::of(place),
-            None => Ok(Self::Cluster(connect(&place.connection)?, place.node.map(NodeId))),
+    pub(in crate::commands) fn of_all(key_store: &KeyStoreArguments) -> Result<Self> {
+        match &key_store.dir {
+            Some(_) => Self::of(key_store),
+            None => Ok(Self::Cluster(connect(&key_store.connection)?, key_store.node.map(NodeId))),
         }
     }
 

@@ -15,7 +15,7 @@ const ROWS_SHOWN: usize = 50;
 
 /// The lanes to display.
 #[derive(Serialize)]
-pub(super) struct Shown {
+pub(super) struct LaneListing {
     items: Vec<LaneView>,
     /// The total number of lanes, including those not shown.
     #[serde(skip)]
@@ -23,7 +23,7 @@ pub(super) struct Shown {
 }
 
 /// Collects the lanes that have events or are paused, or all lanes, longest first.
-pub(super) async fn collect(client: &Client, all: bool, limit: Option<usize>, format: Format) -> Result<Shown> {
+pub(super) async fn collect(client: &Client, all: bool, limit: Option<usize>, format: Format) -> Result<LaneListing> {
     let mut lanes = if all {
         pages(client, LaneQuery::default()).await?
     } else {
@@ -36,7 +36,7 @@ pub(super) async fn collect(client: &Client, all: bool, limit: Option<usize>, fo
     let count = lanes.len();
     let usual = if format == Format::Text { ROWS_SHOWN } else { usize::MAX };
     lanes.truncate(limit.unwrap_or(usual));
-    Ok(Shown { items: lanes, all: count })
+    Ok(LaneListing { items: lanes, all: count })
 }
 
 async fn pages(client: &Client, mut query: LaneQuery) -> Result<Vec<LaneView>> {
@@ -56,8 +56,8 @@ fn depth(lane: &LaneView) -> u64 {
     lane.ready + lane.waiting + lane.blocked + lane.leased + lane.dead + lane.outcome_unknown
 }
 
-pub(super) fn text(shown: &Shown) -> String {
-    let (lanes, all) = (&shown.items, shown.all);
+pub(super) fn text(listing: &LaneListing) -> String {
+    let (lanes, all) = (&listing.items, listing.all);
     let line = |lane: &LaneView| {
         [
             lane.name.clone(),

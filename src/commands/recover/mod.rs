@@ -14,7 +14,7 @@ use flotilla_backup::Meter;
 use flotilla_node::setup::{Findings, FirstNode, RecoverError, RecoverOptions, Recovery, RestoreOptions};
 use serde::Serialize;
 
-use super::node::{PlaceArguments, place};
+use super::node::{LocationArguments, place};
 use super::restore::next_steps;
 use crate::descriptors;
 use crate::exit::{CHECK_FAILED, coded};
@@ -27,7 +27,7 @@ pub(crate) struct RecoverArguments {
     /// The data folder of the surviving node, which must be stopped.
     pub(crate) survivor: PathBuf,
     #[command(flatten)]
-    pub(crate) place: PlaceArguments,
+    pub(crate) place: LocationArguments,
     /// The data folder of another stopped node, for files that the survivor lacks; may be repeated.
     #[arg(long, value_name = "FOLDER")]
     pub(crate) files_from: Vec<PathBuf>,

@@ -16,7 +16,7 @@ struct Effect {
 }
 
 #[derive(Default)]
-struct Seen {
+struct EffectLog {
     running: BTreeMap<u64, Effect>,
     begun: u64,
     /// Steps that must not be repeated, once they have taken effect.
@@ -25,7 +25,7 @@ struct Seen {
 
 #[derive(Default)]
 pub(crate) struct Work {
-    seen: Mutex<Seen>,
+    effects: Mutex<EffectLog>,
 }
 
 impl Work {
@@ -34,30 +34,30 @@ impl Work {
         let key = work.event.ordering_key().map(ToString::to_string);
         let name = format!("attempt {} of event {} (key {key:?}) on node {node}", work.lease.attempt, work.event.id);
         let effect = Effect { session, event: work.event.id, key, name };
-        let mut seen = self.seen.lock();
+        let mut effects = self.effects.lock();
         let excludes =
             |other: &&Effect| other.event == effect.event || (effect.key.is_some() && other.key == effect.key);
-        let result = match seen.running.values().find(excludes) {
+        let result = match effects.running.values().find(excludes) {
             Some(other) => Err(format!("{} begins while {} runs", effect.name, other.name)),
             None => Ok(()),
         };
-        seen.begun += 1;
-        let number = seen.begun;
-        seen.running.insert(number, effect);
+        effects.begun += 1;
+        let number = effects.begun;
+        effects.running.insert(number, effect);
         (number, result)
     }
 
     pub(crate) fn ends(&self, number: u64) {
-        self.seen.lock().running.remove(&number);
+        self.effects.lock().running.remove(&number);
     }
 
     pub(crate) fn process_dies(&self, session: SessionId) {
-        self.seen.lock().running.retain(|_, effect| effect.session != session);
+        self.effects.lock().running.retain(|_, effect| effect.session != session);
     }
 
     /// Records that a non-repeatable step takes effect.
     pub(crate) fn takes_effect(&self, event: EventId, step: u32) -> Result<(), String> {
-        if self.seen.lock().taken.insert((event, step)) {
+        if self.effects.lock().taken.insert((event, step)) {
             return Ok(());
         }
         Err(format!("step {step} of event {event} must not be repeated and was"))
@@ -65,14 +65,14 @@ impl Work {
 
     /// Whether the step has taken effect, as an operator would learn from the receiver. `None` while it is still running.
     pub(crate) fn has_taken_effect(&self, event: EventId, step: u32) -> Option<bool> {
-        let seen = self.seen.lock();
-        let is_running = seen.running.values().any(|effect| effect.event == event);
-        (!is_running).then(|| seen.taken.contains(&(event, step)))
+        let effects = self.effects.lock();
+        let is_running = effects.running.values().any(|effect| effect.event == event);
+        (!is_running).then(|| effects.taken.contains(&(event, step)))
     }
 
     /// How many steps have begun.
     pub(crate) fn begun(&self) -> u64 {
-        self.seen.lock().begun
+        self.effects.lock().begun
     }
 }
 

@@ -14,7 +14,7 @@ use crate::step::{output_of, run};
 const UNIT: &str = "docs/examples/flotilla.service";
 
 /// The install paths of one kind of package, relative to the folder that it is unpacked to.
-pub(super) struct Place {
+pub(super) struct InstallPaths {
     prefix: &'static str,
     /// The path of the program that the unit starts.
     program: &'static str,
@@ -22,7 +22,7 @@ pub(super) struct Place {
     licence: &'static str,
 }
 
-impl Place {
+impl InstallPaths {
     pub(super) const DEBIAN: Self = Self {
         prefix: "usr",
         program: "/usr/bin/flotilla",
@@ -43,17 +43,17 @@ impl Place {
     };
 }
 
-pub(super) fn lay_out(program: &Path, root: &Path, place: &Place) -> Result<()> {
-    let root = root.join(place.prefix);
+pub(super) fn lay_out(program: &Path, root: &Path, install_paths: &InstallPaths) -> Result<()> {
+    let root = root.join(install_paths.prefix);
     put(&root.join("bin/flotilla"), &fs::read(program)?, 0o755)?;
-    let unit =
-        fs::read_to_string(UNIT)?.replace("ExecStart=/usr/local/bin/flotilla", &format!("ExecStart={}", place.program));
-    ensure!(unit.contains(&format!("ExecStart={} run", place.program)), "{UNIT} starts another program");
+    let unit = fs::read_to_string(UNIT)?
+        .replace("ExecStart=/usr/local/bin/flotilla", &format!("ExecStart={}", install_paths.program));
+    ensure!(unit.contains(&format!("ExecStart={} run", install_paths.program)), "{UNIT} starts another program");
     put(&root.join("lib/systemd/system/flotilla.service"), unit.as_bytes(), 0o644)?;
-    put_licences(&root.join(place.licence))?;
+    put_licences(&root.join(install_paths.licence))?;
     for (shell, file) in [
         ("bash", "share/bash-completion/completions/flotilla".to_owned()),
-        ("zsh", format!("{}/_flotilla", place.zsh_completions)),
+        ("zsh", format!("{}/_flotilla", install_paths.zsh_completions)),
         ("fish", "share/fish/vendor_completions.d/flotilla.fish".to_owned()),
     ] {
         put(&root.join(file), &output_of(Command::new(program).args(["completions", shell]))?, 0o644)?;

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use super::contents::{Place, lay_out, put};
+use super::contents::{InstallPaths, lay_out, put};
 use super::{FOLDER, VERSION, work_folder};
 use crate::step::{output_of, run};
 
@@ -18,7 +18,7 @@ const SCRIPTS: [(&str, &str); 3] = [
 
 pub(super) fn make(program: &Path, is_fast: bool) -> Result<()> {
     let root = work_folder("debian")?;
-    lay_out(program, &root, &Place::DEBIAN)?;
+    lay_out(program, &root, &InstallPaths::DEBIAN)?;
     let architecture = String::from_utf8(output_of(Command::new("dpkg").arg("--print-architecture"))?)?;
     let architecture = architecture.trim();
     let size_kib =

@@ -27,7 +27,7 @@ use clap::Args;
 use crate::build::{built, built_for_release};
 use crate::needs;
 use crate::step::{cargo, run};
-use contents::Place;
+use contents::InstallPaths;
 
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 const FOLDER: &str = "target/packages";
@@ -110,7 +110,7 @@ fn work_folder(name: &str) -> Result<PathBuf> {
 fn archive(program: &Path, is_fast: bool) -> Result<()> {
     let name = format!("flotilla-{VERSION}-linux-{}", std::env::consts::ARCH);
     let work = work_folder("archive")?;
-    contents::lay_out(program, &work.join(&name), &Place::ARCHIVE)?;
+    contents::lay_out(program, &work.join(&name), &InstallPaths::ARCHIVE)?;
     let compress = if is_fast { "gzip -1" } else { "gzip -9" };
     let mut tar = Command::new("tar");
     tar.args(["--owner=0", "--group=0", "--sort=name", "--use-compress-program", compress]);

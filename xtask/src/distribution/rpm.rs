@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use super::contents::{Place, lay_out};
+use super::contents::{InstallPaths, lay_out};
 use super::{FOLDER, VERSION, work_folder};
 use crate::step::run;
 
@@ -14,7 +14,7 @@ const SPEC: &str = "xtask/src/distribution/flotilla.spec";
 
 pub(super) fn make(program: &Path, is_fast: bool) -> Result<()> {
     let (root, top) = (work_folder("rpm")?, work_folder("rpmbuild")?);
-    lay_out(program, &root, &Place::RPM)?;
+    lay_out(program, &root, &InstallPaths::RPM)?;
     let packages = fs::canonicalize(FOLDER)?;
     let mut rpmbuild = Command::new("rpmbuild");
     for (name, value) in [

@@ -30,7 +30,7 @@ pub(crate) enum Block {
 }
 
 #[derive(Clone, Copy, PartialEq)]
-enum Place {
+enum ArmorSection {
     BeforeBinary,
     Binary,
     Outside,
@@ -43,7 +43,7 @@ enum Place {
 /// Finds the blocks of an input. `Read` yields the packets of the current one.
 pub(crate) struct Armor<'a> {
     input: Box<dyn BufRead + Send + 'a>,
-    place: Place,
+    section: ArmorSection,
     /// The part of a line that follows a marker.
     rest: Vec<u8>,
     encoded: Vec<u8>,
@@ -73,23 +73,23 @@ impl<'a> Armor<'a> {
         let mut start = Vec::new();
         input.take(1024).read_to_end(&mut start).map_err(|_| PgpError::Damaged)?;
         let behind = |skipped: &[u8]| Cursor::new(skipped.to_vec()).chain(input);
-        let (input, place): (Box<dyn Read + Send + 'a>, _) = match &start[..] {
-            [0xff, 0xfe, text @ ..] => (Box::new(Utf16::new(behind(text), u16::from_le_bytes)), Place::Outside),
-            [0xfe, 0xff, text @ ..] => (Box::new(Utf16::new(behind(text), u16::from_be_bytes)), Place::Outside),
+        let (input, section): (Box<dyn Read + Send + 'a>, _) = match &start[..] {
+            [0xff, 0xfe, text @ ..] => (Box::new(Utf16::new(behind(text), u16::from_le_bytes)), ArmorSection::Outside),
+            [0xfe, 0xff, text @ ..] => (Box::new(Utf16::new(behind(text), u16::from_be_bytes)), ArmorSection::Outside),
             bytes => {
                 let bytes = bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(bytes);
                 // The first byte of a packet has its high bit set, but so does that of a word such as "Überweisung".
                 let packets = bytes.trim_ascii_start();
                 if packets.first() >= Some(&0x80) && packets.iter().any(|byte| is_binary(*byte)) {
-                    (Box::new(behind(packets)), Place::BeforeBinary)
+                    (Box::new(behind(packets)), ArmorSection::BeforeBinary)
                 } else {
-                    (Box::new(behind(bytes)), Place::Outside)
+                    (Box::new(behind(bytes)), ArmorSection::Outside)
                 }
             }
         };
         Ok(Self {
             input: Box::new(BufReader::with_capacity(PIECE_BYTES, input)),
-            place,
+            section,
             rest: Vec::new(),
             encoded: Vec::new(),
             decoded: Cursor::default(),
@@ -100,8 +100,8 @@ impl<'a> Armor<'a> {
 
     /// Moves to the next block. Fails if the current one was not read to its end, or if the input between them is not plain text.
     pub(crate) fn next_block(&mut self) -> Result<Option<Block>, PgpError> {
-        if self.place == Place::BeforeBinary {
-            self.place = Place::Binary;
+        if self.section == ArmorSection::BeforeBinary {
+            self.section = ArmorSection::Binary;
             return Ok(Some(Block::Binary));
         }
         if self.read(&mut [0]).map_err(|_| PgpError::Damaged)? > 0 {
@@ -120,7 +120,7 @@ impl<'a> Armor<'a> {
             self.pass_over(before)?;
             let (label, rest) = label.split_at(position(label, DASHES).ok_or(PgpError::Damaged)?);
             self.quote = if before.iter().all(|byte| is_blank(*byte)) { before.to_vec() } else { Vec::new() };
-            (self.rest, self.place) = (rest[DASHES.len()..].to_vec(), Place::Headers);
+            (self.rest, self.section) = (rest[DASHES.len()..].to_vec(), ArmorSection::Headers);
             return Ok(Some(match label {
                 b"SIGNED MESSAGE" => Block::Cleartext,
                 b"SIGNATURE" => Block::Signature,
@@ -177,28 +177,30 @@ impl<'a> Armor<'a> {
         let (line, damaged) = (self.piece()?, || io::Error::other("the armour is damaged"));
         if line.is_empty() {
             // GnuPG does not require the last line either.
-            let has_checksum = matches!(self.place, Place::Checksum(_));
-            self.place = Place::Outside;
+            let has_checksum = matches!(self.section, ArmorSection::Checksum(_));
+            self.section = ArmorSection::Outside;
             return if has_checksum { Ok(()) } else { Err(damaged()) };
         }
-        if self.place == Place::Headers && line.contains(&b':') {
+        if self.section == ArmorSection::Headers && line.contains(&b':') {
             return Ok(());
         }
         for (at, &byte) in line.iter().enumerate() {
-            self.place = match (byte, self.place) {
-                (b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'+' | b'/', Place::Headers | Place::Data) => {
+            self.section = match (byte, self.section) {
+                (b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'+' | b'/', ArmorSection::Headers | ArmorSection::Data) => {
                     self.encoded.push(byte);
-                    Place::Data
+                    ArmorSection::Data
                 }
                 (b'-', _) => {
                     let label = line[at..].strip_prefix(END).ok_or_else(damaged)?;
                     let end = position(label, DASHES).ok_or_else(damaged)? + DASHES.len();
-                    (self.rest, self.place) = (label[end..].to_vec(), Place::Outside);
+                    (self.rest, self.section) = (label[end..].to_vec(), ArmorSection::Outside);
                     return Ok(());
                 }
-                (_, place) if is_blank(byte) => place,
-                (b'=', Place::Data) => Place::Checksum(1),
-                (_, Place::Checksum(length)) if length < CHECKSUM_BYTES_MAX => Place::Checksum(length + 1),
+                (_, section) if is_blank(byte) => section,
+                (b'=', ArmorSection::Data) => ArmorSection::Checksum(1),
+                (_, ArmorSection::Checksum(length)) if length < CHECKSUM_BYTES_MAX => {
+                    ArmorSection::Checksum(length + 1)
+                }
                 _ => return Err(damaged()),
             };
         }
@@ -208,14 +210,15 @@ impl<'a> Armor<'a> {
 
 impl Read for Armor<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.place == Place::Binary {
+        if self.section == ArmorSection::Binary {
             return self.input.read(buffer);
         }
         if self.decoded.fill_buf()?.is_empty() {
-            while self.place != Place::Outside && self.encoded.len() < PIECE_BYTES {
+            while self.section != ArmorSection::Outside && self.encoded.len() < PIECE_BYTES {
                 self.read_line()?;
             }
-            let length = if self.place == Place::Outside { self.encoded.len() } else { self.encoded.len() / 4 * 4 };
+            let length =
+                if self.section == ArmorSection::Outside { self.encoded.len() } else { self.encoded.len() / 4 * 4 };
             self.decoded = Cursor::new(STANDARD_NO_PAD.decode(&self.encoded[..length]).map_err(io::Error::other)?);
             self.encoded.drain(..length);
         }

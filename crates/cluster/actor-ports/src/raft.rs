@@ -49,7 +49,7 @@ impl RaftControl for RaftLevers {
     }
 
     fn changes(&self) -> Changes {
-        let changes = self.consensus.watch_standing();
+        let changes = self.consensus.watch_role();
         Box::pin(stream::unfold(changes, |mut changes| async move { changes.changed().await.then_some(((), changes)) }))
     }
 

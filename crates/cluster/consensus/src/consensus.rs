@@ -26,7 +26,7 @@ use crate::read::{self, ReadError};
 use crate::replace::ReplaceError;
 use crate::restored::{Divergence, Situation, VotingRight};
 use crate::state_machine::Published;
-use crate::status::{self, StandingWatch, Status, StatusWatch};
+use crate::status::{self, RoleWatch, Status, StatusWatch};
 use crate::transport::{Lane, Transport};
 use crate::types::{PeerAddress, Raft};
 use crate::wire::{self, Kind, Refusal};
@@ -144,8 +144,8 @@ impl Consensus {
     }
 
     /// Subscribes to changes of term, primary, role and membership.
-    pub fn watch_standing(&self) -> StandingWatch {
-        StandingWatch::new(&self.inner.raft)
+    pub fn watch_role(&self) -> RoleWatch {
+        RoleWatch::new(&self.inner.raft)
     }
 
     /// Why this node cannot follow the primary, if it cannot: it has applied entries that the primary's log lacks, because its data or that

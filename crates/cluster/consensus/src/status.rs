@@ -90,11 +90,11 @@ impl StatusWatch {
 }
 
 /// Waits only for changes of term, primary, role and membership. Log progress is excluded, because it changes several times per entry.
-pub struct StandingWatch {
+pub struct RoleWatch {
     metrics: WatchReceiverOf<TypeConfig, openraft::metrics::RaftServerMetrics<TypeConfig>>,
 }
 
-impl StandingWatch {
+impl RoleWatch {
     pub(crate) fn new(raft: &Raft) -> Self {
         let mut metrics = raft.server_metrics();
         metrics.borrow_and_update();

@@ -35,7 +35,7 @@ pub(crate) struct Acceptor {
     handshakes: Arc<Semaphore>,
     connections: Arc<Semaphore>,
     /// The current connection of each peer and request lane, which a newer one replaces.
-    newest: Mutex<HashMap<(NodeId, Lane), Place>>,
+    newest: Mutex<HashMap<(NodeId, Lane), ConnectionSlot>>,
     refusals: Refusals,
     /// The tasks of all connections. The mesh waits for them at shutdown.
     tasks: Tasks,
@@ -43,7 +43,7 @@ pub(crate) struct Acceptor {
 }
 
 /// The current connection and its predecessor, which may still be finishing requests.
-struct Place {
+struct ConnectionSlot {
     superseded: CancellationToken,
     expired: CancellationToken,
     former_expired: Option<CancellationToken>,
@@ -143,8 +143,8 @@ impl Acceptor {
             return bulk::serve(admitted, &self.admission, self.handler.clone(), &self.signals.stop).await;
         }
         let (superseded, expired) = (CancellationToken::new(), CancellationToken::new());
-        let place = Place { superseded: superseded.clone(), expired: expired.clone(), former_expired: None };
-        self.take_place(node_id, lane, place);
+        let slot = ConnectionSlot { superseded: superseded.clone(), expired: expired.clone(), former_expired: None };
+        self.take_slot(node_id, lane, slot);
         let handler = self.handler.clone();
         let serving = Serving { handler, stop: self.signals.stop.clone(), superseded: superseded.clone(), expired };
         let end = serve(admitted, &self.admission, serving).await;
@@ -155,15 +155,15 @@ impl Acceptor {
     }
 
     /// At most two connections per peer and lane are open: the newest and, briefly, its predecessor.
-    fn take_place(&self, node: NodeId, lane: Lane, mut place: Place) {
+    fn take_slot(&self, node: NodeId, lane: Lane, mut slot: ConnectionSlot) {
         let mut newest = self.newest.lock();
         if let Some(older) = newest.remove(&(node, lane)) {
             older.superseded.cancel();
             if let Some(former) = older.former_expired {
                 former.cancel();
             }
-            place.former_expired = Some(older.expired);
+            slot.former_expired = Some(older.expired);
         }
-        newest.insert((node, lane), place);
+        newest.insert((node, lane), slot);
     }
 }

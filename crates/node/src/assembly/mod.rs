@@ -188,7 +188,7 @@ async fn take_part(parts: &Parts) -> Result<()> {
 async fn failed(consensus: &Consensus, supervisor: &Supervisor) -> String {
     let log_failed = async {
         // Do not watch the whole status, which changes several times per log entry.
-        let mut changes = consensus.watch_standing();
+        let mut changes = consensus.watch_role();
         let mut has_ended = false;
         loop {
             if let Some(error) = consensus.status().fatal_error {

@@ -10,7 +10,7 @@ use flotilla_telemetry::ProcessLog;
 
 use super::*;
 use crate::assembly::Node;
-use crate::setup::{InitOptions, Place, init};
+use crate::setup::{InitOptions, NodeLocation, init};
 use crate::shutdown;
 use crate::testing::wait_until;
 
@@ -52,7 +52,7 @@ async fn node(loops: &Loops, dir: &std::path::Path) -> Node {
     let ports = [0; 3].map(|port| TcpListener::bind(("127.0.0.1", port)).unwrap());
     let [cluster_port, admin_port, transfer_port] = ports.map(|port| port.local_addr().unwrap().port());
     let name = "127.0.0.1".to_owned();
-    let place = Place {
+    let place = NodeLocation {
         dir: dir.join("node"),
         name,
         bind: None,

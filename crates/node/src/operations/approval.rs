@@ -11,13 +11,13 @@ use reqwest::Url;
 use crate::tls_ports::PortCredentials;
 
 /// The credentials that the node's ports currently present, with the node's id and admin URL.
-pub(super) struct Shown {
+pub(super) struct PresentedCredentials {
     pub(super) node: NodeId,
     pub(super) ports: PortCredentials,
     pub(super) admin_url: String,
 }
 
-impl Shown {
+impl PresentedCredentials {
     /// Checks a certificate that these ports would present.
     pub(super) fn approve(&self, local: &LocalCertificate, ports: &[TlsPort]) -> Result<(), NodeProblem> {
         if ports.is_empty() {

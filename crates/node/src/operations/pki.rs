@@ -12,7 +12,7 @@ use flotilla_pki::{Fingerprint, LocalCertificate, Store};
 use tokio::sync::watch;
 
 use super::Operations;
-use super::approval::Shown;
+use super::approval::PresentedCredentials;
 use crate::setup::pki::{Surroundings, carry_out};
 use crate::tls_ports::PortCredentials;
 
@@ -33,7 +33,7 @@ pub(crate) struct Keys {
 impl Operations {
     pub(super) async fn pki(&self, request: PkiRequest) -> Result<PkiAnswer, NodeProblem> {
         let state = self.consensus.view().state.clone();
-        let deleted = match request.deed() {
+        let deleted = match request.operation() {
             PkiRequest::Delete { alias } => Some(alias.clone()),
             _ => None,
         };
@@ -45,7 +45,7 @@ impl Operations {
             return Err(NodeProblem::with_code(409, "certificate-in-use", problem)
                 .mend("switch the alias first, or renew the certificate"));
         }
-        let is_change = !matches!(request.deed(), PkiRequest::Export { .. } | PkiRequest::Requests);
+        let is_change = !matches!(request.operation(), PkiRequest::Export { .. } | PkiRequest::Requests);
         let answer = self.in_store(request, &state).await?;
         if is_change {
             self.keys.store_changed.send_replace(());
@@ -67,11 +67,12 @@ impl Operations {
 
     async fn in_store(&self, request: PkiRequest, state: &Arc<State>) -> Result<PkiAnswer, NodeProblem> {
         let (node, store, name) = (self.node, self.keys.store.clone(), self.keys.name.clone());
-        let shown = Shown { node, ports: self.keys.ports.clone(), admin_url: self.keys.admin_url.clone() };
+        let shown =
+            PresentedCredentials { node, ports: self.keys.ports.clone(), admin_url: self.keys.admin_url.clone() };
         let uses = TlsPort::ALL.map(|port| (port, alias_in_force(state, node, port)));
         let internal = state.authorities.values().filter(|row| row.node.is_some());
         let internal: Vec<Fingerprint> = internal.filter_map(|row| row.fingerprint.parse().ok()).collect();
-        if let PkiRequest::RenewAuthority(request) = request.deed() {
+        if let PkiRequest::RenewAuthority(request) = request.operation() {
             shown.approve_authority(request, &internal)?;
         }
         let job = move || {

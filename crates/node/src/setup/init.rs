@@ -9,7 +9,7 @@ use flotilla_model::{
 };
 use flotilla_pki::{ClusterSecret, SecretError, Store, StoreError};
 
-use super::Place;
+use super::NodeLocation;
 use super::preflight::{self, Obstacles};
 use super::trust::{CLUSTER_ALIAS, TrustError, load_or_make_authority, store_trust};
 use crate::data_dir::{DataDir, DataDirError, Identity};
@@ -17,7 +17,7 @@ use crate::data_dir::{DataDir, DataDirError, Identity};
 /// The settings with which `init` creates a cluster and its first node.
 #[derive(Clone, Debug)]
 pub struct InitOptions {
-    pub place: Place,
+    pub place: NodeLocation,
     pub cluster_name: String,
     pub administrator: String,
 }

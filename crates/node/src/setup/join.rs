@@ -7,7 +7,7 @@ use flotilla_client::{Client, ClientError, LocalToken, LocalTokenError, Login};
 use flotilla_model::{MemberRole, NodeId};
 use flotilla_pki::{Store, StoreError, pinned_client_config, trusting_client_config};
 
-use super::Place;
+use super::NodeLocation;
 use super::preflight::{self, Obstacles};
 use super::trust::{TrustError, load_or_make_authority, store_trust};
 use crate::data_dir::{DataDir, DataDirError, Identity, Seed};
@@ -15,7 +15,7 @@ use crate::data_dir::{DataDir, DataDirError, Identity, Seed};
 /// The settings with which `join` adds a node to an existing cluster.
 #[derive(Clone, Debug)]
 pub struct JoinOptions {
-    pub place: Place,
+    pub place: NodeLocation,
     /// Admin URL of the node that created the token.
     pub primary: String,
     pub permission: Permission,
@@ -129,7 +129,7 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
 }
 
 /// The permit, TLS configuration and secret fingerprint for a host whose secret and CAs were imported manually.
-fn by_hand(place: &Place) -> Result<(TokenSecret, rustls::ClientConfig, Option<String>), JoinError> {
+fn by_hand(place: &NodeLocation) -> Result<(TokenSecret, rustls::ClientConfig, Option<String>), JoinError> {
     let store = Store::open(DataDir::new(&place.dir).pki())?;
     let secrets = store.load_secrets().map_err(|error| JoinError::Unprepared(error.to_string()))?;
     let trust = store.load_trust()?;

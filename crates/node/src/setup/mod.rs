@@ -3,13 +3,13 @@
 //! | file | subject |
 //! |---|---|
 //! | `init`, `join`, `restore`, `recover` | the four ways to create a node |
-//! | `place`, `preflight` | its folder and ports, and checks before anything is created |
+//! | `location`, `preflight` | its folder and ports, and checks before anything is created |
 //! | `secret`, `trust`, `pki` | its cluster secret, CA and certificate |
 
 mod init;
 mod join;
+mod location;
 pub(crate) mod pki;
-mod place;
 mod preflight;
 mod recover;
 pub(crate) mod restore;
@@ -19,8 +19,8 @@ mod trust;
 pub(crate) use init::random_number;
 pub use init::{InitError, InitOptions, InitReport, init};
 pub use join::{JoinError, JoinOptions, JoinReport, Permission, join};
+pub use location::NodeLocation;
 pub use pki::{FolderPki, FolderPkiError};
-pub use place::Place;
 pub use preflight::{Obstacle, Obstacles};
 pub use recover::{
     ContentTotals, Findings, ListedEntry, Loss, MissingFile, RecoverError, RecoverOptions, Recovery, RecoveryPlan,

@@ -9,7 +9,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use flotilla_tcp::{Dialler, listen, look_up};
 use reqwest::Url;
 
-use super::Place;
+use super::NodeLocation;
 use flotilla_steps::refused_certificate;
 
 /// The timeout for each address of the primary.
@@ -42,14 +42,18 @@ impl fmt::Display for Obstacles {
 }
 
 /// Checks the name and ports of a cluster's first node. Returns the place with its listen address filled in.
-pub(super) async fn look_at_place(place: &Place) -> Result<Place, Obstacles> {
+pub(super) async fn look_at_place(place: &NodeLocation) -> Result<NodeLocation, Obstacles> {
     let (place, unresolved) = look_up_name(place).await;
     let found: Vec<Obstacle> = same_ports(&place).into_iter().chain(unresolved).collect();
     if found.is_empty() { Ok(place) } else { Err(Obstacles(found)) }
 }
 
 /// Like `look_at_place`, but also checks the primary, which is verified with `tls`.
-pub(super) async fn look(place: &Place, primary: &str, tls: &rustls::ClientConfig) -> Result<Place, Obstacles> {
+pub(super) async fn look(
+    place: &NodeLocation,
+    primary: &str,
+    tls: &rustls::ClientConfig,
+) -> Result<NodeLocation, Obstacles> {
     let ((place, own_name), at_primary) = tokio::join!(look_up_name(place), primary_answers(primary, tls));
     let mut found: Vec<Obstacle> = same_ports(&place).into_iter().chain(ports(&place)).collect();
     found.extend(own_name);
@@ -59,7 +63,7 @@ pub(super) async fn look(place: &Place, primary: &str, tls: &rustls::ClientConfi
 }
 
 /// The other nodes will reach this node by this name.
-async fn look_up_name(place: &Place) -> (Place, Option<Obstacle>) {
+async fn look_up_name(place: &NodeLocation) -> (NodeLocation, Option<Obstacle>) {
     let mut place = place.clone();
     let found = look_up(&place.name).await;
     place.listen_where_found(found.as_deref().unwrap_or_default());
@@ -70,7 +74,7 @@ async fn look_up_name(place: &Place) -> (Place, Option<Obstacle>) {
     (place, obstacle)
 }
 
-fn options(place: &Place) -> Vec<(u16, &'static str)> {
+fn options(place: &NodeLocation) -> Vec<(u16, &'static str)> {
     let sftp = place.sftp_port.map(|port| (port, "--sftp-port"));
     let ftps = place.ftps_port.map(|port| (port, "--ftps-port"));
     let others = [
@@ -82,7 +86,7 @@ fn options(place: &Place) -> Vec<(u16, &'static str)> {
 }
 
 /// Finds options that use the same port. Port 0 is exempt, because the system picks a free port each time.
-fn same_ports(place: &Place) -> Vec<Obstacle> {
+fn same_ports(place: &NodeLocation) -> Vec<Obstacle> {
     let options = options(place);
     let pairs =
         options.iter().enumerate().flat_map(|(at, one)| options[at + 1..].iter().map(move |other| (*one, *other)));
@@ -94,7 +98,7 @@ fn same_ports(place: &Place) -> Vec<Obstacle> {
     .collect()
 }
 
-fn ports(place: &Place) -> Vec<Obstacle> {
+fn ports(place: &NodeLocation) -> Vec<Obstacle> {
     let mut found = Vec::new();
     for (port, option) in options(place) {
         let address = place.listen(port);
@@ -181,8 +185,8 @@ mod tests {
 
     use super::*;
 
-    fn place(cluster_port: u16) -> Place {
-        Place {
+    fn place(cluster_port: u16) -> NodeLocation {
+        NodeLocation {
             dir: "/nowhere/at/all".into(),
             name: "127.0.0.1".to_owned(),
             bind: Some([127, 0, 0, 1].into()),

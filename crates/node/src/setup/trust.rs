@@ -8,7 +8,7 @@ use flotilla_pki::{
     StoreError, TrustStore,
 };
 
-use super::Place;
+use super::NodeLocation;
 
 const DAY: Duration = Duration::from_secs(86_400);
 pub(super) const AUTHORITY_LIFETIME: Duration = Duration::from_secs(10 * 365 * 86_400);
@@ -24,7 +24,7 @@ pub(super) fn authority_name(host: &str) -> String {
 }
 
 /// Creates the internal CA of a node.
-fn make_authority(place: &Place) -> Result<Authority, AuthorityError> {
+fn make_authority(place: &NodeLocation) -> Result<Authority, AuthorityError> {
     Authority::generate(&AuthorityParameters {
         common_name: authority_name(&place.name),
         lifetime: AUTHORITY_LIFETIME,
@@ -55,7 +55,7 @@ pub enum TrustError {
 }
 
 /// Reuses the CA that an interrupted join left behind, because the cluster may already identify the node by it.
-pub(super) fn load_or_make_authority(store: &Store, place: &Place) -> Result<Authority, TrustError> {
+pub(super) fn load_or_make_authority(store: &Store, place: &NodeLocation) -> Result<Authority, TrustError> {
     if let Some(authority) = store.load_authority()? {
         return Ok(authority);
     }
@@ -65,7 +65,7 @@ pub(super) fn load_or_make_authority(store: &Store, place: &Place) -> Result<Aut
 }
 
 /// The trust settings for external servers, for a command that runs without a node. Like a node, it accepts the CAs in `others`.
-pub(super) fn receiver_trust(place: &Place, others: &[&str]) -> anyhow::Result<ReceiverTrust> {
+pub(super) fn receiver_trust(place: &NodeLocation, others: &[&str]) -> anyhow::Result<ReceiverTrust> {
     let mut trust = TrustStore::new();
     for pem in others {
         trust.add_pem(pem.as_bytes())?;
@@ -82,7 +82,7 @@ pub(super) fn store_trust(
     store: &Store,
     secret: &ClusterSecret,
     authority: &Authority,
-    place: &Place,
+    place: &NodeLocation,
     node: u64,
     alias: &str,
     others: &[String],
@@ -116,7 +116,7 @@ mod tests {
     fn a_join_with_a_different_node_id_reissues_the_certificate() {
         let folder = tempfile::tempdir().unwrap();
         let store = Store::open(folder.path().join("pki")).unwrap();
-        let place = Place {
+        let place = NodeLocation {
             dir: folder.path().to_owned(),
             name: "host".to_owned(),
             bind: None,

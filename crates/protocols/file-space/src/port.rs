@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use flotilla_credentials::{Place, WAITING_BY_ADDRESS_MAX, WaitingRoom};
+use flotilla_credentials::{PreLoginSlot, WAITING_BY_ADDRESS_MAX, WaitingRoom};
 use flotilla_supervised_tasks::Loops;
 use ipnet::IpNet;
 use tokio::io::AsyncRead;
@@ -133,13 +133,13 @@ impl Port {
     }
 
     /// Reserves a slot for an unauthenticated connection, if one is free.
-    pub fn admit(&self, client: SocketAddr) -> Option<Place> {
-        let place = self.room.enter(client.ip(), WAITING_MAX, WAITING_BY_ADDRESS_MAX);
-        if place.is_none() {
+    pub fn admit(&self, client: SocketAddr) -> Option<PreLoginSlot> {
+        let login_slot = self.room.enter(client.ip(), WAITING_MAX, WAITING_BY_ADDRESS_MAX);
+        if login_slot.is_none() {
             add(&self.counters.refused, 1);
             tracing::debug!(%client, "too many unauthenticated connections");
         }
-        place
+        login_slot
     }
 
     /// Stops accepting work and waits up to `graceful` for transfers to finish, then stores the bytes that unfinished transfers have

@@ -1,7 +1,7 @@
 //! `LIST`, `NLST`, `MLSD` and `STAT` of a path: a folder, one file, or the names that match a pattern.
 
 use flotilla_file_space::now_ms;
-use flotilla_file_space::partner::{Attributes, Listing, Partner, Seen};
+use flotilla_file_space::partner::{Attributes, Listing, Partner, VisibleEntry};
 
 use crate::command::{Command, show_time};
 use crate::control::Reply;
@@ -132,7 +132,7 @@ impl Session {
         let pattern = Pattern::parse(name, argument.shows_all).map_err(|error| Reply::new(553, error))?;
         let path = self.path(argument.path.as_bytes())?;
         let (prefix, source) = match (partner.inspect(&path).await, pattern.filter(|_| form != Form::Facts)) {
-            (Ok((_, Seen::Folder { .. })), _) => {
+            (Ok((_, VisibleEntry::Folder { .. })), _) => {
                 (String::new(), Source::Folder(partner.list(&path).await?.into(), None))
             }
             (_, Some(pattern)) => {

@@ -105,7 +105,7 @@ async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAddr, is_impl
     let Ok(local) = stream.local_addr() else { return };
     let mut stream = BufReader::with_capacity(READ_BYTES, stream);
     let Some(client) = shared.port.client(&mut stream, peer).await else { return };
-    let Some(place) = shared.port.admit(client) else { return };
+    let Some(login_slot) = shared.port.admit(client) else { return };
     let stream: Box<dyn Duplex> = if is_implicit {
         match timeout(LOGIN_TIMEOUT, shared.control_tls.accept(stream)).await {
             Ok(Ok(stream)) => Box::new(stream),
@@ -115,7 +115,7 @@ async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAddr, is_impl
         Box::new(stream)
     };
     let local = flotilla_tcp::canonical(local);
-    if let Err(error) = Session::new(shared, stream, is_implicit, (client, local), place).run().await {
+    if let Err(error) = Session::new(shared, stream, is_implicit, (client, local), login_slot).run().await {
         tracing::debug!(%client, %error, "a connection ended with an error");
     }
 }

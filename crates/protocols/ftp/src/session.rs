@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_credentials::BasicCredentials;
-use flotilla_credentials::Place;
+use flotilla_credentials::PreLoginSlot;
 use flotilla_file_space::partner::Partner;
 use flotilla_file_space::port::LOGIN_TIMEOUT;
 use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
@@ -34,7 +34,7 @@ pub(crate) struct Session {
     pub(crate) local: SocketAddr,
     pub(crate) is_secure: bool,
     /// The connection's slot among the unauthenticated connections, held until login.
-    place: Option<Place>,
+    login_slot: Option<PreLoginSlot>,
     deadline: Instant,
     user: Option<String>,
     pub(crate) partner: Option<Arc<Partner>>,
@@ -77,7 +77,7 @@ impl Session {
         stream: Box<dyn Duplex>,
         is_secure: bool,
         (client, local): (SocketAddr, SocketAddr),
-        place: Place,
+        login_slot: PreLoginSlot,
     ) -> Self {
         let deadline = Instant::now() + LOGIN_TIMEOUT;
         Self {
@@ -86,7 +86,7 @@ impl Session {
             client,
             local,
             is_secure,
-            place: Some(place),
+            login_slot: Some(login_slot),
             deadline,
             user: None,
             partner: None,
@@ -271,7 +271,7 @@ impl Session {
         let partner = partner.inspect_err(|problem| partners.activity.refused(&account, client, problem.detail()))?;
         partners.activity.logged_in(&account, client, None);
         self.partner = Some(Arc::new(partner));
-        self.place = None;
+        self.login_slot = None;
         Ok(())
     }
 

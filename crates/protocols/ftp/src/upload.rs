@@ -7,7 +7,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use flotilla_file_space::partner::{Mode, PAUSE, Partner, Shown, Upload, resolve_file};
+use flotilla_file_space::partner::{LiveAttributes, Mode, PAUSE, Partner, Upload, resolve_file};
 use flotilla_file_space::{Counters, Problem, add, codes};
 use futures::stream;
 use tokio::time::{Instant, timeout};
@@ -51,7 +51,7 @@ impl Session {
         if !is_append && bytes_before != offset {
             return Err(Reply::new(554, format!("only {bytes_before} bytes of /{path} are stored")));
         }
-        upload.shown().length.store(bytes_before, Ordering::Relaxed);
+        upload.live_attributes().length.store(bytes_before, Ordering::Relaxed);
         let partners = &partner.partners;
         let is_lenient = partners.parameters(upload.permit().state()).ftps_accepts_unclear_end();
         let (passive, counters) = (self.take_port()?, Arc::clone(&partners.counters));
@@ -66,10 +66,11 @@ impl Session {
                     Ok(data) => data,
                     Err(reply) => return upload.break_off(None).await.map_or_else(Reply::from, |_| reply),
                 };
-                let (stop, shown, began) = (upload.stop(), upload.shown(), Instant::now());
+                let (stop, live_attributes, began) = (upload.stop(), upload.live_attributes(), Instant::now());
                 let is_complete = Completeness { announced, is_lenient };
                 let (ready, held, end) = (None, None, None);
-                let source = Source { data, abort, stop, ready, held, shown, counters, end, is_complete, began };
+                let source =
+                    Source { data, abort, stop, ready, held, live_attributes, counters, end, is_complete, began };
                 match source.store(&mut upload).await {
                     Ok(reply) => reply,
                     Err(problem) => {
@@ -106,7 +107,7 @@ struct Source {
     ready: Option<Bytes>,
     /// The newest bytes. The last one is passed on only when the file is known to be complete.
     held: Option<Bytes>,
-    shown: Arc<Shown>,
+    live_attributes: Arc<LiveAttributes>,
     counters: Arc<Counters>,
     end: Option<End>,
     is_complete: Completeness,
@@ -196,11 +197,11 @@ impl Source {
         match read {
             Ok(bytes) => {
                 add(&self.counters.bytes_in, bytes.len() as u64);
-                self.shown.length.fetch_add(bytes.len() as u64, Ordering::Relaxed);
+                self.live_attributes.length.fetch_add(bytes.len() as u64, Ordering::Relaxed);
                 self.ready = self.held.replace(bytes);
             }
             Err(end) => {
-                let end = self.is_complete.judge(end, self.shown.length.load(Ordering::Relaxed));
+                let end = self.is_complete.judge(end, self.live_attributes.length.load(Ordering::Relaxed));
                 let leaving = timeout(leaving_time(self.began.elapsed()), self.abort.cancelled());
                 self.end = Some(if end == End::Complete && leaving.await.is_ok() { End::Broken } else { end });
             }

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use flotilla_credentials::BasicCredentials;
-use flotilla_credentials::Place;
+use flotilla_credentials::PreLoginSlot;
 use flotilla_file_space::second_factor::check_code;
 use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
 use flotilla_model::{AccountName, Protocol, State};
@@ -29,7 +29,7 @@ use crate::session::{Partner, serve};
 const CHANNELS_MAX: usize = 10;
 
 /// The credentials that the client has presented, and those still missing.
-struct Shown {
+struct PartialLogin {
     account: AccountName,
     state: Arc<State>,
     credential: Proof,
@@ -40,9 +40,9 @@ pub(crate) struct Connection {
     peer: SocketAddr,
     profile: Profile,
     /// The connection's slot among the unauthenticated connections, held until login.
-    place: Option<Place>,
+    login_slot: Option<PreLoginSlot>,
     /// An accepted key or password that still needs a one-time code.
-    half: Option<Shown>,
+    half: Option<PartialLogin>,
     offers: Offers,
     partner: Option<Arc<Partner>>,
     /// Why the client must be disconnected even though it has logged in.
@@ -54,13 +54,13 @@ pub(crate) struct Connection {
 }
 
 impl Connection {
-    pub(crate) fn new(shared: Arc<Shared>, peer: SocketAddr, place: Place, profile: Profile) -> Self {
+    pub(crate) fn new(shared: Arc<Shared>, peer: SocketAddr, login_slot: PreLoginSlot, profile: Profile) -> Self {
         Self {
             offers: Offers::new(Arc::clone(&shared.partners), Client { address: peer.ip(), protocol: Protocol::Sftp }),
             shared,
             peer,
             profile,
-            place: Some(place),
+            login_slot: Some(login_slot),
             half: None,
             partner: None,
             refusal: None,
@@ -80,19 +80,19 @@ impl Connection {
     }
 
     /// Logs the client in, unless a one-time code is still required.
-    fn accept(&mut self, shown: Shown) -> Auth {
-        if shown.state.asks_for_code(&shown.account, Protocol::Sftp) {
-            self.offers.code_expected(&shown.account, shown.credential.fingerprint());
-            self.half = Some(shown);
+    fn accept(&mut self, partial: PartialLogin) -> Auth {
+        if partial.state.asks_for_code(&partial.account, Protocol::Sftp) {
+            self.offers.code_expected(&partial.account, partial.credential.fingerprint());
+            self.half = Some(partial);
             let rest = MethodSet::from([MethodKind::KeyboardInteractive].as_slice());
             return Auth::Reject { proceed_with_methods: Some(rest), partial_success: true };
         }
-        self.enter(shown);
+        self.enter(partial);
         Auth::Accept
     }
 
-    fn enter(&mut self, shown: Shown) {
-        let Shown { account, state, credential } = shown;
+    fn enter(&mut self, partial: PartialLogin) {
+        let PartialLogin { account, state, credential } = partial;
         self.offers.settle(&account);
         self.offers.record();
         let partners = &self.shared.partners;
@@ -112,7 +112,7 @@ impl Connection {
     }
 
     /// Also checks the latest state, since the key may have just been added through another node.
-    async fn key(&self, user: &str, key: &PublicKey) -> Option<Shown> {
+    async fn key(&self, user: &str, key: &PublicKey) -> Option<PartialLogin> {
         let account = self.shared.partners.known_name(AccountName::parse(user).ok()?);
         let address = self.peer.ip();
         let mut state = self.shared.partners.state();
@@ -125,14 +125,14 @@ impl Connection {
             state = self.shared.partners.latest().await?;
             credential = by_key(&state, &account, key, address);
         }
-        Some(Shown { account, state, credential: credential? })
+        Some(PartialLogin { account, state, credential: credential? })
     }
 
-    async fn password(&mut self, user: &str, password: &str) -> Result<Shown, Problem> {
+    async fn password(&mut self, user: &str, password: &str) -> Result<PartialLogin, Problem> {
         self.offers.password();
         let credentials = BasicCredentials { name: user.to_owned(), password: Zeroizing::new(password.to_owned()) };
         let (account, state) = check_password(&self.shared.partners, &credentials, self.client()).await?;
-        Ok(Shown { credential: Proof::password(&state, &account), account, state })
+        Ok(PartialLogin { credential: Proof::password(&state, &account), account, state })
     }
 
     async fn code(&mut self, code: &str) -> Auth {
@@ -184,7 +184,7 @@ impl Handler for Connection {
             return Ok(Self::refused());
         }
         Ok(match self.password(user, password).await {
-            Ok(shown) => self.accept(shown),
+            Ok(partial) => self.accept(partial),
             Err(problem) => {
                 tracing::debug!(%problem, "a login was refused");
                 Self::refused()
@@ -204,8 +204,8 @@ impl Handler for Connection {
         if self.shared.partners.refuse_on_standby().is_err() {
             return Ok(Self::refused());
         }
-        let shown = self.key(user, key.public_key).await;
-        Ok(shown.map_or_else(Self::refused, |shown| self.accept(shown)))
+        let partial = self.key(user, key.public_key).await;
+        Ok(partial.map_or_else(Self::refused, |partial| self.accept(partial)))
     }
 
     async fn auth_openssh_certificate(&mut self, user: &str, certificate: &Certificate) -> Result<Auth, Self::Error> {
@@ -215,7 +215,9 @@ impl Handler for Connection {
         let Some(state) = partners.latest().await else { return Ok(Self::refused()) };
         let authorities = partners.parameters(&state).sftp_certificate_authorities();
         Ok(match by_certificate(&state, &account, certificate, self.peer.ip(), &authorities) {
-            Ok(credential) if partners.refuse_on_standby().is_ok() => self.accept(Shown { account, state, credential }),
+            Ok(credential) if partners.refuse_on_standby().is_ok() => {
+                self.accept(PartialLogin { account, state, credential })
+            }
             Ok(_) => Self::refused(),
             Err(reason) => {
                 tracing::info!(%account, certificate = certificate.key_id(), reason, "a certificate was refused");
@@ -246,7 +248,7 @@ impl Handler for Connection {
             return Ok(self.code(text).await);
         }
         Ok(match self.password(user, text).await {
-            Ok(shown) => match self.accept(shown) {
+            Ok(partial) => match self.accept(partial) {
                 Auth::Accept => Auth::Accept,
                 _ => Self::ask(CODE, true),
             },
@@ -255,7 +257,7 @@ impl Handler for Connection {
     }
 
     async fn auth_succeeded(&mut self, session: &mut Session) -> Result<(), Self::Error> {
-        self.place = None;
+        self.login_slot = None;
         self.logged_in.cancel();
         match &self.refusal {
             Some(problem) => session.disconnect(Disconnect::TooManyConnections, problem.detail(), ""),

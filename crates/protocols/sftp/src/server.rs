@@ -173,11 +173,11 @@ pub(crate) async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAd
     let mut stream = BufReader::with_capacity(READ_BYTES, stream);
     let client = if through_edge.is_some() { Some(peer) } else { shared.port.client(&mut stream, peer).await };
     let Some(client) = client else { return };
-    let Some(place) = shared.port.admit(client) else { return };
+    let Some(login_slot) = shared.port.admit(client) else { return };
     let Some(ssh) = shared.ssh(profile) else {
         return tracing::info!(%client, reason = not_ready().detail(), "a connection was refused");
     };
-    let connection = Connection::new(Arc::clone(&shared), client, place, profile);
+    let connection = Connection::new(Arc::clone(&shared), client, login_slot, profile);
     let (logged_in, sessions) = (connection.logged_in.clone(), connection.sessions.clone());
     let deadline = sleep(LOGIN_TIMEOUT);
     tokio::pin!(deadline);

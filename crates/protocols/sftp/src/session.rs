@@ -442,7 +442,7 @@ impl Session {
 impl Open {
     fn attributes(&self) -> Option<Attributes> {
         match self {
-            Self { upload: Some(upload), .. } => Some(upload.shown.attributes()),
+            Self { upload: Some(upload), .. } => Some(upload.live_attributes.attributes()),
             Self { download: Some(download), .. } => {
                 Some(Attributes::file(download.record.length, download.record.modified_ms()))
             }

@@ -32,4 +32,4 @@ pub use passwords::{
     check_password, is_of_other_kind,
 };
 pub use random::{random_bytes, random_password, random_recovery_code};
-pub use waiting_room::{Place, WAITING_BY_ADDRESS_MAX, WaitingRoom};
+pub use waiting_room::{PreLoginSlot, WAITING_BY_ADDRESS_MAX, WaitingRoom};

@@ -21,7 +21,7 @@ struct Waiting {
 }
 
 /// The slot of an unauthenticated connection, which is freed on drop.
-pub struct Place {
+pub struct PreLoginSlot {
     room: WaitingRoom,
     address: IpAddr,
     is_taken: AtomicBool,
@@ -29,19 +29,19 @@ pub struct Place {
 
 impl WaitingRoom {
     /// Admits a connection within fixed limits.
-    pub fn enter(&self, address: IpAddr, all_max: usize, address_max: usize) -> Option<Place> {
+    pub fn enter(&self, address: IpAddr, all_max: usize, address_max: usize) -> Option<PreLoginSlot> {
         self.enter_if(address, |all, own| all < all_max && own < address_max)
     }
 
     /// Admits a connection to an HTTPS port. HTTP clients open hundreds of connections at a time, and many clients can share an address. An
     /// address may therefore exceed its limit while unauthenticated connections use less than half of the port's capacity.
-    pub fn enter_https(&self, address: IpAddr, connections_max: usize) -> Option<Place> {
+    pub fn enter_https(&self, address: IpAddr, connections_max: usize) -> Option<PreLoginSlot> {
         let address_max = (connections_max / 4).clamp(2, WAITING_BY_ADDRESS_MAX);
         self.enter_if(address, |all, own| own < address_max || all < connections_max / 2)
     }
 
     /// `has_room` gets the total number of waiting connections, and the number from this address.
-    fn enter_if(&self, address: IpAddr, has_room: impl FnOnce(usize, usize) -> bool) -> Option<Place> {
+    fn enter_if(&self, address: IpAddr, has_room: impl FnOnce(usize, usize) -> bool) -> Option<PreLoginSlot> {
         let address = network(address);
         let mut waiting = self.0.lock();
         let own = waiting.by_address.get(&address).copied().unwrap_or(0);
@@ -51,7 +51,7 @@ impl WaitingRoom {
         waiting.all += 1;
         waiting.by_address.insert(address, own + 1);
         drop(waiting);
-        Some(Place { room: self.clone(), address, is_taken: AtomicBool::new(true) })
+        Some(PreLoginSlot { room: self.clone(), address, is_taken: AtomicBool::new(true) })
     }
 }
 
@@ -63,7 +63,7 @@ fn network(address: IpAddr) -> IpAddr {
     }
 }
 
-impl Place {
+impl PreLoginSlot {
     /// Frees the slot of a connection that has logged in. Further calls do nothing.
     pub fn leave(&self) {
         if !self.is_taken.swap(false, Ordering::Relaxed) {
@@ -80,7 +80,7 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for PreLoginSlot {
     fn drop(&mut self) {
         self.leave();
     }
@@ -110,12 +110,12 @@ mod tests {
             let room = WaitingRoom::default();
             let enter = |host: u8| room.enter_https(IpAddr::from([192, 0, 2, host]), connections_max);
             let fill = |host: u8| std::iter::from_fn(|| enter(host)).collect::<Vec<_>>();
-            let places = (fill(1), fill(2));
-            assert_eq!((places.0.len(), places.1.len()), (first, second));
-            places.1[0].leave();
-            places.1[0].leave();
+            let slots = (fill(1), fill(2));
+            assert_eq!((slots.0.len(), slots.1.len()), (first, second));
+            slots.1[0].leave();
+            slots.1[0].leave();
             assert_eq!(fill(2).len(), 1);
-            drop(places);
+            drop(slots);
             assert_eq!(room.0.lock().all, 0);
         }
     }

@@ -20,7 +20,7 @@ struct Published {
 impl LoadClient {
     fn event(&self, number: u64, size: u64) -> String {
         let data = contents::text(size as usize);
-        let key = format!("{}-{number}", self.place.run);
+        let key = format!("{}-{number}", self.identity.run);
         match number.checked_rem(self.load.ordering_keys) {
             None => format!("{{\"kind\":\"{EVENT_KIND}\",\"idempotency_key\":\"{key}\",\"data\":\"{data}\"}}"),
             // Repeat the key in the data, because a webhook receiver does not get it otherwise.
@@ -32,7 +32,7 @@ impl LoadClient {
     }
 
     pub(super) async fn publish(&self, gateway: &str, number: u64) -> Try {
-        let size = self.load.size.draw(&mut contents::random_of(self.place.seed, self.place.index, number));
+        let size = self.load.size.draw(&mut contents::random_of(self.identity.seed, self.identity.index, number));
         let request = self.request(reqwest::Method::POST, format!("{gateway}/events"), number);
         let request = request.header("content-type", "application/json").timeout(SILENCE);
         let answer = match request.body(self.event(number, size)).send().await {

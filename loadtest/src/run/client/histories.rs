@@ -31,7 +31,7 @@ impl LoadClient {
         let played = tokio::select! {
             biased;
             () = self.restored_since(begun) => return End::Unknown("the cluster was restored from its copies".to_owned()),
-            played = history.play(self.place.seed.wrapping_add(self.place.index as u64), false) => played,
+            played = history.play(self.identity.seed.wrapping_add(self.identity.index as u64), false) => played,
         };
         self.histories.lock().tally.add(&history.tally);
         match played {

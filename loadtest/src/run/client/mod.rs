@@ -46,7 +46,7 @@ const KEYS_LAST: Duration = Duration::from_secs(240);
 
 /// Identifies a load within its run.
 #[derive(Clone, Debug)]
-pub(crate) struct Place {
+pub(crate) struct LoadIdentity {
     /// The index among the scenario's loads.
     pub(crate) index: usize,
     pub(crate) seed: u64,
@@ -56,7 +56,7 @@ pub(crate) struct Place {
 
 pub(crate) struct LoadClient {
     pub(crate) load: Load,
-    pub(crate) place: Place,
+    pub(crate) identity: LoadIdentity,
     pub(crate) target: Arc<Target>,
     /// Acknowledged operations, kept for verification.
     pub(crate) ledger: Mutex<Ledger>,
@@ -78,17 +78,24 @@ enum Part {
 }
 
 impl LoadClient {
-    pub(crate) fn new(load: Load, place: Place, target: Arc<Target>) -> Self {
-        Self { load, place, target, ledger: Mutex::default(), histories: Mutex::default(), receiver: OnceLock::new() }
+    pub(crate) fn new(load: Load, identity: LoadIdentity, target: Arc<Target>) -> Self {
+        Self {
+            load,
+            identity,
+            target,
+            ledger: Mutex::default(),
+            histories: Mutex::default(),
+            receiver: OnceLock::new(),
+        }
     }
 
     /// Name of an account of this load.
     pub(crate) fn account(&self, number: u64) -> String {
-        format!("{}-{}-{}", self.place.run, self.place.index, number % u64::from(self.load.accounts))
+        format!("{}-{}-{}", self.identity.run, self.identity.index, number % u64::from(self.load.accounts))
     }
 
     pub(crate) fn contents(&self, number: u64) -> Contents {
-        Contents::of(self.place.seed, self.place.index, number, &self.load.size)
+        Contents::of(self.identity.seed, self.identity.index, number, &self.load.size)
     }
 
     fn request(&self, method: reqwest::Method, url: String, number: u64) -> reqwest::RequestBuilder {

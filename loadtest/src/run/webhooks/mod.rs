@@ -123,9 +123,9 @@ async fn accept(listener: TcpListener, plan: Webhooks, memory: Arc<Mutex<Memory>
 }
 
 /// Records the end time of a delivery, unless the delivery has been forgotten in the meantime.
-fn end(memory: &mut Memory, place: usize) {
-    let place = place.checked_sub(memory.forgotten);
-    if let Some(delivery) = place.and_then(|place| memory.deliveries.get_mut(place)) {
+fn end(memory: &mut Memory, position: usize) {
+    let position = position.checked_sub(memory.forgotten);
+    if let Some(delivery) = position.and_then(|position| memory.deliveries.get_mut(position)) {
         delivery.ended = Some(Instant::now());
     }
 }
@@ -141,13 +141,13 @@ async fn serve(mut stream: TcpStream, node: IpAddr, plan: Webhooks, memory: Arc<
             let is_meant = |every: u64| is_first && every > 0 && request.event % every == 0;
             let ms = if is_meant(plan.slow_every) { plan.slow_ms } else { plan.ms };
             let is_answered = !is_meant(plan.unanswered_every);
-            let place = {
+            let position = {
                 let mut memory = memory.lock();
                 memory.deliveries.push(Delivery { request, node, began: Instant::now(), ended: None });
                 memory.forgotten + memory.deliveries.len() - 1
             };
             tokio::time::sleep(Duration::from_millis(ms)).await;
-            end(&mut memory.lock(), place);
+            end(&mut memory.lock(), position);
             if !is_answered {
                 return Ok(());
             }

@@ -51,9 +51,9 @@ impl PkiRequest {
     }
 
     /// The underlying request, without its fingerprint condition.
-    pub fn deed(&self) -> &Self {
+    pub fn operation(&self) -> &Self {
         match self {
-            Self::IfFingerprint { request, .. } => request.deed(),
+            Self::IfFingerprint { request, .. } => request.operation(),
             request => request,
         }
     }

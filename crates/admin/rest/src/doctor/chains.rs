@@ -10,24 +10,24 @@ use flotilla_api::nodes::MemberCertificate;
 
 /// The nodes that accept one member's certificate, and those that refuse it.
 #[derive(Default)]
-struct Seen<'a> {
+struct ChainAcceptance<'a> {
     accepting: usize,
     refusing: Vec<(NodeId, &'a MemberCertificate, &'a str)>,
 }
 
 pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
     let seers: Vec<_> = nodes.iter().filter_map(|one| Some((one, one.found.as_ref().ok()?))).collect();
-    let mut members: BTreeMap<NodeId, Seen<'_>> = BTreeMap::new();
+    let mut members: BTreeMap<NodeId, ChainAcceptance<'_>> = BTreeMap::new();
     for (one, found) in &seers {
         for member in &found.members {
-            let seen = members.entry(member.node).or_default();
+            let acceptance = members.entry(member.node).or_default();
             match &member.refusal {
-                Some(reason) => seen.refusing.push((one.node, member, reason)),
-                None => seen.accepting += 1,
+                Some(reason) => acceptance.refusing.push((one.node, member, reason)),
+                None => acceptance.accepting += 1,
             }
         }
     }
-    for (node, Seen { accepting, refusing }) in members {
+    for (node, ChainAcceptance { accepting, refusing }) in members {
         // The node already reports the expiry of its own certificate.
         let has_ended =
             seers.iter().any(|(one, found)| one.node == node && found.certificate.not_after_ms <= one.asked_ms);

@@ -30,7 +30,7 @@ pub(super) fn add(routes: &mut Routes) {
 }
 
 async fn follow(admin: web::Data<Admin>, request: HttpRequest, Read(caller): Read) -> Result<HttpResponse, ApiError> {
-    let place = admin.changes_place().ok_or_else(|| {
+    let place = admin.stream_slot().ok_or_else(|| {
         let detail = format!("{STREAMS_MAX} clients are already following changes on this node");
         ApiError::new(Code::TooManyRequests, detail).mend("close a console page, or use another node")
     })?;

@@ -73,7 +73,7 @@ async fn follow(
 ) -> Result<HttpResponse, ApiError> {
     let (level, contains) = (query.level.as_deref(), query.contains.as_deref());
     let wanted = wanted(&admin, query.node, level, contains, STREAMED_LINES_MAX)?;
-    let place = admin.changes_place().ok_or_else(|| {
+    let place = admin.stream_slot().ok_or_else(|| {
         let detail = format!("{STREAMS_MAX} clients are already following changes and logs on this node");
         ApiError::new(Code::TooManyRequests, detail).mend("close one, or use another node")
     })?;

@@ -102,7 +102,7 @@ async fn follow(
         ApiError::new(Code::TooManyRequests, "too many clients are following streams on this node")
             .mend("use another node")
     };
-    let (limit, place) = (page_size(query.limit)?, admin.changes_place().ok_or_else(full)?);
+    let (limit, place) = (page_size(query.limit)?, admin.stream_slot().ok_or_else(full)?);
     let seen = request.headers().get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());
     let follower =
         Follower { admin, caller, after: seen.or(query.after), limit, started: Instant::now(), _place: place };

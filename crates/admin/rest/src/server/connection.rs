@@ -12,7 +12,7 @@ use std::time::Duration;
 use actix_http::Protocol;
 use actix_web::HttpRequest;
 use actix_web::dev::Extensions;
-use flotilla_credentials::{Place, WaitingRoom};
+use flotilla_credentials::{PreLoginSlot, WaitingRoom};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -40,7 +40,7 @@ impl Acceptor {
     /// An error closes the connection.
     pub(super) async fn accept(self, stream: TcpStream) -> Result<(Connection, Protocol, Option<SocketAddr>), ()> {
         let peer = stream.peer_addr().map_err(drop)?;
-        let Some(place) = self.room.enter_https(peer.ip(), self.connections_max) else {
+        let Some(login_slot) = self.room.enter_https(peer.ip(), self.connections_max) else {
             tracing::debug!(%peer, "too many unauthenticated connections to the admin port");
             return Err(());
         };
@@ -49,27 +49,27 @@ impl Acceptor {
         let stream = timeout(HANDSHAKE_TIMEOUT, self.tls.accept(stream)).await.map_err(drop)?.map_err(drop)?;
         let protocol =
             if stream.get_ref().1.alpn_protocol() == Some(HTTP2) { Protocol::Http2 } else { Protocol::Http1 };
-        Ok((Connection { stream, place: Arc::new(place) }, protocol, Some(peer)))
+        Ok((Connection { stream, login_slot: Arc::new(login_slot) }, protocol, Some(peer)))
     }
 }
 
 pub(super) struct Connection {
     stream: TlsStream<TcpStream>,
-    place: Arc<Place>,
+    login_slot: Arc<PreLoginSlot>,
 }
 
 impl Connection {
     /// Stores the connection data that request handlers need.
     pub(super) fn note(&self, extensions: &mut Extensions) {
         shown_certificate::note(self.stream.get_ref().1, extensions);
-        extensions.insert(Arc::clone(&self.place));
+        extensions.insert(Arc::clone(&self.login_slot));
     }
 }
 
 /// Stops counting the request's connection as unauthenticated.
 pub(super) fn note_login(request: &HttpRequest) {
-    if let Some(place) = request.conn_data::<Arc<Place>>() {
-        place.leave();
+    if let Some(login_slot) = request.conn_data::<Arc<PreLoginSlot>>() {
+        login_slot.leave();
     }
 }
 

@@ -129,7 +129,7 @@ impl Admin {
     }
 
     /// Reserves a slot for a client that follows a stream. Returns `None` if all slots are taken.
-    pub(crate) fn changes_place(&self) -> Option<OwnedSemaphorePermit> {
+    pub(crate) fn stream_slot(&self) -> Option<OwnedSemaphorePermit> {
         Arc::clone(&self.shared.changes).try_acquire_owned().ok()
     }
 

@@ -118,10 +118,10 @@ impl SimNetwork {
     }
 
     /// Queues a request after those already sent on this route.
-    fn queue(&self, way: (NodeId, NodeId, Lane)) -> Place {
+    fn queue(&self, way: (NodeId, NodeId, Lane)) -> QueuePosition {
         let (handed_over, next) = oneshot::channel();
         let before = self.wires.lock().last.insert(way, next);
-        Place { before, _handed_over: handed_over }
+        QueuePosition { before, _handed_over: handed_over }
     }
 
     fn running(&self, node: NodeId) -> Option<(u64, Consensus)> {
@@ -135,12 +135,12 @@ impl SimNetwork {
 }
 
 /// A request's position in the queue of its route. Dropping it releases the next request.
-struct Place {
+struct QueuePosition {
     before: Option<oneshot::Receiver<()>>,
     _handed_over: oneshot::Sender<()>,
 }
 
-impl Place {
+impl QueuePosition {
     async fn turn(&mut self) {
         if let Some(before) = self.before.take() {
             // The previous request was either delivered or lost.
@@ -184,9 +184,9 @@ impl Transport for SimTransport {
         if !self.network.passes(self.node, to) {
             return silence("the request was lost").await;
         }
-        let mut place = self.network.queue((self.node, to, lane));
+        let mut position = self.network.queue((self.node, to, lane));
         sleep(self.network.delay()).await;
-        place.turn().await;
+        position.turn().await;
         let Some((start, peer)) = self.network.running(to) else {
             return Err(unreachable("connection refused"));
         };
@@ -194,7 +194,7 @@ impl Transport for SimTransport {
         // The peer keeps handling a request even if the caller has stopped waiting.
         let mut handling = Box::pin(async move { peer.handle(from, lane, request.concat().into()).await });
         let first = handling.as_mut().now_or_never();
-        drop(place);
+        drop(position);
         let mut handled = tokio::spawn(async move {
             match first {
                 Some(answer) => answer,

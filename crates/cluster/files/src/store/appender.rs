@@ -21,7 +21,7 @@ use super::{
     active_segment::ActiveSegment,
     batch::BatchBuffer,
     free_space::{FreeSpace, Room},
-    index::{Entry, Place},
+    index::{BlobLocation, Entry},
     record::{RECORD_ALIGNMENT, RECORD_HEADER_BYTES, RecordHeader, record_span},
     shared::Shared,
 };
@@ -41,7 +41,7 @@ pub(crate) enum Entering {
     /// The blob replaces a damaged copy.
     Replacing,
     /// Compaction moved the blob; this applies only if the blob is still at the given place.
-    Moved(Place),
+    Moved(BlobLocation),
 }
 
 pub(crate) struct Append {
@@ -201,12 +201,12 @@ impl Appender {
     fn enter(&self, segment: Option<&mut ActiveSegment>, append: &Append, offset: u32) -> Result<(), StoreError> {
         let segment = segment.ok_or(StoreError::Closed)?;
         let header = &append.header;
-        let place = Place::Segment { number: segment.number(), offset };
-        let entry = Entry { length: header.length.into(), created_ms: header.created_ms, place: place.clone() };
+        let location = BlobLocation::Segment { number: segment.number(), offset };
+        let entry = Entry { length: header.length.into(), created_ms: header.created_ms, location: location.clone() };
         let entered = match &append.entering {
             Entering::New => self.shared.enter_new(header.blob, entry, &header.digest())?,
             Entering::Replacing => self.shared.enter_replacing(header.blob, entry),
-            Entering::Moved(from) => self.shared.index.relocate(header.blob, from, place),
+            Entering::Moved(from) => self.shared.index.relocate(header.blob, from, location),
         };
         if entered {
             segment.record(header, offset);

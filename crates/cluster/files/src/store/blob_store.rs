@@ -12,7 +12,7 @@ use super::{
     compaction,
     compaction::CompactionReport,
     directory_sync::DirectorySync,
-    index::Place,
+    index::BlobLocation,
     large_reader::Purpose,
     open,
     reader::BlobReader,
@@ -206,7 +206,7 @@ impl BlobStore {
         let Some(entry) = self.parts.shared.index.remove(blob, None) else { return Ok(false) };
         self.parts.shared.damaged.forget(blob);
         Counters::add(&self.parts.shared.counters.blobs_deleted, 1);
-        if matches!(entry.place, Place::Segment { .. }) {
+        if matches!(entry.location, BlobLocation::Segment { .. }) {
             return Ok(true);
         }
         let shared = Arc::clone(&self.parts.shared);

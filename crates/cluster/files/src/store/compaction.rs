@@ -14,7 +14,7 @@ use futures::future::join_all;
 use super::appender::Entering;
 use super::blob_store::StoreParts;
 use super::holes;
-use super::index::{Place, SegmentUse};
+use super::index::{BlobLocation, SegmentUse};
 use super::open::remove_segment;
 use super::record::{RecordHeader, record_span};
 use super::segment::{INDEX_ROW_BYTES, IndexRow, read_payload};
@@ -159,7 +159,7 @@ async fn move_group(parts: &StoreParts, number: u32, rows: Vec<IndexRow>) -> Res
         Ok(records)
     };
     let appends = parts.blocking(read).await?.into_iter().map(|(offset, (header, payload))| {
-        parts.appenders.append(header, vec![payload], Entering::Moved(Place::Segment { number, offset }))
+        parts.appenders.append(header, vec![payload], Entering::Moved(BlobLocation::Segment { number, offset }))
     });
     join_all(appends).await.into_iter().try_fold(0, |moved, appended| appended.map(|()| moved + 1))
 }

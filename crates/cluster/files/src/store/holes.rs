@@ -13,7 +13,7 @@ use flotilla_disk_memory::BLOCK_BYTES;
 use rustix::fs::{FallocateFlags, fallocate};
 
 use super::{
-    index::Place,
+    index::BlobLocation,
     record::{SEGMENT_HEADER_BYTES, content_blocks},
     segment::{IndexRow, SegmentContents, read_index, replace_index, scan},
     shared::Shared,
@@ -29,8 +29,8 @@ pub(super) fn live_and_dead(shared: &Shared, number: u32) -> io::Result<(Vec<Ind
     let contents =
         read_index(&shared.layout, number).map_or_else(|| scan(&shared.layout.segment(number), number), Ok)?;
     Ok(contents.rows.into_iter().partition(|row| {
-        let place = Place::Segment { number, offset: row.offset };
-        shared.index.get(row.blob).is_some_and(|entry| entry.place == place)
+        let location = BlobLocation::Segment { number, offset: row.offset };
+        shared.index.get(row.blob).is_some_and(|entry| entry.location == location)
     }))
 }
 

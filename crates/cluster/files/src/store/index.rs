@@ -9,7 +9,7 @@ use parking_lot::RwLock;
 use super::record::{content_blocks, record_span};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum BlobLocation {
     /// A record in a segment, by the offset of its header.
     Segment { number: u32, offset: u32 },
     /// A separate file, whose name contains the checksum.
@@ -20,7 +20,7 @@ pub(crate) enum Place {
 pub(crate) struct Entry {
     pub(crate) length: u64,
     pub(crate) created_ms: u64,
-    pub(crate) place: Place,
+    pub(crate) location: BlobLocation,
 }
 
 /// How much of a segment is still in use.
@@ -51,7 +51,7 @@ impl Tables {
         } else {
             self.bytes -= entry.length;
         }
-        if let Place::Segment { number, offset } = entry.place {
+        if let BlobLocation::Segment { number, offset } = entry.location {
             let segment = self.segments.entry(number).or_default();
             let span = record_span(entry.length);
             if added {
@@ -130,20 +130,20 @@ impl Index {
     }
 
     /// Moves a blob if it is still at `from`. A blob that was deleted or replaced is left alone.
-    pub(crate) fn relocate(&self, blob: BlobId, from: &Place, to: Place) -> bool {
+    pub(crate) fn relocate(&self, blob: BlobId, from: &BlobLocation, to: BlobLocation) -> bool {
         let mut tables = self.tables.write();
-        let Some(entry) = tables.blobs.get(&blob).filter(|entry| entry.place == *from).cloned() else {
+        let Some(entry) = tables.blobs.get(&blob).filter(|entry| entry.location == *from).cloned() else {
             return false;
         };
-        tables.put(blob, Entry { place: to, ..entry });
+        tables.put(blob, Entry { location: to, ..entry });
         true
     }
 
-    /// Removes a blob if it is still at `place`, or unconditionally if `place` is `None`.
-    pub(crate) fn remove(&self, blob: BlobId, place: Option<&Place>) -> Option<Entry> {
+    /// Removes a blob if it is still at `location`, or unconditionally if `location` is `None`.
+    pub(crate) fn remove(&self, blob: BlobId, location: Option<&BlobLocation>) -> Option<Entry> {
         let mut tables = self.tables.write();
-        if let Some(place) = place
-            && tables.blobs.get(&blob).is_none_or(|entry| entry.place != *place)
+        if let Some(location) = location
+            && tables.blobs.get(&blob).is_none_or(|entry| entry.location != *location)
         {
             return None;
         }
@@ -190,7 +190,7 @@ mod tests {
     use super::*;
 
     fn small(number: u32, offset: u32) -> Entry {
-        Entry { length: 100, created_ms: 1, place: Place::Segment { number, offset } }
+        Entry { length: 100, created_ms: 1, location: BlobLocation::Segment { number, offset } }
     }
 
     #[test]
@@ -205,10 +205,10 @@ mod tests {
         index.remove(BlobId(1), None).unwrap();
         index.put(BlobId(2), small(2, 8));
         assert_eq!(index.segment(1).unwrap().live_blobs, 2);
-        assert!(index.remove(BlobId(3), Some(&Place::Segment { number: 9, offset: 9 })).is_none());
-        assert!(index.relocate(BlobId(3), &small(1, 3000).place, small(2, 16).place));
-        assert!(!index.relocate(BlobId(3), &small(1, 3000).place, small(2, 24).place), "moved already");
-        assert!(!index.relocate(BlobId(1), &small(1, 1000).place, small(2, 24).place), "deleted already");
+        assert!(index.remove(BlobId(3), Some(&BlobLocation::Segment { number: 9, offset: 9 })).is_none());
+        assert!(index.relocate(BlobId(3), &small(1, 3000).location, small(2, 16).location));
+        assert!(!index.relocate(BlobId(3), &small(1, 3000).location, small(2, 24).location), "moved already");
+        assert!(!index.relocate(BlobId(1), &small(1, 1000).location, small(2, 24).location), "deleted already");
         assert_eq!(index.segment(1).unwrap().dead_bytes, 3 * record_span(100));
         assert_eq!(index.segment(2).unwrap().live_bytes, 2 * record_span(100));
         assert_eq!(index.bytes(), 300);

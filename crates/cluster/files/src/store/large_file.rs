@@ -19,7 +19,7 @@ use super::{
     appender::Entering,
     checksums::{Checksums, PIECE_BYTES, checksums_length},
     direct::create_new,
-    index::{Entry, Place},
+    index::{BlobLocation, Entry},
     remains::Remains,
     shared::Shared,
 };
@@ -145,8 +145,8 @@ impl LargeFile {
                 .map_err(StoreError::io("name a blob"))?;
         }
         self.part = None;
-        let place = Place::Large { sha256: Box::new(actual.sha256) };
-        let entry = Entry { length: actual.length, created_ms: now_ms(), place };
+        let location = BlobLocation::Large { sha256: Box::new(actual.sha256) };
+        let entry = Entry { length: actual.length, created_ms: now_ms(), location };
         Ok(FinishedLarge { shared: Arc::clone(&self.shared), blob: self.blob, digest: actual, entry })
     }
 
@@ -200,7 +200,7 @@ impl FinishedLarge {
 impl Drop for FinishedLarge {
     fn drop(&mut self) {
         // A repeated request shares its file with the first one, which is already indexed.
-        if self.shared.index.get(self.blob).is_none_or(|present| present.place != self.entry.place) {
+        if self.shared.index.get(self.blob).is_none_or(|present| present.location != self.entry.location) {
             self.shared.discard(self.blob, &self.entry);
         }
     }

@@ -15,7 +15,7 @@ use super::appender::SMALL_LIMIT_BYTES_MAX;
 use super::damaged::Damaged;
 use super::free_space::FreeSpace;
 use super::holes::dead_bytes;
-use super::index::{Entry, Index, Place, SegmentUse};
+use super::index::{BlobLocation, Entry, Index, SegmentUse};
 use super::layout::{Layout, parse_large_name, parse_segment_name};
 use super::read_lately::ReadLately;
 use super::removed::Removed;
@@ -90,8 +90,8 @@ fn load_large(layout: &Layout, index: &Index) -> io::Result<()> {
             tracing::warn!(?name, "ignored a file that is not a blob");
             continue;
         };
-        let place = Place::Large { sha256: Box::new(digest.sha256) };
-        index.put(blob, Entry { length: digest.length, created_ms, place });
+        let location = BlobLocation::Large { sha256: Box::new(digest.sha256) };
+        index.put(blob, Entry { length: digest.length, created_ms, location });
     }
     Ok(())
 }
@@ -138,8 +138,8 @@ pub(crate) fn load_segments(layout: &Layout, index: &Index) -> io::Result<Segmen
             if row.generation > 0 {
                 generations.insert(row.blob, row.generation);
             }
-            let place = Place::Segment { number, offset: row.offset };
-            index.put(row.blob, Entry { length: row.length.into(), created_ms: row.created_ms, place });
+            let location = BlobLocation::Segment { number, offset: row.offset };
+            index.put(row.blob, Entry { length: row.length.into(), created_ms: row.created_ms, location });
             true
         });
         if contents.rows.is_empty() {

@@ -8,7 +8,7 @@ use futures::stream;
 
 use super::{
     blob_store::StoreParts,
-    index::{Entry, Place},
+    index::{BlobLocation, Entry},
     large_reader::{LargeReader, Purpose, read_ahead},
     segment::read_payload,
     shared::Shared,
@@ -39,7 +39,7 @@ impl BlobReader {
                 Err(error) => {
                     // Compaction or repair may have moved the blob since the index was read.
                     let now = shared.index.get(blob).ok_or(StoreError::NotFound(blob))?;
-                    if now.place == entry.place {
+                    if now.location == entry.location {
                         if matches!(error, StoreError::Corrupt { .. }) {
                             shared.found_damaged(blob);
                         }
@@ -81,14 +81,14 @@ fn open_at(
     entry: &Entry,
     purpose: Purpose,
 ) -> Result<(BlobDigest, Contents), StoreError> {
-    match &entry.place {
-        Place::Segment { number, offset } => {
+    match &entry.location {
+        BlobLocation::Segment { number, offset } => {
             let file = File::open(shared.layout.segment(*number)).map_err(StoreError::io("open a segment"))?;
             let header = shared.record_at(&file, *number, *offset, blob)?;
             let payload = read_payload(&file, (*offset).into(), &header).map_err(StoreError::io("read a blob"))?;
             Ok((header.digest(), Contents::Memory(payload.ok_or(StoreError::Corrupt { blob })?)))
         }
-        Place::Large { sha256 } => {
+        BlobLocation::Large { sha256 } => {
             let digest = BlobDigest { sha256: **sha256, length: entry.length };
             Ok((digest, Contents::File(LargeReader::open(shared, blob, entry, &digest, purpose)?)))
         }

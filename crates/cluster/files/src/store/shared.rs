@@ -15,7 +15,7 @@ use flotilla_model::BlobId;
 use super::{
     damaged::Damaged,
     free_space::FreeSpace,
-    index::{Entry, Index, Place},
+    index::{BlobLocation, Entry, Index},
     layout::Layout,
     read_lately::ReadLately,
     record::{RECORD_HEADER_BYTES, RecordHeader},
@@ -46,7 +46,7 @@ impl Shared {
         match self.index.put_new(blob, entry.clone()) {
             // Check after inserting. A removal is recorded before it looks at the index, so at least one side sees the other.
             Ok(()) if self.removed.contains(blob) => {
-                self.index.remove(blob, Some(&entry.place));
+                self.index.remove(blob, Some(&entry.location));
                 Err(StoreError::Removed(blob))
             }
             Ok(()) => Ok(true),
@@ -57,10 +57,10 @@ impl Shared {
 
     /// Replaces a damaged copy in the index.
     pub(crate) fn enter_replacing(&self, blob: BlobId, entry: Entry) -> bool {
-        let place = entry.place.clone();
+        let location = entry.location.clone();
         let replaced = self.index.put(blob, entry);
         self.damaged.forget(blob);
-        if let Some(old) = replaced.filter(|old| old.place != place) {
+        if let Some(old) = replaced.filter(|old| old.location != location) {
             self.discard(blob, &old);
         }
         true
@@ -94,7 +94,7 @@ impl Shared {
 
     /// Frees the disk space of an entry that has left the index. Space in segments is freed by compaction instead.
     pub(crate) fn discard(&self, blob: BlobId, entry: &Entry) {
-        if let Place::Large { sha256 } = &entry.place {
+        if let BlobLocation::Large { sha256 } = &entry.location {
             let path = self.layout.large_blob(blob, &BlobDigest { sha256: **sha256, length: entry.length });
             match std::fs::remove_file(&path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -107,9 +107,9 @@ impl Shared {
 
     /// The checksum that was stored with a blob. Reads the disk for small ones.
     pub(crate) fn digest_at(&self, blob: BlobId, entry: &Entry) -> Result<BlobDigest, StoreError> {
-        match &entry.place {
-            Place::Large { sha256 } => Ok(BlobDigest { sha256: **sha256, length: entry.length }),
-            Place::Segment { number, offset } => {
+        match &entry.location {
+            BlobLocation::Large { sha256 } => Ok(BlobDigest { sha256: **sha256, length: entry.length }),
+            BlobLocation::Segment { number, offset } => {
                 let file = File::open(self.layout.segment(*number)).map_err(StoreError::io("open a segment"))?;
                 Ok(self.record_at(&file, *number, *offset, blob)?.digest())
             }

@@ -61,6 +61,6 @@ impl Surroundings<'_> {
 
     /// The names that a certificate for this host covers.
     fn names(&self) -> Result<Vec<String>, NodeProblem> {
-        Ok(super::place::certificate_names(self.name()?))
+        Ok(super::location::certificate_names(self.name()?))
     }
 }

@@ -15,7 +15,7 @@ use tokio_util::io::{StreamReader, SyncIoBridge};
 
 use super::RecoverError;
 use crate::automation::object_path;
-use crate::setup::Place;
+use crate::setup::NodeLocation;
 use crate::setup::trust::receiver_trust;
 
 /// The limit on concurrent requests. The site's own connection limit also applies.
@@ -33,7 +33,7 @@ impl ObjectStores {
     pub(super) fn new(
         state: &State,
         secrets: &SecretSet,
-        place: &Place,
+        place: &NodeLocation,
         runtime: Handle,
     ) -> Result<Self, RecoverError> {
         let authorities: Vec<_> = state.authorities.values().map(|row| row.certificate_pem.as_str()).collect();

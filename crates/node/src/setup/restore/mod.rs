@@ -32,7 +32,7 @@ use tokio::runtime::Handle;
 
 use super::preflight::{self, Obstacles};
 use super::trust::{TrustError, load_or_make_authority, store_trust};
-use super::{Place, random_number};
+use super::{NodeLocation, random_number};
 use crate::data_dir::{DataDir, DataDirError, Identity};
 
 pub(super) use contents::ContentWriter;
@@ -46,7 +46,7 @@ pub use verify::{Verified, verify};
 /// The settings with which `restore` creates a node from a backup.
 #[derive(Clone, Debug)]
 pub struct RestoreOptions {
-    pub place: Place,
+    pub place: NodeLocation,
     /// See [`NewHome::runs_pending_steps`].
     pub runs_pending_steps: bool,
     /// See [`NewHome::is_stopped`].

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use flotilla_model::{Entry, PartialUpload, Protocol};
 
-use super::seen::not_found;
-use super::{Attributes, Partner, Seen};
+use super::visible_entry::not_found;
+use super::{Attributes, Partner, VisibleEntry};
 use crate::authority::{Operation, Permit};
 use crate::codes;
 use crate::problem::Problem;
@@ -17,7 +17,7 @@ const ENTRIES: usize = 200;
 pub struct Listing {
     permit: Permit,
     after: Option<String>,
-    /// Interrupted uploads and files that a route has just moved, by name. The client sees them as files; see `seen`.
+    /// Interrupted uploads and files that a route has just moved, by name. The client sees them as files; see `visible_entry`.
     parts: BTreeMap<String, Attributes>,
     stage: Stage,
 }
@@ -34,8 +34,8 @@ impl Partner {
     /// Requires a quorum, because a stale listing would omit the newest files.
     pub async fn list(&self, path: &str) -> Result<Listing, Problem> {
         match self.look_in_latest(Operation::List(path.to_owned())).await? {
-            (permit, Seen::Folder { .. }) => Ok(Listing::new(self, permit)),
-            (permit, Seen::Nothing) => Err(not_found(&permit)),
+            (permit, VisibleEntry::Folder { .. }) => Ok(Listing::new(self, permit)),
+            (permit, VisibleEntry::Nothing) => Err(not_found(&permit)),
             (permit, _) => Err(Problem::new(&codes::PARENT_IS_FILE, format!("/{} is a file", permit.path()))),
         }
     }

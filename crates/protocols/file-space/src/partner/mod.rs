@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `names` | client paths and namespace changes |
-//! | `seen`, `attributes` | the entry that an account finds under a path |
+//! | `visible_entry`, `attributes` | the entry that an account finds under a path |
 //! | `listing` | folder listings |
 //! | `start` | whether an upload replaces, resumes or appends |
 //! | `upload` | an upload from its beginning to its end |
@@ -20,10 +20,10 @@ mod just_stored;
 mod listing;
 mod names;
 mod rescue;
-mod seen;
 mod start;
 mod under_way;
 mod upload;
+mod visible_entry;
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -36,10 +36,10 @@ pub use attributes::Attributes;
 pub use listing::Listing;
 pub use names::{below_the_top, resolve, resolve_file};
 pub use rescue::rescue;
-pub use seen::Seen;
 pub use start::Mode;
-pub use under_way::Shown;
+pub use under_way::LiveAttributes;
 pub use upload::{PAUSE, Received, Upload};
+pub use visible_entry::VisibleEntry;
 
 pub(crate) use just_stored::JustStored;
 pub(crate) use under_way::UnderWay;

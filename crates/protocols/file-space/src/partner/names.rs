@@ -3,8 +3,8 @@
 use flotilla_model::{ActivityKind, FilePath, Replaces};
 
 use super::attempt::{drop_rows, row_ids};
-use super::seen::not_found;
-use super::{Attributes, Partner, Seen};
+use super::visible_entry::not_found;
+use super::{Attributes, Partner, VisibleEntry};
 use crate::admission::check_folder_above;
 use crate::authority::{Operation, Permit};
 use crate::codes;
@@ -62,8 +62,8 @@ impl Partner {
 
     pub async fn remove_folder(&self, path: &str) -> Result<(), Problem> {
         match self.look_in_latest(Operation::Remove(below_the_top(path)?)).await? {
-            (permit, Seen::Folder { .. }) => permit.remove_folder(false).await,
-            (permit, Seen::Nothing) => Err(not_found(&permit)),
+            (permit, VisibleEntry::Folder { .. }) => permit.remove_folder(false).await,
+            (permit, VisibleEntry::Nothing) => Err(not_found(&permit)),
             (permit, _) => Err(Problem::new(&codes::PARENT_IS_FILE, format!("/{} is a file", permit.path()))),
         }
     }
@@ -71,14 +71,14 @@ impl Partner {
     /// Removes a file and any interrupted upload under its name, since the client sees them as one.
     pub async fn remove_file(&self, path: &str) -> Result<(), Problem> {
         let path = below_the_top(path)?;
-        let (permit, seen) = match self.look_in_latest(Operation::Remove(path.clone())).await {
+        let (permit, visible) = match self.look_in_latest(Operation::Remove(path.clone())).await {
             Err(problem) if problem.is_of(&codes::NO_RIGHT) => return self.remove_by_writing(path, problem).await,
             found => found?,
         };
         self.forget(permit.path());
-        match seen {
-            Seen::Nothing => return Err(not_found(&permit)),
-            Seen::Folder { .. } => {
+        match visible {
+            VisibleEntry::Nothing => return Err(not_found(&permit)),
+            VisibleEntry::Folder { .. } => {
                 return Err(Problem::new(&codes::PATH_IS_FOLDER, format!("/{} is a folder", permit.path())));
             }
             _ if self.partners.under_way.is_written_by(&permit, self.connection) => {
@@ -145,11 +145,11 @@ impl Partner {
             None => replaces,
         };
         let permit = self.authorise(state, Operation::Move { from, to, replaces })?;
-        let seen = self.seen(&permit);
+        let visible = self.visible(&permit);
         let Operation::Move { from, to, .. } = permit.operation() else { return Err(permit.misused("rename")) };
-        match &seen {
-            Seen::Nothing => return Err(not_found(&permit)),
-            Seen::Part(_) | Seen::Receiving { .. } => {
+        match &visible {
+            VisibleEntry::Nothing => return Err(not_found(&permit)),
+            VisibleEntry::Part(_) | VisibleEntry::Receiving { .. } => {
                 let detail = format!("the upload of /{from} is not finished: resume it first");
                 return Err(Problem::new(&codes::UPLOAD_BUSY, detail));
             }
@@ -159,7 +159,7 @@ impl Partner {
         permit.place().await?;
         self.forget(from.as_str());
         self.forget(to.as_str());
-        if let (Seen::File(file), true) = (&seen, is_upload) {
+        if let (VisibleEntry::File(file), true) = (&visible, is_upload) {
             self.stored(to, file.transfer, Attributes::file(file.length, file.modified_ms()));
         }
         // Once the upgrade is finished, the log does this itself.
@@ -176,9 +176,9 @@ impl Partner {
         length: Option<u64>,
         modified_ms: Option<u64>,
     ) -> Result<String, Problem> {
-        let (permit, seen) = self.look_in_latest(Operation::Annotate(path.to_owned())).await?;
+        let (permit, visible) = self.look_in_latest(Operation::Annotate(path.to_owned())).await?;
         let taken = || self.taken(permit.state(), permit.path(), modified_ms);
-        let attributes = seen.attributes().or_else(taken).ok_or_else(|| not_found(&permit))?;
+        let attributes = visible.attributes().or_else(taken).ok_or_else(|| not_found(&permit))?;
         if length.is_some_and(|length| length != attributes.length) {
             return Err(Problem::new(
                 &codes::PARTIAL_PUT,
@@ -186,7 +186,10 @@ impl Partner {
             ));
         }
         // The time of an upload in progress is set through its handle.
-        if modified_ms.is_some() && !path.is_empty() && matches!(seen, Seen::File(_) | Seen::Folder { .. }) {
+        if modified_ms.is_some()
+            && !path.is_empty()
+            && matches!(visible, VisibleEntry::File(_) | VisibleEntry::Folder { .. })
+        {
             let annotated = permit.annotate(modified_ms, Vec::new()).await;
             // A route may have moved the file since the lookup.
             if taken().is_none() || !annotated.as_ref().is_err_and(|problem| problem.is_of(&codes::NOT_FOUND)) {

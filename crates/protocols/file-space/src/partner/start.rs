@@ -3,7 +3,7 @@
 
 use flotilla_model::{FileRecord, PartialUpload, Sha256};
 
-use super::Seen;
+use super::VisibleEntry;
 use crate::codes;
 use crate::problem::Problem;
 
@@ -56,7 +56,7 @@ pub(super) enum Start {
 
 impl Start {
     /// `offset` is the offset of the first byte. FTP appends without an offset, and `curl -a` appends with offsets that start at 0.
-    pub(super) fn decide(mode: Mode, told: Option<Told>, former: &Seen, offset: u64) -> Result<Self, Problem> {
+    pub(super) fn decide(mode: Mode, told: Option<Told>, former: &VisibleEntry, offset: u64) -> Result<Self, Problem> {
         let was_empty = told.is_some_and(|told| matches!(told.version, Version::Part(_)) && told.length == 0);
         if mode.is_truncate || (offset == 0 && (was_empty || !mode.is_append)) {
             return Ok(Self::Replace);
@@ -66,7 +66,7 @@ impl Start {
         }
         let refused = |detail: String| Err(Problem::new(&codes::PARTIAL_PUT, detail));
         match former {
-            Seen::Part(part) => {
+            VisibleEntry::Part(part) => {
                 match if offset > 0 { Some(offset) } else { told.filter(|_| !mode.has_offsets).map(|told| told.length) }
                 {
                     Some(length) if length <= part.parts_bytes() => Ok(Self::Resume(part.clone(), length)),
@@ -79,12 +79,12 @@ impl Start {
                     ),
                 }
             }
-            Seen::File(file) if [0, file.length].contains(&offset) => {
+            VisibleEntry::File(file) if [0, file.length].contains(&offset) => {
                 Ok(Self::Append(Some((file.clone(), file.length))))
             }
-            Seen::Nothing if offset == 0 => Ok(Self::Append(None)),
+            VisibleEntry::Nothing if offset == 0 => Ok(Self::Append(None)),
             // SFTP writes may arrive out of order.
-            Seen::Nothing if !mode.is_append => Ok(Self::Replace),
+            VisibleEntry::Nothing if !mode.is_append => Ok(Self::Replace),
             _ => refused(format!("files are not changed in place, and byte {offset} is not the end of this file")),
         }
     }
@@ -108,8 +108,8 @@ mod tests {
 
     use super::*;
 
-    fn file() -> Seen {
-        Seen::File(FileRecord {
+    fn file() -> VisibleEntry {
+        VisibleEntry::File(FileRecord {
             blob: BlobId(1),
             length: 10,
             sha256: Sha256([0; 32]),
@@ -121,8 +121,8 @@ mod tests {
         })
     }
 
-    fn part() -> Seen {
-        Seen::Part(PartialUpload {
+    fn part() -> VisibleEntry {
+        VisibleEntry::Part(PartialUpload {
             path: FilePath::parse("x").unwrap(),
             length: LENGTH_UNKNOWN,
             sha256: None,
@@ -136,7 +136,7 @@ mod tests {
 
     #[test]
     fn the_start_depends_on_mode_size_and_offset() {
-        let (file, part, nothing) = (file(), part(), Seen::Nothing);
+        let (file, part, nothing) = (file(), part(), VisibleEntry::Nothing);
         let (plain, append) = (Mode::default(), Mode { is_append: true, ..Mode::default() });
         let truncate = Mode { is_truncate: true, ..plain };
         let told = |version, length| Some(Told { version, length });

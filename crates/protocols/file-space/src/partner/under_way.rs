@@ -12,7 +12,7 @@ use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
 use super::attempt::Attempt;
-use super::{Attributes, Seen};
+use super::{Attributes, VisibleEntry};
 use crate::authority::Permit;
 
 /// How long a reconnected client waits for the bytes of its old connection to be stored.
@@ -35,19 +35,19 @@ struct Receiving {
     id: u64,
     connection: u64,
     attempt: Option<Arc<Attempt>>,
-    shown: Arc<Shown>,
+    live_attributes: Arc<LiveAttributes>,
     stop: CancellationToken,
     ended: CancellationToken,
 }
 
 /// A file that is being written, as its own account sees it.
 #[derive(Default)]
-pub struct Shown {
+pub struct LiveAttributes {
     pub length: AtomicU64,
     pub modified_ms: AtomicU64,
 }
 
-impl Shown {
+impl LiveAttributes {
     pub fn attributes(&self) -> Attributes {
         Attributes::file(self.length.load(Ordering::Relaxed), self.modified_ms.load(Ordering::Relaxed))
     }
@@ -84,8 +84,9 @@ impl UnderWay {
     pub(super) fn begin(&self, permit: &Permit, connection: u64) -> Entry {
         let (key, mut known) = (key(permit), self.0.lock());
         known.last += 1;
-        let (id, shown, stop, ended) = (known.last, Arc::default(), CancellationToken::new(), CancellationToken::new());
-        let receiving = Receiving { id, connection, attempt: None, shown, stop, ended };
+        let (id, live_attributes, stop, ended) =
+            (known.last, Arc::default(), CancellationToken::new(), CancellationToken::new());
+        let receiving = Receiving { id, connection, attempt: None, live_attributes, stop, ended };
         known.uploads.entry(key.clone()).or_default().push(receiving.clone());
         Entry { under_way: self.clone(), key, receiving }
     }
@@ -100,15 +101,15 @@ impl UnderWay {
     }
 
     /// A connection sees its own upload, or otherwise the current attempt of another connection.
-    pub(super) fn seen_by(&self, permit: &Permit, connection: u64) -> Option<Seen> {
+    pub(super) fn visible_to(&self, permit: &Permit, connection: u64) -> Option<VisibleEntry> {
         let uploads = self.at(permit);
         let own = uploads.iter().rfind(|upload| upload.connection == connection);
         let upload = own.or_else(|| uploads.iter().rfind(|upload| upload.attempt.is_some()))?;
-        let mut attributes = upload.shown.attributes();
+        let mut attributes = upload.live_attributes.attributes();
         // The last byte of an interrupted upload is not kept, because OpenSSH resumes only if the remote file is shorter than the local
         // one.
         attributes.length = attributes.length.saturating_sub(u64::from(own.is_none()));
-        Some(Seen::Receiving { attributes, began_ms: upload.attempt.as_ref().map(|attempt| attempt.began_ms) })
+        Some(VisibleEntry::Receiving { attributes, began_ms: upload.attempt.as_ref().map(|attempt| attempt.began_ms) })
     }
 
     pub(super) fn is_written_by(&self, permit: &Permit, connection: u64) -> bool {
@@ -139,8 +140,8 @@ impl UnderWay {
 }
 
 impl Entry {
-    pub(super) fn shown(&self) -> Arc<Shown> {
-        Arc::clone(&self.receiving.shown)
+    pub(super) fn live_attributes(&self) -> Arc<LiveAttributes> {
+        Arc::clone(&self.receiving.live_attributes)
     }
 
     pub(super) fn stop(&self) -> CancellationToken {

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::context::Context;
 use crate::events::frames;
-use crate::events::standing::Standing;
+use crate::events::stream_guard::StreamGuard;
 use crate::events::wanted::{Piece, Wanted};
 use crate::metrics::Metrics;
 use flotilla_file_space::Problem;
@@ -25,7 +25,7 @@ use flotilla_file_space::{OwnedGauge, add};
 pub(crate) struct Follower {
     context: Arc<Context>,
     wanted: Wanted,
-    standing: Standing,
+    guard: StreamGuard,
     client_left: CancellationToken,
     journal: watch::Receiver<EventId>,
     /// The last id sent to the client, which will be its next `Last-Event-ID`.
@@ -47,7 +47,7 @@ impl Follower {
     pub(crate) fn new(
         context: Arc<Context>,
         wanted: Wanted,
-        standing: Standing,
+        guard: StreamGuard,
         slot: Slot,
         client_left: CancellationToken,
     ) -> Self {
@@ -61,7 +61,7 @@ impl Follower {
             _gauge: OwnedGauge::enter(&context.metrics, |metrics| &metrics.followers),
             context,
             wanted,
-            standing,
+            guard,
             client_left,
             stage: Stage::Begin,
             _slot: slot,
@@ -97,7 +97,7 @@ impl Follower {
                 return None;
             }
             // Check here, because a follower that is behind always has something to read and never reaches the wait below.
-            if let Some(problem) = self.standing.lost(&self.context).now_or_never() {
+            if let Some(problem) = self.guard.lost(&self.context).now_or_never() {
                 return self.end(&problem);
             }
             let Piece { mut frames, count, after, is_at_end } = self.wanted.next(self.context.state()).await;
@@ -120,7 +120,7 @@ impl Follower {
                 () = self.context.draining.cancelled() => return None,
                 // Otherwise the follower would hold its slot until a heartbeat fails.
                 () = self.client_left.cancelled() => return None,
-                problem = self.standing.lost(&self.context) => return self.end(&problem),
+                problem = self.guard.lost(&self.context) => return self.end(&problem),
                 _ = self.journal.changed() => {}
                 () = sleep_until(self.heartbeat_at) => {
                     self.told = self.wanted.after;

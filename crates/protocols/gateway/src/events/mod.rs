@@ -5,7 +5,7 @@
 //! | `target`, `head` | paths below `/events`, and the headers that all requests share |
 //! | `post` | `POST /events`: one event or an array |
 //! | `one` | `GET` and `DELETE /events/ID` |
-//! | `open`, `standing` | whether a stream may begin, and whether it may continue |
+//! | `open`, `stream_guard` | whether a stream may begin, and whether it may continue |
 //! | `stream`, `input`, `lines` | `POST /events/stream`: a body of lines, each answered individually |
 //! | `event`, `batch`, `publish`, `answers` | parsing, batching, proposing and answering events |
 //! | `follow`, `wanted`, `frames` | `GET /events/stream`: the journal as server-sent events |
@@ -22,8 +22,8 @@ mod one;
 mod open;
 mod post;
 mod publish;
-mod standing;
 mod stream;
+mod stream_guard;
 mod target;
 mod wanted;
 

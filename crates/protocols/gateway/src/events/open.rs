@@ -14,8 +14,8 @@ use crate::context::Context;
 use crate::events::event::EventReader;
 use crate::events::follow::Follower;
 use crate::events::head::{check_media_type, trace_id};
-use crate::events::standing::Standing;
 use crate::events::stream::EventStream;
+use crate::events::stream_guard::StreamGuard;
 use crate::events::wanted::Wanted;
 use crate::observer::newest;
 use crate::request::head::{Head, text};
@@ -47,9 +47,9 @@ pub(crate) async fn publisher(
     let (account, state) = (caller.account.clone(), context.state());
     check_media_type(head, LINES)?;
     let slot = enter(context, &state, &context.publishers, &account)?;
-    let standing = Standing::new(context, &state, caller);
+    let guard = StreamGuard::new(context, &state, caller);
     let reader = EventReader::new(trace_id(head));
-    let stream = EventStream::new(Arc::clone(context), account, standing, slot, reader, payload);
+    let stream = EventStream::new(Arc::clone(context), account, guard, slot, reader, payload);
     let mut response = HttpResponse::Ok();
     response.content_type(LINES);
     Ok(long_lived(response).streaming(stream.answers()))
@@ -69,8 +69,8 @@ pub(crate) async fn follower(
     let kind = query.kind.as_deref().map(kind_pattern).transpose()?;
     let after = position(context, head, query.after).await?;
     let slot = enter(context, &state, &context.followers, &account)?;
-    let standing = Standing::new(context, &state, caller);
-    let follower = Follower::new(Arc::clone(context), Wanted { account, kind, after }, standing, slot, client_left);
+    let guard = StreamGuard::new(context, &state, caller);
+    let follower = Follower::new(Arc::clone(context), Wanted { account, kind, after }, guard, slot, client_left);
     let mut response = HttpResponse::Ok();
     response.content_type("text/event-stream");
     Ok(long_lived(response).streaming(follower.frames()))

@@ -25,7 +25,7 @@ use crate::events::batch::{Answers, Batch};
 use crate::events::event::EventReader;
 use crate::events::input::{Input, Read};
 use crate::events::publish::{pressure, publish, slow_down};
-use crate::events::standing::Standing;
+use crate::events::stream_guard::StreamGuard;
 use flotilla_file_space::OwnedGauge;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
@@ -41,7 +41,7 @@ const STOP_PATIENCE: Duration = Duration::from_secs(2);
 pub(crate) struct EventStream {
     context: Arc<Context>,
     account: AccountName,
-    standing: Standing,
+    guard: StreamGuard,
     input: Input,
     /// Proposals in flight. Their results are returned in event order.
     proposals: FuturesOrdered<LocalBoxFuture<'static, Proposed>>,
@@ -70,7 +70,7 @@ impl EventStream {
     pub(crate) fn new(
         context: Arc<Context>,
         account: AccountName,
-        standing: Standing,
+        guard: StreamGuard,
         slot: Slot,
         reader: EventReader,
         payload: Payload,
@@ -80,7 +80,7 @@ impl EventStream {
             input: Input::new(payload, reader, Arc::clone(&context.metrics)),
             context,
             account,
-            standing,
+            guard,
             proposals: FuturesOrdered::new(),
             ordered: 0,
             end: None,
@@ -116,7 +116,7 @@ impl EventStream {
                 Some(proposed) = self.proposals.next(), if !self.proposals.is_empty() => {
                     return Some(self.answered(&proposed));
                 }
-                problem = self.standing.lost(&self.context), if is_open => self.stop(problem, None),
+                problem = self.guard.lost(&self.context), if is_open => self.stop(problem, None),
                 () = self.context.draining.cancelled(), if is_open => {
                     self.stop(stopping(), Some(Instant::now() + STOP_PATIENCE));
                 }

@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use actix_web::http::header::{self, HeaderMap};
 use actix_web::http::{Method, Uri};
 
-use flotilla_credentials::Place;
+use flotilla_credentials::PreLoginSlot;
 use flotilla_file_space::storage::Sender;
 use flotilla_file_space::{Client, Problem};
 use flotilla_model::Protocol;
@@ -17,14 +17,14 @@ pub(crate) struct Head<'a> {
     pub(crate) headers: &'a HeaderMap,
     pub(crate) peer: Option<SocketAddr>,
     /// The connection's slot among the unauthenticated connections.
-    pub(crate) place: Option<&'a Place>,
+    pub(crate) login_slot: Option<&'a PreLoginSlot>,
 }
 
 impl Head<'_> {
     /// Stops counting the connection as unauthenticated.
     pub(crate) fn note_login(&self) {
-        if let Some(place) = self.place {
-            place.leave();
+        if let Some(login_slot) = self.login_slot {
+            login_slot.leave();
         }
     }
 

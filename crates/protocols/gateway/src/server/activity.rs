@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 use std::task::Waker;
 
-use flotilla_credentials::Place;
+use flotilla_credentials::PreLoginSlot;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -20,18 +20,24 @@ struct Inner {
     /// Cancelled when the client has closed its end.
     is_left: CancellationToken,
     /// `None` for a proxy, whose connections carry the requests of many clients.
-    place: Option<Place>,
+    login_slot: Option<PreLoginSlot>,
 }
 
 impl Activity {
-    pub(crate) fn new(place: Option<Place>) -> Self {
+    pub(crate) fn new(login_slot: Option<PreLoginSlot>) -> Self {
         let (requests, idle_since) = (Cell::new(0), Cell::new(Instant::now()));
-        Self(Rc::new(Inner { requests, idle_since, waker: Cell::new(None), is_left: CancellationToken::new(), place }))
+        Self(Rc::new(Inner {
+            requests,
+            idle_since,
+            waker: Cell::new(None),
+            is_left: CancellationToken::new(),
+            login_slot,
+        }))
     }
 
     /// The connection's slot among the unauthenticated connections.
-    pub(crate) fn place(&self) -> Option<&Place> {
-        self.0.place.as_ref()
+    pub(crate) fn login_slot(&self) -> Option<&PreLoginSlot> {
+        self.0.login_slot.as_ref()
     }
 
     /// When the connection became idle. Returns `None` while a request is in progress, and wakes `waker` when it ends.

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use flotilla_credentials::{Place, WaitingRoom};
+use flotilla_credentials::{PreLoginSlot, WaitingRoom};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -50,13 +50,13 @@ impl Connections {
     }
 
     /// Reserves a slot for an unauthenticated connection, unless the client has too many.
-    pub(crate) fn admit(&self, client: IpAddr) -> Option<Place> {
-        let place = self.0.room.enter_https(client, self.0.limit as usize);
-        if place.is_none() {
+    pub(crate) fn admit(&self, client: IpAddr) -> Option<PreLoginSlot> {
+        let login_slot = self.0.room.enter_https(client, self.0.limit as usize);
+        if login_slot.is_none() {
             add(&self.0.metrics.connections_refused, 1);
             tracing::debug!(%client, "too many unauthenticated connections");
         }
-        place
+        login_slot
     }
 
     /// From now on, each connection closes after its next response.

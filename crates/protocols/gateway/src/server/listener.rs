@@ -94,7 +94,7 @@ impl Accepting {
     fn admit(&self, client: Option<SocketAddr>) -> Option<Activity> {
         let proxies = &self.context.config.forwarded_for;
         match client.map(|client| client.ip()).filter(|address| !proxies.iter().any(|proxy| proxy.contains(address))) {
-            Some(address) => self.connections.admit(address).map(|place| Activity::new(Some(place))),
+            Some(address) => self.connections.admit(address).map(|login_slot| Activity::new(Some(login_slot))),
             None => Some(Activity::new(None)),
         }
     }

@@ -35,8 +35,8 @@ pub(crate) async fn serve(
     let left = request.conn_data::<Activity>().map(Activity::left).unwrap_or_default();
     let context = context.into_inner();
     let peer = forwarded::client(&context.config.forwarded_for, request.peer_addr(), request.headers());
-    let place = request.conn_data::<Activity>().and_then(Activity::place);
-    let head = Head { method: request.method(), uri: request.uri(), headers: request.headers(), peer, place };
+    let login_slot = request.conn_data::<Activity>().and_then(Activity::login_slot);
+    let head = Head { method: request.method(), uri: request.uri(), headers: request.headers(), peer, login_slot };
     let origin = Origin::allowed(&context, head);
     let mut response = match origin.as_ref().and_then(|origin| origin.preflight(head)) {
         Some(response) => response,
@@ -68,8 +68,8 @@ pub(crate) async fn expected(
     let busy = request.conn_data::<Activity>().map(Activity::begin);
     let headers = &request.head().headers;
     let peer = forwarded::client(&context.config.forwarded_for, request.head().peer_addr, headers);
-    let place = request.conn_data::<Activity>().and_then(Activity::place);
-    let head = Head { method: request.method(), uri: request.uri(), headers, peer, place };
+    let login_slot = request.conn_data::<Activity>().and_then(Activity::login_slot);
+    let head = Head { method: request.method(), uri: request.uri(), headers, peer, login_slot };
     if head.method != Method::PUT {
         return Ok(request);
     }
@@ -116,8 +116,8 @@ async fn dispatch(
         "PROPFIND" => webdav::propfind(context, head, &mut payload).await,
         "PROPPATCH" => webdav::proppatch(context, head, &mut payload).await,
         "MKCOL" => files::make_folder(context, head).await,
-        "MOVE" => files::place(context, head, Placing::Move).await,
-        "COPY" => files::place(context, head, Placing::Copy).await,
+        "MOVE" => files::login_slot(context, head, Placing::Move).await,
+        "COPY" => files::login_slot(context, head, Placing::Copy).await,
         "LOCK" => webdav::lock(context, head, &mut payload).await,
         "UNLOCK" => webdav::unlock(context, head).await,
         other => {

@@ -63,7 +63,7 @@ where
     let (state, path, is_folder) = (permit.state(), permit.path(), file.is_none());
     let record = state.folder(&caller.account, path).map(|folder| folder.record().clone());
     let quota = quota(state, &state.owner_of(&caller.account, path));
-    let (own, mut first) = (Shown { permit: permit.clone(), wanted, quota }, FIRST.to_owned());
+    let (own, mut first) = (PropertyScope { permit: permit.clone(), wanted, quota }, FIRST.to_owned());
     let name = path.rsplit('/').next().unwrap_or_default().to_owned();
     own.write(&mut first, path, &own.locks(), &Entry { name, file, folder: record });
     if with_entries && is_folder {
@@ -76,14 +76,14 @@ where
 }
 
 /// The properties that a response includes for each file and folder.
-struct Shown {
+struct PropertyScope {
     /// The permit for the request's path.
     permit: Permit,
     wanted: Wanted,
     quota: Quota,
 }
 
-impl ListingFormat for Shown {
+impl ListingFormat for PropertyScope {
     fn write_entries(&mut self, piece: &mut Piece<'_>) {
         let (locks, folder) = (self.locks(), self.permit.path());
         while let Some(entry) = piece.next_entry() {
@@ -97,7 +97,7 @@ impl ListingFormat for Shown {
     }
 }
 
-impl Shown {
+impl PropertyScope {
     /// The locks of shared folders have to be copied, so call this once for many entries.
     fn locks(&self) -> Vec<(LockToken, Cow<'_, Lock>)> {
         self.permit.state().locks_of(self.permit.account()).collect()

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use flotilla_file_space::partner::{PAUSE, Shown};
+use flotilla_file_space::partner::{LiveAttributes, PAUSE};
 use flotilla_file_space::{Counters, Problem, add, codes};
 use flotilla_model::FilePath;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
@@ -47,7 +47,7 @@ pub(super) struct Inbox {
     messages: mpsc::UnboundedReceiver<Message>,
     pub(super) answers: Answers,
     stop: CancellationToken,
-    shown: Arc<Shown>,
+    live_attributes: Arc<LiveAttributes>,
     counters: Arc<Counters>,
     is_append: bool,
     /// The client's offset of the next byte.
@@ -67,7 +67,7 @@ impl Inbox {
         messages: mpsc::UnboundedReceiver<Message>,
         answers: Answers,
         stop: CancellationToken,
-        shown: Arc<Shown>,
+        live_attributes: Arc<LiveAttributes>,
         counters: Arc<Counters>,
         is_append: bool,
     ) -> Self {
@@ -75,7 +75,7 @@ impl Inbox {
             messages,
             answers,
             stop,
-            shown,
+            live_attributes,
             counters,
             is_append,
             next: 0,
@@ -92,7 +92,7 @@ impl Inbox {
     /// Sets the offset of the client's first byte, and the number of existing bytes that precede it.
     pub(super) fn begin_at(&mut self, offset: u64, bytes_before: u64) {
         self.next = offset;
-        self.shown.length.store(bytes_before, Ordering::Relaxed);
+        self.live_attributes.length.store(bytes_before, Ordering::Relaxed);
     }
 
     /// Collects the attributes that the client sets until it writes, closes or disconnects.
@@ -168,7 +168,7 @@ impl Inbox {
 
     fn append(&mut self, length: usize, pieces: Vec<Bytes>) {
         self.next += length as u64;
-        self.shown.length.fetch_add(length as u64, Ordering::Relaxed);
+        self.live_attributes.length.fetch_add(length as u64, Ordering::Relaxed);
         self.ready.extend(pieces);
     }
 

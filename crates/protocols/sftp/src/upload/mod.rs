@@ -16,7 +16,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use flotilla_file_space::Problem;
-use flotilla_file_space::partner::{self, Mode, Shown};
+use flotilla_file_space::partner::{self, LiveAttributes, Mode};
 use flotilla_model::FilePath;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
@@ -37,24 +37,31 @@ pub(crate) struct Upload {
     pub(crate) path: String,
     messages: mpsc::UnboundedSender<Message>,
     room: Arc<Semaphore>,
-    pub(crate) shown: Arc<Shown>,
+    pub(crate) live_attributes: Arc<LiveAttributes>,
     task: JoinHandle<()>,
 }
 
 impl Upload {
     pub(crate) fn begin(partner: &Partner, answers: &Answers, upload: partner::Upload, mode: Mode) -> Self {
         let (messages, receiver) = mpsc::unbounded_channel();
-        let (shown, path) = (upload.shown(), upload.permit().path().to_owned());
+        let (live_attributes, path) = (upload.live_attributes(), upload.permit().path().to_owned());
         let counters = Arc::clone(&partner.shared.partners.counters);
-        let inbox = Inbox::new(receiver, answers.clone(), upload.stop(), Arc::clone(&shown), counters, mode.is_append);
+        let inbox = Inbox::new(
+            receiver,
+            answers.clone(),
+            upload.stop(),
+            Arc::clone(&live_attributes),
+            counters,
+            mode.is_append,
+        );
         let receiving = Receiving { upload, mode, inbox };
         // The task ends on the file's CLOSE or after the connection closes. The server waits for it at shutdown.
         let task = partner.shared.port.tasks.spawn(receiving.run());
-        Self { path, messages, room: Arc::new(Semaphore::new(WAITING_BYTES_MAX)), shown, task }
+        Self { path, messages, room: Arc::new(Semaphore::new(WAITING_BYTES_MAX)), live_attributes, task }
     }
 
     pub(crate) fn is_new(&self) -> bool {
-        self.shown.length.load(Ordering::Relaxed) == 0
+        self.live_attributes.length.load(Ordering::Relaxed) == 0
     }
 
     fn send(&self, message: Message) {
@@ -70,10 +77,10 @@ impl Upload {
 
     pub(crate) fn set(&self, wanted: Wanted) {
         if let Some(length) = wanted.length {
-            self.shown.length.store(length, Ordering::Relaxed);
+            self.live_attributes.length.store(length, Ordering::Relaxed);
         }
         if let Some(modified_ms) = wanted.modified_ms {
-            self.shown.modified_ms.store(modified_ms, Ordering::Relaxed);
+            self.live_attributes.modified_ms.store(modified_ms, Ordering::Relaxed);
         }
         self.send(Message::Set(wanted));
     }

@@ -1,6 +1,6 @@
 //! The task that receives an open file, from its first byte to its end.
 
-use flotilla_file_space::partner::{Mode, Received, Seen, Upload};
+use flotilla_file_space::partner::{Mode, Received, Upload, VisibleEntry};
 use flotilla_file_space::{Problem, codes};
 use futures::stream;
 
@@ -75,12 +75,12 @@ impl Receiving {
         }
         match (self.upload.former(), self.inbox.declared) {
             _ if self.mode.is_truncate => {}
-            (Seen::File(file), Some(length)) if length < file.length => self.upload.shorten_to(length),
-            (Seen::File(file), Some(length)) if length > file.length => {
+            (VisibleEntry::File(file), Some(length)) if length < file.length => self.upload.shorten_to(length),
+            (VisibleEntry::File(file), Some(length)) if length > file.length => {
                 return Err(incomplete(format!("{length} bytes were announced, but {} arrived", file.length)));
             }
-            (Seen::File(_), _) => return self.upload.date(self.inbox.modified_ms).await.map(|()| None),
-            (Seen::Part(part), _) => {
+            (VisibleEntry::File(_), _) => return self.upload.date(self.inbox.modified_ms).await.map(|()| None),
+            (VisibleEntry::Part(part), _) => {
                 return Err(incomplete(format!(
                     "the upload was interrupted after {} bytes: resume it",
                     part.parts_bytes()
@@ -99,7 +99,7 @@ impl Receiving {
                 incomplete(format!("{length} bytes were announced, but {total} arrived"))
             }
             // The client overwrote the start of a longer file, which would leave a mixture of the two.
-            (None, Seen::File(file)) if !self.mode.is_truncate && bytes_before == 0 && file.length > total => {
+            (None, VisibleEntry::File(file)) if !self.mode.is_truncate && bytes_before == 0 && file.length > total => {
                 let detail = format!("{total} bytes arrived, but the existing file is longer: send the whole file");
                 Problem::new(&codes::PARTIAL_PUT, detail)
             }

@@ -9,7 +9,7 @@ use crate::authority::Operation;
 use crate::codes;
 use crate::partner::attempt::{row_ids, tidy_rows};
 use crate::partner::start::{Start, changed};
-use crate::partner::{Attributes, Partner, Seen};
+use crate::partner::{Attributes, Partner, VisibleEntry};
 use crate::partners::{new_id, now_ms};
 use crate::problem::Problem;
 use crate::space::NewUpload;
@@ -91,7 +91,7 @@ impl Upload {
 
     /// Handles a client disconnect. Returns the length at which the client can resume; an append or a superseded attempt leaves nothing.
     pub async fn break_off(&mut self, received: Option<Received>) -> Result<Option<u64>, Problem> {
-        let (partner, came) = (self.partner.clone(), self.shown().attributes().length);
+        let (partner, came) = (self.partner.clone(), self.live_attributes().attributes().length);
         let kept = match received {
             Some(received) => self.keep(received, false).await?,
             None => self.paused.as_ref().filter(|_| self.scratch_row().is_none()).map(|(_, part)| part.parts_bytes()),
@@ -173,7 +173,7 @@ impl Upload {
         // A client that tried to edit bytes in place did not mean to discard the file.
         let was_edit = !self.mode.is_truncate
             && self.start == Some(Start::Replace)
-            && matches!(self.former, Seen::File(_))
+            && matches!(self.former, VisibleEntry::File(_))
             && problem.is_of(&codes::PARTIAL_PUT);
         self.tidy_after_failure(was_edit).await;
     }

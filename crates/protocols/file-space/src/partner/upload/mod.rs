@@ -22,7 +22,7 @@ use tokio_util::sync::CancellationToken;
 use super::attempt::{Attempt, drop_rows, row_ids};
 use super::start::{Start, Told};
 use super::under_way::Entry;
-use super::{Attributes, Mode, Partner, Seen, Shown, below_the_top};
+use super::{Attributes, LiveAttributes, Mode, Partner, VisibleEntry, below_the_top};
 use crate::admission::{check_folder_above, over_quota};
 use crate::authority::{Operation, Permit};
 use crate::codes;
@@ -39,7 +39,7 @@ pub struct Upload {
     mode: Mode,
     told: Option<Told>,
     /// The entry that the client found under the name.
-    former: Seen,
+    former: VisibleEntry,
     /// `None` until it is known where the first byte goes.
     start: Option<Start>,
     /// `None` for an append, which is invisible until it is complete.
@@ -90,8 +90,8 @@ impl Partner {
         if mode.is_append && !mode.is_truncate && partners.under_way.is_attempted(&permit) {
             return Err(Problem::new(&codes::UPLOAD_BUSY, format!("/{path} is being uploaded: try again later")));
         }
-        let former = Seen::in_log(&permit);
-        if mode.must_exist && matches!(former, Seen::Nothing) {
+        let former = VisibleEntry::in_log(&permit);
+        if mode.must_exist && matches!(former, VisibleEntry::Nothing) {
             return Err(Problem::new(&codes::NOT_FOUND, format!("there is no /{path}")));
         }
         if mode.is_exclusive && permit.exists() {
@@ -101,7 +101,7 @@ impl Partner {
         let entry = partners.under_way.begin(&permit, self.connection);
         let (partner, blob, started_ms) = (Arc::clone(self), BlobId(new_id()), now_ms());
         let before = former.attributes().filter(|_| !mode.is_truncate);
-        entry.shown().set(before.unwrap_or(Attributes::file(0, started_ms)));
+        entry.live_attributes().set(before.unwrap_or(Attributes::file(0, started_ms)));
         let (start, attempt, paused) = (None, None, None);
         let mut upload =
             Upload { partner, permit, mode, told, former, start, attempt, paused, blob, entry, started_ms };
@@ -123,13 +123,13 @@ impl Upload {
         &self.permit
     }
 
-    pub fn former(&self) -> &Seen {
+    pub fn former(&self) -> &VisibleEntry {
         &self.former
     }
 
     /// The file as its client sees it during the upload. The protocol counts the bytes.
-    pub fn shown(&self) -> Arc<Shown> {
-        self.entry.shown()
+    pub fn live_attributes(&self) -> Arc<LiveAttributes> {
+        self.entry.live_attributes()
     }
 
     /// Cancelled when the client has reconnected.

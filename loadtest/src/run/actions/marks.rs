@@ -31,16 +31,16 @@ impl Marks {
         marks.len() - 1
     }
 
-    pub(super) fn over(&self, place: usize) {
-        if let Some(mark) = self.marks.lock().get_mut(place) {
+    pub(super) fn over(&self, position: usize) {
+        if let Some(mark) = self.marks.lock().get_mut(position) {
             mark.until_s = Some(self.now_s());
         }
     }
 
     /// Like [`Self::over`], with a text that describes the result.
-    pub(super) fn over_with(&self, place: usize, text: String) {
-        self.over(place);
-        if let Some(mark) = self.marks.lock().get_mut(place) {
+    pub(super) fn over_with(&self, position: usize, text: String) {
+        self.over(position);
+        if let Some(mark) = self.marks.lock().get_mut(position) {
             mark.text = text;
         }
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, anyhow, ensure};
 use flotilla_local_cluster::{LocalNode, wait_until};
 
-use super::Doer;
+use super::ActionRunner;
 use crate::run::own_cluster::stays_ended;
 use crate::scenario::{Damage, Which};
 
@@ -19,7 +19,7 @@ const SEGMENT: &str = "log-";
 /// The number of hex digits in a segment's name. Spare and retired segments are named differently.
 const DIGITS: usize = 16;
 
-impl Doer {
+impl ActionRunner {
     pub(super) async fn damage_log(&self, which: Which, damage: Damage) -> Result<()> {
         let held = self.hold(which).await?;
         let what = match damage {

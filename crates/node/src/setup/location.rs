@@ -7,11 +7,11 @@ use flotilla_config::{HostPort, Mismatch, NodeFile, check_host};
 
 /// The folder, name and ports of a new node.
 #[derive(Clone, Debug)]
-pub struct Place {
+pub struct NodeLocation {
     pub dir: PathBuf,
     /// The name (or address) by which partners and other nodes reach the host.
     pub name: String,
-    /// The address to listen on; without one, [`Place::listen_where_found`] chooses it.
+    /// The address to listen on; without one, [`NodeLocation::listen_where_found`] chooses it.
     pub bind: Option<IpAddr>,
     pub cluster_port: u16,
     pub admin_port: u16,
@@ -21,7 +21,7 @@ pub struct Place {
     pub ftps_port: Option<u16>,
 }
 
-impl Place {
+impl NodeLocation {
     pub fn check(&self) -> Result<(), Mismatch> {
         check_host(&self.name).map(|_| ())
     }
@@ -111,7 +111,7 @@ mod tests {
         ] {
             let (bind, name) = (chosen.map(|chosen: &str| chosen.parse().unwrap()), name.to_owned());
             let (cluster_port, admin_port, transfer_port) = (1, 2, 3);
-            let mut place = Place {
+            let mut place = NodeLocation {
                 dir: PathBuf::new(),
                 name,
                 bind,

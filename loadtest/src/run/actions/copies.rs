@@ -8,7 +8,7 @@ use anyhow::{Context, Result, ensure};
 use flotilla_local_cluster::LocalNode;
 
 use super::processes::STOP_DEADLINE;
-use super::{Doer, Held};
+use super::{ActionRunner, Held};
 use crate::run::client::LedgerMark;
 use crate::run::own_cluster::stays_ended;
 use crate::run::webhooks::WebhookReceiver;
@@ -24,7 +24,7 @@ pub(super) struct Copies {
     ledgers: Vec<LedgerMark>,
 }
 
-impl Doer {
+impl ActionRunner {
     pub(super) async fn back_up(&self) -> Result<()> {
         let mark = self.marks.note("each node is copied in turn".to_owned());
         let ledgers = self.loads.iter().map(|load| load.ledger.lock().mark()).collect();
@@ -89,9 +89,9 @@ impl Doer {
         }
         // Restore one host after another, the newest copy last. The first nodes cannot serve until they form a majority.
         let majority = copies.nodes.len() / 2 + 1;
-        for (place, number) in copies.nodes.iter().enumerate() {
+        for (position, number) in copies.nodes.iter().enumerate() {
             self.own()?.start(*number, &[])?;
-            if place + 1 >= majority {
+            if position + 1 >= majority {
                 self.back(*number).await?;
             }
         }

@@ -36,7 +36,7 @@ use tokio::sync::{OwnedMutexGuard, watch};
 use super::client::LoadClient;
 use super::own_cluster::OwnCluster;
 use super::target::Target;
-use crate::scenario::{Deed, Moment, Role, Which};
+use crate::scenario::{Moment, Role, TimelineAction, Which};
 use copies::Copies;
 use marks::Marks;
 pub(crate) use processes::ENDED_BY_ITSELF;
@@ -45,7 +45,7 @@ pub(crate) use processes::ENDED_BY_ITSELF;
 const ORDER_DEADLINE: Duration = Duration::from_secs(60);
 
 /// Executes the actions of a scenario's timeline.
-pub(crate) struct Doer {
+pub(crate) struct ActionRunner {
     target: Arc<Target>,
     /// `None` if the harness did not start the cluster.
     cluster: Option<OwnCluster>,
@@ -69,7 +69,7 @@ struct Held {
     _turn: OwnedMutexGuard<()>,
 }
 
-impl Doer {
+impl ActionRunner {
     pub(crate) fn new(
         target: Arc<Target>,
         cluster: Option<OwnCluster>,
@@ -143,36 +143,36 @@ impl Doer {
     }
 
     async fn carry_out(&self, moment: &Moment) -> Result<()> {
-        self.act(&moment.deed).await.with_context(|| format!("at {} s", moment.s))
+        self.act(&moment.action).await.with_context(|| format!("at {} s", moment.s))
     }
 
-    async fn act(&self, deed: &Deed) -> Result<()> {
-        match deed {
-            Deed::Kill { node, for_s } => self.kill(*node, *for_s).await,
-            Deed::Pause { node, for_s } => self.pause(*node, *for_s).await,
-            Deed::Cut { node, for_s } => self.cut(*node, *for_s).await,
-            Deed::Block { node, packets, for_s } => self.block(*node, *packets, *for_s).await,
-            Deed::LosePackets { node, percent, for_s } => self.lose_packets(*node, *percent, *for_s).await,
-            Deed::ShiftClock { node, by_s, for_s } => self.shift_clock(*node, *by_s, *for_s).await,
-            Deed::SilenceDns { servers, for_s } => self.silence_dns(*servers, *for_s).await,
-            Deed::DamageLog { node, damage } => self.damage_log(*node, *damage).await,
-            Deed::BackUp {} => self.back_up().await,
-            Deed::Restore { node } => self.restore(*node).await,
-            Deed::Restart { node } => self.restart(*node).await,
-            Deed::Roll {} => self.roll(None).await,
-            Deed::Upgrade {} => self.roll(self.binary.as_deref()).await,
-            Deed::Downgrade {} => self.downgrade().await,
-            Deed::FinishUpgrade {} => self.finish_upgrade().await,
-            Deed::Join {} => self.join().await.map(|_| ()),
-            Deed::Leave { node } => self.leave(*node).await,
-            Deed::Replace { node } => self.replace(*node).await,
-            Deed::HandOver {} => self.hand_over().await,
-            Deed::RotateSecret {} => self.rotate_secret().await,
-            Deed::RenewAuthority { node } => self.renew_authority(*node).await,
-            Deed::RenewCertificate { node } => self.renew_certificate(*node).await,
-            Deed::Set { parameter, value } => self.set(parameter, value).await,
-            Deed::PauseLanes {} => self.set_lanes(true).await,
-            Deed::ResumeLanes {} => self.set_lanes(false).await,
+    async fn act(&self, action: &TimelineAction) -> Result<()> {
+        match action {
+            TimelineAction::Kill { node, for_s } => self.kill(*node, *for_s).await,
+            TimelineAction::Pause { node, for_s } => self.pause(*node, *for_s).await,
+            TimelineAction::Cut { node, for_s } => self.cut(*node, *for_s).await,
+            TimelineAction::Block { node, packets, for_s } => self.block(*node, *packets, *for_s).await,
+            TimelineAction::LosePackets { node, percent, for_s } => self.lose_packets(*node, *percent, *for_s).await,
+            TimelineAction::ShiftClock { node, by_s, for_s } => self.shift_clock(*node, *by_s, *for_s).await,
+            TimelineAction::SilenceDns { servers, for_s } => self.silence_dns(*servers, *for_s).await,
+            TimelineAction::DamageLog { node, damage } => self.damage_log(*node, *damage).await,
+            TimelineAction::BackUp {} => self.back_up().await,
+            TimelineAction::Restore { node } => self.restore(*node).await,
+            TimelineAction::Restart { node } => self.restart(*node).await,
+            TimelineAction::Roll {} => self.roll(None).await,
+            TimelineAction::Upgrade {} => self.roll(self.binary.as_deref()).await,
+            TimelineAction::Downgrade {} => self.downgrade().await,
+            TimelineAction::FinishUpgrade {} => self.finish_upgrade().await,
+            TimelineAction::Join {} => self.join().await.map(|_| ()),
+            TimelineAction::Leave { node } => self.leave(*node).await,
+            TimelineAction::Replace { node } => self.replace(*node).await,
+            TimelineAction::HandOver {} => self.hand_over().await,
+            TimelineAction::RotateSecret {} => self.rotate_secret().await,
+            TimelineAction::RenewAuthority { node } => self.renew_authority(*node).await,
+            TimelineAction::RenewCertificate { node } => self.renew_certificate(*node).await,
+            TimelineAction::Set { parameter, value } => self.set(parameter, value).await,
+            TimelineAction::PauseLanes {} => self.set_lanes(true).await,
+            TimelineAction::ResumeLanes {} => self.set_lanes(false).await,
         }
     }
 
@@ -188,17 +188,17 @@ impl Doer {
         };
         let numbers: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
         let (number, primary) = match which {
-            Which::Number(place) => {
+            Which::Number(position) => {
                 // There are fewer nodes while another action is replacing one.
-                let number = numbers.get(usize::from(place) - 1).or(numbers.last()).context("no node is left")?;
+                let number = numbers.get(usize::from(position) - 1).or(numbers.last()).context("no node is left")?;
                 // The primary is looked up only to describe the node.
                 (*number, self.target.find_primary().await.ok())
             }
             Which::Role(role) => {
                 let primary = primary().await?;
-                let place = numbers.iter().position(|number| *number == primary).context("the primary has left")?;
+                let position = numbers.iter().position(|number| *number == primary).context("the primary has left")?;
                 let step = usize::from(role == Role::Secondary);
-                (numbers[(place + step) % numbers.len()], Some(primary))
+                (numbers[(position + step) % numbers.len()], Some(primary))
             }
         };
         let role = if primary == Some(number) { " (the primary)" } else { "" };

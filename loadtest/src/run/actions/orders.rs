@@ -7,13 +7,13 @@ use flotilla_api::{LaneChange, RenewAuthority};
 use flotilla_client::Client;
 use flotilla_local_cluster::wait_until;
 
-use super::{Doer, ORDER_DEADLINE};
+use super::{ActionRunner, ORDER_DEADLINE};
 use crate::scenario::Which;
 
 /// The alias of the certificate that nodes generate themselves and present by default.
 const ALIAS: &str = "flotilla-cluster";
 
-impl Doer {
+impl ActionRunner {
     pub(super) async fn hand_over(&self) -> Result<()> {
         let mark = self.marks.note("hand over the primary role".to_owned());
         let ask = async || self.target.ask(|client| client.hand_over(None)).await.map(Some);

@@ -7,7 +7,7 @@ use flotilla_api::{ClusterStatus, NodeId};
 use flotilla_client::Client;
 use flotilla_local_cluster::{LocalNode, wait_until};
 
-use super::{Doer, ORDER_DEADLINE};
+use super::{ActionRunner, ORDER_DEADLINE};
 use crate::scenario::Which;
 
 /// Time for a removed node's process to exit.
@@ -15,7 +15,7 @@ const GONE_DEADLINE: Duration = Duration::from_secs(30);
 /// The exit code of a node that was removed from the cluster. See the CLI's exit codes.
 const REMOVED: i32 = 71;
 
-impl Doer {
+impl ActionRunner {
     /// Adds a node and returns its number.
     pub(super) async fn join(&self) -> Result<u16> {
         let own = self.own()?;
@@ -45,7 +45,7 @@ impl Doer {
         let members: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
         let can = |node: &LocalNode| node.number != number && members.contains(&node.number);
         let places: Vec<usize> =
-            nodes.iter().enumerate().filter(|(_, node)| can(node)).map(|(place, _)| place).collect();
+            nodes.iter().enumerate().filter(|(_, node)| can(node)).map(|(position, _)| position).collect();
         ensure!(!places.is_empty(), "no other node is a member");
         Ok(places[rand::random_range(0..places.len())])
     }

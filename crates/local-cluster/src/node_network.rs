@@ -10,14 +10,14 @@ use anyhow::{Result, bail};
 use crate::namespaces::Namespaces;
 
 #[derive(Clone, Debug)]
-pub enum Place {
+pub enum NodeNetwork {
     /// All nodes run on the loopback interface, each with its own ports.
     Loopback,
     /// Each node runs in its own network namespace, so that it can be disconnected.
     Namespaces(Arc<Namespaces>),
 }
 
-impl Place {
+impl NodeNetwork {
     /// Creates a network namespace for each of the nodes 1 to `nodes`. Needs root.
     pub fn namespaces(nodes: u16) -> Result<Self> {
         Ok(Self::Namespaces(Arc::new(Namespaces::make(nodes, false)?)))
@@ -32,7 +32,7 @@ impl Place {
     pub fn outside(&self) -> IpAddr {
         match self {
             Self::Loopback => Ipv4Addr::LOCALHOST.into(),
-            Self::Namespaces(network) => network.outside().into(),
+            Self::Namespaces(namespaces) => namespaces.outside().into(),
         }
     }
 
@@ -40,14 +40,14 @@ impl Place {
     pub(crate) fn add(&self, number: u16) -> Result<()> {
         match self {
             Self::Loopback => Ok(()),
-            Self::Namespaces(network) => network.add(number),
+            Self::Namespaces(namespaces) => namespaces.add(number),
         }
     }
 
     pub(crate) fn address(&self, number: u16) -> IpAddr {
         match self {
             Self::Loopback => Ipv4Addr::LOCALHOST.into(),
-            Self::Namespaces(network) => network.address(number.into()).into(),
+            Self::Namespaces(namespaces) => namespaces.address(number.into()).into(),
         }
     }
 
@@ -60,7 +60,7 @@ impl Place {
     pub(crate) fn host_name(&self, number: u16) -> Option<String> {
         match self {
             Self::Loopback => None,
-            Self::Namespaces(network) => network.host_name(number),
+            Self::Namespaces(namespaces) => namespaces.host_name(number),
         }
     }
 
@@ -68,7 +68,7 @@ impl Place {
     pub(crate) fn command(&self, number: u16, program: &Path) -> Command {
         match self {
             Self::Loopback => Command::new(program),
-            Self::Namespaces(network) => network.command(number, program),
+            Self::Namespaces(namespaces) => namespaces.command(number, program),
         }
     }
 
@@ -77,10 +77,10 @@ impl Place {
     }
 
     /// The nodes' network, for injecting faults.
-    pub(crate) fn network(&self) -> Result<&Namespaces> {
+    pub(crate) fn namespaces(&self) -> Result<&Namespaces> {
         match self {
             Self::Loopback => bail!("the nodes share the loopback interface, so none of them can be disconnected"),
-            Self::Namespaces(network) => Ok(network),
+            Self::Namespaces(namespaces) => Ok(namespaces),
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::codes;
 use crate::problem::Problem;
 
 #[derive(Clone, Debug)]
-pub enum Seen {
+pub enum VisibleEntry {
     Nothing,
     Folder {
         modified_ms: u64,
@@ -29,7 +29,7 @@ pub enum Seen {
     },
 }
 
-impl Seen {
+impl VisibleEntry {
     /// The entry at the permit's path, ignoring uploads that are known only to this node.
     pub(super) fn in_log(permit: &Permit) -> Self {
         let state = permit.state();
@@ -69,32 +69,32 @@ pub(super) fn not_found(permit: &Permit) -> Problem {
 
 impl Partner {
     /// Authorises a change or listing against a state that includes everything acknowledged on any node.
-    pub(super) async fn look_in_latest(&self, operation: Operation) -> Result<(Permit, Seen), Problem> {
+    pub(super) async fn look_in_latest(&self, operation: Operation) -> Result<(Permit, VisibleEntry), Problem> {
         let permit = self.authorise(self.partners.latest_in_time().await?, operation)?;
-        let seen = self.seen(&permit);
-        Ok((permit, seen))
+        let visible = self.visible(&permit);
+        Ok((permit, visible))
     }
 
     /// Like `look_in_latest`, for a query about one entry. A node without a quorum still serves the files in its state, but never reports a
     /// file as missing.
-    async fn look(&self, operation: Operation) -> Result<(Permit, Seen), Problem> {
+    async fn look(&self, operation: Operation) -> Result<(Permit, VisibleEntry), Problem> {
         let latest = self.partners.latest().await;
         let is_latest = latest.is_some();
         let permit = self.authorise(latest.unwrap_or_else(|| self.partners.state()), operation.clone())?;
-        match self.seen(&permit) {
-            Seen::Nothing | Seen::Part(_) if !is_latest => self.look_in_latest(operation).await,
-            seen => Ok((permit, seen)),
+        match self.visible(&permit) {
+            VisibleEntry::Nothing | VisibleEntry::Part(_) if !is_latest => self.look_in_latest(operation).await,
+            visible => Ok((permit, visible)),
         }
     }
 
-    pub(super) fn seen(&self, permit: &Permit) -> Seen {
-        self.partners.under_way.seen_by(permit, self.connection).unwrap_or_else(|| Seen::in_log(permit))
+    pub(super) fn visible(&self, permit: &Permit) -> VisibleEntry {
+        self.partners.under_way.visible_to(permit, self.connection).unwrap_or_else(|| VisibleEntry::in_log(permit))
     }
 
     /// Looks up an entry that must exist.
-    pub async fn inspect(&self, path: &str) -> Result<(Permit, Seen), Problem> {
+    pub async fn inspect(&self, path: &str) -> Result<(Permit, VisibleEntry), Problem> {
         match self.look(Operation::Inspect(path.to_owned())).await? {
-            (permit, Seen::Nothing) => Err(not_found(&permit)),
+            (permit, VisibleEntry::Nothing) => Err(not_found(&permit)),
             found => Ok(found),
         }
     }
@@ -102,20 +102,20 @@ impl Partner {
     /// Returns the folder's path in its stored spelling.
     pub async fn enter_folder(&self, path: &str) -> Result<String, Problem> {
         match self.look(Operation::Enter(path.to_owned())).await? {
-            (permit, Seen::Folder { .. }) => Ok(permit.path().to_owned()),
-            (permit, Seen::Nothing) => Err(not_found(&permit)),
+            (permit, VisibleEntry::Folder { .. }) => Ok(permit.path().to_owned()),
+            (permit, VisibleEntry::Nothing) => Err(not_found(&permit)),
             (permit, _) => Err(Problem::new(&codes::PARENT_IS_FILE, format!("/{} is a file", permit.path()))),
         }
     }
 
     /// A complete file that the partner may download.
     pub async fn readable(&self, path: &str) -> Result<(Permit, FileRecord), Problem> {
-        let (permit, seen) = self.look(Operation::Read(path.to_owned())).await?;
+        let (permit, visible) = self.look(Operation::Read(path.to_owned())).await?;
         let path = permit.path();
-        match seen {
-            Seen::File(record) => Ok((permit, record)),
-            Seen::Nothing => Err(not_found(&permit)),
-            Seen::Folder { .. } => Err(Problem::new(&codes::PATH_IS_FOLDER, format!("/{path} is a folder"))),
+        match visible {
+            VisibleEntry::File(record) => Ok((permit, record)),
+            VisibleEntry::Nothing => Err(not_found(&permit)),
+            VisibleEntry::Folder { .. } => Err(Problem::new(&codes::PATH_IS_FOLDER, format!("/{path} is a folder"))),
             _ => Err(Problem::new(&codes::UPLOAD_BUSY, format!("the upload of /{path} is not finished"))),
         }
     }
@@ -123,22 +123,22 @@ impl Partner {
     /// Returns a path's attributes and its stored spelling. The result is remembered, since a client resumes at the length it was given.
     /// Just after the loss of a node, this waits for the upload to be rescued.
     pub async fn stat(&self, path: &str) -> Result<(String, Attributes), Problem> {
-        let (mut permit, mut seen) = self.look(Operation::Inspect(path.to_owned())).await?;
+        let (mut permit, mut visible) = self.look(Operation::Inspect(path.to_owned())).await?;
         let deadline = Instant::now() + RESCUE_PATIENCE;
-        while matches!(seen, Seen::Part(_)) && may_be_rescued(&permit) {
+        while matches!(visible, VisibleEntry::Part(_)) && may_be_rescued(&permit) {
             let view = self.partners.log.view();
             permit = self.authorise(view.state, permit.operation().clone())?;
-            seen = self.seen(&permit);
+            visible = self.visible(&permit);
             if may_be_rescued(&permit) && timeout_at(deadline, self.partners.log.later_than(view.index)).await.is_err()
             {
                 break;
             }
         }
         let taken = || self.taken(permit.state(), permit.path(), None);
-        let found = seen.attributes().or_else(taken);
+        let found = visible.attributes().or_else(taken);
         let length = found.map_or(0, |found| found.length);
         // The size of a file that a route has moved away is not a valid offset for the next file with that name.
-        let version = seen
+        let version = visible
             .version()
             .map(|version| if version == Version::Nothing && length > 0 { Version::Taken } else { version });
         self.memory.lock().tell(permit.path(), version.map(|version| Told { version, length }));

@@ -8,14 +8,14 @@ use tokio::sync::watch;
 use crate::context::{Context, now_ms};
 use flotilla_file_space::{Caller, Problem, codes};
 
-pub(crate) struct Standing {
+pub(crate) struct StreamGuard {
     caller: Caller,
     version: u64,
     accounts: watch::Receiver<u64>,
     standby: watch::Receiver<bool>,
 }
 
-impl Standing {
+impl StreamGuard {
     pub(crate) fn new(context: &Context, state: &State, caller: Caller) -> Self {
         let mut accounts = context.observed.accounts.clone();
         accounts.mark_changed();

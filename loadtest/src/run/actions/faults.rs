@@ -7,12 +7,12 @@ use anyhow::{Context, Result};
 use flotilla_local_cluster::{LocalNode, NameServers, Packets};
 
 use super::processes::STOP_DEADLINE;
-use super::{Doer, Held, last};
+use super::{ActionRunner, Held, last};
 use crate::scenario::{Silent, Which};
 
 const DAY_S: i64 = 86_400;
 
-impl Doer {
+impl ActionRunner {
     pub(super) async fn kill(&self, which: Which, for_s: f64) -> Result<()> {
         let held = self.hold(which).await?;
         let mark = self.marks.note(format!("kill -9 {}", held.name));

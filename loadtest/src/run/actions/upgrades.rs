@@ -5,7 +5,7 @@ use flotilla_api::{AccountChange, SshKeysRequest};
 use flotilla_client::{Client, ClientError};
 use flotilla_local_cluster::wait_until;
 
-use super::{Doer, ORDER_DEADLINE};
+use super::{ActionRunner, ORDER_DEADLINE};
 
 /// An account that sends nothing.
 const UNUSED_ACCOUNT: &str = "loadtest-unused";
@@ -13,7 +13,7 @@ const UNUSED_ACCOUNT: &str = "loadtest-unused";
 const PUBLIC_KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJhxV6cVjW9wGzPToAaPnfKay1tHyljtKtxfH/gg0jKe";
 const FEATURE_OF_KEYS: &str = "SFTP";
 
-impl Doer {
+impl ActionRunner {
     /// Restarts each node with the earlier binary.
     pub(super) async fn downgrade(&self) -> Result<()> {
         let previous = self.previous.as_deref().context("a downgrade requires --previous")?;

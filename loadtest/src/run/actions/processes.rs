@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use flotilla_client::Client;
 use flotilla_local_cluster::wait_until;
 
-use super::Doer;
+use super::ActionRunner;
 use crate::scenario::Which;
 
 pub(super) const STOP_DEADLINE: Duration = Duration::from_secs(60);
@@ -19,7 +19,7 @@ pub(crate) const ENDED_BY_ITSELF: &str = "ended by itself";
 /// A node that exits on its own this many times is considered unable to recover.
 const ENDS_MAX: u32 = 5;
 
-impl Doer {
+impl ActionRunner {
     pub(super) async fn restart(&self, which: Which) -> Result<()> {
         let held = self.hold(which).await?;
         self.restart_node(held.number, &held.name).await
@@ -37,8 +37,8 @@ impl Doer {
     pub(super) async fn roll(&self, binary: Option<&Path>) -> Result<()> {
         let (primary, _) = self.find(Which::Role(crate::scenario::Role::Primary)).await?;
         let mut numbers: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
-        let place = numbers.iter().position(|number| *number == primary).unwrap_or(0);
-        numbers.rotate_left(place + 1);
+        let position = numbers.iter().position(|number| *number == primary).unwrap_or(0);
+        numbers.rotate_left(position + 1);
         for number in numbers {
             let _turn = self.turn(number).await;
             // A node that has left in the meantime needs no restart.
