@@ -4,10 +4,10 @@ use flotilla_config::parameters::Parameters;
 use flotilla_model::{NodeId, State};
 
 /// Typed access to the stored parameter strings.
-pub(crate) type Stored<'a> = Parameters<Box<dyn Fn(&str) -> Option<String> + 'a>>;
+pub(crate) type StoredParameters<'a> = Parameters<Box<dyn Fn(&str) -> Option<String> + 'a>>;
 
 /// The parameters that apply to a node.
-pub(crate) fn stored(state: &State, node: NodeId) -> Stored<'_> {
+pub(crate) fn stored(state: &State, node: NodeId) -> StoredParameters<'_> {
     Parameters(Box::new(move |name| state.parameter(name, Some(node)).map(|row| row.value.clone())))
 }
 
@@ -22,7 +22,7 @@ impl<T> Default for Cached<T> {
 }
 
 impl<T: Copy> Cached<T> {
-    pub(crate) fn read(&mut self, state: &State, node: NodeId, read: impl FnOnce(&Stored<'_>) -> T) -> T {
+    pub(crate) fn read(&mut self, state: &State, node: NodeId, read: impl FnOnce(&StoredParameters<'_>) -> T) -> T {
         let digest = state.parameters.digest();
         match self.0 {
             Some((known, value)) if known == digest => value,

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use config::{Config, Environment, File, FileFormat, Source, Value, ValueKind};
 
-use crate::node_keys::{self, Absent, KEYS};
+use crate::node_keys::{self, KEYS, WhenUnset};
 use crate::problem;
 use crate::problem::Problem;
 use crate::toml_text::{TomlProblem, parse_toml, typed};
@@ -47,7 +47,7 @@ pub(crate) fn merge(
 fn collect(file_text: &str, variables: HashMap<String, String>) -> Result<HashMap<String, Value>, config::ConfigError> {
     let mut builder = Config::builder();
     for key in KEYS {
-        if let Absent::Default(text) = key.absent {
+        if let WhenUnset::Default(text) = key.absent {
             builder = builder.set_default(key.name, text)?;
         }
     }
@@ -64,10 +64,10 @@ fn known_variables(
     let mut known = HashMap::new();
     for (name, value) in environment {
         match meaning_of(&name) {
-            Meaning::Key => {
+            VariableKind::Key => {
                 known.insert(name, value);
             }
-            Meaning::Slip(near) => {
+            VariableKind::Slip(near) => {
                 let mend = match near {
                     Some(near) => format!("did you mean {}? otherwise unset it", node_keys::environment_name(near)),
                     None => "unset it".to_owned(),
@@ -78,14 +78,14 @@ fn known_variables(
                     mend,
                 ));
             }
-            Meaning::Unknown | Meaning::Other => {}
+            VariableKind::Unknown | VariableKind::Other => {}
         }
     }
     known
 }
 
 /// The node's classification of an environment variable.
-enum Meaning {
+enum VariableKind {
     Key,
     /// A misspelt key. Holds the closest key, if one is similar.
     Slip(Option<&'static str>),
@@ -94,30 +94,30 @@ enum Meaning {
     Other,
 }
 
-fn meaning_of(name: &str) -> Meaning {
+fn meaning_of(name: &str) -> VariableKind {
     let Some(rest) = name.strip_prefix(PREFIX).filter(|_| !COMMAND_LINE_VARIABLES.contains(&name)) else {
-        return Meaning::Other;
+        return VariableKind::Other;
     };
     let key = rest.to_lowercase().replace(SEPARATOR, ".");
     let names = || KEYS.iter().map(|key| key.name);
     if rest.contains(SEPARATOR) {
         return if node_keys::find(&key).is_some() {
-            Meaning::Key
+            VariableKind::Key
         } else {
-            Meaning::Slip(problem::nearest(&key, names()))
+            VariableKind::Slip(problem::nearest(&key, names()))
         };
     }
     // First check for a single underscore in place of a double one.
     match names().find(|name| name.replace('.', "_") == key).or_else(|| problem::nearest(&key, names())) {
-        Some(near) => Meaning::Slip(Some(near)),
-        None => Meaning::Unknown,
+        Some(near) => VariableKind::Slip(Some(near)),
+        None => VariableKind::Unknown,
     }
 }
 
 /// The variables that have our prefix but are not recognised.
 pub(crate) fn unknown_variables(names: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut unknown: Vec<String> =
-        names.into_iter().filter(|name| matches!(meaning_of(name), Meaning::Unknown)).collect();
+        names.into_iter().filter(|name| matches!(meaning_of(name), VariableKind::Unknown)).collect();
     unknown.sort();
     unknown
 }

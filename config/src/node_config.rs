@@ -151,7 +151,7 @@ impl NodeConfig {
         folder: &Path,
         environment: impl IntoIterator<Item = (String, String)>,
     ) -> Result<Self, ConfigError> {
-        let mut reader = Reader(layers::merge(text, file_name, environment));
+        let mut reader = ValueParser(layers::merge(text, file_name, environment));
         // If the file could not be read at all, reporting its missing keys would only obscure the real problem.
         let unreadable = reader.0.texts.is_empty();
         if unreadable {
@@ -190,9 +190,9 @@ fn read_file(path: &Path) -> Result<String, Problem> {
 }
 
 /// Parses strings into typed values. It continues after a problem, so that all problems are reported.
-struct Reader(Layers);
+struct ValueParser(Layers);
 
-impl Reader {
+impl ValueParser {
     fn build(&mut self, folder: &Path) -> Option<NodeConfig> {
         let name = self.read(NODE_NAME, |text| check_host(text).map(|()| text.to_owned()));
         let data_dir = self.read(NODE_DATA_DIR, parse_path);
@@ -298,7 +298,7 @@ impl Reader {
         derive: impl FnOnce() -> Option<T>,
     ) -> Option<T> {
         let Some(text) = self.0.texts.get(key) else {
-            if node_keys::find(key).is_some_and(|key| key.absent == Absent::Required) && !self.has_problem(key) {
+            if node_keys::find(key).is_some_and(|key| key.absent == WhenUnset::Required) && !self.has_problem(key) {
                 let example = node_keys::find(key).map_or("", |key| key.example);
                 let variable = node_keys::environment_name(key);
                 let mend = format!("set a value such as \"{example}\" in the file or in {variable}");

@@ -1,6 +1,6 @@
 //! Writes a self-documenting node file. Every key appears with its help text, and keys that are not set are commented out.
 
-use crate::node_keys::{Absent, KEYS, Key};
+use crate::node_keys::{KEYS, NodeFileKey, WhenUnset};
 
 /// The values that `init` and `join` set. All other keys are rendered as comments with their defaults.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -74,21 +74,21 @@ impl NodeFile {
         text
     }
 
-    fn render_value(&self, key: &Key, name: &str) -> String {
+    fn render_value(&self, key: &NodeFileKey, name: &str) -> String {
         if let Some((_, value)) = self.values.iter().find(|(known, _)| *known == key.name) {
             return format!("{name} = {}\n", render_scalar(key, value));
         }
         match key.absent {
-            Absent::Default(default) => format!("# {name} = {}\n", render_scalar(key, default)),
-            Absent::Derived(how) => format!("# {name} = {}  # by default {how}\n", render_scalar(key, key.example)),
-            Absent::Unset(means) => {
+            WhenUnset::Default(default) => format!("# {name} = {}\n", render_scalar(key, default)),
+            WhenUnset::Derived(how) => format!("# {name} = {}  # by default {how}\n", render_scalar(key, key.example)),
+            WhenUnset::Unset(means) => {
                 format!("# {name} = {}  # by default {means}\n", render_scalar(key, key.example))
             }
-            Absent::Required => format!("# {name} = {}  # required\n", render_scalar(key, key.example)),
+            WhenUnset::Required => format!("# {name} = {}  # required\n", render_scalar(key, key.example)),
         }
     }
 }
 
-fn render_scalar(key: &Key, value: &str) -> String {
+fn render_scalar(key: &NodeFileKey, value: &str) -> String {
     if key.is_number { value.to_owned() } else { toml::Value::String(value.to_owned()).to_string() }
 }

@@ -2,7 +2,7 @@
 
 /// The behaviour of a key that is not set in any layer.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Absent {
+pub(crate) enum WhenUnset {
     /// The key must be set.
     Required,
     /// This default is parsed as if it were in the file.
@@ -14,10 +14,10 @@ pub(crate) enum Absent {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) struct Key {
+pub(crate) struct NodeFileKey {
     /// `section.key`; in the environment `FLOTILLA_SECTION__KEY`.
     pub(crate) name: &'static str,
-    pub(crate) absent: Absent,
+    pub(crate) absent: WhenUnset,
     /// An example value for error hints and for the rendered file.
     pub(crate) example: &'static str,
     pub(crate) help: &'static str,
@@ -25,12 +25,12 @@ pub(crate) struct Key {
     pub(crate) is_number: bool,
 }
 
-const fn text(name: &'static str, absent: Absent, example: &'static str, help: &'static str) -> Key {
-    Key { name, absent, example, help, is_number: false }
+const fn text(name: &'static str, absent: WhenUnset, example: &'static str, help: &'static str) -> NodeFileKey {
+    NodeFileKey { name, absent, example, help, is_number: false }
 }
 
-const fn number(name: &'static str, default: &'static str, help: &'static str) -> Key {
-    Key { name, absent: Absent::Default(default), example: default, help, is_number: true }
+const fn number(name: &'static str, default: &'static str, help: &'static str) -> NodeFileKey {
+    NodeFileKey { name, absent: WhenUnset::Default(default), example: default, help, is_number: true }
 }
 
 pub(crate) const NODE_NAME: &str = "node.name";
@@ -66,149 +66,149 @@ pub(crate) const LIMITS_CLUSTER_CONNECTIONS: &str = "limits.cluster_connections_
 pub(crate) const LIMITS_PASSWORD_CHECKS: &str = "limits.password_checks_max";
 
 /// In the order of the rendered file, grouped by section.
-pub(crate) const KEYS: &[Key] = &[
+pub(crate) const KEYS: &[NodeFileKey] = &[
     text(
         NODE_NAME,
-        Absent::Required,
+        WhenUnset::Required,
         "node-1.example.org",
         "The host name or IP address at which other nodes and partners reach this node.",
     ),
     text(
         NODE_DATA_DIR,
-        Absent::Default("data"),
+        WhenUnset::Default("data"),
         "/var/lib/flotilla",
         "The folder for the log, state, files, keys and certificates. A relative path is resolved against this file's folder.",
     ),
     text(
         NODE_COMMANDS_DIR,
-        Absent::Unset("this node runs no commands"),
+        WhenUnset::Unset("this node runs no commands"),
         "/etc/flotilla/commands",
         "The folder of programs that routes' command steps may run. Anyone who can write to it can run any code as this node.",
     ),
     text(
         NODE_SITES_DIR,
-        Absent::Unset("this node uses no local folders as sites"),
+        WhenUnset::Unset("this node uses no local folders as sites"),
         "/mnt/exchange",
         "The folder that contains all file:// sites. Every node must see the same files there.",
     ),
     text(
         CLUSTER_LISTEN,
-        Absent::Default("0.0.0.0:44431"),
+        WhenUnset::Default("0.0.0.0:44431"),
         "0.0.0.0:44431",
         "The listen address for connections from other nodes (mutual TLS).",
     ),
     text(
         CLUSTER_ADVERTISE,
-        Absent::Derived("node.name with the port of cluster.listen"),
+        WhenUnset::Derived("node.name with the port of cluster.listen"),
         "node-1.example.org:44431",
         "The address that other nodes connect to, if it differs from the default.",
     ),
     text(
         ADMIN_LISTEN,
-        Absent::Default("0.0.0.0:8444"),
+        WhenUnset::Default("0.0.0.0:8444"),
         "0.0.0.0:8444",
         "The listen address for administration (HTTPS): REST under /api/v2.0/, /livez, /readyz and /metrics.",
     ),
     text(
         ADMIN_URL,
-        Absent::Derived("node.name with the port of admin.listen"),
+        WhenUnset::Derived("node.name with the port of admin.listen"),
         "https://node-1.example.org:8444",
         "The URL that operators and other nodes use, if it differs from the default.",
     ),
     text(
         GATEWAY_LISTEN,
-        Absent::Default("0.0.0.0:8443"),
+        WhenUnset::Default("0.0.0.0:8443"),
         "0.0.0.0:8443",
         "Where partners upload and download files (HTTPS).",
     ),
     text(
         GATEWAY_URL,
-        Absent::Derived("node.name with the port of gateway.listen"),
+        WhenUnset::Derived("node.name with the port of gateway.listen"),
         "https://files.example.org:8443",
         "The URL that partners use, if it differs from the default.",
     ),
     text(
         GATEWAY_ACME_LISTEN,
-        Absent::Unset("nothing is served over plain HTTP"),
+        WhenUnset::Unset("nothing is served over plain HTTP"),
         "0.0.0.0:80",
         "The listen address for the HTTP-01 challenges of public CAs (plain HTTP). CAs connect to port 80.",
     ),
     text(
         GATEWAY_PROXY_PROTOCOL,
-        Absent::Unset("no connection begins with the PROXY protocol"),
+        WhenUnset::Unset("no connection begins with the PROXY protocol"),
         "10.0.0.0/8 192.0.2.7",
         "Addresses and networks of load balancers that begin each connection with the PROXY protocol, version 1 or 2.",
     ),
     text(
         GATEWAY_FORWARDED_FOR,
-        Absent::Unset("the header is ignored"),
+        WhenUnset::Unset("the header is ignored"),
         "10.0.0.0/8 192.0.2.7",
         "Addresses and networks of proxies whose X-Forwarded-For header is trusted to identify the client.",
     ),
     text(
         SFTP_LISTEN,
-        Absent::Derived("the address of gateway.listen with port 8022, if that port is free"),
+        WhenUnset::Derived("the address of gateway.listen with port 8022, if that port is free"),
         "0.0.0.0:8022",
         "Where partners upload and download files over SFTP; \"off\" disables SFTP.",
     ),
     text(
         SFTP_PROXY_PROTOCOL,
-        Absent::Unset("no connection begins with the PROXY protocol"),
+        WhenUnset::Unset("no connection begins with the PROXY protocol"),
         "10.0.0.0/8 192.0.2.7",
         "Addresses and networks of load balancers that begin each SFTP connection with the PROXY protocol.",
     ),
     text(
         SFTP_LEGACY_LISTEN,
-        Absent::Unset("no port offers weak algorithms"),
+        WhenUnset::Unset("no port offers weak algorithms"),
         "0.0.0.0:8023",
         "A second SFTP port for old clients, which also offers SHA-1, CBC and Diffie-Hellman. Needs sftp.legacy_until.",
     ),
     text(
         SFTP_LEGACY_UNTIL,
-        Absent::Unset("not set; required with sftp.legacy_listen"),
+        WhenUnset::Unset("not set; required with sftp.legacy_listen"),
         "2027-12-31",
         "The last day, in UTC, on which sftp.legacy_listen accepts connections.",
     ),
     text(
         FTPS_LISTEN,
-        Absent::Unset("FTPS is off on this node"),
+        WhenUnset::Unset("FTPS is off on this node"),
         "0.0.0.0:8021",
         "Where partners upload and download files using FTP over explicit TLS.",
     ),
     text(
         FTPS_IMPLICIT_LISTEN,
-        Absent::Unset("no port for implicit TLS"),
+        WhenUnset::Unset("no port for implicit TLS"),
         "0.0.0.0:990",
         "The listen address for FTP over implicit TLS. Needs ftps.listen.",
     ),
     text(
         FTPS_PASSIVE_PORTS,
-        Absent::Unset("any free port"),
+        WhenUnset::Unset("any free port"),
         "50000-50100",
         "The port range for FTPS data connections. Open these ports in the firewall.",
     ),
     text(
         FTPS_PUBLIC_ADDRESS,
-        Absent::Unset("the address to which the client has connected"),
+        WhenUnset::Unset("the address to which the client has connected"),
         "192.0.2.7",
         "IPv4 address for data connections, if partners reach this node through NAT.",
     ),
     text(
         FTPS_PROXY_PROTOCOL,
-        Absent::Unset("no connection begins with the PROXY protocol"),
+        WhenUnset::Unset("no connection begins with the PROXY protocol"),
         "10.0.0.0/8 192.0.2.7",
         "Addresses and networks of load balancers that begin each FTPS connection with the PROXY protocol.",
     ),
-    text(LOG_FORMAT, Absent::Default("text"), "json", "text (human-readable) or json (one document per line)."),
+    text(LOG_FORMAT, WhenUnset::Default("text"), "json", "text (human-readable) or json (one document per line)."),
     text(
         LOG_LEVEL,
-        Absent::Default("info"),
+        WhenUnset::Default("info"),
         "info,flotilla_mesh=debug",
         "off, error, warn, info, debug or trace. Levels can also be set per module, as in info,flotilla_mesh=debug.",
     ),
     text(
         TELEMETRY_OTLP_ENDPOINT,
-        Absent::Unset("tracing is off"),
+        WhenUnset::Unset("tracing is off"),
         "http://127.0.0.1:4318",
         "The base URL of the OTLP receiver for traces (HTTP, protobuf); /v1/traces is appended.",
     ),
@@ -219,7 +219,7 @@ pub(crate) const KEYS: &[Key] = &[
     ),
     text(
         TELEMETRY_SERVICE_NAME,
-        Absent::Default("flotilla"),
+        WhenUnset::Default("flotilla"),
         "flotilla-east",
         "The service name in traces. Use the same value on all nodes.",
     ),
@@ -241,7 +241,7 @@ pub(crate) const KEYS: &[Key] = &[
     ),
 ];
 
-pub(crate) fn find(name: &str) -> Option<&'static Key> {
+pub(crate) fn find(name: &str) -> Option<&'static NodeFileKey> {
     KEYS.iter().find(|key| key.name == name)
 }
 

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
 use flotilla_actor_ports::RaftLevers;
-use flotilla_actors::failover::Beats;
+use flotilla_actors::failover::Heartbeats;
 use flotilla_actors::ports::{Clock, Fence};
 use flotilla_consensus::disk::Disk;
 use flotilla_consensus::sim::{DiskFaults, LinkFaults, SimDisk};
@@ -128,7 +128,7 @@ impl World {
         config.snapshot_piece_bytes = 4 << 10;
         let machine_start_ms = EPOCH_MS + node.0 * CLOCK_SPREAD_MS / NODES.len() as u64;
         let clock = Arc::new(SimClock::new(machine_start_ms, self.start));
-        let beats = Beats::new(Arc::clone(&clock) as Arc<dyn Clock>);
+        let beats = Heartbeats::new(Arc::clone(&clock) as Arc<dyn Clock>);
         let plug = self.wires.plug(node, beats.clone()).await;
         let disk = Arc::clone(&self.disks[&node]) as Arc<dyn Disk>;
         let started = Consensus::start(config, disk, plug.transport).await;

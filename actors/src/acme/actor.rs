@@ -7,7 +7,7 @@ use flotilla_model::{AcmeCertificate, AcmeChange, AcmeIssue, Command};
 
 use super::core::{AcmeConfig, AcmeCore, Effect};
 use super::status::AcmeStatus;
-use crate::failover::Beats;
+use crate::failover::Heartbeats;
 use crate::ports::{CertificateOrders, Changes, Clock, OrderRefusal, RaftControl, ReplicatedLog, settings_changes};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 use crate::ticker::clock_error_ms;
@@ -27,7 +27,7 @@ pub struct AcmePorts {
     pub orders: Arc<dyn CertificateOrders>,
     pub clock: Arc<dyn Clock>,
     /// The peers' heartbeats, which carry their clocks.
-    pub beats: Beats,
+    pub beats: Heartbeats,
 }
 
 impl AcmePorts {

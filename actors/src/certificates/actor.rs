@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use super::core::{CertificatesConfig, CertificatesCore, Effect};
 use super::expiry::Warning;
 use super::status::CertificatesStatus;
-use crate::failover::Beats;
+use crate::failover::Heartbeats;
 use crate::ports::{
     Changes, Clock, CredentialReport, CredentialStore, ReplicatedLog, Trust, changes, settings_changes,
 };
@@ -34,7 +34,7 @@ pub struct CertificatesPorts {
     pub store_changed: watch::Receiver<()>,
     pub clock: Arc<dyn Clock>,
     /// The peers' heartbeats, which carry their clocks.
-    pub beats: Beats,
+    pub beats: Heartbeats,
 }
 
 struct CertificatesActor {

@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use flotilla_model::{Command, NodeId, SessionId, State};
 
 use super::attempts::{Attempts, PUBLISH, Pauses, after_renewal_ms, settling_ms};
-use super::expiry::{Ending, Life, Told, Warning};
+use super::expiry::{IssuedWarnings, MonitoredCertificate, ValidityPeriod, Warning};
 use super::report::commands;
-use super::shared::{Turn, turn};
+use super::shared::{RenewalRole, turn};
 use super::status::CertificatesStatus;
-use super::wanted::Reader;
+use super::wanted::DesiredStateReader;
 use crate::acme::renews_in_time;
 use crate::ports::{CredentialReport, Now, StoredCertificate, StoredCredentials, Trust};
 
@@ -67,7 +67,7 @@ struct Jobs {
 #[derive(Debug)]
 pub struct CertificatesCore {
     config: CertificatesConfig,
-    reader: Reader,
+    reader: DesiredStateReader,
     wanted: Option<Trust>,
     in_force: Option<Trust>,
     stored: Option<StoredCredentials>,
@@ -85,7 +85,7 @@ pub struct CertificatesCore {
     store: Attempts,
     reports: Attempts,
     inspected_ms: u64,
-    told: Told,
+    told: IssuedWarnings,
     is_clock_wrong: bool,
     status: CertificatesStatus,
 }
@@ -94,7 +94,7 @@ impl CertificatesCore {
     pub fn new(config: CertificatesConfig) -> Self {
         Self {
             config,
-            reader: Reader::default(),
+            reader: DesiredStateReader::default(),
             wanted: None,
             in_force: None,
             stored: None,
@@ -108,7 +108,7 @@ impl CertificatesCore {
             store: Attempts::default(),
             reports: Attempts::default(),
             inspected_ms: 0,
-            told: Told::default(),
+            told: IssuedWarnings::default(),
             is_clock_wrong: false,
             status: CertificatesStatus::default(),
         }
@@ -310,7 +310,7 @@ impl CertificatesCore {
         }
         let may_try = |name: &str| self.renewals.get(name).is_none_or(|attempts| attempts.is_due(now));
         if let Some(own) = &stored.authority {
-            let life = Life { from_ms: own.not_before_ms, to_ms: own.not_after_ms };
+            let life = ValidityPeriod { from_ms: own.not_before_ms, to_ms: own.not_after_ms };
             // The CA is renewed first, because certificates need an issuer that remains valid. Other nodes already trust it, so a clock
             // that restarts at 1970 must not replace it. A CA that is not yet valid is replaced only if this process created it while its
             // clock was ahead.
@@ -334,7 +334,7 @@ impl CertificatesCore {
         let turn_of = |certificate: &StoredCertificate| {
             // A node with a revoked cluster certificate is cut off, so it cannot wait for other nodes.
             if certificate.record.alias == wanted.alias && wanted.revoked.contains(&certificate.record.serial) {
-                return Turn::Issue;
+                return RenewalRole::Issue;
             }
             let has_failed = self.renewals.get(&certificate.record.alias).is_some_and(|attempts| attempts.failures > 0);
             turn(state, self.config.node, certificate, now.unix_ms, has_failed)
@@ -342,13 +342,13 @@ impl CertificatesCore {
         // The cluster certificate comes first, then the certificates of other ports, then unused ones.
         let rank = |alias: &String| (*alias != wanted.alias, wanted.ports_of(alias).is_empty());
         let due = stored.certificates.iter().filter(is_due).map(|certificate| (certificate, turn_of(certificate)));
-        let due = due.filter(|(_, turn)| *turn != Turn::Wait);
+        let due = due.filter(|(_, turn)| *turn != RenewalRole::Wait);
         let (due, turn) = due.min_by_key(|(certificate, _)| rank(&certificate.record.alias))?;
         let (alias, life_ms) = (due.record.alias.clone(), life_of(due).length_ms());
         self.jobs.renewing = Some((alias.clone(), life_ms));
         Some(match turn {
-            Turn::Adopt(from) => Effect::AdoptCertificate(alias, from),
-            Turn::Issue | Turn::Wait => Effect::RenewCertificate(alias),
+            RenewalRole::Adopt(from) => Effect::AdoptCertificate(alias, from),
+            RenewalRole::Issue | RenewalRole::Wait => Effect::RenewCertificate(alias),
         })
     }
 
@@ -367,24 +367,24 @@ impl CertificatesCore {
 
     fn warn(&mut self, state: &State, now: Now, effects: &mut Vec<Effect>) {
         let Some(stored) = &self.stored else { return };
-        let of_certificate = |certificate: &StoredCertificate| Ending {
+        let of_certificate = |certificate: &StoredCertificate| MonitoredCertificate {
             name: certificate.record.alias.clone(),
             fingerprint: certificate.record.fingerprint.clone(),
             life: life_of(certificate),
             is_renewable: certificate.is_renewable,
             ports: self.wanted.as_ref().map(|wanted| wanted.ports_of(&certificate.record.alias)).unwrap_or_default(),
         };
-        let mut endings: Vec<Ending> = stored.certificates.iter().map(of_certificate).collect();
+        let mut endings: Vec<MonitoredCertificate> = stored.certificates.iter().map(of_certificate).collect();
         let alias = self.status.wanted_alias.as_ref();
         let in_force = stored.certificates.iter().find(|certificate| Some(&certificate.record.alias) == alias);
         let in_force = in_force.filter(|certificate| certificate.is_renewable);
         self.status.renewal_due_ms = in_force.map(|certificate| life_of(certificate).renewal_due_ms());
         self.status.authority_renewal_due_ms = None;
         if let Some(own) = &stored.authority {
-            let life = Life { from_ms: own.not_before_ms, to_ms: own.not_after_ms };
+            let life = ValidityPeriod { from_ms: own.not_before_ms, to_ms: own.not_after_ms };
             self.status.authority_renewal_due_ms = Some(life.renewal_due_ms());
             let (name, fingerprint) = (AUTHORITY.to_owned(), own.authority.fingerprint.clone());
-            endings.push(Ending { name, fingerprint, life, is_renewable: true, ports: Vec::new() });
+            endings.push(MonitoredCertificate { name, fingerprint, life, is_renewable: true, ports: Vec::new() });
         }
         endings.retain(|ending| !renews_in_time(state, &ending.name, now.unix_ms));
         let (holding, news) = self.told.look(&endings, now.unix_ms);
@@ -401,6 +401,6 @@ impl CertificatesCore {
     }
 }
 
-fn life_of(certificate: &StoredCertificate) -> Life {
-    Life { from_ms: certificate.record.not_before_ms, to_ms: certificate.ends_ms }
+fn life_of(certificate: &StoredCertificate) -> ValidityPeriod {
+    ValidityPeriod { from_ms: certificate.record.not_before_ms, to_ms: certificate.ends_ms }
 }

@@ -15,7 +15,7 @@ const WARN_DAYS: [u64; 5] = [30, 14, 7, 1, 0];
 
 /// The validity period of a certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct Life {
+pub(super) struct ValidityPeriod {
     pub(super) from_ms: u64,
     pub(super) to_ms: u64,
 }
@@ -31,7 +31,7 @@ pub struct Expiry {
     pub is_expired: bool,
 }
 
-impl Life {
+impl ValidityPeriod {
     pub(super) fn length_ms(self) -> u64 {
         self.to_ms.saturating_sub(self.from_ms)
     }
@@ -81,24 +81,24 @@ pub struct Warning {
 }
 
 /// A certificate or CA whose expiry is monitored.
-pub(super) struct Ending {
+pub(super) struct MonitoredCertificate {
     pub(super) name: String,
     pub(super) fingerprint: String,
-    pub(super) life: Life,
+    pub(super) life: ValidityPeriod,
     pub(super) is_renewable: bool,
     pub(super) ports: Vec<TlsPort>,
 }
 
 /// The warnings issued so far: the tightest threshold in days, by certificate fingerprint.
 #[derive(Debug, Default)]
-pub(super) struct Told(BTreeMap<String, u64>);
+pub(super) struct IssuedWarnings(BTreeMap<String, u64>);
 
-impl Told {
+impl IssuedWarnings {
     /// Returns all current warnings, and the new ones among them.
-    pub(super) fn look(&mut self, endings: &[Ending], now_ms: u64) -> (Vec<Warning>, Vec<Warning>) {
+    pub(super) fn look(&mut self, endings: &[MonitoredCertificate], now_ms: u64) -> (Vec<Warning>, Vec<Warning>) {
         // Forget certificates that are no longer in the store.
         self.0.retain(|fingerprint, _| endings.iter().any(|ending| ending.fingerprint == *fingerprint));
-        let warning = |ending: &Ending| {
+        let warning = |ending: &MonitoredCertificate| {
             let expiry = ending.life.expiry(now_ms)?;
             Some(Warning {
                 name: ending.name.clone(),
@@ -125,7 +125,8 @@ impl Told {
 impl Warning {
     /// Builds the expiry event for every account that has a route for it.
     pub(super) fn events(&self, state: &State, node: NodeId, now_ms: u64) -> Vec<Command> {
-        let (Ok(kind), Ok(payload)) = (KindName::parse(EXPIRING), serde_json::to_vec(&Data { node, warning: self }))
+        let (Ok(kind), Ok(payload)) =
+            (KindName::parse(EXPIRING), serde_json::to_vec(&WarningEventData { node, warning: self }))
         else {
             return Vec::new();
         };
@@ -145,7 +146,7 @@ impl Warning {
 }
 
 #[derive(Serialize)]
-struct Data<'a> {
+struct WarningEventData<'a> {
     node: NodeId,
     #[serde(flatten)]
     warning: &'a Warning,
@@ -155,8 +156,8 @@ struct Data<'a> {
 mod tests {
     use super::*;
 
-    fn life(days: u64) -> Life {
-        Life { from_ms: 1_000, to_ms: 1_000 + days * DAY_MS }
+    fn life(days: u64) -> ValidityPeriod {
+        ValidityPeriod { from_ms: 1_000, to_ms: 1_000 + days * DAY_MS }
     }
 
     #[test]

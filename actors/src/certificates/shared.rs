@@ -3,12 +3,12 @@
 
 use flotilla_model::{CertificateRecord, NodeId, State};
 
-use super::expiry::Life;
+use super::expiry::ValidityPeriod;
 use crate::ports::StoredCertificate;
 
 /// This node's role in the renewal of a shared certificate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Turn {
+pub(super) enum RenewalRole {
     /// This node issues the certificate.
     Issue,
     /// Another node has a newer certificate, which this node adopts.
@@ -18,15 +18,15 @@ pub(super) enum Turn {
 }
 
 /// Decides this node's role in renewing a certificate that is due. `has_failed` is true if the last attempt failed.
-pub(super) fn turn(state: &State, node: NodeId, own: &StoredCertificate, now_ms: u64, has_failed: bool) -> Turn {
+pub(super) fn turn(state: &State, node: NodeId, own: &StoredCertificate, now_ms: u64, has_failed: bool) -> RenewalRole {
     if !own.is_shared {
-        return Turn::Issue;
+        return RenewalRole::Issue;
     }
-    let life = Life { from_ms: own.record.not_before_ms, to_ms: own.ends_ms };
+    let life = ValidityPeriod { from_ms: own.record.not_before_ms, to_ms: own.ends_ms };
     let is_late = life.is_late(now_ms);
     let rows = || state.certificates.iter().filter(|((_, alias), _)| *alias == own.record.alias);
     let is_successor = |row: &CertificateRecord| {
-        let life = Life { from_ms: row.not_before_ms, to_ms: row.not_after_ms };
+        let life = ValidityPeriod { from_ms: row.not_before_ms, to_ms: row.not_after_ms };
         row.subject == own.record.subject
             && row.not_before_ms > own.record.not_before_ms
             && !life.is_renewal_due(now_ms)
@@ -35,7 +35,7 @@ pub(super) fn turn(state: &State, node: NodeId, own: &StoredCertificate, now_ms:
     if let Some(((from, _), _)) = rows().find(|((other, _), row)| *other != node && is_successor(row))
         && !(is_late && has_failed)
     {
-        return Turn::Adopt(*from);
+        return RenewalRole::Adopt(*from);
     }
     let mut holders: Vec<NodeId> =
         rows().filter(|(_, row)| row.fingerprint == own.record.fingerprint).map(|((holder, _), _)| *holder).collect();
@@ -43,5 +43,5 @@ pub(super) fn turn(state: &State, node: NodeId, own: &StoredCertificate, now_ms:
     let issuer = own.record.authority.as_ref().and_then(|authority| state.authorities.get(authority)?.node);
     let chosen = issuer.filter(|issuer| holders.contains(issuer)).or_else(|| holders.into_iter().min());
     // The chosen node may be down, and a separate certificate is better than none.
-    if chosen == Some(node) || is_late { Turn::Issue } else { Turn::Wait }
+    if chosen == Some(node) || is_late { RenewalRole::Issue } else { RenewalRole::Wait }
 }

@@ -14,12 +14,12 @@ pub fn alias_in_force(state: &State, node: NodeId, port: TlsPort) -> String {
 
 /// Reads the view, but only when the relevant tables have changed.
 #[derive(Debug, Default)]
-pub(super) struct Reader {
+pub(super) struct DesiredStateReader {
     is_announced: bool,
     read: Option<(u64, u64, u64)>,
 }
 
-impl Reader {
+impl DesiredStateReader {
     /// The CAs to trust and the certificates to present, if they may have changed since the last call.
     pub(super) fn read(&mut self, state: &State, node: NodeId, session: SessionId) -> Option<Trust> {
         // Once the view has shown this session, it stays recent enough for this process, even if the node is later declared lost.

@@ -8,7 +8,7 @@ use flotilla_model::NodeId;
 
 use super::drift::DriftDetector;
 use super::status::{Agreement, ConfigSyncStatus, Drift};
-use crate::failover::Beats;
+use crate::failover::Heartbeats;
 use crate::ports::{Changes, Clock, RaftControl, ReplicatedLog, calmed};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 
@@ -24,7 +24,7 @@ pub struct ConfigSyncPorts {
     /// Provides this node's checkpoints.
     pub raft: Arc<dyn RaftControl>,
     /// The peers' heartbeats, which carry their checkpoints.
-    pub beats: Beats,
+    pub beats: Heartbeats,
     pub clock: Arc<dyn Clock>,
 }
 

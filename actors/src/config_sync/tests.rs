@@ -7,7 +7,7 @@ use flotilla_model::{NodeId, SessionId};
 use flotilla_replicated_log::MemoryLog;
 
 use crate::config_sync::{self, ConfigSyncPorts};
-use crate::failover::Beats;
+use crate::failover::Heartbeats;
 use crate::ports::{Checkpoint, Fitness, Heartbeat, RaftStatus, SystemClock};
 use crate::supervision::Supervisor;
 use crate::testing::{Cluster, FakeRaft, within};
@@ -20,7 +20,7 @@ async fn the_shell_reports_drift() {
     let checkpoint = Some(Checkpoint { index: 1024, digest: 1 });
     let current = Some(Checkpoint { index: 1037, digest: 4 });
     let raft = Arc::new(FakeRaft::new(RaftStatus { checkpoint, current, ..RaftStatus::default() }));
-    let beats = Beats::new(clock.clone());
+    let beats = Heartbeats::new(clock.clone());
     let ports = ConfigSyncPorts { log, raft, beats: beats.clone(), clock };
     let sync = config_sync::start(&supervisor, ports).unwrap();
     let beat = Heartbeat {

@@ -7,8 +7,8 @@ use std::time::Duration;
 use flotilla_config::parameters::FailBack;
 use flotilla_model::{Command, NodeId};
 
-use super::beats::Beats;
-use super::core::{Effect, FailoverConfig, FailoverCore, Observed, Patience};
+use super::beats::Heartbeats;
+use super::core::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
 use super::status::FailoverStatus;
 use crate::parameters::Cached;
 use crate::ports::{Changes, Clock, FitnessSource, LinkLevel, LinkView, MeshLinks, RaftControl, ReplicatedLog};
@@ -25,7 +25,7 @@ pub struct FailoverPorts {
     pub raft: Arc<dyn RaftControl>,
     pub links: Arc<dyn MeshLinks>,
     /// Heartbeats of the peers.
-    pub beats: Beats,
+    pub beats: Heartbeats,
     pub fitness: Arc<dyn FitnessSource>,
     pub clock: Arc<dyn Clock>,
 }
@@ -34,7 +34,7 @@ struct FailoverActor {
     ports: FailoverPorts,
     config: FailoverConfig,
     core: FailoverCore,
-    patience: Cached<Patience>,
+    patience: Cached<DetectorSettings>,
     /// The link levels that this process last logged.
     levels: BTreeMap<NodeId, LinkLevel>,
 }
@@ -89,7 +89,7 @@ impl Supervised for FailoverActor {
     fn turn(&mut self, cause: Cause, ctx: &mut Ctx<'_, Self>) {
         let (view, raft, links) = (self.ports.log.view(), self.ports.raft.status(), self.ports.links.links());
         self.log_links(&links);
-        let patience = self.patience.read(&view.state, self.config.node, |parameters| Patience {
+        let patience = self.patience.read(&view.state, self.config.node, |parameters| DetectorSettings {
             connection_timeout_ms: u64::try_from(parameters.cluster_connection_timeout().as_millis())
                 .unwrap_or(u64::MAX),
             fails_back: parameters.fail_back() == FailBack::Automatic,

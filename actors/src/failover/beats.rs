@@ -14,20 +14,20 @@ const PEERS_MAX: usize = 128;
 
 /// The heartbeats, written by the mesh's handler and read by the actors.
 #[derive(Clone)]
-pub struct Beats {
-    inside: Arc<Inside>,
+pub struct Heartbeats {
+    inside: Arc<Inner>,
 }
 
-struct Inside {
+struct Inner {
     clock: Arc<dyn Clock>,
     latest: Mutex<BTreeMap<NodeId, (Heartbeat, u64)>>,
     changed: watch::Sender<()>,
 }
 
-impl Beats {
+impl Heartbeats {
     pub fn new(clock: Arc<dyn Clock>) -> Self {
         let (changed, _) = watch::channel(());
-        Self { inside: Arc::new(Inside { clock, latest: Mutex::default(), changed }) }
+        Self { inside: Arc::new(Inner { clock, latest: Mutex::default(), changed }) }
     }
 
     /// Records a heartbeat from `peer`, which the mesh has authenticated. A heartbeat that names another node is dropped.

@@ -16,7 +16,7 @@ use super::candidates::{Candidate, is_fit, next_primary};
 use super::health::{Health, Track};
 use super::round_trips::{is_slow, to_majority};
 use super::status::{FailoverStatus, PeerStatus};
-use super::steady::Steady;
+use super::steady::DebouncedChoice;
 use crate::ports::{Fitness, Heartbeat, LinkView, RaftStatus, taken_after_ms};
 
 /// The identity of this node and process.
@@ -28,7 +28,7 @@ pub struct FailoverConfig {
 
 /// The parameters that the failure detector uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Patience {
+pub struct DetectorSettings {
     /// `Cluster.connectionTimeout`.
     pub connection_timeout_ms: u64,
     /// Whether `Cluster.failback` is `auto`.
@@ -87,7 +87,7 @@ const HAND_OVER_RETRY_MS: u64 = 5_000;
 const STEADY_MS: u64 = 10_000;
 
 /// The other voters, compared with this node as candidates for the primary role.
-struct Others {
+struct OtherVoters {
     /// The next node in order that is fit to be the primary.
     fitter: Option<NodeId>,
     /// The next node in order whose links are much faster than this node's.
@@ -105,8 +105,8 @@ pub struct FailoverCore {
     suspected: Option<(u64, NodeId, u64)>,
     lost: BTreeMap<NodeId, (SessionId, u64)>,
     handed_over_ms: Option<u64>,
-    better: Steady,
-    nearer: Steady,
+    better: DebouncedChoice,
+    nearer: DebouncedChoice,
     unheard_since_ms: Option<u64>,
     /// When this node became the primary.
     leads_since_ms: Option<u64>,
@@ -124,8 +124,8 @@ impl FailoverCore {
             suspected: None,
             lost: BTreeMap::new(),
             handed_over_ms: None,
-            better: Steady::default(),
-            nearer: Steady::default(),
+            better: DebouncedChoice::default(),
+            nearer: DebouncedChoice::default(),
             unheard_since_ms: None,
             leads_since_ms: None,
             has_new_link: false,
@@ -134,7 +134,7 @@ impl FailoverCore {
     }
 
     /// Called with the monotonic time at each tick and whenever a link level changes.
-    pub fn decide(&mut self, observed: &Observed<'_>, patience: Patience, now_ms: u64) -> Vec<Effect> {
+    pub fn decide(&mut self, observed: &Observed<'_>, patience: DetectorSettings, now_ms: u64) -> Vec<Effect> {
         self.notice_pause(patience, now_ms);
         self.follow_links(observed, now_ms);
         let healths = self.healths(observed, patience, now_ms);
@@ -160,7 +160,7 @@ impl FailoverCore {
             let near = to_majority(self.config.node, &observed.raft.voters, observed.links);
             let nearer: Vec<_> =
                 others.iter().copied().filter(|other| is_slow(near, other.majority_round_trip_us)).collect();
-            let others = Others {
+            let others = OtherVoters {
                 fitter: next_primary(&others, &order, stall_limit_ms),
                 nearer: next_primary(&nearer, &order, stall_limit_ms),
                 farther: others
@@ -209,7 +209,7 @@ impl FailoverCore {
     }
 
     /// Detects from the clock that this process was paused. The other nodes kept running, so this node's information about them is stale.
-    fn notice_pause(&mut self, patience: Patience, now_ms: u64) {
+    fn notice_pause(&mut self, patience: DetectorSettings, now_ms: u64) {
         let passed_ms = self.last_ms.map_or(0, |last_ms| now_ms.saturating_sub(last_ms));
         self.last_ms = Some(now_ms);
         if passed_ms < patience.connection_timeout_ms {
@@ -237,7 +237,7 @@ impl FailoverCore {
         }
     }
 
-    fn healths(&self, observed: &Observed<'_>, patience: Patience, now_ms: u64) -> BTreeMap<NodeId, Health> {
+    fn healths(&self, observed: &Observed<'_>, patience: DetectorSettings, now_ms: u64) -> BTreeMap<NodeId, Health> {
         let timeout_ms = patience.connection_timeout_ms;
         let health = |node: &NodeId, track: &Track| {
             let is_heard = observed.beats.get(node).is_some_and(|(beat, at_ms)| {
@@ -273,7 +273,7 @@ impl FailoverCore {
         observed: &Observed<'_>,
         healths: &BTreeMap<NodeId, Health>,
         candidates: &[Candidate],
-        patience: Patience,
+        patience: DetectorSettings,
         now_ms: u64,
         effects: &mut Vec<Effect>,
     ) {
@@ -349,8 +349,8 @@ impl FailoverCore {
         &mut self,
         observed: &Observed<'_>,
         unfit: bool,
-        others: &Others,
-        patience: Patience,
+        others: &OtherVoters,
+        patience: DetectorSettings,
         now_ms: u64,
         effects: &mut Vec<Effect>,
     ) {

@@ -22,8 +22,8 @@ mod status;
 mod steady;
 
 pub use actor::{FailoverPorts, start};
-pub use beats::Beats;
-pub use core::{Effect, FailoverConfig, FailoverCore, Observed, Patience};
+pub use beats::Heartbeats;
+pub use core::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
 pub use health::Health;
 pub use status::{FailoverStatus, PeerStatus};
 

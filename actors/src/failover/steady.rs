@@ -4,9 +4,9 @@ use flotilla_model::NodeId;
 
 /// The chosen node, and when it was first chosen.
 #[derive(Debug, Default)]
-pub(super) struct Steady(Option<(NodeId, u64)>);
+pub(super) struct DebouncedChoice(Option<(NodeId, u64)>);
 
-impl Steady {
+impl DebouncedChoice {
     /// Returns the node once it has been passed in every call for `after_ms`.
     pub(super) fn look(&mut self, node: Option<NodeId>, after_ms: u64, now_ms: u64) -> Option<NodeId> {
         let since_ms = match (node, self.0) {

@@ -10,7 +10,7 @@ const ASK_AGAIN_MS: u64 = 20;
 
 /// The last contact with a majority, in monotonic time.
 #[derive(Debug, Default)]
-pub(crate) struct Contact {
+pub(crate) struct MajorityContact {
     /// The index and proposal time of a committed entry that the view has not reached yet.
     entry: Option<(u64, u64)>,
     asked_ms: Option<u64>,
@@ -18,7 +18,7 @@ pub(crate) struct Contact {
     ask_not_before_ms: u64,
 }
 
-impl Contact {
+impl MajorityContact {
     /// Records that a majority has committed the entry proposed at `asked_ms`.
     pub(crate) fn on_entry(&mut self, index: u64, asked_ms: u64) {
         // Keep the older entry: under load the view would never catch up with the newest.
@@ -34,7 +34,7 @@ impl Contact {
         self.asked_ms.is_none_or(|asked_ms| now.monotonic_ms >= asked_ms + ASK_EVERY_MS)
     }
 
-    /// Whether to send a probe now. The response goes to [`Contact::on_answer`].
+    /// Whether to send a probe now. The response goes to [`MajorityContact::on_answer`].
     pub(crate) fn begins_to_ask(&mut self, now: Now) -> bool {
         let asks = self.is_due(now) && !self.is_asking && now.monotonic_ms >= self.ask_not_before_ms;
         if asks {
@@ -116,7 +116,7 @@ mod tests {
     fn only_probes_sent_after_the_last_contact_keep_the_fence_open() {
         let config = PoolConfig { node: NodeId(1), session: SessionId(1_000), steal_after_ms: 0 };
         let mut cluster = Cluster::new(2);
-        let mut contact = Contact::default();
+        let mut contact = MajorityContact::default();
         assert_eq!(contact.closes_ms(1_500), 0, "closed from the start");
         assert!(contact.begins_to_ask(at(10_000)));
         assert!(!contact.begins_to_ask(at(10_001)), "one question at a time");

@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use flotilla_model::{Command, EventId, EventState, NodeId, Outcome, SessionId, WorkEnd, WorkItem, WorkResult};
 
-use super::contact::Contact;
+use super::contact::MajorityContact;
 use super::leases::Leases;
-use super::pace::Pace;
+use super::pace::PrefetchEstimator;
 use super::rounds::Round;
 use super::sizing::Sizer;
 use super::status::PoolTotals;
-use super::supply::Supply;
+use super::supply::ClaimableEvents;
 use crate::ports::{Applied, Now, ProposalError, View};
 
 /// The limits on the events in one proposal and on the size of their results. An entry holds 512 KiB, and the results in an oversized
@@ -104,8 +104,8 @@ pub struct PoolCore {
     /// All workers are tied up in long work, so prefetched events would wait here while other nodes have capacity.
     stands_still: bool,
     pub(crate) sizer: Sizer,
-    pub(crate) pace: Pace,
-    pub(crate) contact: Contact,
+    pub(crate) pace: PrefetchEstimator,
+    pub(crate) contact: MajorityContact,
     pub(crate) totals: PoolTotals,
 }
 
@@ -127,8 +127,8 @@ impl PoolCore {
             overdue: BTreeSet::new(),
             stands_still: false,
             sizer: Sizer::default(),
-            pace: Pace::default(),
-            contact: Contact::default(),
+            pace: PrefetchEstimator::default(),
+            contact: MajorityContact::default(),
             totals: PoolTotals::default(),
         }
     }
@@ -287,7 +287,7 @@ impl PoolCore {
         if room == 0 {
             return 0;
         }
-        let supply = Supply::read(&view.state, &self.config, now);
+        let supply = ClaimableEvents::read(&view.state, &self.config, now);
         // The view still shows events as ready if they were claimed at a later index.
         let claimed = claiming + self.leases.granted() as u32;
         let unclaimed = supply.own.saturating_sub(claimed);

@@ -21,7 +21,7 @@ const COMPARE_EVERY_MS: u64 = 500;
 
 /// Leases that were granted or ended by an entry that the view has not reached.
 #[derive(Debug)]
-struct Pending {
+struct PendingLeases {
     index: u64,
     /// Ordered by event.
     leases: Vec<(EventId, u32)>,
@@ -50,9 +50,9 @@ pub(crate) struct Leases {
     /// Results in a pending proposal.
     reporting: BTreeMap<EventId, u32>,
     /// Results recorded at an index that the view has not reached. The view still shows their leases, which must not be handed out again.
-    settled: Vec<Pending>,
+    settled: Vec<PendingLeases>,
     /// Leases granted at an index that the view has not reached. They already count against the capacity.
-    granted: Vec<Pending>,
+    granted: Vec<PendingLeases>,
     compared: Option<(Witness, u64)>,
     /// The outcome of a proposal is unknown, so only the view can show whether it took effect.
     in_doubt: bool,
@@ -131,10 +131,10 @@ impl Leases {
         }
         if !results.is_empty() {
             let leases = results.iter().map(|result| (result.event, result.attempt)).collect();
-            self.settled.push(Pending { index, leases });
+            self.settled.push(PendingLeases { index, leases });
         }
         if !granted.is_empty() {
-            self.granted.push(Pending { index, leases: granted });
+            self.granted.push(PendingLeases { index, leases: granted });
         }
         if std::mem::take(&mut self.in_doubt) {
             self.compared = None;

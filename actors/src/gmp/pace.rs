@@ -18,7 +18,7 @@ const FIRST_ROUND_US: f64 = 5_000.0;
 
 /// Moving averages of one pool.
 #[derive(Debug, Clone)]
-pub(crate) struct Pace {
+pub(crate) struct PrefetchEstimator {
     work_us: f64,
     round_us: f64,
     /// The mean deviation of the round time, as TCP computes it (RFC 6298). It keeps the workers supplied when a round waits for the disk
@@ -26,13 +26,13 @@ pub(crate) struct Pace {
     round_deviation_us: f64,
 }
 
-impl Default for Pace {
+impl Default for PrefetchEstimator {
     fn default() -> Self {
         Self { work_us: FIRST_WORK_US, round_us: FIRST_ROUND_US, round_deviation_us: 0.0 }
     }
 }
 
-impl Pace {
+impl PrefetchEstimator {
     pub(crate) fn worked(&mut self, duration_us: u64) {
         self.work_us += (duration_us.max(1) as f64 - self.work_us) * NEWEST;
     }
@@ -66,8 +66,8 @@ impl Pace {
 mod tests {
     use super::*;
 
-    fn pace(work_us: f64, round_us: f64) -> Pace {
-        Pace { work_us, round_us, round_deviation_us: 0.0 }
+    fn pace(work_us: f64, round_us: f64) -> PrefetchEstimator {
+        PrefetchEstimator { work_us, round_us, round_deviation_us: 0.0 }
     }
 
     #[test]
@@ -98,7 +98,7 @@ mod tests {
 
     #[test]
     fn the_prefetch_follows_the_measurements() {
-        let mut pace = Pace::default();
+        let mut pace = PrefetchEstimator::default();
         for _ in 0..200 {
             pace.worked(100);
             pace.proposed(2_000);

@@ -14,7 +14,7 @@ use super::settings::Settings;
 use super::sizing::Load;
 use super::slot::Slot;
 use super::status::PoolStatus;
-use super::supply::Supply;
+use super::supply::ClaimableEvents;
 use super::work_queue::{WorkQueue, WorkerEntry};
 use super::worker::{Tools, Worker};
 use crate::parameters::Cached;
@@ -161,7 +161,7 @@ impl Pool {
     }
 
     fn load(&self, state: &State, now: Now) -> Load {
-        let (queue, supply) = (&self.parts.queue, Supply::read(state, &self.parts.config, now));
+        let (queue, supply) = (&self.parts.queue, ClaimableEvents::read(state, &self.parts.config, now));
         Load {
             busy: queue.busy(),
             waiting: queue.queued() + supply.open(),

@@ -1,7 +1,7 @@
 //! The pool's parameters, read from the view.
 
 use super::sizing::Bounds;
-use crate::parameters::Stored;
+use crate::parameters::StoredParameters;
 use crate::ports::closes_after_ms;
 use flotilla_config::parameters::ClusterMode;
 
@@ -21,7 +21,7 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    pub(crate) fn read(parameters: &Stored<'_>) -> Self {
+    pub(crate) fn read(parameters: &StoredParameters<'_>) -> Self {
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let bounds = Bounds {
             sizing: parameters.gmp_sizing(),

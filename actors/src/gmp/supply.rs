@@ -7,7 +7,7 @@ use crate::ports::Now;
 
 /// Ready events as one node sees them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Supply {
+pub(crate) struct ClaimableEvents {
     /// Events that this node may claim immediately, because they arrived through it or through a node that claims none.
     pub(crate) own: u32,
     /// Events that are reserved for other nodes for a while.
@@ -20,7 +20,7 @@ pub(crate) struct Supply {
     pub(crate) ripe_in_ms: u64,
 }
 
-impl Supply {
+impl ClaimableEvents {
     pub(crate) fn read(state: &State, config: &PoolConfig, now: Now) -> Self {
         let ready = state.ready_count() as u32;
         if ready == 0 {

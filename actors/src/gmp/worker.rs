@@ -34,7 +34,7 @@ pub(crate) struct Worker {
     pub(crate) tools: Tools,
 }
 
-enum Left {
+enum WorkerExit {
     Retired,
     /// Another incarnation has taken over, so this result is never read.
     Replaced,
@@ -57,8 +57,8 @@ impl Supervised for Worker {
         let working = self.tools.runtime.spawn(work(Arc::clone(&self.slot), incarnation, self.tools.clone()));
         let working = AbortOnDropHandle::new(working);
         ctx.spawn(watch(working, Arc::clone(&self.slot), Arc::clone(&self.tools.queue)), |_, left, ctx| match left {
-            Left::Retired | Left::Replaced => ctx.finish(),
-            Left::Hung(reason) | Left::Leaked(reason) => ctx.fail(reason),
+            WorkerExit::Retired | WorkerExit::Replaced => ctx.finish(),
+            WorkerExit::Hung(reason) | WorkerExit::Leaked(reason) => ctx.fail(reason),
         });
     }
 
@@ -67,7 +67,7 @@ impl Supervised for Worker {
 
 /// Waits until the work ends or has to be abandoned. A run that blocks its thread is left behind, and anything it does later is ignored
 /// because its slot has been freed.
-async fn watch(mut working: AbortOnDropHandle<Left>, slot: Arc<Slot>, queue: Arc<WorkQueue>) -> Left {
+async fn watch(mut working: AbortOnDropHandle<WorkerExit>, slot: Arc<Slot>, queue: Arc<WorkQueue>) -> WorkerExit {
     tokio::select! {
         biased;
         left = &mut working => match left {
@@ -78,18 +78,18 @@ async fn watch(mut working: AbortOnDropHandle<Left>, slot: Arc<Slot>, queue: Arc
         },
         reason = slot.given_up() => {
             queue.failures.hung.fetch_add(1, Ordering::Relaxed);
-            Left::Hung(reason)
+            WorkerExit::Hung(reason)
         }
     }
 }
 
 /// Runs events one by one until the worker is retired or has to be replaced.
-async fn work(slot: Arc<Slot>, incarnation: Incarnation, tools: Tools) -> Left {
+async fn work(slot: Arc<Slot>, incarnation: Incarnation, tools: Tools) -> WorkerExit {
     let mut retirement = pin!(slot.retirement());
     loop {
         let (work, progress) = tokio::select! {
             biased;
-            () = &mut retirement => return Left::Retired,
+            () = &mut retirement => return WorkerExit::Retired,
             next = tools.queue.next(&slot, incarnation, tools.clock.as_ref(), &tools.fence) => next,
         };
         let run = tools.runner.run(Arc::clone(&work), slot.worker, progress.clone());
@@ -97,12 +97,12 @@ async fn work(slot: Arc<Slot>, incarnation: Incarnation, tools: Tools) -> Left {
             biased;
             outcome = AssertUnwindSafe(run).catch_unwind() => match outcome {
                 Ok(outcome) => {
-                    let Some((result, duration_us)) = slot.finish(&work, outcome) else { return Left::Replaced };
+                    let Some((result, duration_us)) = slot.finish(&work, outcome) else { return WorkerExit::Replaced };
                     tools.queue.slot_freed();
                     tools.queue.report(result, duration_us);
                     if let Some(what) = progress.what_leaked() {
                         tools.queue.failures.leaked.fetch_add(1, Ordering::Relaxed);
-                        return Left::Leaked(what);
+                        return WorkerExit::Leaked(what);
                     }
                 }
                 Err(payload) => {

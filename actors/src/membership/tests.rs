@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_model::{Command, NodeId, NodeStarted, SessionId};
-use flotilla_replicated_log::{MemoryLog, Trouble};
+use flotilla_replicated_log::{MemoryLog, ProposalFault};
 
 use crate::membership::{self, Announcement, Effect, MembershipConfig, MembershipCore, MembershipPorts};
 use crate::ports::{Now, RaftStatus, SystemClock};
@@ -206,7 +206,7 @@ async fn the_shell_grows_a_cluster_from_one_node_to_three() {
     let mut cluster = Cluster::new(1);
     cluster.lose(1);
     let log = Arc::new(MemoryLog::new(cluster.view));
-    log.trouble_next(&[Trouble::Refused]);
+    log.trouble_next(&[ProposalFault::Refused]);
     let raft = Arc::new(FakeRaft::new(leading(&[1], &[])));
     let links = Arc::new(FakeLinks::default());
     let clock = Arc::new(SystemClock::default());

@@ -41,11 +41,11 @@ pub(crate) fn taken_after_ms(connection_timeout_ms: u64) -> u64 {
 #[derive(Clone)]
 pub struct Fence {
     clock: Arc<dyn Clock>,
-    inside: Arc<Inside>,
+    inside: Arc<Inner>,
 }
 
 #[derive(Default)]
-struct Inside {
+struct Inner {
     closes_ms: AtomicU64,
     opens: Notify,
 }

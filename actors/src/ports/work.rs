@@ -33,14 +33,14 @@ pub trait StepRunner: Send + Sync + 'static {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Running {
+pub(crate) struct RunningStep {
     pub(crate) step: u32,
     pub(crate) is_idempotent: bool,
 }
 
 #[derive(Debug)]
-struct Noted {
-    running: Option<Running>,
+struct ProgressState {
+    running: Option<RunningStep>,
     /// The timeout of the running step, or of the gap between steps.
     timeout: Duration,
     overdue_at: Instant,
@@ -53,7 +53,7 @@ struct Noted {
 /// The progress of a run. Shared by the runner and the pool that monitors it.
 #[derive(Debug, Clone)]
 pub struct Progress {
-    noted: Arc<Mutex<Noted>>,
+    noted: Arc<Mutex<ProgressState>>,
     fence: Fence,
 }
 
@@ -61,7 +61,7 @@ impl Progress {
     /// Creates a progress tracker that lets no step start while the fence is closed.
     pub(crate) fn behind(fence: Fence) -> Self {
         let overdue_at = Instant::now() + BETWEEN_STEPS;
-        let noted = Noted {
+        let noted = ProgressState {
             running: None,
             timeout: BETWEEN_STEPS,
             overdue_at,
@@ -87,7 +87,7 @@ impl Progress {
         if noted.is_stopped || self.fence.is_closed() {
             return Err(Fenced);
         }
-        noted.running = Some(Running { step, is_idempotent });
+        noted.running = Some(RunningStep { step, is_idempotent });
         noted.timeout = timeout;
         noted.overdue_at = Instant::now() + timeout;
         Ok(())
@@ -128,7 +128,7 @@ impl Progress {
         self.noted.lock().ended.clone()
     }
 
-    pub(crate) fn running(&self) -> Option<Running> {
+    pub(crate) fn running(&self) -> Option<RunningStep> {
         self.noted.lock().running
     }
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flotilla_model::{AccountName, Command, NodeId, Sealed, SecretRotation, State};
-use flotilla_replicated_log::{MemoryLog, Trouble};
+use flotilla_replicated_log::{MemoryLog, ProposalFault};
 use parking_lot::Mutex;
 
 use super::RotationPorts;
@@ -104,7 +104,7 @@ impl SecretStore for FakeSecrets {
 async fn the_shell_completes_a_rotation() {
     let supervisor = Supervisor::new(tokio::runtime::Handle::current());
     let log = Arc::new(MemoryLog::new(Cluster::new(1).view));
-    log.trouble_next(&[Trouble::Refused]);
+    log.trouble_next(&[ProposalFault::Refused]);
     let ports = RotationPorts {
         log: log.clone(),
         raft: Arc::new(FakeRaft::new(RaftStatus { is_primary: true, ..RaftStatus::default() })),

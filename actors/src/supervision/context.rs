@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::actor::Supervised;
-use super::shell::{Delivery, End, Shell};
+use super::shell::{IncarnationEnd, MailboxMessage, Shell};
 use super::status::{Failure, FailureKind};
 use crate::ports::Changes;
 
@@ -27,21 +27,21 @@ pub(super) enum Signal {
 }
 
 /// The state that one incarnation shares with its futures and the supervising task.
-pub(super) struct Link {
+pub(super) struct IncarnationState {
     outstanding: [AtomicBool; 3],
     runtime: Handle,
     /// Cancelled when the incarnation ends, which also ends its futures.
     pub(super) over: CancellationToken,
 }
 
-impl Link {
+impl IncarnationState {
     pub(super) fn new(runtime: Handle) -> Self {
         Self { outstanding: Default::default(), runtime, over: CancellationToken::new() }
     }
 
     pub(super) fn send<A: Supervised>(&self, signal: Signal, address: &Addr<Shell<A>>) {
         if !self.outstanding[signal as usize].swap(true, Ordering::AcqRel) {
-            address.do_send(Delivery::Signal(signal));
+            address.do_send(MailboxMessage::Signal(signal));
         }
     }
 
@@ -58,8 +58,8 @@ impl Link {
 /// The actor's view of its incarnation during one turn.
 pub struct Ctx<'a, A: Supervised> {
     pub(super) context: &'a mut Context<Shell<A>>,
-    pub(super) link: &'a Arc<Link>,
-    pub(super) end: &'a mut Option<End>,
+    pub(super) link: &'a Arc<IncarnationState>,
+    pub(super) end: &'a mut Option<IncarnationEnd>,
 }
 
 impl<A: Supervised> Ctx<'_, A> {
@@ -80,8 +80,11 @@ impl<A: Supervised> Ctx<'_, A> {
                 outcome = AssertUnwindSafe(future).catch_unwind() => outcome,
             };
             address.do_send(match outcome {
-                Ok(value) => Delivery::Resume(Box::new(move |actor, ctx| then(actor, value, ctx))),
-                Err(payload) => Delivery::End(End::Failed(Failure::new(FailureKind::Panic, panic_message(&*payload)))),
+                Ok(value) => MailboxMessage::Resume(Box::new(move |actor, ctx| then(actor, value, ctx))),
+                Err(payload) => MailboxMessage::End(IncarnationEnd::Failed(Failure::new(
+                    FailureKind::Panic,
+                    panic_message(&*payload),
+                ))),
             });
         });
         actix_rt::spawn(task);
@@ -120,11 +123,11 @@ impl<A: Supervised> Ctx<'_, A> {
 
     /// Ends this incarnation as failed; the restart policy decides what follows.
     pub fn fail(&mut self, reason: impl Into<String>) {
-        *self.end = Some(End::Failed(Failure::new(FailureKind::Error, reason.into())));
+        *self.end = Some(IncarnationEnd::Failed(Failure::new(FailureKind::Error, reason.into())));
     }
 
     /// Stops the actor without a restart, because its work is done.
     pub fn finish(&mut self) {
-        *self.end = Some(End::Finished);
+        *self.end = Some(IncarnationEnd::Finished);
     }
 }

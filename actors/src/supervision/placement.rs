@@ -20,7 +20,7 @@ pub(super) enum PlacementError {
     NotReady { group: String },
 }
 
-struct Group {
+struct ThreadGroup {
     system: System,
     arbiter: ArbiterHandle,
     thread: JoinHandle<()>,
@@ -29,7 +29,7 @@ struct Group {
 /// All Arbiters of a supervisor.
 #[derive(Default)]
 pub(super) struct Placement {
-    groups: Mutex<BTreeMap<String, Group>>,
+    groups: Mutex<BTreeMap<String, ThreadGroup>>,
 }
 
 impl Placement {
@@ -67,7 +67,7 @@ impl Placement {
     }
 }
 
-fn start(group: &str) -> Result<Group, PlacementError> {
+fn start(group: &str) -> Result<ThreadGroup, PlacementError> {
     let (ready, is_ready) = std::sync::mpsc::sync_channel(1);
     let thread = std::thread::Builder::new()
         .name(group.to_owned())
@@ -83,5 +83,5 @@ fn start(group: &str) -> Result<Group, PlacementError> {
         })
         .map_err(|source| PlacementError::Thread { group: group.to_owned(), source })?;
     let (system, arbiter) = is_ready.recv().map_err(|_| PlacementError::NotReady { group: group.to_owned() })?;
-    Ok(Group { system, arbiter, thread })
+    Ok(ThreadGroup { system, arbiter, thread })
 }

@@ -9,7 +9,7 @@ use flotilla_supervised_tasks::panic_message;
 use tokio::sync::oneshot;
 
 use super::actor::{Cause, Drain, Supervised};
-use super::context::{Ctx, Link, Signal};
+use super::context::{Ctx, IncarnationState, Signal};
 use super::observer::Observer;
 use super::status::{Failure, FailureKind};
 
@@ -19,7 +19,7 @@ use super::status::{Failure, FailureKind};
 const DELIVERIES_IN_A_ROW: u32 = 64;
 
 /// How an incarnation ended.
-pub(super) enum End {
+pub(super) enum IncarnationEnd {
     /// The incarnation ended normally and is not restarted.
     Finished,
     Failed(Failure),
@@ -33,26 +33,26 @@ pub(super) enum End {
 type Resume<A> = Box<dyn FnOnce(&mut A, &mut Ctx<'_, A>) + Send>;
 
 /// A message in the actix mailbox.
-pub(super) enum Delivery<A: Supervised> {
+pub(super) enum MailboxMessage<A: Supervised> {
     Signal(Signal),
     /// A future that the actor spawned has ended.
     Resume(Resume<A>),
     /// A graceful stop.
     Drain,
     /// The incarnation ends immediately.
-    End(End),
+    End(IncarnationEnd),
 }
 
-impl<A: Supervised> actix::Message for Delivery<A> {
+impl<A: Supervised> actix::Message for MailboxMessage<A> {
     type Result = ();
 }
 
 pub(super) struct Shell<A: Supervised> {
     pub(super) actor: Option<Box<A>>,
-    pub(super) link: Arc<Link>,
+    pub(super) link: Arc<IncarnationState>,
     pub(super) status: Observer<A::Status>,
     pub(super) started: Option<oneshot::Sender<Addr<Self>>>,
-    pub(super) ended: Option<oneshot::Sender<End>>,
+    pub(super) ended: Option<oneshot::Sender<IncarnationEnd>>,
     pub(super) in_a_row: u32,
 }
 
@@ -64,7 +64,7 @@ impl<A: Supervised> Shell<A> {
         let mut ctx = Ctx { context, link: &self.link, end: &mut end };
         let outcome = catch_unwind(AssertUnwindSafe(|| call(actor, &mut ctx)));
         if let Err(payload) = &outcome {
-            end = Some(End::Failed(Failure::new(FailureKind::Panic, panic_message(&**payload))));
+            end = Some(IncarnationEnd::Failed(Failure::new(FailureKind::Panic, panic_message(&**payload))));
         }
         if let Some(end) = end {
             self.end(end, context);
@@ -82,12 +82,12 @@ impl<A: Supervised> Shell<A> {
         }
     }
 
-    fn end(&mut self, end: End, context: &mut Context<Self>) {
+    fn end(&mut self, end: IncarnationEnd, context: &mut Context<Self>) {
         self.report(end);
         context.terminate();
     }
 
-    fn report(&mut self, end: End) {
+    fn report(&mut self, end: IncarnationEnd) {
         let Some(ended) = self.ended.take() else { return };
         self.link.over.cancel();
         let actor = self.actor.take();
@@ -109,12 +109,12 @@ impl<A: Supervised> Actor for Shell<A> {
     }
 }
 
-impl<A: Supervised> Handler<Delivery<A>> for Shell<A> {
+impl<A: Supervised> Handler<MailboxMessage<A>> for Shell<A> {
     type Result = ();
 
-    fn handle(&mut self, delivery: Delivery<A>, context: &mut Self::Context) {
+    fn handle(&mut self, delivery: MailboxMessage<A>, context: &mut Self::Context) {
         match delivery {
-            Delivery::Signal(signal) => {
+            MailboxMessage::Signal(signal) => {
                 self.link.receive(signal);
                 match signal {
                     Signal::Tick => self.turn(Cause::Tick, context),
@@ -122,18 +122,18 @@ impl<A: Supervised> Handler<Delivery<A>> for Shell<A> {
                     Signal::Ping => {}
                 }
             }
-            Delivery::Resume(resume) => {
+            MailboxMessage::Resume(resume) => {
                 // Use a signal, so that results that arrive together trigger only one turn.
                 if self.call(context, resume).is_some() {
                     self.link.send(Signal::Change, &context.address());
                 }
             }
-            Delivery::Drain => match self.call(context, |actor, _| actor.stopping()) {
-                Some(Drain::Done) => self.end(End::Finished, context),
+            MailboxMessage::Drain => match self.call(context, |actor, _| actor.stopping()) {
+                Some(Drain::Done) => self.end(IncarnationEnd::Finished, context),
                 Some(Drain::Later) => self.link.send(Signal::Change, &context.address()),
                 None => {}
             },
-            Delivery::End(end) => self.end(end, context),
+            MailboxMessage::End(end) => self.end(end, context),
         }
         self.in_a_row += 1;
         if self.in_a_row >= DELIVERIES_IN_A_ROW {
@@ -150,6 +150,6 @@ impl<A: Supervised> Drop for Shell<A> {
         } else {
             (FailureKind::Stop, "the actor's context ended unexpectedly")
         };
-        self.report(End::Failed(Failure::new(kind, message.to_owned())));
+        self.report(IncarnationEnd::Failed(Failure::new(kind, message.to_owned())));
     }
 }

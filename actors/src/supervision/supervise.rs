@@ -10,13 +10,13 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep, sleep_until, timeout};
 
 use super::actor::Supervised;
-use super::context::{Link, Signal};
+use super::context::{IncarnationState, Signal};
 use super::observer::Observer;
 use super::policy::{Policy, Weight};
 use super::restart::{Budget, Decision};
-use super::shell::{Delivery, End, Shell};
+use super::shell::{IncarnationEnd, MailboxMessage, Shell};
 use super::status::{ActorState, ActorStatus, Failure, FailureKind};
-use super::supervisor::{Inside, StopError};
+use super::supervisor::{Inner, StopError};
 
 /// A request to stop.
 pub(super) struct Stop {
@@ -26,7 +26,7 @@ pub(super) struct Stop {
 }
 
 pub(super) struct Supervision<A: Supervised> {
-    pub(super) inside: Arc<Inside>,
+    pub(super) inside: Arc<Inner>,
     pub(super) policy: Policy,
     pub(super) life: Observer<ActorStatus>,
     pub(super) status: Observer<A::Status>,
@@ -36,9 +36,9 @@ pub(super) struct Supervision<A: Supervised> {
 
 /// One incarnation as seen from outside.
 struct Incarnation<A: Supervised> {
-    link: Arc<Link>,
+    link: Arc<IncarnationState>,
     started: oneshot::Receiver<Addr<Shell<A>>>,
-    ended: oneshot::Receiver<End>,
+    ended: oneshot::Receiver<IncarnationEnd>,
     /// Set after the incarnation's first turn.
     address: Option<Addr<Shell<A>>>,
 }
@@ -51,13 +51,13 @@ impl<A: Supervised> Supervision<A> {
         let mut stop = None;
         let end = loop {
             let failure = match self.live(&mut stop).await {
-                End::Failed(failure) => failure,
+                IncarnationEnd::Failed(failure) => failure,
                 end => break end,
             };
             tracing::error!(actor = name, kind = ?failure.kind, message = failure.message, "actor failed");
             self.life.change(|life| life.record(failure.clone()));
             if stop.is_some() {
-                break End::Finished;
+                break IncarnationEnd::Finished;
             }
             let now_ms = u64::try_from(born.elapsed().as_millis()).unwrap_or(u64::MAX);
             let pause = match budget.on_failure(now_ms, rand::random::<f64>()) {
@@ -74,17 +74,17 @@ impl<A: Supervised> Supervision<A> {
                 () = sleep(pause) => {}
                 Some(asked) = self.stops.recv() => {
                     stop = Some(asked);
-                    break End::Finished;
+                    break IncarnationEnd::Finished;
                 }
             }
             self.life.change(|life| life.restarts += 1);
         };
-        if !matches!(end, End::CutOff { hangs: true }) {
+        if !matches!(end, IncarnationEnd::CutOff { hangs: true }) {
             self.inside.remove(&name);
         }
         self.set_state(ActorState::Stopped);
         if let Some(Stop { deadline, done, .. }) = stop {
-            let is_cut_off = matches!(end, End::CutOff { .. });
+            let is_cut_off = matches!(end, IncarnationEnd::CutOff { .. });
             let _ = done.send(if is_cut_off { Err(StopError { name, deadline }) } else { Ok(()) });
         }
     }
@@ -113,7 +113,7 @@ impl<A: Supervised> Supervision<A> {
     fn start(&self) -> Incarnation<A> {
         let (started_sender, started) = oneshot::channel();
         let (ended_sender, ended) = oneshot::channel();
-        let link = Arc::new(Link::new(self.inside.runtime.clone()));
+        let link = Arc::new(IncarnationState::new(self.inside.runtime.clone()));
         match self.inside.placement.arbiter(&self.policy.group) {
             Ok(arbiter) => {
                 let (factory, link, status) = (Arc::clone(&self.factory), Arc::clone(&link), self.status.clone());
@@ -125,19 +125,19 @@ impl<A: Supervised> Supervision<A> {
                     }
                     Err(payload) => {
                         let failure = Failure::new(FailureKind::Panic, panic_message(&*payload));
-                        let _ = ended_sender.send(End::Failed(failure));
+                        let _ = ended_sender.send(IncarnationEnd::Failed(failure));
                     }
                 });
             }
             Err(error) => {
-                let _ = ended_sender.send(End::Failed(Failure::new(FailureKind::Error, error.to_string())));
+                let _ = ended_sender.send(IncarnationEnd::Failed(Failure::new(FailureKind::Error, error.to_string())));
             }
         }
         Incarnation { link, started, ended, address: None }
     }
 
     /// Runs one incarnation until it ends by itself or is stopped. In the latter case, `stop` holds the request.
-    async fn live(&mut self, stop: &mut Option<Stop>) -> End {
+    async fn live(&mut self, stop: &mut Option<Stop>) -> IncarnationEnd {
         let mut incarnation = self.start();
         let mut tick = timer(self.policy.tick.unwrap_or(Duration::from_secs(3600)));
         let mut ping = timer(self.policy.liveness.ping_every);
@@ -152,7 +152,7 @@ impl<A: Supervised> Supervision<A> {
                         return incarnation.ended.await.unwrap_or_else(|_| lost());
                     };
                     match stop {
-                        Some(_) => address.do_send(Delivery::Drain),
+                        Some(_) => address.do_send(MailboxMessage::Drain),
                         None => self.set_state(ActorState::Running),
                     }
                     incarnation.address = Some(address);
@@ -160,7 +160,7 @@ impl<A: Supervised> Supervision<A> {
                 Some(asked) = self.stops.recv(), if stop.is_none() => {
                     self.set_state(ActorState::Stopping);
                     if let Some(address) = &incarnation.address {
-                        address.do_send(Delivery::Drain);
+                        address.do_send(MailboxMessage::Drain);
                     }
                     *stop = Some(asked);
                 }
@@ -183,13 +183,13 @@ impl<A: Supervised> Supervision<A> {
     }
 
     /// Ends an incarnation that missed its deadline, and cancels its futures.
-    async fn cut_off(&self, incarnation: Incarnation<A>) -> End {
+    async fn cut_off(&self, incarnation: Incarnation<A>) -> IncarnationEnd {
         incarnation.link.over.cancel();
         if let Some(address) = &incarnation.address {
-            address.do_send(Delivery::End(End::Finished));
+            address.do_send(MailboxMessage::End(IncarnationEnd::Finished));
         }
         let hangs = timeout(self.policy.liveness.answer_within, incarnation.ended).await.is_err();
-        End::CutOff { hangs }
+        IncarnationEnd::CutOff { hangs }
     }
 }
 
@@ -201,8 +201,8 @@ impl<A: Supervised> Incarnation<A> {
     }
 }
 
-fn lost() -> End {
-    End::Failed(Failure::new(FailureKind::Stop, "the actor's Arbiter ended".to_owned()))
+fn lost() -> IncarnationEnd {
+    IncarnationEnd::Failed(Failure::new(FailureKind::Stop, "the actor's Arbiter ended".to_owned()))
 }
 
 /// Timers whose periods are equal or multiples of each other fire together, so that an idle node wakes up less often.

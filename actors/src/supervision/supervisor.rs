@@ -46,10 +46,10 @@ pub struct Leaked {
 /// Supervises the actors of a process. Clones are cheap and refer to the same supervisor.
 #[derive(Clone)]
 pub struct Supervisor {
-    inside: Arc<Inside>,
+    inside: Arc<Inner>,
 }
 
-pub(super) struct Inside {
+pub(super) struct Inner {
     pub(super) runtime: Handle,
     pub(super) placement: Placement,
     /// The actors by name; `None` after shutdown.
@@ -58,7 +58,7 @@ pub(super) struct Inside {
     fatal: Observer<Option<String>>,
 }
 
-impl Inside {
+impl Inner {
     pub(super) fn remove(&self, name: &str) {
         if let Some(actors) = self.actors.lock().as_mut() {
             actors.remove(name);
@@ -75,7 +75,7 @@ impl Supervisor {
     /// Creates a supervisor that runs its own tasks and its actors' offloaded work on `runtime`.
     pub fn new(runtime: Handle) -> Self {
         let (placement, actors) = (Placement::default(), Mutex::new(Some(BTreeMap::new())));
-        Self { inside: Arc::new(Inside { runtime, placement, actors, fatal: Observer::new(None) }) }
+        Self { inside: Arc::new(Inner { runtime, placement, actors, fatal: Observer::new(None) }) }
     }
 
     /// Puts an actor under supervision until it finishes or is stopped. `factory` runs on the actor's Arbiter for each incarnation; a panic

@@ -7,7 +7,7 @@ use flotilla_model::Command;
 
 use super::core::{LOOK_EVERY_MS, Observed, TickerCore};
 use super::status::TickerStatus;
-use crate::failover::Beats;
+use crate::failover::Heartbeats;
 use crate::ports::{Changes, Clock, RaftControl, ReplicatedLog};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 
@@ -19,7 +19,7 @@ pub struct TickerPorts {
     pub raft: Arc<dyn RaftControl>,
     pub clock: Arc<dyn Clock>,
     /// The peers' heartbeats, which carry their clocks.
-    pub beats: Beats,
+    pub beats: Heartbeats,
 }
 
 struct TickerActor {

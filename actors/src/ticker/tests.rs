@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_replicated_log::{MemoryLog, Trouble};
+use flotilla_replicated_log::{MemoryLog, ProposalFault};
 
-use crate::failover::Beats;
+use crate::failover::Heartbeats;
 use crate::ports::{Clock, Now, RaftStatus, ReplicatedLog, SystemClock};
 use crate::supervision::Supervisor;
 use crate::testing::{Cluster, FakeRaft, within};
@@ -133,12 +133,12 @@ async fn the_primary_advances_the_log_time() {
     let log = Arc::new(MemoryLog::new(Cluster::new(1).view));
     let raft = Arc::new(FakeRaft::new(RaftStatus::default()));
     let clock = Arc::new(SystemClock::default());
-    let beats = Beats::new(clock.clone());
+    let beats = Heartbeats::new(clock.clone());
     let ports = TickerPorts { log: log.clone(), raft: raft.clone(), clock: clock.clone(), beats };
     let ticker = ticker::start(&supervisor, ports).unwrap();
     let start_ms = clock.unix_ms();
     assert!(log.view().state.clock_ms() < start_ms);
-    log.trouble_next(&[Trouble::Refused]);
+    log.trouble_next(&[ProposalFault::Refused]);
     raft.status.send_modify(|status| status.is_primary = true);
     within(log.wait_for(|view| view.state.clock_ms() >= start_ms)).await;
     let status = within(ticker.status().wait_for(|status| status.ticks == 1)).await;

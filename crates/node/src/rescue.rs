@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use flotilla_file_space::Partners;
 use flotilla_file_space::partner::rescue;
-use flotilla_files::Remains;
+use flotilla_files::PartialCopy;
 use futures::{StreamExt, stream};
 use tokio::sync::{Mutex, mpsc};
 
@@ -14,10 +14,10 @@ const WAITING_MAX: usize = 256;
 const AT_A_TIME: usize = 4;
 
 #[derive(Clone)]
-pub(crate) struct Rescues(Arc<Mutex<mpsc::Receiver<Remains>>>);
+pub(crate) struct Rescues(Arc<Mutex<mpsc::Receiver<PartialCopy>>>);
 
 impl Rescues {
-    pub(crate) fn new() -> (mpsc::Sender<Remains>, Self) {
+    pub(crate) fn new() -> (mpsc::Sender<PartialCopy>, Self) {
         let (sender, receiver) = mpsc::channel(WAITING_MAX);
         (sender, Self(Arc::new(Mutex::new(receiver))))
     }

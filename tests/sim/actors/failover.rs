@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flotilla_actors::failover::{Effect, FailoverConfig, FailoverCore, Observed, Patience};
+use flotilla_actors::failover::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
 use flotilla_actors::ports::{Clock, Fitness, RaftControl};
 use flotilla_model::Command;
 use futures::StreamExt;
@@ -10,7 +10,7 @@ use tokio::time::interval;
 
 use super::{CONNECTION_TIMEOUT_MS, Pending, Process, TICK};
 
-const PATIENCE: Patience = Patience { connection_timeout_ms: CONNECTION_TIMEOUT_MS, fails_back: true };
+const PATIENCE: DetectorSettings = DetectorSettings { connection_timeout_ms: CONNECTION_TIMEOUT_MS, fails_back: true };
 
 pub(super) async fn run(process: Arc<Process>) {
     let mut core = FailoverCore::new(FailoverConfig { node: process.node, session: process.session });

@@ -20,7 +20,7 @@ use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use flotilla_actor_ports::RaftLevers;
-use flotilla_actors::failover::Beats;
+use flotilla_actors::failover::Heartbeats;
 use flotilla_actors::ports::{Fence, MeshLinks, ReplicatedLog};
 use flotilla_model::{NodeId, SessionId};
 use futures::future::BoxFuture;
@@ -48,7 +48,7 @@ pub(crate) struct Process {
     pub(crate) log: Arc<dyn ReplicatedLog>,
     pub(crate) raft: Arc<RaftLevers>,
     pub(crate) links: Arc<dyn MeshLinks>,
-    pub(crate) beats: Beats,
+    pub(crate) beats: Heartbeats,
     pub(crate) clock: Arc<SimClock>,
     pub(crate) fence: Fence,
     /// Notified for each new view. Only one task waits on it, because tokio wakes multiple waiters of a channel in random order.

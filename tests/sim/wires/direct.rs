@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flotilla_actors::failover::Beats;
+use flotilla_actors::failover::Heartbeats;
 use flotilla_consensus::Transport;
 use flotilla_consensus::sim::{LinkFaults, SimNetwork};
 use flotilla_model::NodeId;
@@ -33,7 +33,7 @@ impl Drop for DirectWires {
 
 #[async_trait]
 impl Wires for DirectWires {
-    async fn plug(&self, node: NodeId, beats: Beats) -> Plug {
+    async fn plug(&self, node: NodeId, beats: Heartbeats) -> Plug {
         let transport = Arc::new(self.network.transport(node));
         let (network, liveness) = (self.network.clone(), Arc::clone(&self.liveness));
         Plug {

@@ -6,7 +6,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_actor_ports::decode_heartbeat;
-use flotilla_actors::failover::Beats;
+use flotilla_actors::failover::Heartbeats;
 use flotilla_consensus::{Consensus, Lane, Transport, TransportError};
 use flotilla_mesh::{CallError, Handler, Mesh, Refusal};
 use flotilla_model::NodeId;
@@ -38,7 +38,7 @@ impl Transport for MeshTransport {
 #[derive(Clone)]
 pub(super) struct MeshHandler {
     pub(super) consensus: Arc<Mutex<Option<Consensus>>>,
-    pub(super) beats: Beats,
+    pub(super) beats: Heartbeats,
 }
 
 #[async_trait]

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_actors::failover::Beats;
+use flotilla_actors::failover::Heartbeats;
 use flotilla_actors::ports::{Changes, Heartbeat, LinkLevel, LinkView, MeshLinks, Peer, changes};
 use flotilla_consensus::random_below;
 use flotilla_consensus::sim::SimNetwork;
@@ -25,7 +25,7 @@ const EVIDENCE_MS: u64 = 20;
 
 /// A running process.
 struct Process {
-    beats: Beats,
+    beats: Heartbeats,
     changed: watch::Sender<()>,
 }
 
@@ -49,7 +49,7 @@ impl Liveness {
         Arc::new(Self { network, known: Mutex::default() })
     }
 
-    pub(super) fn starts(self: &Arc<Self>, node: NodeId, beats: Beats) -> Arc<dyn MeshLinks> {
+    pub(super) fn starts(self: &Arc<Self>, node: NodeId, beats: Heartbeats) -> Arc<dyn MeshLinks> {
         self.known.lock().running.insert(node, Process { beats, changed: watch::Sender::new(()) });
         Arc::new(NodeLinks { node, liveness: Arc::clone(self) })
     }

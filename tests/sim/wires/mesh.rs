@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flotilla_actor_ports::Links;
-use flotilla_actors::failover::Beats;
+use flotilla_actors::failover::Heartbeats;
 use flotilla_consensus::random_u64;
 use flotilla_consensus::sim::LinkFaults;
 use flotilla_mesh::{Identity, MemoryFaults, MemoryNetwork, Mesh, MeshConfig, PeerRole};
@@ -43,7 +43,7 @@ impl Drop for MeshWires {
 
 #[async_trait]
 impl Wires for MeshWires {
-    async fn plug(&self, node: NodeId, beats: Beats) -> Plug {
+    async fn plug(&self, node: NodeId, beats: Heartbeats) -> Plug {
         let identity = Identity {
             node_id: node,
             role: PeerRole::Member,

@@ -9,7 +9,7 @@ mod trust;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flotilla_actors::failover::Beats;
+use flotilla_actors::failover::Heartbeats;
 use flotilla_actors::ports::MeshLinks;
 use flotilla_consensus::sim::LinkFaults;
 use flotilla_consensus::{Consensus, Transport};
@@ -30,7 +30,7 @@ pub(crate) struct Plug {
 #[async_trait]
 pub(crate) trait Wires: Send + Sync {
     /// Connects a starting process. Heartbeats from other nodes go to `beats`.
-    async fn plug(&self, node: NodeId, beats: Beats) -> Plug;
+    async fn plug(&self, node: NodeId, beats: Heartbeats) -> Plug;
 
     /// Disconnects a dying process. Messages in flight to and from it are lost.
     fn unplug(&self, node: NodeId);

@@ -12,7 +12,7 @@ use flotilla_replicated_log::MemoryLog;
 use tokio::sync::watch;
 
 use crate::certificates::{self, CertificatesConfig, CertificatesCore, CertificatesPorts, EXPIRING, Effect};
-use crate::failover::Beats;
+use crate::failover::Heartbeats;
 use crate::ports::{
     CredentialReport, CredentialStore, Now, OwnAuthority, StoredCertificate, StoredCredentials, SystemClock, Trust,
 };
@@ -420,7 +420,7 @@ async fn the_shell_retries_a_publication_until_it_is_accepted() {
         store_changed: store_changed.subscribe(),
         store: Arc::new(FakeStore::default()),
         clock: clock.clone(),
-        beats: Beats::new(clock),
+        beats: Heartbeats::new(clock),
     };
     let certificates = certificates::start(&supervisor, ports, CONFIG).unwrap();
     within(certificates.status().wait_for(|status| status.published == 1 && status.authorities == 1)).await;

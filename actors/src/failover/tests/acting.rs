@@ -6,7 +6,7 @@ use std::time::Duration;
 use flotilla_model::{NodeId, SessionId};
 use flotilla_replicated_log::MemoryLog;
 
-use crate::failover::{self, Beats, FailoverConfig, FailoverPorts};
+use crate::failover::{self, FailoverConfig, FailoverPorts, Heartbeats};
 use crate::ports::{Fitness, FitnessSource, Heartbeat, LinkLevel, RaftStatus, SystemClock};
 use crate::supervision::Supervisor;
 use crate::testing::{Cluster, FakeLinks, FakeRaft, within};
@@ -36,7 +36,7 @@ async fn a_dead_primary_is_suspected_and_then_declared_lost_by_its_successor() {
         log: log.clone(),
         raft: raft.clone(),
         links: links.clone(),
-        beats: Beats::new(clock.clone()),
+        beats: Heartbeats::new(clock.clone()),
         fitness: Arc::new(AlwaysFit),
         clock,
     };
@@ -60,7 +60,7 @@ async fn a_dead_primary_is_suspected_and_then_declared_lost_by_its_successor() {
 
 #[test]
 fn a_heartbeat_that_names_another_node_is_dropped() {
-    let beats = Beats::new(Arc::new(SystemClock::default()));
+    let beats = Heartbeats::new(Arc::new(SystemClock::default()));
     let beat = Heartbeat {
         node: NodeId(3),
         session: SessionId(1),

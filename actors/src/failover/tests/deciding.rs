@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use flotilla_model::{NodeId, SessionId};
 
-use crate::failover::{Effect, FailoverConfig, FailoverCore, Health, Observed, Patience};
+use crate::failover::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Health, Observed};
 use crate::ports::{Fitness, Heartbeat, LinkLevel, LinkView, RaftStatus};
 use crate::testing::Cluster;
 
@@ -93,7 +93,7 @@ impl Scene {
             parameters_index: 0,
             machine_ms: 0,
         };
-        let patience = Patience { connection_timeout_ms: TIMEOUT_MS, fails_back: self.fails_back };
+        let patience = DetectorSettings { connection_timeout_ms: TIMEOUT_MS, fails_back: self.fails_back };
         self.core.decide(&observed, patience, now_ms)
     }
 

@@ -10,9 +10,9 @@ use flotilla_model::{NodeId, SessionId};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 
-use crate::failover::{Effect, FailoverConfig, FailoverCore, Observed, Patience};
+use crate::failover::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
 use crate::gmp::PoolConfig;
-use crate::gmp::contact::Contact;
+use crate::gmp::contact::MajorityContact;
 use crate::ports::{Fitness, LinkLevel, LinkView, Now, RaftStatus, closes_after_ms};
 use crate::testing::Cluster;
 
@@ -46,7 +46,7 @@ struct World {
     /// The links of nodes 1 and 2: the last contact with each peer, and whether the link is connected.
     links: [[(u64, bool); 3]; 2],
     detectors: [FailoverCore; 2],
-    contact: Contact,
+    contact: MajorityContact,
     /// When the probe was sent, and when its response arrives.
     question: Option<(u64, Option<u64>)>,
     cluster: Cluster,
@@ -65,7 +65,7 @@ impl World {
             nodes,
             links: [[(0, true); 3]; 2],
             detectors: [detector(1), detector(2)],
-            contact: Contact::default(),
+            contact: MajorityContact::default(),
             question: None,
             cluster: Cluster::new(3),
             taken: 0,
@@ -196,7 +196,7 @@ impl World {
             parameters_index: 0,
             machine_ms: 0,
         };
-        let patience = Patience { connection_timeout_ms: TIMEOUT_MS, fails_back: false };
+        let patience = DetectorSettings { connection_timeout_ms: TIMEOUT_MS, fails_back: false };
         let effects = self.detectors[own].decide(&observed, patience, self.now_ms);
         let takes = |effect: &Effect| matches!(effect, Effect::ProposeLost { node: NodeId(3), .. });
         if effects.iter().any(takes) && self.has_majority(own) {

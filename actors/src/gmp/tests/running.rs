@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flotilla_model::{EventState, NodeId, SessionId, TransferState};
-use flotilla_replicated_log::Trouble;
+use flotilla_replicated_log::ProposalFault;
 
 use super::bench::Bench;
 use crate::ports::ReplicatedLog;
@@ -64,7 +64,7 @@ async fn results_survive_rejected_proposals_and_lost_responses() {
     let bench = Bench::start(2, |_| {});
     bench.log.change_cluster(|cluster| (0..4).for_each(|_| _ = cluster.upload(1, 10)));
     within(bench.gmp.status().wait_for(|status| status.busy == 2)).await;
-    bench.log.trouble_next(&[Trouble::Refused, Trouble::AnswerLost, Trouble::Refused]);
+    bench.log.trouble_next(&[ProposalFault::Refused, ProposalFault::AnswerLost, ProposalFault::Refused]);
     bench.runner.gate.add_permits(1000);
     bench.completed(4).await;
     assert_eq!(bench.runner.runs.lock().len(), 4, "no event ran twice");

@@ -24,7 +24,7 @@ use crate::pause::Pauses;
 
 /// The registry of a process's loops. Clones share it.
 #[derive(Clone, Default)]
-pub struct Loops(Arc<Mutex<BTreeMap<String, Entry>>>);
+pub struct Loops(Arc<Mutex<BTreeMap<String, LoopState>>>);
 
 /// The status of a loop.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -40,7 +40,7 @@ pub struct LoopStatus {
 }
 
 #[derive(Default)]
-struct Entry {
+struct LoopState {
     /// The number of loops with this name.
     members: usize,
     pausing: usize,
@@ -49,15 +49,15 @@ struct Entry {
     fault: Arc<Notify>,
 }
 
-/// One loop's registration in an [`Entry`], removed on drop.
-struct Member {
+/// One loop's registration in an [`LoopState`], removed on drop.
+struct LoopRegistration {
     loops: Loops,
     name: String,
     fault: Arc<Notify>,
 }
 
 /// Marks a loop as pausing between a panic and its next run.
-struct Pausing<'a>(&'a Member);
+struct PauseGuard<'a>(&'a LoopRegistration);
 
 impl Loops {
     /// Runs the future from `make` to completion, and makes a new one after each panic. The loop is registered from this call until the
@@ -102,7 +102,7 @@ impl Loops {
 
     /// The status of every loop, sorted by name.
     pub fn statuses(&self) -> Vec<LoopStatus> {
-        let status = |(name, entry): (&String, &Entry)| LoopStatus {
+        let status = |(name, entry): (&String, &LoopState)| LoopStatus {
             name: name.clone(),
             is_restarting: entry.pausing > 0,
             restarts: entry.restarts,
@@ -118,11 +118,11 @@ impl Loops {
         }
     }
 
-    fn enter(&self, name: &str) -> Member {
+    fn enter(&self, name: &str) -> LoopRegistration {
         let mut entries = self.0.lock();
         let entry = entries.entry(name.to_owned()).or_default();
         entry.members += 1;
-        Member { loops: self.clone(), name: name.to_owned(), fault: Arc::clone(&entry.fault) }
+        LoopRegistration { loops: self.clone(), name: name.to_owned(), fault: Arc::clone(&entry.fault) }
     }
 }
 
@@ -132,37 +132,37 @@ impl fmt::Debug for Loops {
     }
 }
 
-impl Member {
-    fn change(&self, change: impl FnOnce(&mut Entry)) {
+impl LoopRegistration {
+    fn change(&self, change: impl FnOnce(&mut LoopState)) {
         if let Some(entry) = self.loops.0.lock().get_mut(&self.name) {
             change(entry);
         }
     }
 
-    fn panicked(&self, panic: &(dyn Any + Send)) -> Pausing<'_> {
+    fn panicked(&self, panic: &(dyn Any + Send)) -> PauseGuard<'_> {
         let message = panic_message(panic);
         tracing::error!(name = self.name, message, "a background loop panicked and will be restarted");
         self.change(|entry| {
             entry.pausing += 1;
             entry.last_failure = Some(message);
         });
-        Pausing(self)
+        PauseGuard(self)
     }
 }
 
-impl Pausing<'_> {
+impl PauseGuard<'_> {
     fn end(self) {
         self.0.change(|entry| entry.restarts += 1);
     }
 }
 
-impl Drop for Pausing<'_> {
+impl Drop for PauseGuard<'_> {
     fn drop(&mut self) {
         self.0.change(|entry| entry.pausing -= 1);
     }
 }
 
-impl Drop for Member {
+impl Drop for LoopRegistration {
     fn drop(&mut self) {
         let mut entries = self.loops.0.lock();
         let is_last = entries.get_mut(&self.name).is_some_and(|entry| {

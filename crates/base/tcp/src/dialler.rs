@@ -13,13 +13,13 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::names::{Lookup, LookupError, Names};
+use crate::names::{Lookup, LookupError, NameCache};
 use crate::race::{Candidates, race};
 
 /// Connects to hosts and remembers the working address of each. Clones share these addresses.
 #[derive(Clone, Default)]
 pub struct Dialler {
-    names: Names,
+    names: NameCache,
 }
 
 impl Dialler {
@@ -90,7 +90,7 @@ impl fmt::Debug for Dialler {
 pub async fn look_up(host: &str) -> Result<Vec<IpAddr>, LookupError> {
     match host.parse() {
         Ok(address) => Ok(vec![address]),
-        Err(_) => Names::default().find(host).await,
+        Err(_) => NameCache::default().find(host).await,
     }
 }
 

@@ -47,21 +47,21 @@ impl From<LookupError> for io::Error {
     }
 }
 
-pub(crate) type Found = Result<Vec<IpAddr>, LookupError>;
-pub(crate) type Lookup = Shared<BoxFuture<'static, Found>>;
+pub(crate) type LookupResult = Result<Vec<IpAddr>, LookupError>;
+pub(crate) type Lookup = Shared<BoxFuture<'static, LookupResult>>;
 /// The system's resolver, or a fake in tests.
 type Resolver = fn(String) -> BoxFuture<'static, io::Result<Vec<IpAddr>>>;
 
 /// A cache of name lookups, shared by its clones.
 #[derive(Clone)]
-pub(crate) struct Names {
+pub(crate) struct NameCache {
     resolver: Resolver,
-    table: Arc<Mutex<HashMap<String, Name>>>,
+    table: Arc<Mutex<HashMap<String, CachedName>>>,
     /// Signals a change of the last working addresses.
     changes: watch::Sender<()>,
 }
 
-struct Name {
+struct CachedName {
     lookup: Option<Lookup>,
     /// The addresses from the last successful lookup.
     found: Vec<IpAddr>,
@@ -72,7 +72,7 @@ struct Name {
     is_reported: bool,
 }
 
-impl Default for Names {
+impl Default for NameCache {
     fn default() -> Self {
         Self::with(|name| {
             async move { Ok(tokio::net::lookup_host((name, 0)).await?.map(|address| address.ip()).collect()) }.boxed()
@@ -80,7 +80,7 @@ impl Default for Names {
     }
 }
 
-impl Names {
+impl NameCache {
     fn with(resolver: Resolver) -> Self {
         Self { resolver, table: Arc::default(), changes: watch::Sender::new(()) }
     }
@@ -110,7 +110,7 @@ impl Names {
     }
 
     /// Resolves a name with the system's resolver.
-    pub(crate) async fn find(&self, name: &str) -> Found {
+    pub(crate) async fn find(&self, name: &str) -> LookupResult {
         let found = timeout(LOOKUP_TIMEOUT, self.look_up(name)).await;
         found.map_err(|_| LookupError::Silence(LOOKUP_TIMEOUT))?
     }
@@ -174,14 +174,14 @@ impl Names {
         });
     }
 
-    fn change<T>(&self, name: &str, change: impl FnOnce(&mut Name) -> T) -> T {
+    fn change<T>(&self, name: &str, change: impl FnOnce(&mut CachedName) -> T) -> T {
         let mut table = self.table.lock();
         let now = Instant::now();
         if !table.contains_key(name) && table.len() >= NAMES_MAX {
             let unused = table.iter().min_by_key(|(_, entry)| entry.used).map(|(name, _)| name.clone());
             unused.and_then(|name| table.remove(&name));
         }
-        let new = || Name { lookup: None, found: Vec::new(), proven: None, used: now, is_reported: false };
+        let new = || CachedName { lookup: None, found: Vec::new(), proven: None, used: now, is_reported: false };
         let entry = table.entry(name.to_owned()).or_insert_with(new);
         entry.used = now;
         change(entry)

@@ -14,10 +14,10 @@ use tokio::net::{TcpSocket, TcpStream};
 use tokio::sync::oneshot;
 
 /// A socket that is not registered with a runtime, and its client's address.
-type Passed = (std::net::TcpStream, SocketAddr);
+type HandedOverSocket = (std::net::TcpStream, SocketAddr);
 
 /// The sockets that listeners should expect, keyed by the local address of the connection that announces each.
-static EXPECTED: Mutex<BTreeMap<SocketAddr, oneshot::Receiver<Passed>>> = Mutex::new(BTreeMap::new());
+static EXPECTED: Mutex<BTreeMap<SocketAddr, oneshot::Receiver<HandedOverSocket>>> = Mutex::new(BTreeMap::new());
 
 /// An entry of [`EXPECTED`], removed on drop.
 struct Expected(SocketAddr);
@@ -33,7 +33,7 @@ pub struct OwnConnection {
     /// Must be dropped before `stream` frees the address.
     _expected: Expected,
     stream: TcpStream,
-    listener: oneshot::Sender<Passed>,
+    listener: oneshot::Sender<HandedOverSocket>,
 }
 
 impl OwnConnection {

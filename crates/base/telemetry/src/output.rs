@@ -26,9 +26,9 @@ const PATIENCE: Timespec = Timespec { tv_sec: 0, tv_nsec: 50_000_000 };
 /// Writes to standard error. Lines from routes are buffered until [`LogOutput::flush`] or the next line from another component, which is
 /// written immediately.
 #[derive(Clone)]
-pub struct LogOutput(Arc<Mutex<Lines>>);
+pub struct LogOutput(Arc<Mutex<LineBuffer>>);
 
-struct Lines {
+struct LineBuffer {
     sink: Box<dyn Sink>,
     waiting: Vec<u8>,
     lost: u64,
@@ -52,7 +52,7 @@ impl Sink for io::Stderr {
 
 /// The writer for one line.
 pub struct LineWriter<'a> {
-    lines: MutexGuard<'a, Lines>,
+    lines: MutexGuard<'a, LineBuffer>,
     may_wait: bool,
 }
 
@@ -64,7 +64,7 @@ impl Default for LogOutput {
 
 impl LogOutput {
     fn to(sink: impl Sink + 'static) -> Self {
-        Self(Arc::new(Mutex::new(Lines { sink: Box::new(sink), waiting: Vec::new(), lost: 0, is_stuck: false })))
+        Self(Arc::new(Mutex::new(LineBuffer { sink: Box::new(sink), waiting: Vec::new(), lost: 0, is_stuck: false })))
     }
 
     /// Writes the buffered lines.
@@ -79,7 +79,7 @@ impl LogOutput {
     }
 }
 
-impl Lines {
+impl LineBuffer {
     fn is_ready(&mut self) -> bool {
         let patience = if self.is_stuck { Timespec::default() } else { PATIENCE };
         self.is_stuck = !self.sink.is_ready(&patience);

@@ -31,7 +31,7 @@ mod write;
 
 pub use error::ArchiveError;
 pub use format::{Beginning, ContentName, End, FORMAT_VERSION, PartSummary, begin_part, end_of_parts, padding_after};
-pub use read::{Contents, Meter, Restorable, Source, read, read_parts};
+pub use read::{ContentSink, Meter, Restorable, Source, read, read_parts};
 pub use sealing::Password;
 pub use state_file::StateFile;
 pub use write::ArchiveWriter;

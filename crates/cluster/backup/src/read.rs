@@ -15,7 +15,7 @@ use crate::format::{
     BEGINNING, Beginning, CONTENTS, ContentName, END, End, FORMAT_VERSION, PartSummary, SECRETS, STATE,
 };
 use crate::sealing::{MAGIC, Password, SealedReader};
-use crate::write::{Checked, Summed};
+use crate::write::{HashingReader, VerifyingReader};
 use crate::{ArchiveError, StateFile};
 
 const BUFFER_BYTES: usize = 1 << 20;
@@ -49,7 +49,7 @@ impl Source {
 }
 
 /// A destination for the contents that are read from an archive.
-pub trait Contents {
+pub trait ContentSink {
     /// Stores the contents of one blob. `bytes` ends with an error if the data does not match the hash in the name.
     fn take(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError>;
 }
@@ -90,11 +90,17 @@ pub fn read(
     source: Source,
     password: Option<&Password>,
     scratch: &Path,
-    contents: &mut dyn Contents,
+    contents: &mut dyn ContentSink,
     meter: &Meter,
 ) -> Result<Restorable, ArchiveError> {
-    let mut reading =
-        Reading { scratch, contents, meter, seen: HashMap::new(), parts: Vec::new(), found: Found::default() };
+    let mut reading = ArchiveReader {
+        scratch,
+        contents,
+        meter,
+        seen: HashMap::new(),
+        parts: Vec::new(),
+        found: ArchiveParts::default(),
+    };
     let layer = open_layer(source.reader, password)?;
     let rest = each_part(layer, |part, length, bytes| reading.part(part, length, bytes))?;
     // An encrypted stream has its own end marker, so read to the end to verify it.
@@ -159,24 +165,24 @@ fn cut_off(error: io::Error) -> ArchiveError {
 }
 
 #[derive(Default)]
-struct Found {
+struct ArchiveParts {
     beginning: Option<Beginning>,
     secrets: Option<Vec<Zeroizing<String>>>,
     state: Option<StateFile>,
     end: Option<End>,
 }
 
-struct Reading<'a> {
+struct ArchiveReader<'a> {
     scratch: &'a Path,
-    contents: &'a mut dyn Contents,
+    contents: &'a mut dyn ContentSink,
     meter: &'a Meter,
     /// The contents read so far.
     seen: HashMap<BlobId, Sha256>,
     parts: Vec<(String, PartSummary)>,
-    found: Found,
+    found: ArchiveParts,
 }
 
-impl Reading<'_> {
+impl ArchiveReader<'_> {
     fn part(&mut self, part: &str, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
         if self.found.beginning.is_none() && part != BEGINNING {
             return Err(ArchiveError::NoArchive);
@@ -184,7 +190,7 @@ impl Reading<'_> {
         if let Some(name) = ContentName::of_part(part) {
             return self.content(&name, length, bytes);
         }
-        let mut summed = Summed::new(bytes);
+        let mut summed = HashingReader::new(bytes);
         match part {
             BEGINNING => {
                 let beginning: Beginning = document(part, length, &mut summed)?;
@@ -217,7 +223,7 @@ impl Reading<'_> {
 
     fn content(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
         let metered = Metered { inner: bytes, meter: self.meter };
-        let mut checked = Checked::new(metered, name.sha256, length, name.part());
+        let mut checked = VerifyingReader::new(metered, name.sha256, length, name.part());
         self.contents.take(name, length, &mut checked)?;
         // The checksum is verified at the end of the data, which the consumer may not have reached.
         io::copy(&mut checked, &mut io::sink())?;

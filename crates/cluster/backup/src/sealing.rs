@@ -27,12 +27,12 @@ const HEAD_BYTES: usize = 8 + 2 + 3 * 4 + 2 * SALT_BYTES;
 const PIECE_BYTES: usize = 64 << 10;
 const TAG_BYTES: usize = 16;
 /// The Argon2 parameters that RFC 9106 recommends where memory is scarce.
-const USUAL: Work = Work { memory_kib: 64 << 10, passes: 3, lanes: 4 };
+const USUAL: Argon2Cost = Argon2Cost { memory_kib: 64 << 10, passes: 3, lanes: 4 };
 /// The highest Argon2 parameters that a file may request. Without a limit, a crafted file could keep the reader busy indefinitely.
-const MOST: Work = Work { memory_kib: 1 << 20, passes: 16, lanes: 16 };
+const MOST: Argon2Cost = Argon2Cost { memory_kib: 1 << 20, passes: 16, lanes: 16 };
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-struct Work {
+struct Argon2Cost {
     memory_kib: u32,
     passes: u32,
     lanes: u32,
@@ -43,7 +43,7 @@ type Derived = Zeroizing<[u8; 32]>;
 /// The password of an archive. Key derivation is deliberately slow, so keys are derived only once per salt.
 pub struct Password {
     text: Zeroizing<String>,
-    keys: Mutex<HashMap<(Work, [u8; SALT_BYTES]), Derived>>,
+    keys: Mutex<HashMap<(Argon2Cost, [u8; SALT_BYTES]), Derived>>,
     /// The salt for everything that this process seals.
     salt: [u8; SALT_BYTES],
 }
@@ -69,7 +69,7 @@ impl Password {
         Ok(Self { text, keys: Mutex::default(), salt: random()? })
     }
 
-    fn derive(&self, work: Work, salt: [u8; SALT_BYTES]) -> io::Result<Derived> {
+    fn derive(&self, work: Argon2Cost, salt: [u8; SALT_BYTES]) -> io::Result<Derived> {
         let mut keys = self.keys.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(key) = keys.get(&(work, salt)) {
             return Ok(key.clone());
@@ -84,7 +84,7 @@ impl Password {
         Ok(key)
     }
 
-    fn key(&self, head: &Head) -> io::Result<LessSafeKey> {
+    fn key(&self, head: &SealHeader) -> io::Result<LessSafeKey> {
         struct Length;
         impl KeyType for Length {
             fn len(&self) -> usize {
@@ -100,13 +100,13 @@ impl Password {
     }
 }
 
-struct Head {
-    work: Work,
+struct SealHeader {
+    work: Argon2Cost,
     salt: [u8; SALT_BYTES],
     nonce: [u8; SALT_BYTES],
 }
 
-impl Head {
+impl SealHeader {
     fn encode(&self) -> Vec<u8> {
         let mut bytes = MAGIC.to_vec();
         bytes.extend_from_slice(&VERSION.to_le_bytes());
@@ -127,7 +127,7 @@ impl Head {
         if bytes[..8] != MAGIC || version != VERSION {
             return Err(wrong("this version does not support the archive's encryption: use a newer one"));
         }
-        let work = Work { memory_kib: number(10), passes: number(14), lanes: number(18) };
+        let work = Argon2Cost { memory_kib: number(10), passes: number(14), lanes: number(18) };
         if work.memory_kib > MOST.memory_kib || work.passes > MOST.passes || work.lanes > MOST.lanes {
             return Err(wrong("the archive is damaged: deriving its key would take too much work"));
         }
@@ -152,7 +152,7 @@ pub(crate) struct SealedWriter<W> {
 
 impl<W: Write> SealedWriter<W> {
     pub(crate) fn new(mut inner: W, password: &Password) -> io::Result<Self> {
-        let head = Head { work: USUAL, salt: password.salt, nonce: random()? };
+        let head = SealHeader { work: USUAL, salt: password.salt, nonce: random()? };
         let key = password.key(&head)?;
         inner.write_all(&head.encode())?;
         Ok(Self { inner, key, piece: Vec::with_capacity(PIECE_BYTES + TAG_BYTES), number: 0 })
@@ -203,7 +203,7 @@ pub(crate) struct SealedReader<R> {
 
 impl<R: Read> SealedReader<R> {
     pub(crate) fn new(mut inner: R, password: &Password) -> io::Result<Self> {
-        let head = Head::read(&mut inner)?;
+        let head = SealHeader::read(&mut inner)?;
         let key = password.key(&head)?;
         let next = read_piece(&mut inner)?;
         Ok(Self { inner, key, next, open: Vec::new(), position: 0, number: 0, is_over: false })

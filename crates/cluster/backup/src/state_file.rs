@@ -21,9 +21,9 @@ pub struct StateFile {
     length: u64,
 }
 
-struct Shelf(File);
+struct ScratchFile(File);
 
-impl PayloadFile for Shelf {
+impl PayloadFile for ScratchFile {
     fn read(&self, offset: u64, buffer: &mut [u8]) -> io::Result<()> {
         self.0.read_exact_at(buffer, offset)
     }
@@ -33,12 +33,12 @@ impl PayloadFile for Shelf {
     fn release(&self, _bytes: u32) {}
 }
 
-struct Counted<'a, R> {
+struct CountingReader<'a, R> {
     inner: R,
     bytes: &'a Cell<u64>,
 }
 
-impl<R: Read> Read for Counted<'_, R> {
+impl<R: Read> Read for CountingReader<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.inner.read(buffer)?;
         self.bytes.set(self.bytes.get() + count as u64);
@@ -62,9 +62,9 @@ impl StateFile {
             length += count as u64;
         }
         file.seek(SeekFrom::Start(0))?;
-        let shelf: Arc<dyn PayloadFile> = Arc::new(Shelf(file.try_clone()?));
+        let shelf: Arc<dyn PayloadFile> = Arc::new(ScratchFile(file.try_clone()?));
         let position = Cell::new(0);
-        let mut reader = Counted { inner: BufReader::with_capacity(BUFFER_BYTES, &file), bytes: &position };
+        let mut reader = CountingReader { inner: BufReader::with_capacity(BUFFER_BYTES, &file), bytes: &position };
         let mut place = |data: &Payload, behind| data.move_to(&shelf, position.get() - behind as u64);
         let state = State::decode_snapshot_placing(&mut reader, &mut place).map_err(unreadable)?;
         Ok(Self { state, file, length })

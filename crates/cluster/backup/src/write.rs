@@ -68,7 +68,7 @@ impl<W: Write> ArchiveWriter<W> {
 
     /// Writes a content part and verifies it against the hash in its name. After an error, the archive is unusable.
     pub fn content(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
-        let mut checked = Checked::new(bytes.take(length), name.sha256, length, name.part());
+        let mut checked = VerifyingReader::new(bytes.take(length), name.sha256, length, name.part());
         match &self.beside {
             Some(folder) => folder.write(name, &mut checked, self.password.as_deref()),
             None => self.part(&name.part(), length, &mut checked),
@@ -98,7 +98,7 @@ impl<W: Write> ArchiveWriter<W> {
     }
 
     fn summed(&mut self, part: &str, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
-        let mut summed = Summed::new(bytes);
+        let mut summed = HashingReader::new(bytes);
         self.part(part, length, &mut summed)?;
         let sha256 = summed.finish().to_string();
         self.end.parts.insert(part.to_owned(), PartSummary { length, sha256 });
@@ -111,13 +111,13 @@ impl<W: Write> ArchiveWriter<W> {
 }
 
 /// Computes a checksum of the data read through it.
-pub(crate) struct Summed<R> {
+pub(crate) struct HashingReader<R> {
     inner: R,
     context: Context,
     pub(crate) length: u64,
 }
 
-impl<R> Summed<R> {
+impl<R> HashingReader<R> {
     pub(crate) fn new(inner: R) -> Self {
         Self { inner, context: Context::new(&SHA256), length: 0 }
     }
@@ -129,7 +129,7 @@ impl<R> Summed<R> {
     }
 }
 
-impl<R: Read> Read for Summed<R> {
+impl<R: Read> Read for HashingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.inner.read(buffer)?;
         self.context.update(&buffer[..count]);
@@ -139,20 +139,20 @@ impl<R: Read> Read for Summed<R> {
 }
 
 /// A reader that fails at the end of the data if the length or checksum is wrong, so that copying bad data never succeeds.
-pub(crate) struct Checked<R> {
-    summed: Option<Summed<R>>,
+pub(crate) struct VerifyingReader<R> {
+    summed: Option<HashingReader<R>>,
     sha256: Sha256,
     length: u64,
     part: String,
 }
 
-impl<R: Read> Checked<R> {
+impl<R: Read> VerifyingReader<R> {
     pub(crate) fn new(inner: R, sha256: Sha256, length: u64, part: String) -> Self {
-        Self { summed: Some(Summed::new(inner)), sha256, length, part }
+        Self { summed: Some(HashingReader::new(inner)), sha256, length, part }
     }
 }
 
-impl<R: Read> Read for Checked<R> {
+impl<R: Read> Read for VerifyingReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let Some(summed) = &mut self.summed else { return Ok(0) };
         let count = summed.read(buffer)?;
@@ -160,7 +160,7 @@ impl<R: Read> Read for Checked<R> {
             return Ok(count);
         }
         let length = summed.length;
-        let sha256 = self.summed.take().map(Summed::finish);
+        let sha256 = self.summed.take().map(HashingReader::finish);
         if length != self.length {
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, format!("{}: it is cut off", self.part)));
         }

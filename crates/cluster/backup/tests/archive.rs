@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use flotilla_backup::{
-    ArchiveError, ArchiveWriter, Beginning, ContentName, Contents, End, FORMAT_VERSION, Meter, Password, Restorable,
+    ArchiveError, ArchiveWriter, Beginning, ContentName, ContentSink, End, FORMAT_VERSION, Meter, Password, Restorable,
     Source, StateFile, read,
 };
 use flotilla_model::{
@@ -22,7 +22,7 @@ use zeroize::Zeroizing;
 #[derive(Default)]
 struct Taken(BTreeMap<BlobId, Vec<u8>>);
 
-impl Contents for Taken {
+impl ContentSink for Taken {
     fn take(&mut self, name: &ContentName, _length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
         let mut all = Vec::new();
         bytes.read_to_end(&mut all)?;

@@ -10,13 +10,13 @@ use tokio::sync::Notify;
 
 /// The log entries that this node's followers are waiting for.
 #[derive(Default)]
-pub(crate) struct Awaited {
-    peers: Mutex<HashMap<NodeId, Waiting>>,
+pub(crate) struct CommitWaiters {
+    peers: Mutex<HashMap<NodeId, WaitingFollower>>,
     changed: Notify,
 }
 
 #[derive(Default)]
-struct Waiting {
+struct WaitingFollower {
     /// The number of this peer's batches in progress on this node.
     batches: usize,
     /// The highest index that the peer is known to be waiting for.
@@ -25,11 +25,11 @@ struct Waiting {
 
 /// A peer's batch that is in progress on this node.
 pub(crate) struct ForwardedBatch {
-    awaited: Arc<Awaited>,
+    awaited: Arc<CommitWaiters>,
     peer: NodeId,
 }
 
-impl Awaited {
+impl CommitWaiters {
     /// Marks a batch from `peer` as in progress until the returned guard is dropped.
     pub(crate) fn batch(self: &Arc<Self>, peer: NodeId) -> ForwardedBatch {
         self.change(peer, |waiting| waiting.batches += 1);
@@ -45,7 +45,7 @@ impl Awaited {
     pub(crate) async fn beyond(&self, peer: NodeId, told: u64) {
         loop {
             let changed = self.changed.notified();
-            let waits = |waiting: &Waiting| waiting.batches > 0 || waiting.index > told;
+            let waits = |waiting: &WaitingFollower| waiting.batches > 0 || waiting.index > told;
             if self.peers.lock().get(&peer).is_some_and(waits) {
                 return;
             }
@@ -53,7 +53,7 @@ impl Awaited {
         }
     }
 
-    fn change(&self, peer: NodeId, change: impl FnOnce(&mut Waiting)) {
+    fn change(&self, peer: NodeId, change: impl FnOnce(&mut WaitingFollower)) {
         change(self.peers.lock().entry(peer).or_default());
         self.changed.notify_waiters();
     }
@@ -87,7 +87,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_peer_awaits_a_commit_after_forwarding_a_batch_or_requesting_a_read() {
         let (reader, sender, idle) = (NodeId(1), NodeId(2), NodeId(3));
-        let awaited = Arc::new(Awaited::default());
+        let awaited = Arc::new(CommitWaiters::default());
         let waits = |peer, told| awaited.beyond(peer, told).now_or_never().is_some();
         assert!(!waits(reader, 0) && !waits(sender, 0));
 

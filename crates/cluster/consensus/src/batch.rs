@@ -6,7 +6,7 @@
 use bytes::Bytes;
 use flotilla_model::{Command, Payload as EventData};
 
-use crate::pieces::Gathering;
+use crate::pieces::PiecesBuilder;
 use crate::types::Payload;
 
 /// Incremented when the format changes. Older formats must stay readable, because logs contain them.
@@ -75,7 +75,7 @@ impl Commands {
 /// Joins the groups into one batch. Pieces of the payload end on command boundaries.
 pub(crate) fn join<'a>(groups: impl Iterator<Item = &'a Commands> + Clone) -> Payload {
     let mut count: usize = groups.clone().map(|group| group.count).sum();
-    let mut batch = Gathering::of(groups.clone().map(|group| &group.bytes), 8);
+    let mut batch = PiecesBuilder::of(groups.clone().map(|group| &group.bytes), 8);
     let head = batch.small();
     head.push(VERSION);
     while count >= 0x80 {

@@ -14,7 +14,7 @@ use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
 use crate::config::Config;
-use crate::state_machine::Published;
+use crate::state_machine::PublishedState;
 use crate::types::Raft;
 
 /// Caps the number of entries to replay at this multiple of the usual number, however small the entries are.
@@ -27,19 +27,19 @@ const ORDER_PAUSE: Duration = Duration::from_millis(100);
 
 /// Entries and bytes applied, and time elapsed, since the last snapshot or since the start.
 #[derive(Clone, Copy)]
-struct Since {
+struct SinceSnapshot {
     entries: u64,
     bytes: u64,
     time: Duration,
 }
 
 /// Ends when Raft has stopped, or is cancelled by its owner.
-pub(crate) async fn snapshot_when_due(raft: Raft, published: Arc<Published>, config: Config) {
+pub(crate) async fn snapshot_when_due(raft: Raft, published: Arc<PublishedState>, config: Config) {
     let mut last = Instant::now();
     loop {
         moved(&published).await;
         let (entries, bytes) = published.log_since_snapshot();
-        let since = Since { entries, bytes, time: last.elapsed() };
+        let since = SinceSnapshot { entries, bytes, time: last.elapsed() };
         let is_ordered = published.snapshot_ordered().is_some_and(|from| from <= Instant::now());
         let is_wanted = match published.failed_snapshot() {
             // A restarted node first replays the log up to the index of the failed snapshot. The retry pause applies even if the log is
@@ -57,7 +57,7 @@ pub(crate) async fn snapshot_when_due(raft: Raft, published: Arc<Published>, con
 }
 
 /// Waits until an entry has been applied or a requested snapshot may start.
-async fn moved(published: &Published) {
+async fn moved(published: &PublishedState) {
     let applied = published.applied.notified();
     match published.snapshot_ordered() {
         None => applied.await,
@@ -65,7 +65,7 @@ async fn moved(published: &Published) {
     }
 }
 
-fn is_due(since: Since, snapshot_bytes: u64, config: &Config) -> bool {
+fn is_due(since: SinceSnapshot, snapshot_bytes: u64, config: &Config) -> bool {
     let has_paid = since.bytes >= snapshot_bytes || since.entries >= config.snapshot_entries * ENTRIES_FACTOR_MAX;
     let is_long =
         |factor| since.entries >= config.snapshot_entries * factor || since.bytes >= config.snapshot_bytes * factor;
@@ -92,7 +92,7 @@ mod tests {
             ((entries, 1000), 2000, false),
             ((entries * 10, 1000), 2000, true),
         ] {
-            let due = is_due(Since { entries: since.0, bytes: since.1, time }, snapshot_bytes, &config);
+            let due = is_due(SinceSnapshot { entries: since.0, bytes: since.1, time }, snapshot_bytes, &config);
             assert_eq!(due, expected, "{since:?} {snapshot_bytes}");
         }
     }
@@ -110,7 +110,7 @@ mod tests {
             ((entries * HURRY_FACTOR, 0), pause / 2, true),
             ((0, bytes - 1), pause * 100, false),
         ] {
-            let due = is_due(Since { entries: since.0, bytes: since.1, time }, 0, &config);
+            let due = is_due(SinceSnapshot { entries: since.0, bytes: since.1, time }, 0, &config);
             assert_eq!(due, expected, "{since:?} {time:?}");
         }
     }

@@ -12,10 +12,10 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::awaited::Awaited;
+use crate::awaited::CommitWaiters;
 use crate::config::Config;
 use crate::election;
-use crate::election::Contact;
+use crate::election::LeaderContact;
 use crate::log::LogStore;
 use crate::machine::Checkpoint;
 use crate::membership::{self, MembershipError};
@@ -25,11 +25,11 @@ use crate::propose::{Applied, ForwardServer, ProposeError, Proposer};
 use crate::read::{self, ReadError};
 use crate::replace::ReplaceError;
 use crate::restored::{Divergence, Situation, VotingRight};
-use crate::state_machine::Published;
+use crate::state_machine::PublishedState;
 use crate::status::{self, RoleWatch, Status, StatusWatch};
 use crate::transport::{Lane, Transport};
 use crate::types::{PeerAddress, Raft};
-use crate::wire::{self, Kind, Refusal};
+use crate::wire::{self, Refusal, RequestKind};
 
 /// How long calls in progress may take during shutdown. Raft logs an error for each call that it leaves unanswered.
 const CALLS_BUDGET: Duration = Duration::from_millis(500);
@@ -48,14 +48,14 @@ pub(crate) struct Inner {
     pub(crate) log: LogStore,
     pub(crate) payloads: PayloadStore,
     pub(crate) transport: Arc<dyn Transport>,
-    pub(crate) contact: Arc<Contact>,
+    pub(crate) contact: Arc<LeaderContact>,
     pub(crate) right: Arc<VotingRight>,
     pub(crate) divergence: Arc<Divergence>,
-    pub(crate) published: Arc<Published>,
+    pub(crate) published: Arc<PublishedState>,
     pub(crate) proposer: Proposer,
     pub(crate) raft_server: RaftServer,
     pub(crate) forward_server: ForwardServer,
-    pub(crate) awaited: Arc<Awaited>,
+    pub(crate) awaited: Arc<CommitWaiters>,
     pub(crate) stop: CancellationToken,
     pub(crate) tasks: TaskTracker,
 }
@@ -178,9 +178,9 @@ impl Consensus {
         }
         let (kind, body) = wire::accept_request(request)?;
         match (lane, kind) {
-            (Lane::Control, Kind::Forward) => self.inner.forward_server.handle(from, body).await,
-            (Lane::Control, Kind::ReadIndex) => read::handle(&self.inner.raft, from, &self.inner.awaited).await,
-            (Lane::Control, Kind::Situation) => {
+            (Lane::Control, RequestKind::Forward) => self.inner.forward_server.handle(from, body).await,
+            (Lane::Control, RequestKind::ReadIndex) => read::handle(&self.inner.raft, from, &self.inner.awaited).await,
+            (Lane::Control, RequestKind::Situation) => {
                 wire::answer(&Situation::of(&self.inner.raft, &self.inner.log.reader(), &self.inner.right))
             }
             (Lane::Raft, kind) => self.inner.raft_server.handle(from, kind, body).await,

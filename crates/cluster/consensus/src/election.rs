@@ -36,7 +36,7 @@ const RIGHT_PAUSE: Duration = Duration::from_millis(50);
 const JITTER_MS: u64 = 25;
 
 /// The time of the last contact with a leader, and this node's position in the election order.
-pub(crate) struct Contact {
+pub(crate) struct LeaderContact {
     heard: Mutex<Instant>,
     /// The leader is known to be dead, so its lease does not count.
     suspected: AtomicBool,
@@ -44,7 +44,7 @@ pub(crate) struct Contact {
     changed: Notify,
 }
 
-impl Contact {
+impl LeaderContact {
     pub(crate) fn new(rank: u32) -> Self {
         Self {
             heard: Mutex::new(Instant::now()),
@@ -104,7 +104,7 @@ impl Timeouts {
 /// Starts an election when one is due and this node is eligible. Ends when Raft has stopped.
 pub(crate) async fn stand_in_order(
     raft: Raft,
-    contact: Arc<Contact>,
+    contact: Arc<LeaderContact>,
     timeouts: Timeouts,
     right: Arc<VotingRight>,
     log: LogReader,
@@ -154,7 +154,7 @@ pub(crate) async fn stand_in_order(
 /// `may_stand` is whether this node is eligible to be the successor.
 pub(crate) async fn suspect_dead(
     raft: &Raft,
-    contact: &Contact,
+    contact: &LeaderContact,
     node: NodeId,
     may_stand: bool,
     primary: NodeId,

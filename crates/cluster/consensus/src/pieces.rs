@@ -80,13 +80,13 @@ impl fmt::Debug for Pieces {
 }
 
 /// Builds a [`Pieces`].
-pub(crate) struct Gathering {
+pub(crate) struct PiecesBuilder {
     pieces: Vec<Bytes>,
     /// Bytes copied since the last piece.
     copied: Vec<u8>,
 }
 
-impl Gathering {
+impl PiecesBuilder {
     /// Reserves room for the pieces that will be copied, plus `small_bytes`.
     pub(crate) fn of<'a>(pieces: impl Iterator<Item = &'a Bytes>, small_bytes: usize) -> Self {
         let copied: usize = pieces.map(Bytes::len).filter(|length| *length <= COPY_MAX_BYTES).sum();
@@ -119,8 +119,8 @@ impl Gathering {
     }
 }
 
-impl From<Gathering> for Pieces {
-    fn from(gathering: Gathering) -> Self {
+impl From<PiecesBuilder> for Pieces {
+    fn from(gathering: PiecesBuilder) -> Self {
         Self(gathering.end().into())
     }
 }
@@ -132,7 +132,7 @@ mod tests {
     #[test]
     fn large_pieces_are_not_copied_and_small_ones_are_joined() {
         let large = Bytes::from(vec![7; COPY_MAX_BYTES + 1]);
-        let mut gathering = Gathering::of([&large].into_iter(), 5);
+        let mut gathering = PiecesBuilder::of([&large].into_iter(), 5);
         gathering.small().push(1);
         gathering.add(&Bytes::from_static(b"ab"));
         gathering.add(&large);
@@ -159,6 +159,6 @@ mod tests {
     #[test]
     fn empty_input_has_no_pieces() {
         assert_eq!(Pieces::default().iter().count(), 0);
-        assert!(Gathering::of([].into_iter(), 9).end().is_empty() && Pieces::default().joined().is_empty());
+        assert!(PiecesBuilder::of([].into_iter(), 9).end().is_empty() && Pieces::default().joined().is_empty());
     }
 }

@@ -13,12 +13,12 @@ use openraft::errors::{LinearizableReadError, RaftError};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
-use crate::awaited::Awaited;
+use crate::awaited::CommitWaiters;
 use crate::election::succeeded;
-use crate::state_machine::Published;
+use crate::state_machine::PublishedState;
 use crate::transport::{Lane, Transport};
 use crate::types::Raft;
-use crate::wire::{self, Kind, Refusal};
+use crate::wire::{self, Refusal, RequestKind};
 
 const RETRY_DELAY: Duration = Duration::from_millis(20);
 
@@ -47,7 +47,7 @@ async fn confirm(raft: &Raft) -> Result<Option<u64>, ReadError> {
 }
 
 /// Handles another node's request for a read index.
-pub(crate) async fn handle(raft: &Raft, from: NodeId, awaited: &Awaited) -> Result<Bytes, Refusal> {
+pub(crate) async fn handle(raft: &Raft, from: NodeId, awaited: &CommitWaiters) -> Result<Bytes, Refusal> {
     let confirmed = confirm(raft).await?;
     if let Some(index) = confirmed {
         awaited.entry(from, index);
@@ -63,7 +63,7 @@ pub(crate) async fn linearizable_view(
     raft: &Raft,
     node: NodeId,
     transport: &dyn Transport,
-    published: &Published,
+    published: &PublishedState,
     deadline: Instant,
 ) -> Result<Arc<View>, ReadError> {
     loop {
@@ -109,7 +109,7 @@ async fn read_index(raft: &Raft, node: NodeId, transport: &dyn Transport, deadli
 /// Asks `leader` for a read index. It only returns one if it can confirm that it is the primary.
 pub(crate) async fn ask(leader: NodeId, transport: &dyn Transport, deadline: Instant) -> Option<u64> {
     let time_left = deadline.saturating_duration_since(Instant::now());
-    let message = vec![Bytes::copy_from_slice(&wire::head(Kind::ReadIndex))];
+    let message = vec![Bytes::copy_from_slice(&wire::head(RequestKind::ReadIndex))];
     let answer = timeout_at(deadline, transport.call(leader, Lane::Control, message, time_left)).await;
     let reply = wire::accept_answer::<ReadIndexReply>(&answer.ok()?.ok()?);
     reply.ok()?.0

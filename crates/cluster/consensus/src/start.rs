@@ -8,19 +8,19 @@ use openraft::errors::Fatal;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::awaited::Awaited;
+use crate::awaited::CommitWaiters;
 use crate::compaction::snapshot_when_due;
 use crate::config::Config;
 use crate::consensus::{Consensus, Inner};
-use crate::disk::{Disk, Pace, run_blocking};
-use crate::election::{Contact, Timeouts, stand_in_order};
+use crate::disk::{Disk, ExecutionMode, run_blocking};
+use crate::election::{LeaderContact, Timeouts, stand_in_order};
 use crate::heartbeat::beat;
 use crate::log::{LogError, LogSettings, LogStore};
 use crate::machine::Machine;
-use crate::network::{PeerClients, RaftServer, Terms};
+use crate::network::{PeerClients, RaftServer, TermGuard};
 use crate::payloads::PayloadStore;
 use crate::propose::{Dispatcher, ForwardServer, Proposer};
-use crate::restored::{self, Divergence, History, Rejoin, VotingRight, confirm_divergence};
+use crate::restored::{self, Divergence, DivergenceDetector, Rejoin, VotingRight, confirm_divergence};
 use crate::snapshot::{SnapshotError, SnapshotStore};
 use crate::state_machine::StateMachine;
 use crate::transport::Transport;
@@ -90,12 +90,12 @@ fn open_storage(disk: Arc<dyn Disk>, settings: LogSettings, payloads: &PayloadSt
     let open_snapshots = || SnapshotStore::open(Arc::clone(&disk), payloads);
     let (opened_log, opened_snapshots) = match disk.pace() {
         // Reading the log and reading the snapshot can both be slow.
-        Pace::Threads => std::thread::scope(|scope| {
+        ExecutionMode::Threads => std::thread::scope(|scope| {
             let log = scope.spawn(open_log);
             let snapshots = open_snapshots();
             (log.join(), snapshots)
         }),
-        Pace::Inline { .. } => (Ok(open_log()), open_snapshots()),
+        ExecutionMode::Inline { .. } => (Ok(open_log()), open_snapshots()),
     };
     let (snapshots, found) = opened_snapshots?;
     let machine = found.map(|(meta, state)| Machine::from_snapshot(&meta, state)).unwrap_or_default();
@@ -130,9 +130,9 @@ impl Consensus {
         let state_machine =
             StateMachine::new(storage.machine, storage.log.reader(), storage.snapshots, payloads.clone());
         let published = state_machine.published();
-        let awaited = Arc::new(Awaited::default());
+        let awaited = Arc::new(CommitWaiters::default());
         let reader = storage.log.reader();
-        let terms = Terms(reader.clone());
+        let terms = TermGuard(reader.clone());
         let had_log = reader.last_log_id().is_some();
         let right = if storage.is_in_place { VotingRight::full() } else { VotingRight::suspended(!had_log) };
         let right = Arc::new(right);
@@ -147,9 +147,10 @@ impl Consensus {
         let raft = until_running(raft, &storage.log, storage.is_in_place).await?;
 
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
-        let contact = Arc::new(Contact::new(config.rank));
+        let contact = Arc::new(LeaderContact::new(config.rank));
         let divergence = Arc::new(Divergence::default());
-        let history = History { log: reader, published: Arc::clone(&published), divergence: Arc::clone(&divergence) };
+        let history =
+            DivergenceDetector { log: reader, published: Arc::clone(&published), divergence: Arc::clone(&divergence) };
         let dispatcher = Dispatcher {
             node: config.node,
             raft: raft.clone(),

@@ -27,7 +27,7 @@ type RaftSnapshot = openraft::type_config::alias::SnapshotOf<TypeConfig, Snapsho
 const ENTRIES_PER_VIEW: usize = 64;
 
 /// The view and counters that the state machine publishes to the rest of the crate.
-pub(crate) struct Published {
+pub(crate) struct PublishedState {
     view: watch::Sender<Arc<View>>,
     checkpoints: Mutex<Vec<Checkpoint>>,
     recent: Mutex<Vec<Checkpoint>>,
@@ -48,7 +48,7 @@ pub(crate) struct Published {
     pub(crate) applied: Notify,
 }
 
-impl Published {
+impl PublishedState {
     fn new(machine: &Machine, snapshots: SnapshotStore) -> Self {
         Self {
             view: watch::Sender::new(Arc::new(machine.view())),
@@ -187,12 +187,12 @@ pub(crate) struct StateMachine {
     log: LogReader,
     snapshots: SnapshotStore,
     payloads: PayloadStore,
-    published: Arc<Published>,
+    published: Arc<PublishedState>,
 }
 
 impl StateMachine {
     pub(crate) fn new(machine: Machine, log: LogReader, snapshots: SnapshotStore, payloads: PayloadStore) -> Self {
-        let published = Arc::new(Published::new(&machine, snapshots.clone()));
+        let published = Arc::new(PublishedState::new(&machine, snapshots.clone()));
         if let Some((_, snapshot)) = snapshots.current() {
             published.note_snapshot(&snapshot);
         }
@@ -208,7 +208,7 @@ impl StateMachine {
         Ok(self.machine.applied().map_or(0, |id| id.index))
     }
 
-    pub(crate) fn published(&self) -> Arc<Published> {
+    pub(crate) fn published(&self) -> Arc<PublishedState> {
         Arc::clone(&self.published)
     }
 }
@@ -278,7 +278,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
 pub(crate) struct SnapshotBuilder {
     machine: Machine,
     snapshots: SnapshotStore,
-    published: Arc<Published>,
+    published: Arc<PublishedState>,
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {

@@ -16,21 +16,21 @@ use crate::{BlobDigest, ChunkStream, FilesConfig, ReplicaError, Replicator, Seal
 
 /// A message to one target node. The end is explicit: a channel that closes without `End` means that the upload was abandoned.
 #[derive(Clone)]
-enum Piece {
+enum ReplicaMessage {
     Chunk(Bytes),
     End(Seal),
 }
 
-struct Target {
+struct ReplicaTarget {
     node: NodeId,
-    pieces: mpsc::Sender<Piece>,
+    pieces: mpsc::Sender<ReplicaMessage>,
     sending: JoinHandle<Result<BlobDigest, ReplicaError>>,
     failure: Option<ReplicaError>,
 }
 
 /// If this is dropped before the end of the stream, every node discards what it has received.
 pub(crate) struct FanOut {
-    targets: Vec<Target>,
+    targets: Vec<ReplicaTarget>,
     checksum: crc32fast::Hasher,
     config: FilesConfig,
 }
@@ -50,7 +50,7 @@ impl FanOut {
             let (sealed, seal) = oneshot::channel();
             let chunks = chunks_of(waiting, sealed);
             let sending = runtime.spawn(async move { replicator.put(node, blob, length, chunks, seal).await });
-            Target { node, pieces, sending, failure: None }
+            ReplicaTarget { node, pieces, sending, failure: None }
         };
         let checksum = crc32fast::Hasher::new();
         Self { targets: nodes.iter().map(begin).collect(), checksum, config: config.clone() }
@@ -65,14 +65,14 @@ impl FanOut {
     pub(crate) async fn send(&mut self, chunk: &Bytes) {
         self.checksum.update(chunk);
         for target in self.targets.iter_mut().filter(|target| target.failure.is_none()) {
-            target.send(Piece::Chunk(chunk.clone()), self.config.replica_stall_timeout).await;
+            target.send(ReplicaMessage::Chunk(chunk.clone()), self.config.replica_stall_timeout).await;
         }
     }
 
     /// Ends the stream with the seal. Each confirmation resolves when the bytes are durable on its node; dropping it abandons that node.
     pub(crate) async fn end(mut self, digest: BlobDigest) -> Vec<Confirmation> {
         let stall_timeout = self.config.replica_stall_timeout;
-        let end = Piece::End(Seal { digest, checksum: self.checksum.finalize() });
+        let end = ReplicaMessage::End(Seal { digest, checksum: self.checksum.finalize() });
         let alive = self.targets.iter_mut().filter(|target| target.failure.is_none());
         join_all(alive.map(|target| target.send(end.clone(), stall_timeout))).await;
         let limit = self.config.replica_finish_timeout;
@@ -83,8 +83,8 @@ impl FanOut {
 /// Resolves to a node and the digest of what it stored durably.
 pub(crate) type Confirmation = Pin<Box<dyn Future<Output = (NodeId, Result<BlobDigest, ReplicaError>)> + Send>>;
 
-impl Target {
-    async fn send(&mut self, piece: Piece, stall_timeout: Duration) {
+impl ReplicaTarget {
+    async fn send(&mut self, piece: ReplicaMessage, stall_timeout: Duration) {
         match timeout(stall_timeout, self.pieces.send(piece)).await {
             Ok(Ok(())) => {}
             // The actual reason is in the sending task's result.
@@ -108,18 +108,18 @@ impl Target {
     }
 }
 
-impl Drop for Target {
+impl Drop for ReplicaTarget {
     fn drop(&mut self) {
         self.sending.abort();
     }
 }
 
-fn chunks_of(waiting: mpsc::Receiver<Piece>, sealed: oneshot::Sender<Seal>) -> ChunkStream {
+fn chunks_of(waiting: mpsc::Receiver<ReplicaMessage>, sealed: oneshot::Sender<Seal>) -> ChunkStream {
     Box::pin(stream::unfold(Some((waiting, sealed)), |waiting| async move {
         let (mut waiting, sealed) = waiting?;
         match waiting.recv().await {
-            Some(Piece::Chunk(chunk)) => Some((Ok(chunk), Some((waiting, sealed)))),
-            Some(Piece::End(seal)) => {
+            Some(ReplicaMessage::Chunk(chunk)) => Some((Ok(chunk), Some((waiting, sealed)))),
+            Some(ReplicaMessage::End(seal)) => {
                 // The receiver is gone if the copy was abandoned.
                 let _ = sealed.send(seal);
                 None

@@ -22,7 +22,7 @@ pub struct Files {
     pub(crate) config: Arc<FilesConfig>,
     pub(crate) runtime: Handle,
     pub(crate) background: Arc<RateLimiter>,
-    named: Arc<scrub::Named>,
+    named: Arc<scrub::ReferencedBlobs>,
 }
 
 impl Files {

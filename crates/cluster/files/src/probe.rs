@@ -47,7 +47,7 @@ impl DiskProbe {
                 io::ErrorKind::TimedOut.into(),
             ));
         }
-        let (path, gate, running) = (self.path.clone(), Arc::clone(&self.gate), Running(Arc::clone(&self.running)));
+        let (path, gate, running) = (self.path.clone(), Arc::clone(&self.gate), ProbeGuard(Arc::clone(&self.running)));
         let probing = self.runtime.spawn_blocking(move || {
             let begin = Instant::now();
             let result = write_block(&path, gate.as_ref());
@@ -59,9 +59,9 @@ impl DiskProbe {
 }
 
 /// Marks a probe as running until dropped, including by a panic.
-struct Running(Arc<AtomicBool>);
+struct ProbeGuard(Arc<AtomicBool>);
 
-impl Drop for Running {
+impl Drop for ProbeGuard {
     fn drop(&mut self) {
         self.0.store(false, Ordering::Release);
     }

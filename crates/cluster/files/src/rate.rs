@@ -11,19 +11,19 @@ const BURST: Duration = Duration::from_millis(100);
 pub struct RateLimiter {
     /// Zero is treated as one byte per second. To stop work entirely, do not start it.
     bytes_per_second: Arc<dyn Fn() -> u64 + Send + Sync>,
-    pace: Pace,
+    pace: GrantedBytes,
 }
 
 /// Tracks the bytes granted so far. Each caller supplies the rate.
 #[derive(Default)]
-pub struct Pace {
+pub struct GrantedBytes {
     /// When the bytes granted so far will have been spent.
     spent_at: Mutex<Option<Instant>>,
 }
 
 impl RateLimiter {
     pub fn new(bytes_per_second: Arc<dyn Fn() -> u64 + Send + Sync>) -> Self {
-        Self { bytes_per_second, pace: Pace::default() }
+        Self { bytes_per_second, pace: GrantedBytes::default() }
     }
 
     /// Waits until `bytes` may be transferred.
@@ -32,7 +32,7 @@ impl RateLimiter {
     }
 }
 
-impl Pace {
+impl GrantedBytes {
     /// Waits until `bytes` may be transferred. Callers share the rate in first-come, first-served order.
     pub async fn acquire(&self, bytes: u64, bytes_per_second: u64) {
         let cost = Duration::from_secs_f64(bytes as f64 / bytes_per_second.max(1) as f64);

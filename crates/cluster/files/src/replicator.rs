@@ -7,7 +7,7 @@ use futures::{Stream, StreamExt};
 use tokio::sync::{mpsc, oneshot};
 
 use crate::chunker::Chunker;
-use crate::{BlobDigest, BlobStore, ByteRange, ChunkStream, Remains, ReplicaError, Seal, StoreError, StreamError};
+use crate::{BlobDigest, BlobStore, ByteRange, ChunkStream, PartialCopy, ReplicaError, Seal, StoreError, StreamError};
 
 #[async_trait]
 pub trait Replicator: Send + Sync + 'static {
@@ -44,7 +44,7 @@ pub trait ObjectSource: Send + Sync + 'static {
 #[derive(Clone)]
 pub struct FileService {
     store: BlobStore,
-    remains: Option<mpsc::Sender<Remains>>,
+    remains: Option<mpsc::Sender<PartialCopy>>,
 }
 
 impl FileService {
@@ -54,7 +54,7 @@ impl FileService {
 
     /// When a large copy of unknown length is interrupted, the part received so far is sent to `remains`. Parts are discarded while that
     /// queue is full.
-    pub fn with_remains(self, remains: mpsc::Sender<Remains>) -> Self {
+    pub fn with_remains(self, remains: mpsc::Sender<PartialCopy>) -> Self {
         Self { remains: Some(remains), ..self }
     }
 

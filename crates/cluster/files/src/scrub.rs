@@ -75,11 +75,11 @@ const SLOWEST_BYTES_PER_MS: u64 = 1_000;
 const LARGE_BYTES: u64 = 8 << 20;
 
 /// Large blobs that a sweep has seen referenced. Their upload is complete, so they need no extra time once they become unreferenced.
-pub(crate) type Named = Mutex<BTreeSet<BlobId>>;
+pub(crate) type ReferencedBlobs = Mutex<BTreeSet<BlobId>>;
 
 pub(crate) async fn sweep(
     store: &BlobStore,
-    named: &Named,
+    named: &ReferencedBlobs,
     known: impl Fn(BlobId) -> bool,
     grace_ms: u64,
     now_ms: u64,

@@ -66,7 +66,7 @@ where
     let writer = files.store.writer(request.blob, request.length)?;
     let alive_min = wanted.saturating_sub(spare.len() + 1);
     let mut outlet =
-        Outlet { files, request: &request, nodes: &candidates, alive_min, writer, fan_out: None, first: None };
+        LargeBodyWriter { files, request: &request, nodes: &candidates, alive_min, writer, fan_out: None, first: None };
     let (length, last) = outlet.stream(source).await?;
     // If the holders are unreachable, the cluster may have no majority. Streaming detects that before a command is proposed.
     let is_reachable = candidates.iter().all(|node| files.replicator.reaches(*node));
@@ -112,7 +112,7 @@ fn candidates_of(files: &Files, request: &UploadRequest) -> Vec<NodeId> {
 }
 
 /// Passes a body to the disk and the other nodes once it is too large to stay in memory.
-struct Outlet<'a> {
+struct LargeBodyWriter<'a> {
     files: &'a Files,
     request: &'a UploadRequest,
     nodes: &'a [NodeId],
@@ -125,14 +125,14 @@ struct Outlet<'a> {
 }
 
 /// The last chunk of a body. The nodes already have the first `ahead` bytes of it.
-struct Last {
+struct LastChunk {
     chunk: Option<Bytes>,
     ahead: usize,
 }
 
-impl Outlet<'_> {
+impl LargeBodyWriter<'_> {
     /// Reads the whole body; returns its length and the last chunk.
-    async fn stream<S, E>(&mut self, source: S) -> Result<(u64, Last), UploadError>
+    async fn stream<S, E>(&mut self, source: S) -> Result<(u64, LastChunk), UploadError>
     where
         S: Stream<Item = Result<Bytes, E>>,
         E: Into<Box<dyn std::error::Error + Send + Sync>>,
@@ -174,11 +174,11 @@ impl Outlet<'_> {
         if let Some(announced) = self.request.length.filter(|announced| *announced != length) {
             return Err(UploadError::WrongLength { announced, actual: length });
         }
-        Ok((length, Last { chunk: chunker.finish(), ahead }))
+        Ok((length, LastChunk { chunk: chunker.finish(), ahead }))
     }
 
     /// The whole body, if it is small and was not sent to any node.
-    fn gathered(&mut self, last: &Last) -> Option<Bytes> {
+    fn gathered(&mut self, last: &LastChunk) -> Option<Bytes> {
         let most = self.request.gathered_max;
         match (&self.fan_out, &self.first, &last.chunk) {
             (None, Some(first), None) => Some(first.clone()),
@@ -188,7 +188,7 @@ impl Outlet<'_> {
         }
     }
 
-    async fn end(mut self, last: Last) -> Result<(BlobWriter, FanOut), UploadError> {
+    async fn end(mut self, last: LastChunk) -> Result<(BlobWriter, FanOut), UploadError> {
         self.send_first().await?;
         if let Some(chunk) = last.chunk {
             self.take(chunk, last.ahead).await?;

@@ -19,7 +19,7 @@ use crate::identity::PeerIdentity;
 use crate::lane::Lane;
 use crate::network::{BoxedStream, Listener};
 use crate::refusals::Refusals;
-use crate::rpc::{Serving, serve};
+use crate::rpc::{ServeContext, serve};
 use crate::tasks::Tasks;
 
 /// The pause when file descriptors or memory run out. It gives other tasks time to release some.
@@ -39,7 +39,7 @@ pub(crate) struct Acceptor {
     refusals: Refusals,
     /// The tasks of all connections. The mesh waits for them at shutdown.
     tasks: Tasks,
-    signals: Signals,
+    signals: ShutdownSignals,
 }
 
 /// The current connection and its predecessor, which may still be finishing requests.
@@ -51,7 +51,7 @@ struct ConnectionSlot {
 
 /// The signals that end a mesh.
 #[derive(Clone, Default)]
-pub(crate) struct Signals {
+pub(crate) struct ShutdownSignals {
     /// A graceful stop: accept nothing new, finish running requests, and send a goodbye.
     pub(crate) stop: CancellationToken,
     /// An immediate stop.
@@ -59,7 +59,7 @@ pub(crate) struct Signals {
 }
 
 impl Acceptor {
-    pub(crate) fn new(admission: Arc<Admission>, handler: Arc<dyn Handler>, tasks: Tasks, signals: Signals) -> Self {
+    pub(crate) fn new(admission: Arc<Admission>, handler: Arc<dyn Handler>, tasks: Tasks, signals: ShutdownSignals) -> Self {
         let handshakes = Arc::new(Semaphore::new(admission.limits.handshakes_max));
         let connections = Arc::new(Semaphore::new(admission.limits.connections_max));
         Self {
@@ -146,7 +146,7 @@ impl Acceptor {
         let slot = ConnectionSlot { superseded: superseded.clone(), expired: expired.clone(), former_expired: None };
         self.take_slot(node_id, lane, slot);
         let handler = self.handler.clone();
-        let serving = Serving { handler, stop: self.signals.stop.clone(), superseded: superseded.clone(), expired };
+        let serving = ServeContext { handler, stop: self.signals.stop.clone(), superseded: superseded.clone(), expired };
         let end = serve(admitted, &self.admission, serving).await;
         tracing::debug!(peer = node_id.0, ?lane, %end, "an accepted connection ended");
         if !superseded.is_cancelled() {

@@ -22,7 +22,7 @@ use crate::identity::Identity;
 use crate::lane::Lane;
 use crate::limits::Limits;
 use crate::link::LinkStatus;
-use crate::listener::{Acceptor, Signals};
+use crate::listener::{Acceptor, ShutdownSignals};
 use crate::network::{Listener, Network, TcpNetwork};
 use crate::peers::{Peers, Reachability};
 use crate::stats::LaneTraffic;
@@ -84,7 +84,7 @@ struct Shared {
     door: Mutex<Option<Arc<dyn Listener>>>,
     peers: Arc<Peers>,
     tasks: Tasks,
-    signals: Signals,
+    signals: ShutdownSignals,
 }
 
 impl Drop for Shared {
@@ -122,7 +122,7 @@ impl Mesh {
         let listener: Arc<dyn Listener> =
             Arc::from(listener.map_err(|source| BindError::Listen { address: listen, source })?);
         let local_address = listener.local_address();
-        let (tasks, signals) = (Tasks::here(), Signals::default());
+        let (tasks, signals) = (Tasks::here(), ShutdownSignals::default());
         let acceptor = Arc::new(Acceptor::new(admission.clone(), handler, tasks.clone(), signals.clone()));
         let seed = seed.unwrap_or_else(|| RandomState::new().build_hasher().finish());
         let peers = Peers::new(network, admission.clone(), tasks.clone(), signals.clone(), seed, loops);

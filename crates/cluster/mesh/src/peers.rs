@@ -15,7 +15,7 @@ use crate::error::{CallError, NotSentReason};
 use crate::handshake::Admission;
 use crate::lane::Lane;
 use crate::link::{Link, LinkEvent, LinkStatus, PeerReachability, Tracker};
-use crate::listener::Signals;
+use crate::listener::ShutdownSignals;
 use crate::network::Network;
 use crate::stats::{LaneTotals, wall_clock_ms};
 use crate::tasks::Tasks;
@@ -30,7 +30,7 @@ pub(crate) struct Peers {
     levels: watch::Sender<Arc<Reachability>>,
     pub(crate) totals: LaneTotals,
     tasks: Tasks,
-    signals: Signals,
+    signals: ShutdownSignals,
     /// The seed for the jitter of redial pauses; fixed in simulations.
     seed: u64,
     loops: Loops,
@@ -55,7 +55,7 @@ impl Peers {
         network: Arc<dyn Network>,
         admission: Arc<Admission>,
         tasks: Tasks,
-        signals: Signals,
+        signals: ShutdownSignals,
         seed: u64,
         loops: Loops,
     ) -> Self {

@@ -13,9 +13,9 @@ const REPEAT_AFTER: Duration = Duration::from_secs(60);
 const KNOWN_MAX: usize = 256;
 
 #[derive(Default)]
-pub(crate) struct Refusals(Mutex<HashMap<(String, String), Known>>);
+pub(crate) struct Refusals(Mutex<HashMap<(String, String), LoggedRefusal>>);
 
-struct Known {
+struct LoggedRefusal {
     since: Instant,
     left_out: u32,
 }
@@ -36,7 +36,7 @@ impl Refusals {
         if table.len() >= KNOWN_MAX {
             table.clear();
         }
-        let before = table.insert(key, Known { since: Instant::now(), left_out: 0 });
+        let before = table.insert(key, LoggedRefusal { since: Instant::now(), left_out: 0 });
         Some(before.map_or(0, |known| known.left_out))
     }
 }

@@ -15,7 +15,7 @@ use futures::{Stream, StreamExt};
 use thiserror::Error;
 use tokio::sync::watch;
 
-pub use memory::{MemoryLog, Trouble, apply};
+pub use memory::{MemoryLog, ProposalFault, apply};
 pub use refusals::{RefusalKind, RefusalLog, RefusedAttempt};
 
 /// The state at an index of the log. Cheap to clone, immutable.

@@ -17,7 +17,7 @@ const CHECKED_ROWS_MAX: usize = 100;
 
 /// A fault injected into a proposal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Trouble {
+pub enum ProposalFault {
     /// The command does not enter the log.
     Refused,
     /// The command takes effect, but the response is lost.
@@ -39,8 +39,8 @@ struct Inner {
     view: View,
     /// The stale view that this node returns while it lags behind.
     old: Option<View>,
-    next: VecDeque<Trouble>,
-    always: Option<Trouble>,
+    next: VecDeque<ProposalFault>,
+    always: Option<ProposalFault>,
     is_cut_off: bool,
     overtaking: Option<Command>,
     latency: Duration,
@@ -118,12 +118,12 @@ impl MemoryLog {
     }
 
     /// For tests: sets the faults for the next proposals, in order.
-    pub fn trouble_next(&self, troubles: &[Trouble]) {
+    pub fn trouble_next(&self, troubles: &[ProposalFault]) {
         self.inner.lock().next.extend(troubles);
     }
 
     /// For tests: sets the fault for all proposals that have no individual fault.
-    pub fn trouble_always(&self, trouble: Option<Trouble>) {
+    pub fn trouble_always(&self, trouble: Option<ProposalFault>) {
         self.inner.lock().always = trouble;
     }
 
@@ -188,9 +188,9 @@ impl ReplicatedLog for MemoryLog {
             (inner.next.pop_front().or(inner.always), inner.overtaking.take())
         };
         match trouble {
-            Some(Trouble::Refused) => return Err(no_majority()),
-            Some(Trouble::Lost) => return Err(answer_lost()),
-            Some(Trouble::AnswerLost) | None => {}
+            Some(ProposalFault::Refused) => return Err(no_majority()),
+            Some(ProposalFault::Lost) => return Err(answer_lost()),
+            Some(ProposalFault::AnswerLost) | None => {}
         }
         let applied = self.change(|view| {
             if let Some(overtaking) = overtaking {

@@ -7,7 +7,7 @@ use flotilla_actor_ports::{Links, Listening, RaftLevers};
 use flotilla_actors::acme::{self, AcmeConfig, AcmePorts, AcmeStatus};
 use flotilla_actors::certificates::{self, CertificatesConfig, CertificatesPorts, CertificatesStatus};
 use flotilla_actors::config_sync::{self, ConfigSyncPorts, ConfigSyncStatus};
-use flotilla_actors::failover::{self, Beats, FailoverConfig, FailoverPorts, FailoverStatus};
+use flotilla_actors::failover::{self, FailoverConfig, FailoverPorts, FailoverStatus, Heartbeats};
 use flotilla_actors::gmp::{Gmp, GmpPorts, PoolConfig};
 use flotilla_actors::membership::{self, Announcement, MembershipConfig, MembershipPorts, MembershipStatus};
 use flotilla_actors::mesh_listener;
@@ -58,7 +58,7 @@ pub(super) fn start_actors(
     let raft = || raft.clone();
     let clock: Arc<dyn Clock> = Arc::new(SystemClock::default());
     let clock = || Arc::clone(&clock);
-    let beats = Beats::new(clock());
+    let beats = Heartbeats::new(clock());
     let beats = || beats.clone();
     let sink = beats();
     let _ = core.handler.heartbeats.set(Box::new(move |from, heartbeat| sink.put(from, heartbeat)));

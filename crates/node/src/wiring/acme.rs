@@ -4,9 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flotilla_acme::{Answer, ChallengeKind, ExternalAccount, Issued, Keeping, OrderFailure, OrderRequest};
+use flotilla_acme::{
+    ChallengeKind, ChallengeResponse, ExternalAccount, Issued, OrderFailure, OrderRequest, OrderStorage,
+};
 use flotilla_actors::certificates::alias_in_force;
-use flotilla_actors::failover::Beats;
+use flotilla_actors::failover::Heartbeats;
 use flotilla_actors::ports::{CertificateOrders, Clock, OrderRefusal, ReplicatedLog};
 use flotilla_api::{acme_context, acme_directory_and_profile};
 use flotilla_clock::now_ms;
@@ -37,7 +39,7 @@ pub(crate) struct AcmeProtocol {
     pub(crate) store: Store,
     /// Notifies the certificates actor.
     pub(crate) store_changed: watch::Sender<()>,
-    pub(crate) beats: Beats,
+    pub(crate) beats: Heartbeats,
     pub(crate) clock: Arc<dyn Clock>,
 }
 
@@ -168,14 +170,15 @@ struct KeptInLog<'a> {
 }
 
 #[async_trait]
-impl Keeping for KeptInLog<'_> {
+impl OrderStorage for KeptInLog<'_> {
     async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), String> {
         let account = self.protocol.seal(self.alias, account.as_bytes())?;
         self.protocol.tell(self.alias, AcmeChange::Account { version: self.version, account }).await.map(drop)
     }
 
-    async fn publish(&self, answers: Vec<Answer>) -> Result<(), String> {
-        let answer = |Answer { name, token, key_authorization }| AcmeAnswer { name, token, key_authorization };
+    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), String> {
+        let answer =
+            |ChallengeResponse { name, token, key_authorization }| AcmeAnswer { name, token, key_authorization };
         let answers = answers.into_iter().map(answer).collect();
         let index = self.protocol.tell(self.alias, AcmeChange::Answers { version: self.version, answers }).await?;
         let everywhere = async {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use flotilla_files::Pace;
+use flotilla_files::GrantedBytes;
 use flotilla_model::{AccountName, State};
 use parking_lot::Mutex;
 
@@ -23,7 +23,7 @@ pub enum Direction {
 pub(crate) struct Limits {
     present: Mutex<HashMap<AccountName, u32>>,
     /// Holds only accounts that have a bandwidth limit.
-    paces: Mutex<HashMap<(AccountName, Direction), Arc<Pace>>>,
+    paces: Mutex<HashMap<(AccountName, Direction), Arc<GrantedBytes>>>,
 }
 
 /// An SFTP connection or an HTTPS transfer. It counts towards the account's limit until this value is dropped.

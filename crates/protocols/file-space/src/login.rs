@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_credentials::{BasicCredentials, CredentialError, is_of_other_kind};
-use flotilla_ldap::{Answer, local_name};
+use flotilla_ldap::{DirectoryVerdict, local_name};
 use flotilla_model::{AccountName, Command, DirectoryPerson, Protocol, PutAccount, State};
 use http::header;
 use tokio::time::timeout;
@@ -181,17 +181,17 @@ async fn by_directory(
         return Ok(None);
     }
     let account = match directories.partner(name, &credentials.name, person.as_ref(), &credentials.password).await {
-        Answer::Right(account) => account,
-        Answer::NotAsked => return Ok(None),
-        Answer::Limited => {
+        DirectoryVerdict::Right(account) => account,
+        DirectoryVerdict::NotAsked => return Ok(None),
+        DirectoryVerdict::Limited => {
             let reason = "too many wrong passwords: the directory will not be queried again for a few minutes";
             return Err(Problem::new(&codes::TOO_MANY_ATTEMPTS, reason).retry_after_s(DIRECTORY_PAUSE_S));
         }
-        Answer::Unavailable(_) => {
+        DirectoryVerdict::Unavailable(_) => {
             let reason = "the password was not checked: the directory is not responding";
             return Err(Problem::new(&codes::DIRECTORY_UNAVAILABLE, reason).retry_after_s(RETRY_AFTER_S));
         }
-        Answer::Wrong => {
+        DirectoryVerdict::Wrong => {
             (check.attempt.is_wrong, check.reason) = (true, REFUSED_BY_DIRECTORY);
             return Err(refused());
         }

@@ -7,7 +7,7 @@
 //! | `failure` | the reason why an order failed, as reported by the CA |
 //! | `listener` | HTTP-01 responses on port 80 |
 //!
-//! `instant-acme` implements the protocol. The account and the challenge responses are stored through a port ([`Keeping`]), because in a
+//! `instant-acme` implements the protocol. The account and the challenge responses are stored through a port ([`OrderStorage`]), because in a
 //! cluster the CA reaches whichever node the load balancer picks. The caller decides when to order and when to retry. The TLS-ALPN-01
 //! response (RFC 8737) is part of a TLS handshake; see `flotilla-pki`.
 
@@ -19,4 +19,4 @@ mod order;
 pub use client::http_client;
 pub use failure::OrderFailure;
 pub use listener::HttpAnswers;
-pub use order::{Answer, ChallengeKind, ExternalAccount, Issued, Keeping, OrderRequest, order};
+pub use order::{ChallengeKind, ChallengeResponse, ExternalAccount, Issued, OrderRequest, OrderStorage, order};

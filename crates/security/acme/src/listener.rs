@@ -13,7 +13,7 @@ const CONNECTIONS_MAX: usize = 256;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Looks up the key authorization for a token.
-type Find = dyn Fn(&str) -> Option<String> + Send + Sync;
+type TokenLookup = dyn Fn(&str) -> Option<String> + Send + Sync;
 
 /// The running listener; it runs until [`HttpAnswers::stop`].
 pub struct HttpAnswers {
@@ -28,7 +28,7 @@ impl HttpAnswers {
         find: impl Fn(&str) -> Option<String> + Send + Sync + 'static,
     ) -> std::io::Result<Self> {
         let address = listener.local_addr()?;
-        let find: web::Data<Find> = web::Data::from(Arc::new(find) as Arc<Find>);
+        let find: web::Data<TokenLookup> = web::Data::from(Arc::new(find) as Arc<TokenLookup>);
         let server = HttpServer::new(move || {
             App::new().app_data(find.clone()).route("/.well-known/acme-challenge/{token}", web::get().to(answer))
         })
@@ -62,7 +62,7 @@ impl HttpAnswers {
     }
 }
 
-async fn answer(find: web::Data<Find>, token: web::Path<String>) -> HttpResponse {
+async fn answer(find: web::Data<TokenLookup>, token: web::Path<String>) -> HttpResponse {
     match find(&token) {
         Some(key_authorization) => HttpResponse::Ok().content_type("application/octet-stream").body(key_authorization),
         None => HttpResponse::NotFound().finish(),

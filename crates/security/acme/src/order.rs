@@ -49,7 +49,7 @@ pub struct OrderRequest<'a> {
     pub challenge: ChallengeKind,
     /// One of the certificate profiles that the CA offers.
     pub profile: Option<&'a str>,
-    /// The account from the previous order, as passed to [`Keeping::keep_account`].
+    /// The account from the previous order, as passed to [`OrderStorage::keep_account`].
     pub account: Option<&'a str>,
     /// Used only when a new account is created.
     pub external_account: Option<ExternalAccount<'a>>,
@@ -57,7 +57,7 @@ pub struct OrderRequest<'a> {
 
 /// The response to the CA's challenge for one name.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Answer {
+pub struct ChallengeResponse {
     /// The DNS name or IP address.
     pub name: String,
     /// The token in the URL of an HTTP-01 request.
@@ -68,12 +68,12 @@ pub struct Answer {
 
 /// Storage for data that must outlive an order or be visible to other servers.
 #[async_trait]
-pub trait Keeping: Send + Sync {
+pub trait OrderStorage: Send + Sync {
     /// Stores the account, including its private key, for the next order.
     async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), String>;
 
     /// Publishes the challenge responses. Returns once every server that the CA might reach is serving them.
-    async fn publish(&self, answers: Vec<Answer>) -> Result<(), String>;
+    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), String>;
 }
 
 /// A newly issued certificate.
@@ -88,7 +88,7 @@ pub struct Issued {
 pub async fn order(
     http: &reqwest::Client,
     request: &OrderRequest<'_>,
-    keeping: &dyn Keeping,
+    keeping: &dyn OrderStorage,
 ) -> Result<Issued, OrderFailure> {
     let pause = RequestedPause::default();
     let client = || Box::new(Client::new(http.clone(), pause.clone()));
@@ -102,7 +102,7 @@ type MakeClient<'a> = dyn Fn() -> Box<Client> + Send + Sync + 'a;
 async fn carry_out(
     client: &MakeClient<'_>,
     request: &OrderRequest<'_>,
-    keeping: &dyn Keeping,
+    keeping: &dyn OrderStorage,
 ) -> Result<Issued, OrderFailure> {
     let mut order = match known_account(client(), request).await? {
         Some(account) => match new_order(&account, request).await {
@@ -165,7 +165,7 @@ async fn known_account(client: Box<Client>, request: &OrderRequest<'_>) -> Resul
 async fn new_account(
     client: Box<Client>,
     request: &OrderRequest<'_>,
-    keeping: &dyn Keeping,
+    keeping: &dyn OrderStorage,
 ) -> Result<Account, OrderFailure> {
     let contacts: Vec<String> = request.contacts.iter().map(|address| format!("mailto:{address}")).collect();
     let contacts: Vec<&str> = contacts.iter().map(String::as_str).collect();
@@ -188,7 +188,7 @@ fn kind(challenge: ChallengeKind) -> ChallengeType {
 }
 
 /// The challenge responses for the names that the CA has not validated yet.
-async fn answers(order: &mut Order, challenge: ChallengeKind) -> Result<Vec<Answer>, OrderFailure> {
+async fn answers(order: &mut Order, challenge: ChallengeKind) -> Result<Vec<ChallengeResponse>, OrderFailure> {
     let mut answers = Vec::new();
     let mut authorizations = order.authorizations();
     while let Some(authorization) = authorizations.next().await {
@@ -207,7 +207,7 @@ async fn answers(order: &mut Order, challenge: ChallengeKind) -> Result<Vec<Answ
             OrderFailure::new(format!("the CA does not offer the {wanted} challenge for {name}"))
         })?;
         let key_authorization = offered.key_authorization().as_str().to_owned();
-        answers.push(Answer { name, token: offered.token.clone(), key_authorization });
+        answers.push(ChallengeResponse { name, token: offered.token.clone(), key_authorization });
     }
     Ok(answers)
 }

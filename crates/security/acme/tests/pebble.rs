@@ -11,7 +11,8 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use base64::Engine;
 use flotilla_acme::{
-    Answer, ChallengeKind, ExternalAccount, HttpAnswers, Issued, Keeping, OrderRequest, http_client, order,
+    ChallengeKind, ChallengeResponse, ExternalAccount, HttpAnswers, Issued, OrderRequest, OrderStorage, http_client,
+    order,
 };
 use flotilla_pki::{CertificateInfo, LocalCertificate, answer_acme_challenges, read_certificates};
 use parking_lot::Mutex;
@@ -26,17 +27,17 @@ use pebble_server::{EXTERNAL_KEY, EXTERNAL_KEY_ID, Options, Pebble};
 #[derive(Default)]
 struct Kept {
     accounts: Mutex<Vec<String>>,
-    answers: Mutex<Vec<Answer>>,
+    answers: Mutex<Vec<ChallengeResponse>>,
 }
 
 #[async_trait]
-impl Keeping for Kept {
+impl OrderStorage for Kept {
     async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), String> {
         self.accounts.lock().push(account.to_string());
         Ok(())
     }
 
-    async fn publish(&self, answers: Vec<Answer>) -> Result<(), String> {
+    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), String> {
         *self.answers.lock() = answers;
         Ok(())
     }

@@ -12,10 +12,10 @@ use parking_lot::Mutex;
 pub const WAITING_BY_ADDRESS_MAX: usize = 64;
 
 #[derive(Clone, Default)]
-pub struct WaitingRoom(Arc<Mutex<Waiting>>);
+pub struct WaitingRoom(Arc<Mutex<ConnectionCounts>>);
 
 #[derive(Default)]
-struct Waiting {
+struct ConnectionCounts {
     all: usize,
     by_address: HashMap<IpAddr, usize>,
 }

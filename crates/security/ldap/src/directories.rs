@@ -17,7 +17,7 @@ use ring::rand::SystemRandom;
 use zeroize::Zeroizing;
 
 use crate::admission::{AdmissionError, Refusal, Side, Source, record};
-use crate::directory::{Directory, DirectoryError, Who};
+use crate::directory::{Directory, DirectoryError, PersonQuery};
 use crate::health::{Health, HealthOfAll};
 use crate::local_name;
 use crate::person::Person;
@@ -34,7 +34,7 @@ const TURNS: usize = 64;
 
 /// The result of checking a name and password with a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Answer {
+pub enum DirectoryVerdict {
     /// The password is correct. Contains the person's local name.
     Right(AccountName),
     Wrong,
@@ -153,7 +153,7 @@ impl Directories {
         typed: &str,
         known: Option<&DirectoryPerson>,
         password: &str,
-    ) -> Answer {
+    ) -> DirectoryVerdict {
         self.check(Side::Partners, (name, typed), known, password).await
     }
 
@@ -164,7 +164,7 @@ impl Directories {
         typed: &str,
         known: Option<&DirectoryPerson>,
         password: &str,
-    ) -> Answer {
+    ) -> DirectoryVerdict {
         self.check(Side::Administrators, (name, typed), known, password).await
     }
 
@@ -174,11 +174,11 @@ impl Directories {
         (name, typed): (&AccountName, &str),
         known: Option<&DirectoryPerson>,
         password: &str,
-    ) -> Answer {
+    ) -> DirectoryVerdict {
         let state = self.log.view().state;
         if let Err(error) = state.check_contact() {
             // An unavailable directory must not count as a wrong password, which could lead to a lockout.
-            return known.map_or(Answer::NotAsked, |_| Answer::Unavailable(error.to_string()));
+            return known.map_or(DirectoryVerdict::NotAsked, |_| DirectoryVerdict::Unavailable(error.to_string()));
         }
         let is_meant = |(directory, row): &(AccountName, Arc<Directory>)| match known {
             Some(person) => person.directory == directory.as_str(),
@@ -187,14 +187,14 @@ impl Directories {
         };
         let directories: Vec<_> = self.all(&state).into_iter().filter(is_meant).collect();
         if directories.is_empty() {
-            return Answer::NotAsked;
+            return DirectoryVerdict::NotAsked;
         }
         if password.is_empty() {
-            return Answer::Wrong;
+            return DirectoryVerdict::Wrong;
         }
         let fingerprint = self.fingerprint(side, &state, name, password);
         if known.is_some_and(|person| !person.is_gone) && self.remembers(&fingerprint) {
-            return Answer::Right(name.clone());
+            return DirectoryVerdict::Right(name.clone());
         }
         // Run one check at a time per name. Concurrent checks could lock the person out before the first result arrives.
         let turn = self.turn_of.hash_one(name) as usize % TURNS;
@@ -204,13 +204,13 @@ impl Directories {
             let asked = self.ask(&directory, (name, typed), known, password).await;
             self.health.note(&directory_name, &asked);
             match asked {
-                Ok(Found::Nobody) => {}
-                Ok(Found::WrongPassword) => return Answer::Wrong,
-                Ok(Found::Limited) => return Answer::Limited,
-                Ok(Found::Person(person)) => {
+                Ok(SearchOutcome::Nobody) => {}
+                Ok(SearchOutcome::WrongPassword) => return DirectoryVerdict::Wrong,
+                Ok(SearchOutcome::Limited) => return DirectoryVerdict::Limited,
+                Ok(SearchOutcome::Person(person)) => {
                     let source = source(&directory_name, &directory);
                     let answer = self.admit(side, &source, &person).await;
-                    if let Answer::Right(_) = &answer {
+                    if let DirectoryVerdict::Right(_) = &answer {
                         self.remember(fingerprint);
                     }
                     return answer;
@@ -221,7 +221,7 @@ impl Directories {
                 }
             }
         }
-        unavailable.map_or(Answer::Wrong, Answer::Unavailable)
+        unavailable.map_or(DirectoryVerdict::Wrong, DirectoryVerdict::Unavailable)
     }
 
     async fn ask(
@@ -230,35 +230,35 @@ impl Directories {
         (name, typed): (&AccountName, &str),
         known: Option<&DirectoryPerson>,
         password: &str,
-    ) -> Result<Found, DirectoryError> {
+    ) -> Result<SearchOutcome, DirectoryError> {
         // Search by id, so that the current holder of a name does not get the account of a previous holder.
-        let who = known.map_or(Who::Named(typed), |person| Who::Identified(&person.id));
-        let Some(person) = directory.find(&who).await? else { return Ok(Found::Nobody) };
+        let who = known.map_or(PersonQuery::Named(typed), |person| PersonQuery::Identified(&person.id));
+        let Some(person) = directory.find(&who).await? else { return Ok(SearchOutcome::Nobody) };
         if person.refusal.is_some() {
-            return Ok(Found::Person(Box::new(person)));
+            return Ok(SearchOutcome::Person(Box::new(person)));
         }
         // Count by the directory's own name, because a person may have several names and a lockout there affects all of them.
         let counted = local_name(&person.name).unwrap_or_else(|| name.clone());
         let refusals = self.log.view().state.directory_refusals(&counted, now_ms());
         if refusals >= REFUSALS_MAX {
-            return Ok(Found::Limited);
+            return Ok(SearchOutcome::Limited);
         }
         let was_right = directory.check(&person, password).await?;
         if !was_right || refusals > 0 {
             let answered = Command::DirectoryAnswered { name: counted, was_right, now_ms: now_ms() };
             let _ = record(self.log.as_ref(), vec![answered]).await;
         }
-        Ok(if was_right { Found::Person(Box::new(person)) } else { Found::WrongPassword })
+        Ok(if was_right { SearchOutcome::Person(Box::new(person)) } else { SearchOutcome::WrongPassword })
     }
 
     /// Brings the state in line with the directory, and returns the person's local name.
-    async fn admit(&self, side: Side, source: &Source<'_>, person: &Person) -> Answer {
+    async fn admit(&self, side: Side, source: &Source<'_>, person: &Person) -> DirectoryVerdict {
         match source.admit(self.log.as_ref(), side, person).await {
-            Ok(name) => Answer::Right(name),
-            Err(error @ AdmissionError::NotRecorded) => Answer::Unavailable(error.to_string()),
+            Ok(name) => DirectoryVerdict::Right(name),
+            Err(error @ AdmissionError::NotRecorded) => DirectoryVerdict::Unavailable(error.to_string()),
             Err(AdmissionError::Refused(refusal)) => {
                 tracing::info!(dn = person.dn, groups = person.groups_for_log(), %refusal, "a directory user was refused");
-                Answer::Wrong
+                DirectoryVerdict::Wrong
             }
         }
     }
@@ -284,7 +284,7 @@ impl Directories {
             if !is_meant {
                 continue;
             }
-            let who = known.map_or(Who::Named(name.as_str()), |person| Who::Identified(&person.id));
+            let who = known.map_or(PersonQuery::Named(name.as_str()), |person| PersonQuery::Identified(&person.id));
             let found = directory.find(&who).await;
             self.health.note(&directory_name, &found);
             if let Ok(Some(person)) = found {
@@ -316,7 +316,7 @@ impl Directories {
         let is_shut_out =
             |refusal: &Refusal| matches!(refusal, Refusal::ShutOut(_) | Refusal::NoGroup | Refusal::MissingGroup(_));
         let find = async |person: &DirectoryPerson| {
-            let found = directory.find(&Who::Identified(&person.id)).await;
+            let found = directory.find(&PersonQuery::Identified(&person.id)).await;
             self.health.note(name, &found);
             found
         };
@@ -387,7 +387,7 @@ fn source<'a>(name: &'a AccountName, directory: &'a Directory) -> Source<'a> {
     Source { name, author: format!("directory {name}"), partners, roles }
 }
 
-enum Found {
+enum SearchOutcome {
     Nobody,
     WrongPassword,
     /// The directory was not asked, because there have been too many wrong passwords.

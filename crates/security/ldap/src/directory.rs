@@ -48,7 +48,7 @@ pub struct Check {
 }
 
 /// The person to find.
-pub(crate) enum Who<'a> {
+pub(crate) enum PersonQuery<'a> {
     Named(&'a str),
     /// By [`Person::id`].
     Identified(&'a str),
@@ -96,7 +96,7 @@ impl Directory {
     }
 
     /// Returns `None` if the directory has no matching person, or more than one.
-    pub(crate) async fn find(&self, who: &Who<'_>) -> Result<Option<Person>, DirectoryError> {
+    pub(crate) async fn find(&self, who: &PersonQuery<'_>) -> Result<Option<Person>, DirectoryError> {
         let ask = |server| {
             let asking = async move {
                 let mut connection = self.enter(server).await?;
@@ -169,31 +169,35 @@ impl Directory {
         Ok(connection)
     }
 
-    async fn person(&self, connection: &mut Connection, who: &Who<'_>) -> Result<Option<Person>, ConnectionError> {
+    async fn person(
+        &self,
+        connection: &mut Connection,
+        who: &PersonQuery<'_>,
+    ) -> Result<Option<Person>, ConnectionError> {
         let kind = self.settings.kind;
         let equals = |attribute: &str, value: &str| LdapFilter::Equality(attribute.to_owned(), value.to_owned());
         let guid_base;
         let (place, filter) = match (who, kind) {
-            (Who::Named(name), DirectoryKind::Ldap) => {
+            (PersonQuery::Named(name), DirectoryKind::Ldap) => {
                 ((self.settings.base_dn.as_str(), LdapSearchScope::Subtree), equals(self.name_attribute(), name))
             }
-            (Who::Named(name), DirectoryKind::ActiveDirectory) => {
+            (PersonQuery::Named(name), DirectoryKind::ActiveDirectory) => {
                 let named = [equals(self.name_attribute(), name), equals("userPrincipalName", name)];
                 let is_person = equals("objectCategory", "person");
                 let filter = LdapFilter::And(vec![is_person, LdapFilter::Or(named.to_vec())]);
                 ((self.settings.base_dn.as_str(), LdapSearchScope::Subtree), filter)
             }
-            (Who::Identified(id), DirectoryKind::Ldap) => {
+            (PersonQuery::Identified(id), DirectoryKind::Ldap) => {
                 ((self.settings.base_dn.as_str(), LdapSearchScope::Subtree), equals("entryUUID", id))
             }
-            (Who::Identified(id), DirectoryKind::ActiveDirectory) => {
+            (PersonQuery::Identified(id), DirectoryKind::ActiveDirectory) => {
                 guid_base = format!("<GUID={id}>");
                 ((guid_base.as_str(), LdapSearchScope::Base), LdapFilter::Present("objectClass".to_owned()))
             }
         };
         let wanted = [&[self.name_attribute(), self.key_attribute()], attributes(kind)].concat();
         let found = match connection.search(place, filter, &wanted).await {
-            Err(ConnectionError::Refused { code: NO_SUCH_OBJECT, .. }) if matches!(who, Who::Identified(_)) => {
+            Err(ConnectionError::Refused { code: NO_SUCH_OBJECT, .. }) if matches!(who, PersonQuery::Identified(_)) => {
                 return Ok(None);
             }
             found => found?,

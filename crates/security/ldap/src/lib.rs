@@ -25,7 +25,7 @@ mod local_name;
 mod person;
 
 pub use admission::{AdmissionError, Refusal, Side, Source};
-pub use directories::{Answer, Directories, REFUSALS_MAX, secret_context};
+pub use directories::{Directories, DirectoryVerdict, REFUSALS_MAX, secret_context};
 pub use directory::{Check, Directory, DirectoryError};
 pub use health::{Health, HealthOfAll};
 pub use local_name::local_name;

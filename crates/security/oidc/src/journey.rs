@@ -17,7 +17,7 @@ const CONTEXT: &[u8] = b"flotilla v1 sign-on cookie";
 const LIFETIME_S: u64 = 900;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Journey {
+pub(crate) struct LoginCookie {
     /// The name of the integration.
     pub(crate) provider: AccountName,
     pub(crate) is_of_partner: bool,
@@ -38,7 +38,7 @@ pub(crate) fn draw() -> Result<String, ring::error::Unspecified> {
     Ok(URL_SAFE_NO_PAD.encode(bytes))
 }
 
-impl Journey {
+impl LoginCookie {
     /// The PKCE challenge (RFC 7636), which makes a stolen code useless.
     pub(crate) fn challenge(&self) -> String {
         URL_SAFE_NO_PAD.encode(digest(&SHA256, self.verifier.as_bytes()))
@@ -81,7 +81,7 @@ mod tests {
     #[test]
     fn another_node_can_read_the_cookie_for_15_minutes() {
         let secrets = SecretSet::new(ClusterSecret::generate().unwrap());
-        let journey = Journey {
+        let journey = LoginCookie {
             provider: AccountName::parse("corp").unwrap(),
             is_of_partner: false,
             state: draw().unwrap(),
@@ -93,10 +93,10 @@ mod tests {
         };
         let set = journey.cookie(&secrets).unwrap();
         let header = format!("a=b; {}", set.split(';').next().unwrap());
-        let read = |now_ms| Journey::read([header.as_str()], &secrets, now_ms);
+        let read = |now_ms| LoginCookie::read([header.as_str()], &secrets, now_ms);
         assert_eq!(read(2000), Some(journey));
         assert_eq!(read(1000 + LIFETIME_S * 1000), None);
         let others = SecretSet::new(ClusterSecret::generate().unwrap());
-        assert_eq!(Journey::read([header.as_str()], &others, 2000), None);
+        assert_eq!(LoginCookie::read([header.as_str()], &others, 2000), None);
     }
 }

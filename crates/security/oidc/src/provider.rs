@@ -59,15 +59,15 @@ struct Tokens {
 }
 
 /// A cached document from the provider, and the time at which it was fetched.
-type Known<T> = Mutex<Option<(T, Instant)>>;
+type CachedDocument<T> = Mutex<Option<(T, Instant)>>;
 
 pub(crate) struct Provider {
     issuer: String,
     pub(crate) settings: SignOnSettings,
     secret: Zeroizing<String>,
     http: Client,
-    metadata: Known<Metadata>,
-    keys: Known<Keys>,
+    metadata: CachedDocument<Metadata>,
+    keys: CachedDocument<Keys>,
 }
 
 impl Provider {

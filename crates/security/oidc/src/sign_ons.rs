@@ -17,7 +17,7 @@ use serde::Deserialize;
 use zeroize::Zeroizing;
 
 use crate::claims::{claim_names, person};
-use crate::journey::{Journey, draw};
+use crate::journey::{LoginCookie, draw};
 use crate::logout_hint;
 use crate::provider::{Provider, ProviderError};
 use crate::token::text;
@@ -71,7 +71,7 @@ pub struct Arrival {
 
 /// The provider's response, in the query of the redirect URL.
 #[derive(Debug, Default, Deserialize)]
-struct Answer {
+struct AuthorizationResponse {
     code: Option<String>,
     #[serde(default)]
     state: String,
@@ -156,7 +156,7 @@ impl SignOns {
         let metadata = provider.metadata().await?;
         let drawn =
             || draw().map_err(|_| SignOnError::Settings("the system's random number generator failed".to_owned()));
-        let journey = Journey {
+        let journey = LoginCookie {
             provider: name.clone(),
             is_of_partner: side == Side::Partners,
             state: drawn()?,
@@ -190,8 +190,8 @@ impl SignOns {
         cookies: impl IntoIterator<Item = &'a str>,
         query: &str,
     ) -> Result<Arrival, SignOnError> {
-        let answer: Answer = serde_urlencoded::from_str(query).unwrap_or_default();
-        let journey = Journey::read(cookies, &self.secrets.current(), now_ms()).ok_or(SignOnError::NoJourney)?;
+        let answer: AuthorizationResponse = serde_urlencoded::from_str(query).unwrap_or_default();
+        let journey = LoginCookie::read(cookies, &self.secrets.current(), now_ms()).ok_or(SignOnError::NoJourney)?;
         if journey.state != answer.state || journey.is_of_partner != (side == Side::Partners) {
             return Err(SignOnError::NoJourney);
         }
@@ -223,7 +223,7 @@ impl SignOns {
             tracing::warn!(%name, "the ID token is too large to keep for the logout: configure the provider to send fewer groups");
             logout_hint::cleared(side)
         });
-        cookies.push(Journey::cleared());
+        cookies.push(LoginCookie::cleared());
         Ok(Arrival { name, next: journey.next, cookies })
     }
 

@@ -18,7 +18,7 @@ use crate::tls::crypto_provider;
 pub const ACME_TLS_PROTOCOL: &[u8] = b"acme-tls/1";
 
 /// Returns the SHA-256 of the key authorization for a name, while a challenge is pending.
-type Find = dyn Fn(&str) -> Option<[u8; 32]> + Send + Sync;
+type ChallengeLookup = dyn Fn(&str) -> Option<[u8; 32]> + Send + Sync;
 
 /// Lets a server also answer ACME challenges. Call this before prepending the server's own protocols.
 pub fn answer_acme_challenges(
@@ -26,22 +26,22 @@ pub fn answer_acme_challenges(
     find: impl Fn(&str) -> Option<[u8; 32]> + Send + Sync + 'static,
 ) {
     let usual = Arc::clone(&config.cert_resolver);
-    config.cert_resolver = Arc::new(Answering { find: Box::new(find), usual });
+    config.cert_resolver = Arc::new(ChallengeResolver { find: Box::new(find), usual });
     config.alpn_protocols.push(ACME_TLS_PROTOCOL.to_vec());
 }
 
-struct Answering {
-    find: Box<Find>,
+struct ChallengeResolver {
+    find: Box<ChallengeLookup>,
     usual: Arc<dyn ResolvesServerCert>,
 }
 
-impl fmt::Debug for Answering {
+impl fmt::Debug for ChallengeResolver {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_struct("Answering").field("usual", &self.usual).finish_non_exhaustive()
     }
 }
 
-impl ResolvesServerCert for Answering {
+impl ResolvesServerCert for ChallengeResolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         // A client that also offers other protocols is served normally.
         let is_challenge = hello.alpn().is_some_and(|protocols| protocols.eq([ACME_TLS_PROTOCOL]));

@@ -20,7 +20,7 @@ use crate::usable::UnusableCertificate;
 pub const BUNDLE_MAX_BYTES: usize = pkcs12::FILE_MAX_BYTES;
 
 /// The keys and certificates read from a file, before they are assembled into a chain.
-pub(crate) struct Found {
+pub(crate) struct BundleItems {
     pub(crate) keys: Vec<(Option<String>, PrivateKey)>,
     pub(crate) certificates: Vec<CertificateDer<'static>>,
 }
@@ -123,8 +123,8 @@ impl LocalCertificate {
 }
 
 /// Reads all keys and certificates from a PEM text. Text between the blocks, which OpenSSL writes, is ignored.
-fn read_pem(blocks: Vec<pem::Pem>, password: Option<&str>) -> Result<Found, BundleError> {
-    let mut found = Found { keys: Vec::new(), certificates: Vec::new() };
+fn read_pem(blocks: Vec<pem::Pem>, password: Option<&str>) -> Result<BundleItems, BundleError> {
+    let mut found = BundleItems { keys: Vec::new(), certificates: Vec::new() };
     for block in blocks {
         if let Some(certificates) = in_block(&block)? {
             found.certificates.extend(certificates);
@@ -159,7 +159,7 @@ fn read_key(block: pem::Pem, password: Option<&str>) -> Result<PrivateKey, Bundl
     }
 }
 
-impl Found {
+impl BundleItems {
     fn into_bundle(mut self) -> Result<Bundle, BundleError> {
         if self.certificates.len() > CHAIN_LENGTH_MAX {
             return Err(CertificateError::TooMany.into());

@@ -3,7 +3,7 @@
 use flotilla_api::{AccountImport, ImportResult};
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_model::AccountName;
-use flotilla_replicated_log::Trouble;
+use flotilla_replicated_log::ProposalFault;
 use serde_json::{Value, json};
 
 use crate::harness::{Harness, PASSWORD, code};
@@ -92,7 +92,7 @@ async fn the_dry_run_shows_the_limits_that_the_import_sets() {
 async fn an_interrupted_import_creates_nothing_and_can_be_repeated() {
     let harness = upgraded().await;
     let (client, request) = (harness.local(), import(&many(), false));
-    harness.log.trouble_next(&[Trouble::AnswerLost]);
+    harness.log.trouble_next(&[ProposalFault::AnswerLost]);
     assert_eq!(code(client.import_accounts(&request).await), "unavailable");
     assert!(harness.log.state().accounts.is_empty());
     client.import_accounts(&request).await.unwrap();

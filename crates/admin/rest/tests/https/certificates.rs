@@ -8,7 +8,7 @@ use flotilla_api::{
 };
 use flotilla_model::{CertificateRecord, Command, SessionId};
 use flotilla_pki::{Authority, IssueParameters, KeyAlgorithm, LocalCertificate};
-use flotilla_replicated_log::Trouble;
+use flotilla_replicated_log::ProposalFault;
 
 use crate::harness::{Harness, NOW_MS, PASSWORD, SESSION, authority, code, started};
 
@@ -279,7 +279,7 @@ async fn a_node_operation_is_audited_before_it_runs() {
     let written: Vec<_> = rows.values().map(|row| row.operation.clone()).collect();
     assert_eq!(written, ask().await.map(|(operation, _)| operation));
     // If the log refuses the audit row, the node is never asked.
-    harness.log.trouble_always(Some(Trouble::Refused));
+    harness.log.trouble_always(Some(ProposalFault::Refused));
     let refused = root.generate_certificate(&generate).await.unwrap_err().to_string();
     assert!(refused.contains("no majority"), "{refused}");
     harness.stop().await;

@@ -1,7 +1,7 @@
 //! Reading and changing parameters.
 
 use flotilla_api::NodeId;
-use flotilla_replicated_log::Trouble;
+use flotilla_replicated_log::ProposalFault;
 
 use crate::harness::{Harness, code};
 
@@ -83,10 +83,10 @@ async fn invalid_values_and_names_change_nothing() {
 async fn a_failed_change_is_distinguished_from_an_unknown_outcome() {
     let harness = Harness::start().await;
     let client = harness.local();
-    harness.log.trouble_always(Some(Trouble::Refused));
+    harness.log.trouble_always(Some(ProposalFault::Refused));
     let error = client.set_parameter(THREADS, Some("5"), None).await.unwrap_err();
     assert!(error.is_retryable() && error.problem().unwrap().code == "unavailable", "{error}");
-    harness.log.trouble_always(Some(Trouble::Lost));
+    harness.log.trouble_always(Some(ProposalFault::Lost));
     let error = client.set_parameter(THREADS, Some("5"), None).await.unwrap_err();
     assert!(!error.is_retryable() && error.problem().unwrap().code == "outcome-unknown", "{error}");
     harness.stop().await;

@@ -4,7 +4,7 @@ use std::net::TcpListener;
 use std::time::Duration;
 
 use flotilla_client::{Client, ClientError, Endpoints, Login};
-use flotilla_replicated_log::Trouble;
+use flotilla_replicated_log::ProposalFault;
 
 use crate::harness::Harness;
 
@@ -66,7 +66,7 @@ async fn the_error_lists_each_node_when_all_fail() {
     let harness = Harness::start().await;
     let away = closed();
     let several = client(&harness, &Endpoints::new([away.clone(), harness.url()]).named("profile prod"));
-    harness.log.trouble_always(Some(Trouble::Refused));
+    harness.log.trouble_always(Some(ProposalFault::Refused));
     let error = several.set_parameter(PARAMETER, Some("7"), None).await.unwrap_err();
     assert!(matches!(error, ClientError::NoneAnswered { .. }) && error.is_retryable(), "{error}");
     assert_eq!(error.problem().unwrap().code, "unavailable");
@@ -74,7 +74,7 @@ async fn the_error_lists_each_node_when_all_fail() {
     for part in [format!("{away} (profile prod) cannot be reached"), format!("{} (profile prod)", harness.url())] {
         assert!(text.contains(&part), "{part} is missing in {text}");
     }
-    harness.log.trouble_always(Some(Trouble::Lost));
+    harness.log.trouble_always(Some(ProposalFault::Lost));
     let error = several.set_parameter(PARAMETER, Some("7"), None).await.unwrap_err();
     assert!(!error.is_retryable(), "what may have been done is not sent to another node: {error}");
     harness.stop().await;

@@ -25,7 +25,7 @@ fn resolve(name: String) -> BoxFuture<'static, io::Result<Vec<IpAddr>>> {
 }
 
 /// The addresses to dial and whether a lookup is still running, with the elapsed seconds.
-async fn ask(names: &Names, name: &str) -> (Result<(Candidates, bool), LookupError>, f32) {
+async fn ask(names: &NameCache, name: &str) -> (Result<(Candidates, bool), LookupError>, f32) {
     let begun = Instant::now();
     let outcome = names.candidates(name).await.map(|(candidates, lookup)| (candidates, lookup.is_some()));
     (outcome, begun.elapsed().as_secs_f32())
@@ -37,7 +37,7 @@ fn only(address: [u8; 4], proven: bool) -> Candidates {
 
 #[tokio::test(start_paused = true)]
 async fn a_name_without_a_known_address_waits_for_its_lookup() {
-    let names = Names::with(resolve);
+    let names = NameCache::with(resolve);
     let refused = LookupError::Refused("Name or service not known".to_owned());
     for (name, expected) in [
         ("quick.test", (Ok((only(NEW, false), false)), 0.0)),
@@ -52,7 +52,7 @@ async fn a_name_without_a_known_address_waits_for_its_lookup() {
 
 #[tokio::test(start_paused = true)]
 async fn the_last_working_address_is_used_while_dns_is_unavailable() {
-    let names = Names::with(resolve);
+    let names = NameCache::with(resolve);
     for (name, expected) in [
         // The host has moved, and the name server returns its new address.
         ("quick.test", (Ok((only(NEW, false), false)), 0.0)),
@@ -71,7 +71,7 @@ async fn the_last_working_address_is_used_while_dns_is_unavailable() {
 
 #[tokio::test(start_paused = true)]
 async fn remembered_addresses_are_bounded_and_changes_are_signalled() {
-    let (names, prefix) = (Names::with(resolve), "n");
+    let (names, prefix) = (NameCache::with(resolve), "n");
     let mut changes = names.changes();
     for number in 0..=NAMES_MAX {
         names.prove(&format!("{prefix}{number}"), OLD.into());

@@ -43,7 +43,7 @@ impl Otlp {
         let failure = Arc::new(Mutex::new(None));
         let mut exporter = SpanExporter::builder()
             .with_http()
-            .with_http_client(Told { client, failure: Arc::clone(&failure) })
+            .with_http_client(ErrorRecordingClient { client, failure: Arc::clone(&failure) })
             .with_endpoint(format!("{}/v1/traces", config.endpoint))
             .with_protocol(Protocol::HttpBinary)
             .with_timeout(BATCH_TIMEOUT)
@@ -81,13 +81,13 @@ fn resource(config: &ExportConfig) -> Resource {
 
 /// An HTTP client that records the cause of a failure, because the exporter's own error does not include it.
 #[derive(Debug)]
-struct Told {
+struct ErrorRecordingClient {
     client: reqwest::Client,
     failure: Arc<Mutex<Option<String>>>,
 }
 
 #[async_trait]
-impl HttpClient for Told {
+impl HttpClient for ErrorRecordingClient {
     async fn send_bytes(&self, request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
         let answer = self.client.send_bytes(request).await;
         *self.failure.lock() = answer.as_ref().err().map(|error| innermost(&**error));

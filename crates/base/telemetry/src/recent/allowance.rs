@@ -6,12 +6,12 @@ const LINES_PER_S: u32 = 100;
 
 /// A counter that resets every second.
 #[derive(Default)]
-pub(super) struct Allowance {
+pub(super) struct LineRateLimit {
     second: u64,
     taken: u32,
 }
 
-impl Allowance {
+impl LineRateLimit {
     /// Whether another line may be kept in this second of the wall clock.
     pub(super) fn take(&mut self, second: u64) -> bool {
         if self.second != second {
@@ -29,7 +29,7 @@ mod tests {
 
     #[test]
     fn the_allowance_resets_every_second() {
-        let mut allowance = Allowance::default();
+        let mut allowance = LineRateLimit::default();
         let mut kept_in = |second| (0..1000).filter(|_| allowance.take(second)).count();
         assert_eq!((kept_in(7), kept_in(7), kept_in(8)), (LINES_PER_S as usize, 0, LINES_PER_S as usize));
     }

@@ -27,14 +27,14 @@ impl<S: Subscriber> Layer<S> for RecentLayer {
             return;
         }
         let mut line = LogLine::new(*metadata.level(), metadata.target(), metadata.fields().len());
-        event.record(&mut Reader(&mut line));
+        event.record(&mut FieldVisitor(&mut line));
         self.0.keep(line);
     }
 }
 
-struct Reader<'a>(&'a mut LogLine);
+struct FieldVisitor<'a>(&'a mut LogLine);
 
-impl Visit for Reader<'_> {
+impl Visit for FieldVisitor<'_> {
     fn record_str(&mut self, field: &Field, value: &str) {
         match field.name() {
             // Records from the `log` crate carry their target in this field.

@@ -6,7 +6,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use parking_lot::Mutex;
 
-use super::allowance::Allowance;
+use super::allowance::LineRateLimit;
 use super::line::LogLine;
 
 /// An idle node logs a few lines an hour, and a node in trouble a few a second, so the ring holds hours of lines in a few megabytes. Beyond
@@ -26,7 +26,7 @@ struct Ring {
     bytes: usize,
     lost: u64,
     last_us: u64,
-    of_routes: Allowance,
+    of_routes: LineRateLimit,
 }
 
 /// A range of lines, and the order in which to return them.

@@ -26,10 +26,10 @@ const REASON_BYTES_MAX: usize = 1024;
 /// A timed operation. It is a no-op if its trace is not sampled.
 #[derive(Debug)]
 #[must_use = "a span that is dropped immediately reports its work as cut off"]
-pub struct Span(Option<Box<Open>>);
+pub struct Span(Option<Box<OpenSpan>>);
 
 #[derive(Debug)]
-struct Open {
+struct OpenSpan {
     shared: Arc<Shared>,
     trace: TraceId,
     id: SpanId,
@@ -71,7 +71,7 @@ impl Span {
     ) -> Self {
         let attributes = shared.common_attributes();
         let (shared, links) = (Arc::clone(shared), SpanLinks::default());
-        let open = Open { shared, trace, id, parent, parent_is_remote, kind, name, started, attributes, links };
+        let open = OpenSpan { shared, trace, id, parent, parent_is_remote, kind, name, started, attributes, links };
         Self(Some(Box::new(open)))
     }
 

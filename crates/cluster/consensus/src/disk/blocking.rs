@@ -7,7 +7,7 @@ use rustix::process::{getpriority_process, setpriority_process};
 use rustix::thread::gettid;
 use tokio::sync::oneshot;
 
-use super::{Disk, Pace};
+use super::{Disk, ExecutionMode};
 
 /// Under load, a thread with this niceness gets about a tenth of a normal thread's CPU time (sched(7): each step is a factor of 1.25).
 const NICENESS: i32 = 10;
@@ -19,8 +19,8 @@ where
     F: FnOnce() -> io::Result<T> + Send + 'static,
 {
     match disk.pace() {
-        Pace::Threads => tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?,
-        Pace::Inline { latency } => {
+        ExecutionMode::Threads => tokio::task::spawn_blocking(work).await.map_err(io::Error::other)?,
+        ExecutionMode::Inline { latency } => {
             tokio::time::sleep(latency).await;
             work()
         }
@@ -33,7 +33,7 @@ where
     T: Send + 'static,
     F: FnOnce() -> io::Result<T> + Send + 'static,
 {
-    if matches!(disk.pace(), Pace::Inline { .. }) {
+    if matches!(disk.pace(), ExecutionMode::Inline { .. }) {
         return run_blocking(disk, work).await;
     }
     let (answer, answered) = oneshot::channel();

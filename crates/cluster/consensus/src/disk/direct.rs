@@ -22,15 +22,15 @@ pub(super) struct DirectFile {
     direct: File,
     /// Used for unaligned access. The kernel keeps its cache coherent with direct writes.
     cached: OpenFile,
-    copies: Arc<Copies>,
+    copies: Arc<BounceBuffers>,
 }
 
 /// Buffers for copying data out of memory that a device cannot write from quickly. All files of a disk share the pool, which holds one
 /// buffer per concurrent write.
 #[derive(Debug, Default)]
-pub(super) struct Copies(Mutex<Vec<Aligned>>);
+pub(super) struct BounceBuffers(Mutex<Vec<Aligned>>);
 
-impl Copies {
+impl BounceBuffers {
     fn lend<T>(&self, write: impl FnOnce(&mut Aligned) -> T) -> T {
         let mut memory = self.0.lock().pop().unwrap_or_default();
         let result = write(&mut memory);
@@ -41,7 +41,7 @@ impl Copies {
 
 impl DirectFile {
     /// Returns `cached` unchanged if the file system does not support direct I/O or requires larger blocks.
-    pub(super) fn open(path: &Path, cached: OpenFile, copies: &Arc<Copies>) -> io::Result<Arc<dyn DiskFile>> {
+    pub(super) fn open(path: &Path, cached: OpenFile, copies: &Arc<BounceBuffers>) -> io::Result<Arc<dyn DiskFile>> {
         let flags = rustix::fs::OFlags::DIRECT.bits() as i32;
         let opened = OpenOptions::new().read(true).write(true).custom_flags(flags).open(path);
         let probed = opened.and_then(|direct| {

@@ -10,7 +10,7 @@ use std::time::UNIX_EPOCH;
 use rustix::fs::FallocateFlags;
 use rustix::io::Errno;
 
-use super::direct::{Copies, DirectFile};
+use super::direct::{BounceBuffers, DirectFile};
 use super::{Disk, DiskFile, FileIdentity, write_zeros};
 
 const LOCK_NAME: &str = "in-use.lock";
@@ -20,7 +20,7 @@ const LOCK_NAME: &str = "in-use.lock";
 pub struct DirectoryDisk {
     path: PathBuf,
     directory: File,
-    copies: Arc<Copies>,
+    copies: Arc<BounceBuffers>,
     /// Keeps the directory locked until the disk is dropped.
     _lock: File,
 }

@@ -1,7 +1,7 @@
 //! The disk abstraction: the files of one data directory.
 //!
 //! The log and the snapshots have no other access to the operating system. [`DirectoryDisk`] is the real implementation;
-//! [`crate::sim::SimDisk`] loses unsynced writes when it crashes. Calls block, and [`Pace`] determines where they may run.
+//! [`crate::sim::SimDisk`] loses unsynced writes when it crashes. Calls block, and [`ExecutionMode`] determines where they may run.
 
 mod aligned;
 mod blocking;
@@ -23,7 +23,7 @@ const ZEROS_BYTES: u64 = 1 << 20;
 
 /// Where a disk's calls run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pace {
+pub enum ExecutionMode {
     /// Disk calls block on a device, so they run on dedicated threads.
     Threads,
     /// Disk calls return immediately and run in the task; one batch takes `latency` of the runtime's time. A simulation
@@ -61,8 +61,8 @@ pub trait Disk: Send + Sync + 'static {
     fn sync_directory(&self) -> io::Result<()>;
 
     /// Where calls run; queried once per batch.
-    fn pace(&self) -> Pace {
-        Pace::Threads
+    fn pace(&self) -> ExecutionMode {
+        ExecutionMode::Threads
     }
 }
 

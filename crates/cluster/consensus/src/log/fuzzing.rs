@@ -16,7 +16,7 @@ use crate::entry_codec;
 use crate::payloads::PayloadStore;
 use crate::snapshot::SnapshotFile;
 use crate::types::{Payload, TypeConfig};
-use crate::wire::{self, Kind, SnapshotPiece};
+use crate::wire::{self, RequestKind, SnapshotPiece};
 
 /// The result of opening a log.
 #[derive(Debug, PartialEq, Eq)]
@@ -64,12 +64,12 @@ pub fn encode_batch(commands: &[Command]) -> Option<Vec<u8>> {
 pub fn repeat_raft_request(from: NodeId, message: &[u8]) -> Option<Vec<u8>> {
     let (kind, body) = wire::accept_request(&Bytes::copy_from_slice(message)).ok()?;
     let request = match kind {
-        Kind::AppendEntries => wire::encode_append(&wire::decode_append(from, body).ok()?).ok()?.concat().into(),
-        Kind::SnapshotPiece => SnapshotPiece::decode(from, body).ok()?.encode(),
-        Kind::Vote | Kind::PreVote => {
+        RequestKind::AppendEntries => wire::encode_append(&wire::decode_append(from, body).ok()?).ok()?.concat().into(),
+        RequestKind::SnapshotPiece => SnapshotPiece::decode(from, body).ok()?.encode(),
+        RequestKind::Vote | RequestKind::PreVote => {
             wire::request(kind, &wire::body_of::<VoteRequest<TypeConfig>>(&body).ok()?).ok()?
         }
-        Kind::TransferLeader => {
+        RequestKind::TransferLeader => {
             wire::request(kind, &wire::body_of::<TransferLeaderRequest<TypeConfig>>(&body).ok()?).ok()?
         }
         _ => return None,

@@ -26,7 +26,7 @@ struct Slot {
 }
 
 /// The result of a lookup: a cached entry, or the location to read it from.
-pub(super) enum Found {
+pub(super) enum EntryLookup {
     Cached(Entry),
     OnDisk(LogId, Location),
 }
@@ -176,7 +176,7 @@ impl Index {
     }
 
     /// Returns the available entries in `start..end`, in order: up to about `bytes_max` bytes, but at least one entry.
-    pub(super) fn find(&self, start: u64, end: u64, bytes_max: usize) -> Vec<Found> {
+    pub(super) fn find(&self, start: u64, end: u64, bytes_max: usize) -> Vec<EntryLookup> {
         let start = start.max(self.first);
         let end = end.min(self.end());
         let mut found = Vec::new();
@@ -186,11 +186,11 @@ impl Index {
             let item = match (&slot.cached, &slot.location) {
                 (Some(entry), _) => {
                     bytes += cost(entry);
-                    Found::Cached(entry.clone())
+                    EntryLookup::Cached(entry.clone())
                 }
                 (None, Some(location)) => {
                     bytes += location.length as usize;
-                    Found::OnDisk(log_id(slot.term, index), location.clone())
+                    EntryLookup::OnDisk(log_id(slot.term, index), location.clone())
                 }
                 (None, None) => break,
             };

@@ -33,6 +33,6 @@ mod writer;
 mod tests;
 
 pub use error::LogError;
-pub(crate) use reader::{Located, LogReader};
+pub(crate) use reader::{LogReader, PayloadLocation};
 pub(crate) use recovery::stored::StoredLog;
 pub(crate) use store::{LogSettings, LogStore};

@@ -8,7 +8,7 @@ use tokio::sync::mpsc;
 
 use super::operation::Request;
 use super::writer::Writer;
-use crate::disk::{Disk, Pace};
+use crate::disk::{Disk, ExecutionMode};
 
 /// Capacity of the queue; callers wait when it is full. An operation holds at most one Raft append.
 pub(super) const QUEUE_OPERATIONS: usize = 1024;
@@ -16,19 +16,19 @@ pub(super) const QUEUE_OPERATIONS: usize = 1024;
 const FRAME_TARGET_BYTES: usize = 4 << 20;
 
 /// The running writer, which can be awaited until it exits.
-pub(super) enum Pump {
+pub(super) enum WriterTask {
     Thread(std::thread::JoinHandle<()>),
     Task(tokio::task::JoinHandle<()>),
 }
 
-impl Pump {
+impl WriterTask {
     pub(super) fn start(disk: &dyn Disk, writer: Writer, queue: mpsc::Receiver<Request>) -> std::io::Result<Self> {
         match disk.pace() {
-            Pace::Threads => {
+            ExecutionMode::Threads => {
                 let thread = std::thread::Builder::new().name("log-writer".to_owned());
                 Ok(Self::Thread(thread.spawn(move || run_thread(writer, queue))?))
             }
-            Pace::Inline { .. } => Ok(Self::Task(tokio::spawn(run_task(writer, queue)))),
+            ExecutionMode::Inline { .. } => Ok(Self::Task(tokio::spawn(run_task(writer, queue)))),
         }
     }
 

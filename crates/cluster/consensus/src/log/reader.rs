@@ -8,7 +8,7 @@ use std::sync::Arc;
 use futures::stream::{self, Stream};
 use openraft::{OptionalSend, RaftLogReader};
 
-use super::index::{Found, Location};
+use super::index::{EntryLookup, Location};
 use super::record::{RECORD_HEADER_BYTES, Record};
 use super::shared::Shared;
 use crate::disk::{DiskFile, read_exact_at};
@@ -25,7 +25,7 @@ pub(crate) struct LogReader {
 }
 
 /// The location of an entry's payload on disk.
-pub(crate) enum Located {
+pub(crate) enum PayloadLocation {
     /// The payload is at `offset` in `file`, of which `end` bytes are written. The segment is not reused while a reference to `file`
     /// exists.
     There { file: Arc<dyn DiskFile>, offset: u64, end: u64 },
@@ -61,24 +61,24 @@ impl LogReader {
     }
 
     /// Locates an applied entry.
-    pub(crate) fn locate(&self, index: u64) -> Located {
+    pub(crate) fn locate(&self, index: u64) -> PayloadLocation {
         let log = self.shared.index();
         match log.location(index) {
-            Some(Location { file, offset, length }) => Located::There {
+            Some(Location { file, offset, length }) => PayloadLocation::There {
                 file: Arc::clone(file),
                 offset: offset + RECORD_HEADER_BYTES as u64,
                 end: offset + u64::from(*length),
             },
-            None if index < log.first() => Located::Gone,
-            None => Located::Coming,
+            None if index < log.first() => PayloadLocation::Gone,
+            None => PayloadLocation::Coming,
         }
     }
 
     pub(super) fn read(&self, start: u64, end: u64, bytes_max: usize) -> io::Result<Vec<Entry>> {
         let found = self.shared.index().find(start, end, bytes_max);
         let entry = |found| match found {
-            Found::Cached(entry) => Ok(entry),
-            Found::OnDisk(id, location) => read_entry(id, &location),
+            EntryLookup::Cached(entry) => Ok(entry),
+            EntryLookup::OnDisk(id, location) => read_entry(id, &location),
         };
         found.into_iter().map(entry).collect()
     }

@@ -17,7 +17,7 @@ use super::segment::{
     MANIFEST_NAME, Manifest, SPARE_NAME, SegmentHeader, is_used, read_manifest, segment_name, segment_number,
 };
 use super::spare::{HURRIED_BYTES, USED_MAX};
-use super::torn::Ground;
+use super::torn::SegmentBaseline;
 use crate::disk::{BLOCK_BYTES, Disk, DiskFile, fill_at};
 use crate::types::{LogId, term_of};
 
@@ -94,7 +94,7 @@ pub(super) fn recover(disk: &dyn Disk, index: Index, segment_bytes: u64) -> Resu
             cut_bytes: 0,
         },
     };
-    let mut memory = Memory::default();
+    let mut memory = ReadBuffer::default();
     for (position, number) in numbers.iter().enumerate() {
         recovery.replay_segment(*number, position == 0, &mut memory)?;
     }
@@ -128,7 +128,7 @@ fn drop_unused(disk: &dyn Disk, numbers: &mut Vec<u64>, manifest: Option<u64>) -
         return Ok(());
     }
     let name = segment_name(newest);
-    let bytes = read_segment(disk, &name, &mut Memory::default())?.1;
+    let bytes = read_segment(disk, &name, &mut ReadBuffer::default())?.1;
     let head = SegmentHeader::decode(&bytes, &name)
         .ok()
         .filter(|header| header.number == newest && header.before(&bytes, &name).is_ok())
@@ -159,9 +159,9 @@ fn check_complete(numbers: &[u64], manifest: Option<u64>) -> Result<(), LogError
 /// A read buffer that is reused for all segments, because faulting in new pages costs more than reading. The buffer is block-aligned, so
 /// that reads can bypass the page cache.
 #[derive(Default)]
-struct Memory(BytesMut);
+struct ReadBuffer(BytesMut);
 
-impl Memory {
+impl ReadBuffer {
     fn take(&mut self, length: usize) -> BytesMut {
         let mut memory = std::mem::take(&mut self.0);
         if memory.len() < length {
@@ -178,7 +178,7 @@ impl Memory {
     }
 }
 
-fn read_segment(disk: &dyn Disk, name: &str, memory: &mut Memory) -> Result<(Arc<dyn DiskFile>, Bytes), LogError> {
+fn read_segment(disk: &dyn Disk, name: &str, memory: &mut ReadBuffer) -> Result<(Arc<dyn DiskFile>, Bytes), LogError> {
     let file = disk.open_direct(name).map_err(LogError::io("open", name))?;
     let mut read = || {
         let length = usize::try_from(file.length()?).map_err(io::Error::other)?;
@@ -200,7 +200,7 @@ struct Recovery<'a> {
 }
 
 impl Recovery<'_> {
-    fn replay_segment(&mut self, number: u64, is_first: bool, memory: &mut Memory) -> Result<(), LogError> {
+    fn replay_segment(&mut self, number: u64, is_first: bool, memory: &mut ReadBuffer) -> Result<(), LogError> {
         let name = segment_name(number);
         let (file, bytes) = read_segment(self.disk, &name, memory)?;
         let header = SegmentHeader::decode(&bytes, &name)?;
@@ -248,7 +248,7 @@ impl Recovery<'_> {
             return Err(corrupt(offset, "bad second record"));
         }
         let entries_end = replay.entries_end;
-        let ground = Ground { bytes: &bytes, before: before.as_ref(), may_grow: header.file_bytes == 0 };
+        let ground = SegmentBaseline { bytes: &bytes, before: before.as_ref(), may_grow: header.file_bytes == 0 };
         let written = ground.written_behind(offset);
         if written > 0
             && let Some(reason) = check_tail(&bytes, offset, &header, self.recovered.next_frame, ground)
@@ -284,7 +284,7 @@ fn check_tail(
     offset: usize,
     header: &SegmentHeader,
     number: u64,
-    ground: Ground<'_>,
+    ground: SegmentBaseline<'_>,
 ) -> Option<&'static str> {
     if has_later_frame(bytes, offset, header.salt, number) {
         return Some("bad record followed by intact records");

@@ -17,7 +17,7 @@ use parking_lot::{Condvar, Mutex};
 
 use super::sectors::Sectors;
 use super::segment::SPARE_NAME;
-use crate::disk::{Aligned, BLOCK_BYTES, Disk, DiskFile, Pace};
+use crate::disk::{Aligned, BLOCK_BYTES, Disk, DiskFile, ExecutionMode};
 
 /// The maximum number of old segments kept for reuse: as many as one snapshot frees under load.
 pub(super) const USED_MAX: usize = 24;
@@ -51,7 +51,7 @@ impl Zeros {
 }
 
 /// An old segment that has been durably renamed and has no readers.
-pub(super) struct Used {
+pub(super) struct RecycledSegment {
     pub(super) name: String,
     /// Checksums of the file's sectors, if known.
     pub(super) sectors: Option<Sectors>,
@@ -83,7 +83,7 @@ impl Prepared {
     }
 }
 
-enum Progress {
+enum SpareState {
     Nothing,
     /// The thread ends when the file is ready.
     Filling(JoinHandle<io::Result<Prepared>>),
@@ -93,20 +93,20 @@ enum Progress {
 pub(super) struct Spare {
     disk: Arc<dyn Disk>,
     segment_bytes: u64,
-    progress: Progress,
+    progress: SpareState,
     /// In no particular order.
-    used: Vec<Used>,
-    haste: Arc<Haste>,
+    used: Vec<RecycledSegment>,
+    haste: Arc<UrgencySignal>,
 }
 
 /// Signals that the writer is waiting for the file that is being filled.
 #[derive(Default)]
-struct Haste {
+struct UrgencySignal {
     is_urgent: Mutex<bool>,
     changed: Condvar,
 }
 
-impl Haste {
+impl UrgencySignal {
     fn set(&self, is_urgent: bool) {
         *self.is_urgent.lock() = is_urgent;
         self.changed.notify_all();
@@ -121,8 +121,8 @@ impl Haste {
 impl Spare {
     /// `used` names the old segments that an earlier process kept for reuse.
     pub(super) fn new(disk: Arc<dyn Disk>, segment_bytes: u64, used: Vec<String>) -> Self {
-        let used = used.into_iter().map(|name| Used { name, sectors: None }).collect();
-        Self { disk, segment_bytes, progress: Progress::Nothing, used, haste: Arc::default() }
+        let used = used.into_iter().map(|name| RecycledSegment { name, sectors: None }).collect();
+        Self { disk, segment_bytes, progress: SpareState::Nothing, used, haste: Arc::default() }
     }
 
     /// Whether there is room to keep another old segment.
@@ -130,13 +130,13 @@ impl Spare {
         self.used.len() + coming < USED_MAX
     }
 
-    pub(super) fn keep_used(&mut self, used: Vec<Used>) {
+    pub(super) fn keep_used(&mut self, used: Vec<RecycledSegment>) {
         self.used.extend(used);
     }
 
     /// Starts preparing the spare. An error is reported only when the spare is taken, and only if it occurs again.
     pub(super) fn prepare(&mut self, zeros: Zeros) {
-        if !matches!(self.progress, Progress::Nothing) {
+        if !matches!(self.progress, SpareState::Nothing) {
             return;
         }
         let disk = Arc::clone(&self.disk);
@@ -145,10 +145,10 @@ impl Spare {
         let haste = Arc::clone(&self.haste);
         let fill = move || make(disk.as_ref(), used, segment_bytes, zeros, &haste);
         self.progress = match self.disk.pace() {
-            Pace::Inline { .. } => fill().map_or(Progress::Nothing, Progress::Ready),
-            Pace::Threads => {
+            ExecutionMode::Inline { .. } => fill().map_or(SpareState::Nothing, SpareState::Ready),
+            ExecutionMode::Threads => {
                 let thread = thread::Builder::new().name("log-spare".to_owned()).spawn(fill);
-                thread.map_or(Progress::Nothing, Progress::Filling)
+                thread.map_or(SpareState::Nothing, SpareState::Filling)
             }
         };
     }
@@ -156,10 +156,10 @@ impl Spare {
     /// Durably renames the spare to `name` and returns it, with room for `needed` bytes. Creates the spare now if it is not ready.
     pub(super) fn take(&mut self, name: &str, needed: u64) -> io::Result<Prepared> {
         self.haste.set(true);
-        let ready = match std::mem::replace(&mut self.progress, Progress::Nothing) {
-            Progress::Nothing => None,
-            Progress::Ready(prepared) => Some(prepared),
-            Progress::Filling(thread) => thread.join().ok().and_then(Result::ok),
+        let ready = match std::mem::replace(&mut self.progress, SpareState::Nothing) {
+            SpareState::Nothing => None,
+            SpareState::Ready(prepared) => Some(prepared),
+            SpareState::Filling(thread) => thread.join().ok().and_then(Result::ok),
         };
         let mut prepared = match ready {
             Some(prepared) => prepared,
@@ -179,15 +179,21 @@ impl Spare {
     /// Waits for the thread, so that the disk is free when the log is closed.
     pub(super) fn close(self) {
         self.haste.set(true);
-        if let Progress::Filling(thread) = self.progress {
+        if let SpareState::Filling(thread) = self.progress {
             drop(thread.join());
         }
     }
 }
 
 /// Reuses an old segment if there is one; otherwise creates and syncs a new zeroed file.
-fn make(disk: &dyn Disk, used: Option<Used>, segment_bytes: u64, zeros: Zeros, haste: &Haste) -> io::Result<Prepared> {
-    if let Some(Used { name, sectors }) = used {
+fn make(
+    disk: &dyn Disk,
+    used: Option<RecycledSegment>,
+    segment_bytes: u64,
+    zeros: Zeros,
+    haste: &UrgencySignal,
+) -> io::Result<Prepared> {
+    if let Some(RecycledSegment { name, sectors }) = used {
         let file = disk.open_direct(&name)?;
         if file.length()? == segment_bytes {
             let sectors = sectors.map_or_else(|| Sectors::read(file.as_ref(), segment_bytes), Ok)?;
@@ -207,11 +213,11 @@ fn make(disk: &dyn Disk, used: Option<Used>, segment_bytes: u64, zeros: Zeros, h
 }
 
 /// Fills a file with zeros, pausing between pieces unless the writer is waiting for it.
-fn write_slowly(disk: &dyn Disk, file: &dyn DiskFile, length: u64, haste: &Haste) -> io::Result<()> {
+fn write_slowly(disk: &dyn Disk, file: &dyn DiskFile, length: u64, haste: &UrgencySignal) -> io::Result<()> {
     let mut zeros = Aligned::default();
     for offset in (0..length).step_by(PIECE_BYTES as usize) {
         file.write_at(offset, zeros.piece(PIECE_BYTES.min(length - offset) as usize))?;
-        if disk.pace() == Pace::Threads {
+        if disk.pace() == ExecutionMode::Threads {
             haste.pause();
         }
     }

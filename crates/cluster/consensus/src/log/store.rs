@@ -10,7 +10,7 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::index::{Gap, Index};
 use super::operation::{Operation, Request};
-use super::pump::{Pump, QUEUE_OPERATIONS};
+use super::pump::{QUEUE_OPERATIONS, WriterTask};
 use super::recovery::recover;
 use super::shared::Shared;
 use super::writer::Writer;
@@ -32,7 +32,7 @@ pub(crate) struct LogSettings {
 pub(crate) struct LogStore {
     shared: Arc<Shared>,
     queue: mpsc::Sender<Request>,
-    pump: Arc<Mutex<Option<Pump>>>,
+    pump: Arc<Mutex<Option<WriterTask>>>,
 }
 
 impl LogStore {
@@ -43,8 +43,8 @@ impl LogStore {
         let shared = Arc::new(Shared::new(std::mem::take(&mut recovered.index)));
         let writer = Writer::new(Arc::clone(&disk), Arc::clone(&shared), recovered, settings.segment_bytes);
         let (queue, receiver) = mpsc::channel(QUEUE_OPERATIONS);
-        let pump =
-            Pump::start(disk.as_ref(), writer, receiver).map_err(LogError::io("start the writer of", "the log"))?;
+        let pump = WriterTask::start(disk.as_ref(), writer, receiver)
+            .map_err(LogError::io("start the writer of", "the log"))?;
         Ok((Self { shared, queue, pump: Arc::new(Mutex::new(Some(pump))) }, cut_bytes))
     }
 

@@ -7,14 +7,14 @@ use super::sectors::{SECTOR_BYTES, Sectors};
 
 /// A segment, and the checksums of its file's previous contents unless those were zeros.
 #[derive(Clone, Copy)]
-pub(super) struct Ground<'a> {
+pub(super) struct SegmentBaseline<'a> {
     pub(super) bytes: &'a [u8],
     pub(super) before: Option<&'a Sectors>,
     /// Whether a write may have been extending the file.
     pub(super) may_grow: bool,
 }
 
-impl Ground<'_> {
+impl SegmentBaseline<'_> {
     /// Whether `start..end` looks like a torn write. The range may extend past the end of the file.
     pub(super) fn is_torn(&self, start: usize, end: usize) -> bool {
         if end > self.bytes.len() && self.may_grow {
@@ -61,8 +61,8 @@ impl Ground<'_> {
 mod tests {
     use super::*;
 
-    fn ground(bytes: &[u8]) -> Ground<'_> {
-        Ground { bytes, before: None, may_grow: false }
+    fn ground(bytes: &[u8]) -> SegmentBaseline<'_> {
+        SegmentBaseline { bytes, before: None, may_grow: false }
     }
 
     #[test]
@@ -70,7 +70,7 @@ mod tests {
         let mut bytes = vec![7_u8; 2048];
         assert!(!ground(&bytes).is_torn(100, 1900));
         assert!(!ground(&bytes).is_torn(100, 2049), "nothing is written past the end of the file");
-        assert!(Ground { may_grow: true, ..ground(&bytes) }.is_torn(100, 2049));
+        assert!(SegmentBaseline { may_grow: true, ..ground(&bytes) }.is_torn(100, 2049));
         bytes[600] = 0;
         assert!(!ground(&bytes).is_torn(100, 1900), "a zero byte is no gap");
         bytes[512..1024].fill(0);
@@ -85,9 +85,9 @@ mod tests {
         let mut before = Sectors::of_zeros(2048);
         before.note(0, &old);
         let mut bytes = old.clone();
-        assert_eq!(Ground { bytes: &bytes, before: Some(&before), may_grow: false }.written_behind(0), 0);
+        assert_eq!(SegmentBaseline { bytes: &bytes, before: Some(&before), may_grow: false }.written_behind(0), 0);
         bytes[..1100].fill(9);
-        let ground = Ground { bytes: &bytes, before: Some(&before), may_grow: false };
+        let ground = SegmentBaseline { bytes: &bytes, before: Some(&before), may_grow: false };
         assert!(!ground.is_torn(100, 1536));
         assert!(ground.is_torn(100, 1537));
         assert_eq!(ground.written_behind(100), 1436);

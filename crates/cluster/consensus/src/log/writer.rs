@@ -21,8 +21,8 @@ use super::segment::{
     Manifest, SEGMENT_HEADER_BYTES, SegmentHeader, segment_name, used_name, write_end, write_manifest,
 };
 use super::shared::Shared;
-use super::spare::{Prepared, Spare, Used, Zeros};
-use crate::disk::{Disk, Pace};
+use super::spare::{Prepared, RecycledSegment, Spare, Zeros};
+use crate::disk::{Disk, ExecutionMode};
 use crate::entry_codec;
 use crate::runtime::random_u64;
 use crate::types::{LogId, Vote};
@@ -302,7 +302,7 @@ impl Writer {
             if segment.file.strong_count() == 0 && self.spare.wants_used(used.len()) {
                 let new_name = used_name(segment.number);
                 self.disk.rename(&name, &new_name)?;
-                used.push(Used { name: new_name, sectors: segment.sectors });
+                used.push(RecycledSegment { name: new_name, sectors: segment.sectors });
             } else {
                 self.disk.remove(&name)?;
             }
@@ -343,8 +343,8 @@ impl Writer {
     /// How long a simulated disk takes for this batch.
     pub(super) fn latency(&self) -> Option<Duration> {
         match self.disk.pace() {
-            Pace::Inline { latency } => Some(latency),
-            Pace::Threads => None,
+            ExecutionMode::Inline { latency } => Some(latency),
+            ExecutionMode::Threads => None,
         }
     }
 

@@ -17,13 +17,13 @@ use openraft::raft::{
 use openraft::storage::Snapshot;
 use openraft::{OptionalSend, RPCTypes};
 
-use super::terms::Terms;
+use super::terms::TermGuard;
 use super::{pipeline, snapshot_sender};
-use crate::awaited::Awaited;
+use crate::awaited::CommitWaiters;
 use crate::snapshot::SnapshotFile;
 use crate::transport::{Lane, Transport, TransportError};
 use crate::types::{PeerAddress, TypeConfig, Vote};
-use crate::wire::{self, Kind, WireError};
+use crate::wire::{self, RequestKind, WireError};
 
 /// A follower responds to `AppendEntries` after syncing. If its disk stalls for longer than this, the request is retried.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
@@ -34,8 +34,8 @@ pub(crate) struct PeerClients {
     pub(crate) node: NodeId,
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) snapshot_piece_bytes: u64,
-    pub(crate) awaited: Arc<Awaited>,
-    pub(crate) terms: Terms,
+    pub(crate) awaited: Arc<CommitWaiters>,
+    pub(crate) terms: TermGuard,
 }
 
 impl RaftNetworkFactory<TypeConfig> for PeerClients {
@@ -90,7 +90,7 @@ impl PeerClient {
     /// Requests a vote or a pre-vote.
     async fn stand(
         &self,
-        kind: Kind,
+        kind: RequestKind,
         request: VoteRequest<TypeConfig>,
         timeout: Duration,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
@@ -134,7 +134,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.stand(Kind::Vote, request, option.hard_ttl()).await
+        self.stand(RequestKind::Vote, request, option.hard_ttl()).await
     }
 
     async fn pre_vote(
@@ -142,7 +142,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         request: VoteRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<VoteResponse<TypeConfig>, RpcError> {
-        self.stand(Kind::PreVote, request, option.hard_ttl()).await
+        self.stand(RequestKind::PreVote, request, option.hard_ttl()).await
     }
 
     async fn full_snapshot(
@@ -170,7 +170,7 @@ impl RaftNetworkV2<TypeConfig> for PeerClient {
         request: TransferLeaderRequest<TypeConfig>,
         option: RPCOption,
     ) -> Result<TransferLeaderResponse<TypeConfig>, RpcError> {
-        let message = wire::request(Kind::TransferLeader, &request).map_err(malformed)?;
+        let message = wire::request(RequestKind::TransferLeader, &request).map_err(malformed)?;
         let answer = self.call(RPCTypes::TransferLeader, vec![message], option.hard_ttl()).await?;
         wire::accept_answer(&answer).map_err(malformed)
     }

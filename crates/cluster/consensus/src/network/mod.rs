@@ -8,4 +8,4 @@ mod terms;
 
 pub(crate) use client::PeerClients;
 pub(crate) use server::RaftServer;
-pub(crate) use terms::Terms;
+pub(crate) use terms::TermGuard;

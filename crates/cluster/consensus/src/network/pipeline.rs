@@ -34,16 +34,16 @@ const BYTES_ON_THE_WAY: usize = 4 << 20;
 /// An upper bound on requests in flight. It is more than can be sent within the response timeout.
 const ON_THE_WAY_MAX: usize = 512;
 
-type Answer = Result<StreamAppendResult<TypeConfig>, RpcError>;
+type AppendResult = Result<StreamAppendResult<TypeConfig>, RpcError>;
 
 /// A request arrived before its predecessor, which can happen if the connection was replaced between the two.
 #[derive(Debug, thiserror::Error)]
 #[error("AppendEntries after {after} arrived before its predecessor")]
-struct Overtook {
+struct OutOfOrder {
     after: LogId,
 }
 
-pub(super) fn stream_append<'s, S>(client: &'s PeerClient, requests: S) -> BoxStream<'s, Answer>
+pub(super) fn stream_append<'s, S>(client: &'s PeerClient, requests: S) -> BoxStream<'s, AppendResult>
 where
     S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
 {
@@ -65,16 +65,16 @@ struct Message {
     /// snapshot, because it only checks the follower's position when it starts a pipeline.
     is_overtaken: bool,
     encoded: Result<Vec<Bytes>, WireError>,
-    _on_the_way: OnTheWay,
+    _on_the_way: InFlight,
 }
 
-struct OnTheWay {
+struct InFlight {
     _slot: Option<OwnedSemaphorePermit>,
     length: usize,
     bytes: Arc<AtomicUsize>,
 }
 
-impl Drop for OnTheWay {
+impl Drop for InFlight {
     fn drop(&mut self) {
         self.bytes.fetch_sub(self.length, Ordering::Relaxed);
     }
@@ -99,9 +99,9 @@ impl Gate {
         }
     }
 
-    fn on_the_way(&self, slot: Option<OwnedSemaphorePermit>, length: usize) -> OnTheWay {
+    fn on_the_way(&self, slot: Option<OwnedSemaphorePermit>, length: usize) -> InFlight {
         self.bytes.fetch_add(length, Ordering::Relaxed);
-        OnTheWay { _slot: slot, length, bytes: Arc::clone(&self.bytes) }
+        InFlight { _slot: slot, length, bytes: Arc::clone(&self.bytes) }
     }
 }
 
@@ -153,7 +153,7 @@ where
 }
 
 /// Returns the response, and whether the pipeline can continue.
-async fn append(client: &PeerClient, message: Message) -> (Answer, bool) {
+async fn append(client: &PeerClient, message: Message) -> (AppendResult, bool) {
     let Message { before, last, is_overtaken, encoded, _on_the_way } = message;
     match client.append(encoded).await {
         Ok(answer) if is_possible(&answer, before, last) => {
@@ -178,9 +178,9 @@ fn is_possible(answer: &AppendEntriesResponse<TypeConfig>, before: Option<LogId>
 
 /// Checks the response to a request whose predecessor this follower has just acknowledged. Such a request cannot conflict, and passing on a
 /// conflict would make openraft believe that the follower has lost its log.
-fn following(answer: Answer) -> Answer {
+fn following(answer: AppendResult) -> AppendResult {
     match answer {
-        Ok(Err(StreamAppendError::Conflict(after))) => Err(NetworkError::new(&Overtook { after }).into()),
+        Ok(Err(StreamAppendError::Conflict(after))) => Err(NetworkError::new(&OutOfOrder { after }).into()),
         answer => answer,
     }
 }

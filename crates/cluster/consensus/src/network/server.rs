@@ -8,24 +8,24 @@ use openraft::raft::{TransferLeaderRequest, VoteRequest};
 use openraft::storage::Snapshot;
 use tokio::sync::Mutex;
 
-use super::terms::Terms;
+use super::terms::TermGuard;
 use crate::disk::{Disk, run_blocking};
-use crate::election::Contact;
+use crate::election::LeaderContact;
 use crate::payloads::PayloadStore;
-use crate::restored::{History, VotingRight};
+use crate::restored::{DivergenceDetector, VotingRight};
 use crate::snapshot::{Incoming, Received, SnapshotFile};
 use crate::types::{Raft, SnapshotMeta, TypeConfig, Vote};
-use crate::wire::{self, Kind, Refusal, SnapshotPiece, SnapshotPieceAnswer, WireError};
+use crate::wire::{self, Refusal, RequestKind, SnapshotPiece, SnapshotPieceAnswer, WireError};
 
 /// The server side of Raft's network.
 pub(crate) struct RaftServer {
     raft: Raft,
     disk: Arc<dyn Disk>,
     payloads: PayloadStore,
-    contact: Arc<Contact>,
-    terms: Terms,
+    contact: Arc<LeaderContact>,
+    terms: TermGuard,
     right: Arc<VotingRight>,
-    history: History,
+    history: DivergenceDetector,
     /// Held while a piece is written or a snapshot is installed, so that only one runs at a time.
     incoming: Arc<Mutex<Incoming>>,
 }
@@ -35,17 +35,17 @@ impl RaftServer {
         raft: Raft,
         disk: Arc<dyn Disk>,
         payloads: PayloadStore,
-        contact: Arc<Contact>,
-        terms: Terms,
+        contact: Arc<LeaderContact>,
+        terms: TermGuard,
         right: Arc<VotingRight>,
-        history: History,
+        history: DivergenceDetector,
     ) -> Self {
         Self { raft, disk, payloads, contact, terms, right, history, incoming: Arc::default() }
     }
 
-    pub(crate) async fn handle(&self, from: NodeId, kind: Kind, body: Bytes) -> Result<Bytes, Refusal> {
+    pub(crate) async fn handle(&self, from: NodeId, kind: RequestKind, body: Bytes) -> Result<Bytes, Refusal> {
         match kind {
-            Kind::AppendEntries => {
+            RequestKind::AppendEntries => {
                 let request = wire::decode_append(from, body)?;
                 self.terms.check(&request.vote)?;
                 self.check_leader(&request.vote)?;
@@ -56,22 +56,22 @@ impl RaftServer {
                 }
                 wire::answer(&answer)
             }
-            Kind::Vote => {
+            RequestKind::Vote => {
                 let answer = self.raft.vote(self.candidacy(from, &body)?).await?;
                 if answer.vote_granted {
                     self.contact.heard();
                 }
                 wire::answer(&answer)
             }
-            Kind::PreVote => wire::answer(&self.raft.pre_vote(self.candidacy(from, &body)?).await?),
-            Kind::SnapshotPiece => {
+            RequestKind::PreVote => wire::answer(&self.raft.pre_vote(self.candidacy(from, &body)?).await?),
+            RequestKind::SnapshotPiece => {
                 let piece = SnapshotPiece::decode(from, body)?;
                 self.terms.check(&piece.vote)?;
                 self.check_leader(&piece.vote)?;
                 self.contact.heard();
                 wire::answer(&self.take_piece(piece).await?)
             }
-            Kind::TransferLeader => {
+            RequestKind::TransferLeader => {
                 let request: TransferLeaderRequest<TypeConfig> = wire::body_of(&body)?;
                 self.check_candidate(from, request.from_leader())?;
                 if request.to_node_id() == self.raft.node_id() && !self.right.is_full() {
@@ -79,7 +79,9 @@ impl RaftServer {
                 }
                 wire::answer(&self.raft.handle_transfer_leader(request).await?)
             }
-            Kind::Forward | Kind::ReadIndex | Kind::Situation => Err(Refusal("wrong lane".to_owned())),
+            RequestKind::Forward | RequestKind::ReadIndex | RequestKind::Situation => {
+                Err(Refusal("wrong lane".to_owned()))
+            }
         }
     }
 
@@ -90,10 +92,10 @@ impl RaftServer {
         let work = move || {
             let received = incoming.take(disk.as_ref(), piece.id, piece.length, piece.offset, &piece.bytes)?;
             let checked = match received {
-                Received::Wanted(offset) => Checked::Wanted(offset),
+                Received::Wanted(offset) => SnapshotProgress::Wanted(offset),
                 Received::Complete(file) => {
                     let (meta, _) = file.read(&payloads).map_err(|error| std::io::Error::other(error.reason()))?;
-                    Checked::Complete(meta, file)
+                    SnapshotProgress::Complete(meta, file)
                 }
             };
             Ok((checked, incoming))
@@ -102,8 +104,8 @@ impl RaftServer {
         let (checked, incoming) =
             taken.inspect_err(|error| self.history.published.refuse_snapshot(&error.to_string()))?;
         match checked {
-            Checked::Wanted(offset) => Ok(SnapshotPieceAnswer::Wanted(offset)),
-            Checked::Complete(meta, snapshot) => {
+            SnapshotProgress::Wanted(offset) => Ok(SnapshotPieceAnswer::Wanted(offset)),
+            SnapshotProgress::Complete(meta, snapshot) => {
                 self.terms.check_snapshot(&vote, &meta).inspect_err(|_| self.history.suspect(&vote))?;
                 let raft = self.raft.clone();
                 // Raft continues the installation even if the sender disconnects, so it runs in its own task: nothing else may be received
@@ -142,7 +144,7 @@ impl RaftServer {
 #[error("this node started from a copy of its data: it cannot vote, and first asks its peers which primary to follow")]
 struct NoVote;
 
-enum Checked {
+enum SnapshotProgress {
     Wanted(u64),
     Complete(SnapshotMeta, SnapshotFile),
 }

@@ -10,9 +10,9 @@ const TERMS_AHEAD_MAX: u64 = 1 << 30;
 
 /// Validates a peer's claims against this node's log.
 #[derive(Clone)]
-pub(crate) struct Terms(pub(crate) LogReader);
+pub(crate) struct TermGuard(pub(crate) LogReader);
 
-impl Terms {
+impl TermGuard {
     /// Rejects a vote, in a request or a response, whose term is implausibly far ahead.
     pub(super) fn check(&self, vote: &Vote) -> Result<(), WireError> {
         let reachable = self.0.term().saturating_add(TERMS_AHEAD_MAX);

@@ -18,7 +18,7 @@ pub(super) struct DataFile {
     file: Arc<dyn DiskFile>,
     /// Length of the whole blocks that no longer change. The log's last block is rewritten with each frame.
     fixed: AtomicU64,
-    ahead: Mutex<Ahead>,
+    ahead: Mutex<ReadAheadBuffer>,
     /// Total bytes of event data that are served from files.
     total: Arc<AtomicU64>,
 }
@@ -63,13 +63,13 @@ impl PayloadFile for DataFile {
 
 /// A read-ahead buffer that holds whole blocks of the file.
 #[derive(Default)]
-struct Ahead {
+struct ReadAheadBuffer {
     offset: u64,
     length: u64,
     bytes: Aligned,
 }
 
-impl Ahead {
+impl ReadAheadBuffer {
     /// The offset at which a sequential reader would continue.
     fn end(&self) -> u64 {
         self.offset + self.length
@@ -151,12 +151,12 @@ impl Moves {
 }
 
 /// Counts the bytes that pass through.
-pub(crate) struct Counted<'a, T> {
+pub(crate) struct ByteCounter<'a, T> {
     pub(crate) inner: T,
     pub(crate) bytes: &'a Cell<u64>,
 }
 
-impl<T: Read> Read for Counted<'_, T> {
+impl<T: Read> Read for ByteCounter<'_, T> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.inner.read(buffer)?;
         self.bytes.update(|bytes| bytes + count as u64);
@@ -164,7 +164,7 @@ impl<T: Read> Read for Counted<'_, T> {
     }
 }
 
-impl<T: Write> Write for Counted<'_, T> {
+impl<T: Write> Write for ByteCounter<'_, T> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let count = self.inner.write(bytes)?;
         self.bytes.update(|before| before + count as u64);

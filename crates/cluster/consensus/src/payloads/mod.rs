@@ -13,5 +13,5 @@ mod store;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use file::{Counted, Moves};
+pub(crate) use file::{ByteCounter, Moves};
 pub(crate) use store::PayloadStore;

@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 use flotilla_model::{Command, Payload, PayloadFile, WeakPayload};
 
 use super::file::DataFile;
-use crate::log::{Located, LogReader};
+use crate::log::{LogReader, PayloadLocation};
 use crate::pieces::Pieces;
 
 /// Memory overhead of one event's payload, in addition to its bytes.
@@ -73,10 +73,10 @@ impl Segments {
     /// Makes the entry's payloads read their data from the log. This must wait if the node has not written the entry yet.
     fn take(&mut self, entry: &RecentEntry, log: &LogReader) -> bool {
         let (file, offset, end) = match log.locate(entry.index) {
-            Located::Coming => return false,
+            PayloadLocation::Coming => return false,
             // A snapshot has the data, and the payloads already point to it.
-            Located::Gone => return true,
-            Located::There { file, offset, end } => (file, offset, end),
+            PayloadLocation::Gone => return true,
+            PayloadLocation::There { file, offset, end } => (file, offset, end),
         };
         let known = self.last.upgrade().filter(|segment| segment.is(&file));
         let segment = known.unwrap_or_else(|| Arc::new(DataFile::new(file, 0, &self.total)));

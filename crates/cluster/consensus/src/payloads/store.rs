@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use flotilla_model::{Command, Payload, PayloadFile, SnapshotError, State};
 use parking_lot::Mutex;
 
-use super::Counted;
+use super::ByteCounter;
 use super::file::{DataFile, Spool};
 use super::recent::Recent;
 use crate::disk::{Disk, DiskFile};
@@ -62,7 +62,7 @@ impl PayloadStore {
         start: u64,
     ) -> Result<State, SnapshotError> {
         let position = Cell::new(start);
-        let mut reader = Counted { inner: reader, bytes: &position };
+        let mut reader = ByteCounter { inner: reader, bytes: &position };
         let mut place = |data: &Payload, behind| data.move_to(file, position.get() - behind as u64);
         State::decode_snapshot_placing(&mut reader, &mut place)
     }

@@ -13,10 +13,10 @@ use super::search::find_primary;
 use super::{ForwardReply, ProposeError, WriteFailure, write};
 use crate::election::succeeded;
 use crate::machine::BatchReply;
-use crate::state_machine::Published;
+use crate::state_machine::PublishedState;
 use crate::transport::{Lane, Transport, TransportError};
 use crate::types::{Payload, Raft};
-use crate::wire::{self, Kind};
+use crate::wire::{self, RequestKind};
 
 /// The delay before retrying a node that has just refused.
 const RETRY_DELAY: Duration = Duration::from_millis(20);
@@ -36,11 +36,11 @@ pub(crate) struct Dispatcher {
     pub(crate) node: NodeId,
     pub(crate) raft: Raft,
     pub(crate) transport: Arc<dyn Transport>,
-    pub(crate) published: Arc<Published>,
+    pub(crate) published: Arc<PublishedState>,
 }
 
 /// The result of one attempt, which decides whether to retry.
-enum Try {
+enum AttemptOutcome {
     Done(BatchReply),
     /// Nothing was changed: look for the primary again.
     Again,
@@ -74,12 +74,12 @@ impl Dispatcher {
             let tried = match leader {
                 Some(leader) if leader == self.node => self.write_here(payload.clone(), deadline).await,
                 Some(leader) => self.forward(leader, known, &payload, deadline, &mut place).await,
-                None => Try::Again,
+                None => AttemptOutcome::Again,
             };
             match tried {
-                Try::Done(reply) => return Ok(reply),
-                Try::Failed(error) => return Err(error),
-                Try::Again => {}
+                AttemptOutcome::Done(reply) => return Ok(reply),
+                AttemptOutcome::Failed(error) => return Err(error),
+                AttemptOutcome::Again => {}
             }
             let pause = if leader.is_some() { Instant::now() + RETRY_DELAY } else { search_at.min(deadline) };
             if let Ok(Err(_)) = timeout_at(pause, metrics.changed()).await {
@@ -91,9 +91,9 @@ impl Dispatcher {
         }
     }
 
-    async fn write_here(&self, payload: Payload, deadline: Instant) -> Try {
+    async fn write_here(&self, payload: Payload, deadline: Instant) -> AttemptOutcome {
         match write(&self.raft, payload, deadline).await {
-            Ok(reply) => Try::Done(reply),
+            Ok(reply) => AttemptOutcome::Done(reply),
             Err(failure) => after(failure, ProposeError::Shutdown),
         }
     }
@@ -106,8 +106,8 @@ impl Dispatcher {
         payload: &Payload,
         deadline: Instant,
         place: &mut Option<OwnedSemaphorePermit>,
-    ) -> Try {
-        let head = Bytes::copy_from_slice(&wire::head(Kind::Forward));
+    ) -> AttemptOutcome {
+        let head = Bytes::copy_from_slice(&wire::head(RequestKind::Forward));
         let message = std::iter::once(head).chain(payload.0.iter().cloned()).collect();
         let time_left = deadline.saturating_duration_since(Instant::now());
         let call = self.transport.call(leader, Lane::Control, message, time_left);
@@ -123,23 +123,23 @@ impl Dispatcher {
         };
         let answer = match answered {
             Some(Ok(answer)) => answer,
-            Some(Err(TransportError::Unreachable { .. })) => return Try::Again,
-            Some(Err(TransportError::Unknown { .. })) | None => return Try::Failed(ProposeError::Unknown),
+            Some(Err(TransportError::Unreachable { .. })) => return AttemptOutcome::Again,
+            Some(Err(TransportError::Unknown { .. })) | None => return AttemptOutcome::Failed(ProposeError::Unknown),
         };
         match wire::accept_answer(&answer) {
             Ok(ForwardReply::Applied(reply)) => {
                 self.wait_until_visible(reply.index).await;
-                Try::Done(reply)
+                AttemptOutcome::Done(reply)
             }
             Ok(ForwardReply::Failed(failure)) => match after(failure, ProposeError::NoPrimary) {
                 // Only the peer is shutting down, so retry.
-                Try::Failed(ProposeError::NoPrimary) => Try::Again,
+                AttemptOutcome::Failed(ProposeError::NoPrimary) => AttemptOutcome::Again,
                 other => other,
             },
-            Ok(ForwardReply::Overloaded) => Try::Again,
+            Ok(ForwardReply::Overloaded) => AttemptOutcome::Again,
             Err(error) => {
                 tracing::warn!(%leader, %error, "the primary did not accept a batch");
-                Try::Failed(ProposeError::Unknown)
+                AttemptOutcome::Failed(ProposeError::Unknown)
             }
         }
     }
@@ -151,10 +151,10 @@ impl Dispatcher {
     }
 }
 
-fn after(failure: WriteFailure, refused: ProposeError) -> Try {
+fn after(failure: WriteFailure, refused: ProposeError) -> AttemptOutcome {
     match failure {
-        WriteFailure::NotPrimary(_) => Try::Again,
-        WriteFailure::Unknown => Try::Failed(ProposeError::Unknown),
-        WriteFailure::Refused => Try::Failed(refused),
+        WriteFailure::NotPrimary(_) => AttemptOutcome::Again,
+        WriteFailure::Unknown => AttemptOutcome::Failed(ProposeError::Unknown),
+        WriteFailure::Refused => AttemptOutcome::Failed(refused),
     }
 }

@@ -10,7 +10,7 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::{WriteFailure, write};
-use crate::awaited::Awaited;
+use crate::awaited::CommitWaiters;
 use crate::batch;
 use crate::machine::BatchReply;
 use crate::pieces::Pieces;
@@ -32,12 +32,12 @@ pub(crate) enum ForwardReply {
 pub(crate) struct ForwardServer {
     raft: Raft,
     timeout: Duration,
-    awaited: Arc<Awaited>,
+    awaited: Arc<CommitWaiters>,
     slots: Semaphore,
 }
 
 impl ForwardServer {
-    pub(crate) fn new(raft: Raft, timeout: Duration, awaited: Arc<Awaited>) -> Self {
+    pub(crate) fn new(raft: Raft, timeout: Duration, awaited: Arc<CommitWaiters>) -> Self {
         Self { raft, timeout, awaited, slots: Semaphore::new(FORWARDED_MAX) }
     }
 

@@ -26,12 +26,12 @@ const GROUPS_IN_FLIGHT: usize = 8;
 /// interval sets the rate.
 const PACE: Duration = Duration::from_millis(2);
 
-type Answer = Result<Vec<Applied>, ProposeError>;
+type ProposalResult = Result<Vec<Applied>, ProposeError>;
 
 struct Proposal {
     commands: Commands,
     deadline: Instant,
-    answer: oneshot::Sender<Answer>,
+    answer: oneshot::Sender<ProposalResult>,
     _room: OwnedSemaphorePermit,
 }
 
@@ -64,7 +64,7 @@ impl Proposer {
         Self { queue, room: Arc::new(Semaphore::new(QUEUE_BYTES)), timeout }
     }
 
-    pub(crate) async fn propose(&self, commands: &[Command]) -> Answer {
+    pub(crate) async fn propose(&self, commands: &[Command]) -> ProposalResult {
         let commands =
             Commands::encode(commands).map_err(|error| ProposeError::Encoding { reason: error.to_string() })?;
         if commands.count == 0 {

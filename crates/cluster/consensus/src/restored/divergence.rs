@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep};
 use super::VotingRight;
 use crate::log::LogReader;
 use crate::read;
-use crate::state_machine::Published;
+use crate::state_machine::PublishedState;
 use crate::transport::Transport;
 use crate::types::{LogId, TypeConfig, Vote, term_of};
 
@@ -67,13 +67,13 @@ impl Divergence {
 
 /// Compares what a leader sends with what this node has applied.
 #[derive(Clone)]
-pub(crate) struct History {
+pub(crate) struct DivergenceDetector {
     pub(crate) log: LogReader,
-    pub(crate) published: Arc<Published>,
+    pub(crate) published: Arc<PublishedState>,
     pub(crate) divergence: Arc<Divergence>,
 }
 
-impl History {
+impl DivergenceDetector {
     /// Rejects entries that would replace applied ones. Raft would replace them silently and leave the state unchanged.
     pub(crate) fn check(&self, request: &AppendEntriesRequest<TypeConfig>) -> Result<(), Contradiction> {
         let view = self.published.view();

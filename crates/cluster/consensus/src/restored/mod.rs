@@ -20,7 +20,7 @@ mod rejoin;
 mod right;
 mod survey;
 
-pub(crate) use divergence::{Divergence, History, confirm_divergence};
+pub(crate) use divergence::{Divergence, DivergenceDetector, confirm_divergence};
 pub(crate) use origin::{is_in_place, record};
 pub(crate) use rejoin::Rejoin;
 pub(crate) use right::VotingRight;

@@ -13,13 +13,13 @@ use openraft::async_runtime::WatchReceiver;
 use openraft::raft::VoteRequest;
 use tokio::time::{Instant, sleep};
 
-use super::survey::{self, Situation, Verdict};
+use super::survey::{self, RejoinDecision, Situation};
 use super::{VotingRight, record};
 use crate::disk::{Disk, run_blocking};
-use crate::election::Contact;
+use crate::election::LeaderContact;
 use crate::log::LogReader;
 use crate::read::linearizable_view;
-use crate::state_machine::Published;
+use crate::state_machine::PublishedState;
 use crate::transport::Transport;
 use crate::types::{LeaderId, Raft, Vote};
 
@@ -38,10 +38,10 @@ pub(crate) struct Rejoin {
     pub(crate) node: NodeId,
     pub(crate) raft: Raft,
     pub(crate) log: LogReader,
-    pub(crate) published: Arc<Published>,
+    pub(crate) published: Arc<PublishedState>,
     pub(crate) transport: Arc<dyn Transport>,
     pub(crate) disk: Arc<dyn Disk>,
-    pub(crate) contact: Arc<Contact>,
+    pub(crate) contact: Arc<LeaderContact>,
     pub(crate) right: Arc<VotingRight>,
     /// Whether the log had any entries at startup. An empty log has none that other nodes could mistake for their own.
     pub(crate) had_log: bool,
@@ -64,10 +64,10 @@ impl Rejoin {
                 break;
             }
             match self.judge(begun).await {
-                Verdict::Alone => break,
-                Verdict::Wait => {}
-                Verdict::Follow { term } => self.right.follow_from(term),
-                Verdict::NewestLog { last, term } => {
+                RejoinDecision::Alone => break,
+                RejoinDecision::Wait => {}
+                RejoinDecision::Follow { term } => self.right.follow_from(term),
+                RejoinDecision::NewestLog { last, term } => {
                     if self.had_log && !has_skipped {
                         has_skipped = self.skip_terms(term).await;
                     }
@@ -103,7 +103,7 @@ impl Rejoin {
         vote.committed && view.term >= vote.leader_id.term
     }
 
-    async fn judge(&self, begun: Instant) -> Verdict {
+    async fn judge(&self, begun: Instant) -> RejoinDecision {
         let members = self.published.view();
         let known: BTreeSet<NodeId> = {
             let metrics = self.raft.server_metrics();

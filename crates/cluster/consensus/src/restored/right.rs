@@ -5,7 +5,7 @@ use parking_lot::Mutex;
 use crate::types::LogId;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Right {
+enum VotingState {
     Full,
     /// The node may have lost data it acknowledged, so a primary elected with its vote could lack that data. It also must not give a
     /// majority to a former primary that it had already abandoned, so it only follows primaries from this term onwards, or none while the
@@ -19,53 +19,53 @@ enum Right {
 
 /// This node's right to vote and to stand for election, shared by all parts of the node.
 #[derive(Debug)]
-pub(crate) struct VotingRight(Mutex<Right>);
+pub(crate) struct VotingRight(Mutex<VotingState>);
 
 impl VotingRight {
     pub(crate) fn full() -> Self {
-        Self(Mutex::new(Right::Full))
+        Self(Mutex::new(VotingState::Full))
     }
 
     /// An empty node learns about the other members from the first primary that contacts it.
     pub(crate) fn suspended(is_empty: bool) -> Self {
-        Self(Mutex::new(Right::Suspended { follows_from: is_empty.then_some(0) }))
+        Self(Mutex::new(VotingState::Suspended { follows_from: is_empty.then_some(0) }))
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        *self.0.lock() == Right::Full
+        *self.0.lock() == VotingState::Full
     }
 
     /// Whether this node may vote for a candidate (possibly itself) whose log ends with `last`.
     pub(crate) fn covers(&self, last: Option<LogId>) -> bool {
         match *self.0.lock() {
-            Right::Full => true,
-            Right::Suspended { .. } => false,
-            Right::NewestLog(newest) => last >= newest,
+            VotingState::Full => true,
+            VotingState::Suspended { .. } => false,
+            VotingState::NewestLog(newest) => last >= newest,
         }
     }
 
     /// Whether this node accepts entries from a primary of this term.
     pub(crate) fn follows(&self, term: u64) -> bool {
         match *self.0.lock() {
-            Right::Suspended { follows_from } => follows_from.is_some_and(|from| term >= from),
-            Right::Full | Right::NewestLog(_) => true,
+            VotingState::Suspended { follows_from } => follows_from.is_some_and(|from| term >= from),
+            VotingState::Full | VotingState::NewestLog(_) => true,
         }
     }
 
     pub(super) fn follow_from(&self, term: u64) {
-        *self.0.lock() = Right::Suspended { follows_from: Some(term) };
+        *self.0.lock() = VotingState::Suspended { follows_from: Some(term) };
     }
 
     pub(super) fn suspend(&self) {
-        *self.0.lock() = Right::Suspended { follows_from: None };
+        *self.0.lock() = VotingState::Suspended { follows_from: None };
     }
 
     pub(super) fn limit_to(&self, newest: Option<LogId>) {
-        *self.0.lock() = Right::NewestLog(newest);
+        *self.0.lock() = VotingState::NewestLog(newest);
     }
 
     pub(super) fn restore(&self) {
-        *self.0.lock() = Right::Full;
+        *self.0.lock() = VotingState::Full;
     }
 }
 

@@ -13,7 +13,7 @@ use super::VotingRight;
 use crate::log::LogReader;
 use crate::transport::{Lane, Transport};
 use crate::types::{LogId, Raft, log_id, term_of};
-use crate::wire::{self, Kind, WireError};
+use crate::wire::{self, RequestKind, WireError};
 
 /// A running node responds well within this time.
 const ANSWER_TIMEOUT: Duration = Duration::from_millis(300);
@@ -49,7 +49,7 @@ pub(super) async fn ask(nodes: &BTreeSet<NodeId>, transport: &dyn Transport) -> 
 }
 
 async fn ask_one(node: NodeId, transport: &dyn Transport) -> Option<Result<Situation, WireError>> {
-    let message = vec![Bytes::copy_from_slice(&wire::head(Kind::Situation))];
+    let message = vec![Bytes::copy_from_slice(&wire::head(RequestKind::Situation))];
     let call = transport.call(node, Lane::Control, message, ANSWER_TIMEOUT);
     let answer = tokio::time::timeout(ANSWER_TIMEOUT, call).await.ok()?.ok()?;
     Some(wire::accept_answer(&answer))
@@ -74,7 +74,7 @@ pub(crate) async fn ask_for_votes(
 
 /// The next step for a node that may have lost data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum RejoinDecision {
     /// Too little is known about the other nodes.
     Wait,
     /// The other nodes can elect a primary that has all the data. This node follows a primary from this term or a later one.
@@ -87,9 +87,9 @@ pub(super) enum Verdict {
 
 /// `answers` holds the responses of the queried nodes and of this node, `node`. Until `is_complete` is set, the verdict may be to wait for
 /// missing responses.
-pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_complete: bool) -> Verdict {
+pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_complete: bool) -> RejoinDecision {
     // The node with the newest log has the most recent membership.
-    let Some(newest) = answers.values().max_by_key(|situation| situation.last) else { return Verdict::Wait };
+    let Some(newest) = answers.values().max_by_key(|situation| situation.last) else { return RejoinDecision::Wait };
     let voters = &newest.voters;
     let count = |is_restored| {
         let answer = |voter: &&u64| answers.get(&NodeId(**voter)).is_some_and(|one| one.is_restored == is_restored);
@@ -98,18 +98,18 @@ pub(super) fn judge(node: NodeId, answers: &BTreeMap<NodeId, Situation>, is_comp
     let (half, term) = (voters.len() / 2, answers.values().map(|situation| situation.term).max().unwrap_or_default());
     // For every primary that this node has ever voted for, at least one of these nodes has seen its term.
     if count(false) > half {
-        return Verdict::Follow { term };
+        return RejoinDecision::Follow { term };
     }
     if voters.is_empty() || !is_complete {
-        return Verdict::Wait;
+        return RejoinDecision::Wait;
     }
     if voters.len() == 1 && voters.contains(&node.0) {
-        return Verdict::Alone;
+        return RejoinDecision::Alone;
     }
     if voters.len() - count(true) > half {
-        return Verdict::Follow { term };
+        return RejoinDecision::Follow { term };
     }
-    Verdict::NewestLog { last: newest.last.map(|(term, index)| log_id(term, index)), term }
+    RejoinDecision::NewestLog { last: newest.last.map(|(term, index)| log_id(term, index)), term }
 }
 
 #[cfg(test)]
@@ -129,25 +129,25 @@ mod tests {
 
     #[test]
     fn restored_nodes_vote_only_if_the_others_cannot_elect_a_primary() {
-        let newest = |index: u64| Verdict::NewestLog { last: Some(log_id(index / 10, index)), term: index / 10 };
+        let newest = |index: u64| RejoinDecision::NewestLog { last: Some(log_id(index / 10, index)), term: index / 10 };
         for (voters, nodes, expected) in [
-            (1, &[(1, true, 5)][..], Verdict::Alone),
-            (3, &[(1, true, 5), (2, false, 70)], Verdict::Follow { term: 7 }),
-            (3, &[(1, true, 5)], Verdict::Follow { term: 0 }),
+            (1, &[(1, true, 5)][..], RejoinDecision::Alone),
+            (3, &[(1, true, 5), (2, false, 70)], RejoinDecision::Follow { term: 7 }),
+            (3, &[(1, true, 5)], RejoinDecision::Follow { term: 0 }),
             (3, &[(1, true, 5), (2, true, 70)], newest(70)),
             (3, &[(1, true, 5), (2, true, 70), (3, false, 90)], newest(90)),
             (3, &[(1, true, 5), (2, true, 70), (3, true, 60)], newest(70)),
             // Every majority includes both nodes, so the other one has all the data.
             (2, &[(1, true, 5), (2, false, 70)], newest(70)),
-            (5, &[(1, true, 5), (2, true, 70)], Verdict::Follow { term: 7 }),
+            (5, &[(1, true, 5), (2, true, 70)], RejoinDecision::Follow { term: 7 }),
             (5, &[(1, true, 5), (2, true, 70), (3, true, 50)], newest(70)),
         ] {
             let answers = answers(voters, nodes);
             assert_eq!(judge(NodeId(1), &answers, true), expected, "{voters} voters, {nodes:?}");
-            assert_eq!(judge(NodeId(1), &answers, false), Verdict::Wait);
+            assert_eq!(judge(NodeId(1), &answers, false), RejoinDecision::Wait);
         }
         let majority = answers(3, &[(1, true, 5), (2, false, 70), (3, false, 80)]);
-        assert_eq!(judge(NodeId(1), &majority, false), Verdict::Follow { term: 8 }, "nobody else is waited for");
+        assert_eq!(judge(NodeId(1), &majority, false), RejoinDecision::Follow { term: 8 }, "nobody else is waited for");
     }
 
     #[test]
@@ -155,7 +155,11 @@ mod tests {
         let mut answers = answers(1, &[(1, true, 5), (2, false, 70), (3, false, 70)]);
         answers.get_mut(&NodeId(2)).unwrap().voters = (1..=3).collect();
         answers.get_mut(&NodeId(3)).unwrap().voters = (1..=3).collect();
-        assert_eq!(judge(NodeId(1), &answers, true), Verdict::Follow { term: 7 }, "it was alone when it was copied");
-        assert_eq!(judge(NodeId(1), &BTreeMap::from([(NodeId(1), Situation::default())]), true), Verdict::Wait);
+        assert_eq!(
+            judge(NodeId(1), &answers, true),
+            RejoinDecision::Follow { term: 7 },
+            "it was alone when it was copied"
+        );
+        assert_eq!(judge(NodeId(1), &BTreeMap::from([(NodeId(1), Situation::default())]), true), RejoinDecision::Wait);
     }
 }

@@ -32,9 +32,9 @@ pub(crate) struct OrderedReceiver<T> {
 }
 
 /// A borrow of the value, which blocks the sender while it is held.
-pub(crate) struct Watched<'a, T>(RwLockReadGuard<'a, T>);
+pub(crate) struct WatchRef<'a, T>(RwLockReadGuard<'a, T>);
 
-impl<T> Deref for Watched<'_, T> {
+impl<T> Deref for WatchRef<'_, T> {
     type Target = T;
 
     fn deref(&self) -> &T {
@@ -45,7 +45,7 @@ impl<T> Deref for Watched<'_, T> {
 impl Watch for OrderedWatch {
     type Sender<T: OptionalSend + OptionalSync> = OrderedSender<T>;
     type Receiver<T: OptionalSend + OptionalSync> = OrderedReceiver<T>;
-    type Ref<'a, T: OptionalSend + 'a> = Watched<'a, T>;
+    type Ref<'a, T: OptionalSend + 'a> = WatchRef<'a, T>;
 
     fn channel<T: OptionalSend + OptionalSync>(init: T) -> (OrderedSender<T>, OrderedReceiver<T>) {
         let shared = Arc::new(Shared {
@@ -114,8 +114,8 @@ impl<T: OptionalSend + OptionalSync> WatchSender<OrderedWatch, T> for OrderedSen
         true
     }
 
-    fn borrow_watched(&self) -> Watched<'_, T> {
-        Watched(self.0.value.read())
+    fn borrow_watched(&self) -> WatchRef<'_, T> {
+        WatchRef(self.0.value.read())
     }
 
     fn subscribe(&self) -> OrderedReceiver<T> {
@@ -141,13 +141,13 @@ impl<T: OptionalSend + OptionalSync> WatchReceiver<OrderedWatch, T> for OrderedR
         }
     }
 
-    fn borrow_watched(&self) -> Watched<'_, T> {
-        Watched(self.shared.value.read())
+    fn borrow_watched(&self) -> WatchRef<'_, T> {
+        WatchRef(self.shared.value.read())
     }
 
-    fn borrow_and_update(&mut self) -> Watched<'_, T> {
+    fn borrow_and_update(&mut self) -> WatchRef<'_, T> {
         let value = self.shared.value.read();
         self.seen = self.shared.version.load(Ordering::Acquire);
-        Watched(value)
+        WatchRef(value)
     }
 }

@@ -1,6 +1,6 @@
 //! The effect of a crash on a simulated disk.
 
-use super::disk::{Contents, Store, overwrite};
+use super::disk::{SimFileData, Store, overwrite};
 use crate::runtime::random_below;
 
 /// A sector is written whole or not at all; a longer write may be torn between sectors.
@@ -21,7 +21,7 @@ pub(super) fn crash(store: &mut Store) {
     store.contents.values_mut().for_each(lose_unsynced);
 }
 
-fn lose_unsynced(contents: &mut Contents) {
+fn lose_unsynced(contents: &mut SimFileData) {
     for (offset, bytes) in std::mem::take(&mut contents.unsynced) {
         match random_below(3) {
             0 => {}

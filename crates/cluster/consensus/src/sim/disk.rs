@@ -11,7 +11,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 
 use super::crash;
-use crate::disk::{Disk, DiskFile, FileIdentity, Pace};
+use crate::disk::{Disk, DiskFile, ExecutionMode, FileIdentity};
 use crate::runtime::random_below;
 
 /// The faults currently injected into the disk.
@@ -37,7 +37,7 @@ pub(super) enum DirectoryChange {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Contents {
+pub(super) struct SimFileData {
     pub(super) current: Vec<u8>,
     pub(super) durable: Vec<u8>,
     /// Writes that have not been synced yet, in order.
@@ -46,7 +46,7 @@ pub(super) struct Contents {
 
 #[derive(Debug, Default)]
 pub(super) struct Store {
-    pub(super) contents: BTreeMap<FileNumber, Contents>,
+    pub(super) contents: BTreeMap<FileNumber, SimFileData>,
     pub(super) names: BTreeMap<String, FileNumber>,
     pub(super) durable_names: BTreeMap<String, FileNumber>,
     pub(super) unsynced_changes: Vec<DirectoryChange>,
@@ -96,7 +96,7 @@ impl SimDisk {
             store.next_number += 1;
             let number = store.next_number;
             store.names.insert(name.clone(), number);
-            let contents = Contents { current: bytes.clone(), durable: bytes.clone(), unsynced: Vec::new() };
+            let contents = SimFileData { current: bytes.clone(), durable: bytes.clone(), unsynced: Vec::new() };
             store.contents.insert(number, contents);
         }
         store.durable_names = store.names.clone();
@@ -147,7 +147,7 @@ impl Disk for SimDisk {
                 number
             }
         };
-        store.contents.insert(number, Contents::default());
+        store.contents.insert(number, SimFileData::default());
         Ok(Arc::new(SimFile { store: Arc::clone(&self.store), number, epoch: store.epoch }))
     }
 
@@ -173,10 +173,10 @@ impl Disk for SimDisk {
         Ok(())
     }
 
-    fn pace(&self) -> Pace {
+    fn pace(&self) -> ExecutionMode {
         let latency_max = self.store.lock().faults.latency_max;
         let latency = Duration::from_micros(random_below(latency_max.as_micros() as u64 + 1));
-        Pace::Inline { latency }
+        ExecutionMode::Inline { latency }
     }
 }
 
@@ -191,7 +191,8 @@ impl Store {
     }
 
     fn check_room(&self, more: u64) -> io::Result<()> {
-        let used: u64 = self.names.values().filter_map(|number| self.contents.get(number)).map(Contents::length).sum();
+        let used: u64 =
+            self.names.values().filter_map(|number| self.contents.get(number)).map(SimFileData::length).sum();
         match self.faults.capacity_bytes {
             Some(capacity) if used + more > capacity => Err(io::ErrorKind::StorageFull.into()),
             _ => Ok(()),
@@ -217,7 +218,7 @@ impl DirectoryChange {
     }
 }
 
-impl Contents {
+impl SimFileData {
     fn length(&self) -> u64 {
         self.current.len() as u64
     }
@@ -249,7 +250,7 @@ impl SimFile {
     }
 }
 
-fn contents(store: &mut Store, number: FileNumber) -> io::Result<&mut Contents> {
+fn contents(store: &mut Store, number: FileNumber) -> io::Result<&mut SimFileData> {
     store.contents.get_mut(&number).ok_or_else(|| io::ErrorKind::NotFound.into())
 }
 

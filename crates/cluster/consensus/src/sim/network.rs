@@ -28,7 +28,7 @@ pub struct LinkFaults {
 }
 
 #[derive(Default)]
-struct Wires {
+struct NetworkState {
     /// The running nodes, each with its incarnation number.
     nodes: BTreeMap<NodeId, (u64, Consensus)>,
     starts: u64,
@@ -41,7 +41,7 @@ struct Wires {
 /// The links between all nodes. Clones share the same network.
 #[derive(Clone, Default)]
 pub struct SimNetwork {
-    wires: Arc<Mutex<Wires>>,
+    wires: Arc<Mutex<NetworkState>>,
 }
 
 impl SimNetwork {

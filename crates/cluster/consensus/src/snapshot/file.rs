@@ -11,7 +11,7 @@ use flotilla_model::State;
 
 use super::reader::ChecksummedReader;
 use crate::disk::{DiskFile, FileIdentity};
-use crate::payloads::{Counted, Moves, PayloadStore};
+use crate::payloads::{ByteCounter, Moves, PayloadStore};
 use crate::types::SnapshotMeta;
 
 const MAGIC: [u8; 8] = *b"FLTLSNP\0";
@@ -112,7 +112,7 @@ impl std::fmt::Debug for SnapshotFile {
 impl SnapshotFile {
     /// A placeholder for when there is no snapshot.
     pub(crate) fn none() -> Self {
-        Self { name: "none".to_owned(), file: Arc::new(Nothing) }
+        Self { name: "none".to_owned(), file: Arc::new(EmptyFile) }
     }
 
     fn io(&self, action: &'static str) -> impl FnOnce(io::Error) -> SnapshotError {
@@ -128,7 +128,7 @@ impl SnapshotFile {
     /// the file.
     pub(super) fn write(&self, meta: &SnapshotMeta, state: &State, rest: Duration) -> Result<Moves, SnapshotError> {
         let position = Cell::new(0);
-        let mut writer = Counted { inner: ChecksummedWriter::new(self.file.as_ref(), rest), bytes: &position };
+        let mut writer = ByteCounter { inner: ChecksummedWriter::new(self.file.as_ref(), rest), bytes: &position };
         let meta = postcard::to_allocvec(meta).map_err(io::Error::other).map_err(self.io("encode"))?;
         let mut head = MAGIC.to_vec();
         head.extend_from_slice(&VERSION.to_le_bytes());
@@ -274,9 +274,9 @@ impl Write for ChecksummedWriter<'_> {
 }
 
 /// An empty file that uses no disk space.
-struct Nothing;
+struct EmptyFile;
 
-impl DiskFile for Nothing {
+impl DiskFile for EmptyFile {
     fn write_at(&self, _offset: u64, _bytes: &[u8]) -> io::Result<()> {
         Err(io::ErrorKind::StorageFull.into())
     }

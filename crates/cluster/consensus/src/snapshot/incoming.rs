@@ -16,7 +16,7 @@ use crate::disk::{Disk, DiskFile};
 const SNAPSHOT_BYTES_MAX: u64 = 1 << 40;
 
 /// The snapshot being received.
-struct Transfer {
+struct PartialSnapshot {
     id: u64,
     length: u64,
     received: u64,
@@ -26,7 +26,7 @@ struct Transfer {
 /// Receives at most one snapshot at a time.
 #[derive(Default)]
 pub(crate) struct Incoming {
-    transfer: Option<Transfer>,
+    transfer: Option<PartialSnapshot>,
 }
 
 /// The result of receiving one piece.
@@ -53,7 +53,7 @@ impl Incoming {
         let known = self.transfer.as_ref().is_some_and(|transfer| transfer.id == id && transfer.length == length);
         if !known {
             let file = disk.create(INCOMING_NAME)?;
-            self.transfer = Some(Transfer { id, length, received: 0, file });
+            self.transfer = Some(PartialSnapshot { id, length, received: 0, file });
         }
         let Some(transfer) = &mut self.transfer else { return Ok(Received::Wanted(0)) };
         if offset == transfer.received && offset + bytes.len() as u64 <= length {

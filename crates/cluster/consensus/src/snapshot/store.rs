@@ -8,7 +8,7 @@ use flotilla_model::State;
 use parking_lot::Mutex;
 
 use super::{Failure, SnapshotError, SnapshotFile};
-use crate::disk::{Disk, DiskFile, Pace, read_exact_at};
+use crate::disk::{Disk, DiskFile, ExecutionMode, read_exact_at};
 use crate::payloads::PayloadStore;
 use crate::types::{SnapshotMeta, term_of};
 
@@ -84,7 +84,7 @@ impl SnapshotStore {
         self.disk.create(BUILDING_NAME).map_err(io)?;
         let file = self.disk.open_direct(BUILDING_NAME).map_err(io)?;
         let building = SnapshotFile { name: BUILDING_NAME.to_owned(), file };
-        let rest = if self.disk.pace() == Pace::Threads { REST_MAX } else { Duration::ZERO };
+        let rest = if self.disk.pace() == ExecutionMode::Threads { REST_MAX } else { Duration::ZERO };
         let moves = building.write(meta, state, rest)?;
         building.read_back(meta, state.digest())?;
         let data_file = self.payloads.file(&building.file).map_err(io)?;

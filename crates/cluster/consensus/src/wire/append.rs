@@ -4,10 +4,10 @@ use bytes::{BufMut, Bytes};
 use flotilla_model::NodeId;
 use openraft::raft::AppendEntriesRequest;
 
-use super::envelope::Kind;
+use super::envelope::RequestKind;
 use super::reader::{Reader, put_log_id, put_optional_log_id, put_vote};
 use super::{VERSION, WireError};
-use crate::pieces::{Gathering, Pieces};
+use crate::pieces::{Pieces, PiecesBuilder};
 use crate::types::{Entry, EntryPayload, TypeConfig, term_of};
 use crate::{batch, entry_codec};
 
@@ -25,10 +25,10 @@ pub(crate) fn encode_append(request: &Request) -> Result<Vec<Bytes>, WireError> 
     let payloads: Vec<_> =
         request.entries.iter().map(|entry| entry_codec::encode(&entry.payload)).collect::<Result<_, _>>()?;
     let pieces = payloads.iter().flat_map(|(_, payload)| payload.iter());
-    let mut message = Gathering::of(pieces, HEAD_BYTES + payloads.len() * ENTRY_HEAD_BYTES);
+    let mut message = PiecesBuilder::of(pieces, HEAD_BYTES + payloads.len() * ENTRY_HEAD_BYTES);
     let head = message.small();
     head.put_u8(VERSION);
-    head.put_u8(Kind::AppendEntries as u8);
+    head.put_u8(RequestKind::AppendEntries as u8);
     put_vote(head, &request.vote);
     put_optional_log_id(head, request.prev_log_id.as_ref());
     put_optional_log_id(head, request.leader_commit.as_ref());

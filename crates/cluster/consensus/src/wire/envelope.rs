@@ -9,7 +9,7 @@ use super::{MESSAGE_BYTES_MAX, VERSION, WireError};
 /// The operation that a request asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub(crate) enum Kind {
+pub(crate) enum RequestKind {
     AppendEntries = 1,
     Vote = 2,
     PreVote = 3,
@@ -20,7 +20,7 @@ pub(crate) enum Kind {
     Situation = 18,
 }
 
-impl Kind {
+impl RequestKind {
     const ALL: [Self; 8] = [
         Self::AppendEntries,
         Self::Vote,
@@ -47,12 +47,12 @@ impl<E: std::error::Error> From<E> for Refusal {
 }
 
 /// The first two bytes of a request: version and kind.
-pub(crate) fn head(kind: Kind) -> [u8; 2] {
+pub(crate) fn head(kind: RequestKind) -> [u8; 2] {
     [VERSION, kind as u8]
 }
 
 /// Encodes a request with a postcard body.
-pub(crate) fn request(kind: Kind, body: &impl Serialize) -> Result<Bytes, WireError> {
+pub(crate) fn request(kind: RequestKind, body: &impl Serialize) -> Result<Bytes, WireError> {
     Ok(postcard::to_extend(body, head(kind).to_vec())?.into())
 }
 
@@ -81,9 +81,9 @@ fn open(message: &Bytes) -> Result<(u8, Bytes), WireError> {
 }
 
 /// Splits a request into its kind and body.
-pub(crate) fn accept_request(message: &Bytes) -> Result<(Kind, Bytes), WireError> {
+pub(crate) fn accept_request(message: &Bytes) -> Result<(RequestKind, Bytes), WireError> {
     let (found, body) = open(message)?;
-    let kind = Kind::ALL.into_iter().find(|kind| *kind as u8 == found);
+    let kind = RequestKind::ALL.into_iter().find(|kind| *kind as u8 == found);
     Ok((kind.ok_or(WireError::UnknownKind { found })?, body))
 }
 

@@ -12,7 +12,9 @@ mod snapshot_piece;
 mod tests;
 
 pub(crate) use append::{decode_append, encode_append};
-pub(crate) use envelope::{Kind, Refusal, accept_answer, accept_request, answer, body_of, head, refuse, request};
+pub(crate) use envelope::{
+    Refusal, RequestKind, accept_answer, accept_request, answer, body_of, head, refuse, request,
+};
 pub(crate) use snapshot_piece::{SnapshotPiece, SnapshotPieceAnswer};
 
 /// The version of all messages; incremented when a format changes.

@@ -4,7 +4,7 @@ use bytes::{BufMut, Bytes};
 use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
 
-use super::envelope::Kind;
+use super::envelope::RequestKind;
 use super::reader::{Reader, put_vote};
 use super::{VERSION, WireError};
 use crate::types::Vote;
@@ -33,7 +33,7 @@ impl SnapshotPiece {
     pub(crate) fn encode(&self) -> Bytes {
         let mut buffer = Vec::with_capacity(self.bytes.len() + 64);
         buffer.put_u8(VERSION);
-        buffer.put_u8(Kind::SnapshotPiece as u8);
+        buffer.put_u8(RequestKind::SnapshotPiece as u8);
         put_vote(&mut buffer, &self.vote);
         buffer.put_u64_le(self.id);
         buffer.put_u64_le(self.length);

@@ -34,7 +34,7 @@ fn encode(request: &AppendEntriesRequest<TypeConfig>) -> Bytes {
 
 fn decode(message: &Bytes) -> Result<AppendEntriesRequest<TypeConfig>, WireError> {
     let (kind, body) = accept_request(message)?;
-    assert_eq!(kind, Kind::AppendEntries);
+    assert_eq!(kind, RequestKind::AppendEntries);
     decode_append(LEADER, body)
 }
 

@@ -20,8 +20,8 @@ use tokio::sync::{mpsc, oneshot};
 use super::{
     active_segment::ActiveSegment,
     batch::BatchBuffer,
-    free_space::{FreeSpace, Room},
-    index::{BlobLocation, Entry},
+    free_space::{FreeSpace, SpaceReservation},
+    index::{BlobLocation, IndexEntry},
     record::{RECORD_ALIGNMENT, RECORD_HEADER_BYTES, RecordHeader, record_span},
     shared::Shared,
 };
@@ -35,7 +35,7 @@ pub(crate) const SMALL_LIMIT_BYTES_MAX: u64 = 1 << 20;
 
 /// How a finished blob is added to the index.
 #[derive(Clone, Debug)]
-pub(crate) enum Entering {
+pub(crate) enum IndexInsertion {
     /// An identical existing blob is kept; a different one is a conflict.
     New,
     /// The blob replaces a damaged copy.
@@ -47,10 +47,10 @@ pub(crate) enum Entering {
 pub(crate) struct Append {
     pub(crate) header: RecordHeader,
     pub(crate) parts: Vec<Bytes>,
-    pub(crate) entering: Entering,
+    pub(crate) entering: IndexInsertion,
     pub(crate) reply: oneshot::Sender<Result<(), StoreError>>,
     /// Reserved disk space. `None` for a blob moved by compaction, which reserves space itself.
-    room: Option<Room>,
+    room: Option<SpaceReservation>,
 }
 
 pub(crate) struct Appenders {
@@ -97,15 +97,15 @@ impl Appenders {
         &self,
         mut header: RecordHeader,
         parts: Vec<Bytes>,
-        entering: Entering,
+        entering: IndexInsertion,
     ) -> Result<(), StoreError> {
         let queue = self.queue.lock().clone().ok_or(StoreError::Closed)?;
         let room = match entering {
-            Entering::Moved(_) => None,
+            IndexInsertion::Moved(_) => None,
             // If the blob is alone in its batch, it occupies whole blocks.
             _ => Some(self.space.take(record_span(header.length.into()).next_multiple_of(BLOCK_BYTES as u64))?),
         };
-        if !matches!(entering, Entering::New) {
+        if !matches!(entering, IndexInsertion::New) {
             header.generation = self.next_generation.fetch_add(1, Ordering::Relaxed);
         }
         let (reply, answer) = oneshot::channel();
@@ -202,16 +202,17 @@ impl Appender {
         let segment = segment.ok_or(StoreError::Closed)?;
         let header = &append.header;
         let location = BlobLocation::Segment { number: segment.number(), offset };
-        let entry = Entry { length: header.length.into(), created_ms: header.created_ms, location: location.clone() };
+        let entry =
+            IndexEntry { length: header.length.into(), created_ms: header.created_ms, location: location.clone() };
         let entered = match &append.entering {
-            Entering::New => self.shared.enter_new(header.blob, entry, &header.digest())?,
-            Entering::Replacing => self.shared.enter_replacing(header.blob, entry),
-            Entering::Moved(from) => self.shared.index.relocate(header.blob, from, location),
+            IndexInsertion::New => self.shared.enter_new(header.blob, entry, &header.digest())?,
+            IndexInsertion::Replacing => self.shared.enter_replacing(header.blob, entry),
+            IndexInsertion::Moved(from) => self.shared.index.relocate(header.blob, from, location),
         };
         if entered {
             segment.record(header, offset);
         }
-        if entered && !matches!(append.entering, Entering::Moved(_)) {
+        if entered && !matches!(append.entering, IndexInsertion::Moved(_)) {
             Counters::add(&self.shared.counters.blobs_written, 1);
             Counters::add(&self.shared.counters.bytes_written, header.length.into());
         }

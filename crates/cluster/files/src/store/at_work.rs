@@ -15,11 +15,11 @@ use crate::StoreError;
 const BATCHES_MAX: u32 = 3;
 
 /// Processes the batches in order.
-pub(super) trait Work: Send + 'static {
+pub(super) trait BatchProcessor: Send + 'static {
     fn take(&mut self, batch: &[Bytes]) -> Result<(), StoreError>;
 }
 
-pub(super) struct AtWork<T: Work> {
+pub(super) struct BlockingWorker<T: BatchProcessor> {
     inner: Arc<Mutex<Inner<T>>>,
     room: Arc<Semaphore>,
     runtime: Handle,
@@ -37,7 +37,7 @@ struct Batch {
     _room: OwnedSemaphorePermit,
 }
 
-impl<T: Work> AtWork<T> {
+impl<T: BatchProcessor> BlockingWorker<T> {
     pub(super) fn new(value: T, runtime: &Handle) -> Self {
         let inner = Inner { value: Some(Box::new(value)), waiting: VecDeque::new(), failure: None };
         let room = Arc::new(Semaphore::new(BATCHES_MAX as usize));
@@ -88,7 +88,7 @@ impl<T> Inner<T> {
     }
 }
 
-fn work_off<T: Work>(shared: &Mutex<Inner<T>>, mut value: Box<T>) {
+fn work_off<T: BatchProcessor>(shared: &Mutex<Inner<T>>, mut value: Box<T>) {
     let _panics = Panics(shared);
     let mut done = None;
     loop {
@@ -111,7 +111,7 @@ fn work_off<T: Work>(shared: &Mutex<Inner<T>>, mut value: Box<T>) {
     }
 }
 
-impl<T: Work> Drop for AtWork<T> {
+impl<T: BatchProcessor> Drop for BlockingWorker<T> {
     fn drop(&mut self) {
         let mut inner = self.inner.lock();
         inner.waiting.clear();
@@ -130,7 +130,7 @@ mod tests {
     #[derive(Default)]
     struct Lengths(Vec<usize>);
 
-    impl Work for Lengths {
+    impl BatchProcessor for Lengths {
         fn take(&mut self, batch: &[Bytes]) -> Result<(), StoreError> {
             std::thread::yield_now();
             self.0.extend(batch.iter().map(Bytes::len));
@@ -145,7 +145,7 @@ mod tests {
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn batches_are_processed_in_order() {
-        let at_work = AtWork::new(Lengths::default(), &Handle::current());
+        let at_work = BlockingWorker::new(Lengths::default(), &Handle::current());
         for length in 0..50 {
             at_work.push(batch(length)).await.unwrap();
             if length % 7 == 0 {
@@ -161,7 +161,7 @@ mod tests {
     async fn a_failure_is_final() {
         let two: Arc<[Bytes]> = [Bytes::new(), Bytes::new()].into();
         for last in [Arc::new([]), two] {
-            let at_work = AtWork::new(Lengths::default(), &Handle::current());
+            let at_work = BlockingWorker::new(Lengths::default(), &Handle::current());
             at_work.push(last).await.unwrap();
             while at_work.push(batch(1)).await.is_ok() {}
             assert!(at_work.settle().await.is_err());

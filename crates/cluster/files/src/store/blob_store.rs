@@ -8,12 +8,12 @@ use futures::StreamExt;
 use tokio::runtime::Handle;
 
 use super::{
-    appender::{Appenders, Entering},
+    appender::{Appenders, IndexInsertion},
     compaction,
     compaction::CompactionReport,
     directory_sync::DirectorySync,
     index::BlobLocation,
-    large_reader::Purpose,
+    large_reader::ReadPurpose,
     open,
     reader::BlobReader,
     shared::Shared,
@@ -81,7 +81,7 @@ impl BlobStore {
 
     /// Starts a new blob. If its length is `announced`, a blob that does not fit on the disk is rejected now rather than midway.
     pub fn writer(&self, blob: BlobId, announced: Option<u64>) -> Result<BlobWriter, StoreError> {
-        self.writer_entering(blob, announced, Entering::New)
+        self.writer_entering(blob, announced, IndexInsertion::New)
     }
 
     /// Starts a copy that its sender has already hashed; see [`BlobWriter::finish_sealed`].
@@ -99,14 +99,14 @@ impl BlobStore {
 
     /// Starts a copy that replaces the local one, if any. Used for repair.
     pub fn replacing_writer(&self, blob: BlobId, announced: Option<u64>) -> Result<BlobWriter, StoreError> {
-        self.writer_entering(blob, announced, Entering::Replacing)
+        self.writer_entering(blob, announced, IndexInsertion::Replacing)
     }
 
     fn writer_entering(
         &self,
         blob: BlobId,
         announced: Option<u64>,
-        entering: Entering,
+        entering: IndexInsertion,
     ) -> Result<BlobWriter, StoreError> {
         self.parts.shared.space.check(announced.unwrap_or(0))?;
         Ok(BlobWriter::new(Arc::clone(&self.parts), blob, announced, entering))
@@ -117,10 +117,10 @@ impl BlobStore {
         if self.is_damaged(blob) {
             return Err(StoreError::Corrupt { blob });
         }
-        self.reader_of_any(blob, Purpose::Use).await
+        self.reader_of_any(blob, ReadPurpose::Use).await
     }
 
-    async fn reader_of_any(&self, blob: BlobId, purpose: Purpose) -> Result<BlobReader, StoreError> {
+    async fn reader_of_any(&self, blob: BlobId, purpose: ReadPurpose) -> Result<BlobReader, StoreError> {
         if !self.contains(blob) {
             return Err(StoreError::NotFound(blob));
         }
@@ -176,7 +176,7 @@ impl BlobStore {
 
     /// Like [`BlobStore::verify`], but rate-limited.
     pub(crate) async fn verify_at(&self, blob: BlobId, pace: Option<&RateLimiter>) -> Result<BlobDigest, StoreError> {
-        let reader = self.reader_of_any(blob, Purpose::Check).await?;
+        let reader = self.reader_of_any(blob, ReadPurpose::Check).await?;
         let expected = reader.digest();
         let mut chunks = reader.stream(ByteRange::ALL)?;
         let mut hasher = Hasher::default();

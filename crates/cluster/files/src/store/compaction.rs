@@ -11,7 +11,7 @@ use flotilla_disk_memory::BLOCK_BYTES;
 use flotilla_model::BlobId;
 use futures::future::join_all;
 
-use super::appender::Entering;
+use super::appender::IndexInsertion;
 use super::blob_store::StoreParts;
 use super::holes;
 use super::index::{BlobLocation, SegmentUse};
@@ -159,7 +159,7 @@ async fn move_group(parts: &StoreParts, number: u32, rows: Vec<IndexRow>) -> Res
         Ok(records)
     };
     let appends = parts.blocking(read).await?.into_iter().map(|(offset, (header, payload))| {
-        parts.appenders.append(header, vec![payload], Entering::Moved(BlobLocation::Segment { number, offset }))
+        parts.appenders.append(header, vec![payload], IndexInsertion::Moved(BlobLocation::Segment { number, offset }))
     });
     join_all(appends).await.into_iter().try_fold(0, |moved, appended| appended.map(|()| moved + 1))
 }

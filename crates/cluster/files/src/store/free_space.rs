@@ -23,11 +23,11 @@ pub(crate) struct FreeSpace {
     directory: PathBuf,
     reserve_bytes: u64,
     gate: Arc<dyn DiskGate>,
-    known: Mutex<Known>,
+    known: Mutex<SpaceAccounting>,
 }
 
 #[derive(Default)]
-struct Known {
+struct SpaceAccounting {
     looked_at: Option<Instant>,
     /// Free bytes at the last measurement, minus the writes then in progress.
     free_bytes: u64,
@@ -38,12 +38,12 @@ struct Known {
 }
 
 /// A reservation for bytes that are being written. Drop it when the write completes or is abandoned.
-pub(crate) struct Room {
+pub(crate) struct SpaceReservation {
     space: Arc<FreeSpace>,
     bytes: u64,
 }
 
-impl Drop for Room {
+impl Drop for SpaceReservation {
     fn drop(&mut self) {
         self.space.known.lock().under_way_bytes -= self.bytes;
     }
@@ -67,16 +67,16 @@ impl FreeSpace {
     }
 
     /// Reserves space for an upcoming write.
-    pub(crate) fn take(self: &Arc<Self>, bytes: u64) -> Result<Room, StoreError> {
+    pub(crate) fn take(self: &Arc<Self>, bytes: u64) -> Result<SpaceReservation, StoreError> {
         self.take_above(self.reserve_bytes, bytes)
     }
 
     /// Reserves space, using the reserve if necessary, for work that frees more than it uses. Otherwise a full disk could never be freed.
-    pub(crate) fn take_of_reserve(self: &Arc<Self>, bytes: u64) -> Result<Room, StoreError> {
+    pub(crate) fn take_of_reserve(self: &Arc<Self>, bytes: u64) -> Result<SpaceReservation, StoreError> {
         self.take_above(self.reserve_bytes / 2, bytes)
     }
 
-    fn take_above(self: &Arc<Self>, floor_bytes: u64, bytes: u64) -> Result<Room, StoreError> {
+    fn take_above(self: &Arc<Self>, floor_bytes: u64, bytes: u64) -> Result<SpaceReservation, StoreError> {
         let mut known = self.known.lock();
         // A request for zero bytes is never refused, however full the disk is, because the operation may free space.
         if bytes > 0 {
@@ -84,11 +84,11 @@ impl FreeSpace {
         }
         known.taken_bytes += bytes;
         known.under_way_bytes += bytes;
-        Ok(Room { space: Arc::clone(self), bytes })
+        Ok(SpaceReservation { space: Arc::clone(self), bytes })
     }
 
     /// Measures again if the last measurement is stale, and also before rejecting a request, since something may have been deleted.
-    fn look(&self, known: &mut Known, needed_bytes: u64, floor_bytes: u64) -> Result<(), StoreError> {
+    fn look(&self, known: &mut SpaceAccounting, needed_bytes: u64, floor_bytes: u64) -> Result<(), StoreError> {
         let wanted_bytes = needed_bytes.saturating_add(floor_bytes);
         let is_recent = known.looked_at.is_some_and(|at| at.elapsed() < LOOK_INTERVAL);
         if is_recent && known.taken_bytes < LOOK_BYTES && known.left_bytes() >= wanted_bytes {
@@ -102,7 +102,7 @@ impl FreeSpace {
     }
 }
 
-impl Known {
+impl SpaceAccounting {
     fn left_bytes(&self) -> u64 {
         self.free_bytes.saturating_sub(self.taken_bytes)
     }

@@ -17,7 +17,7 @@ pub(crate) enum BlobLocation {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Entry {
+pub(crate) struct IndexEntry {
     pub(crate) length: u64,
     pub(crate) created_ms: u64,
     pub(crate) location: BlobLocation,
@@ -38,14 +38,14 @@ pub(crate) struct SegmentUse {
 
 #[derive(Default)]
 struct Tables {
-    blobs: BTreeMap<BlobId, Entry>,
+    blobs: BTreeMap<BlobId, IndexEntry>,
     /// The total size of all blobs.
     bytes: u64,
     segments: BTreeMap<u32, SegmentUse>,
 }
 
 impl Tables {
-    fn count(&mut self, entry: &Entry, added: bool) {
+    fn count(&mut self, entry: &IndexEntry, added: bool) {
         if added {
             self.bytes += entry.length;
         } else {
@@ -67,7 +67,7 @@ impl Tables {
         }
     }
 
-    fn put(&mut self, blob: BlobId, entry: Entry) -> Option<Entry> {
+    fn put(&mut self, blob: BlobId, entry: IndexEntry) -> Option<IndexEntry> {
         self.count(&entry, true);
         let old = self.blobs.insert(blob, entry);
         if let Some(old) = &old {
@@ -83,7 +83,7 @@ pub(crate) struct Index {
 }
 
 impl Index {
-    pub(crate) fn get(&self, blob: BlobId) -> Option<Entry> {
+    pub(crate) fn get(&self, blob: BlobId) -> Option<IndexEntry> {
         self.tables.read().blobs.get(&blob).cloned()
     }
 
@@ -100,7 +100,7 @@ impl Index {
     }
 
     /// Lists the blobs after the given one, ordered by id.
-    pub(crate) fn list(&self, after: Option<BlobId>, limit: usize) -> Vec<(BlobId, Entry)> {
+    pub(crate) fn list(&self, after: Option<BlobId>, limit: usize) -> Vec<(BlobId, IndexEntry)> {
         use std::ops::Bound::{Excluded, Unbounded};
         let lower = after.map_or(Unbounded, Excluded);
         self.tables
@@ -113,12 +113,12 @@ impl Index {
     }
 
     /// Adds a blob or replaces its entry, and returns the previous entry.
-    pub(crate) fn put(&self, blob: BlobId, entry: Entry) -> Option<Entry> {
+    pub(crate) fn put(&self, blob: BlobId, entry: IndexEntry) -> Option<IndexEntry> {
         self.tables.write().put(blob, entry)
     }
 
     /// Adds a blob. If it already exists, returns the existing entry as the error.
-    pub(crate) fn put_new(&self, blob: BlobId, entry: Entry) -> Result<(), Entry> {
+    pub(crate) fn put_new(&self, blob: BlobId, entry: IndexEntry) -> Result<(), IndexEntry> {
         let mut tables = self.tables.write();
         match tables.blobs.get(&blob) {
             Some(present) => Err(present.clone()),
@@ -135,12 +135,12 @@ impl Index {
         let Some(entry) = tables.blobs.get(&blob).filter(|entry| entry.location == *from).cloned() else {
             return false;
         };
-        tables.put(blob, Entry { location: to, ..entry });
+        tables.put(blob, IndexEntry { location: to, ..entry });
         true
     }
 
     /// Removes a blob if it is still at `location`, or unconditionally if `location` is `None`.
-    pub(crate) fn remove(&self, blob: BlobId, location: Option<&BlobLocation>) -> Option<Entry> {
+    pub(crate) fn remove(&self, blob: BlobId, location: Option<&BlobLocation>) -> Option<IndexEntry> {
         let mut tables = self.tables.write();
         if let Some(location) = location
             && tables.blobs.get(&blob).is_none_or(|entry| entry.location != *location)
@@ -189,8 +189,8 @@ impl Index {
 mod tests {
     use super::*;
 
-    fn small(number: u32, offset: u32) -> Entry {
-        Entry { length: 100, created_ms: 1, location: BlobLocation::Segment { number, offset } }
+    fn small(number: u32, offset: u32) -> IndexEntry {
+        IndexEntry { length: 100, created_ms: 1, location: BlobLocation::Segment { number, offset } }
     }
 
     #[test]

@@ -16,11 +16,11 @@ use rustix::{fs::FallocateFlags, io::Errno};
 use tokio::runtime::Handle;
 
 use super::{
-    appender::Entering,
+    appender::IndexInsertion,
     checksums::{Checksums, PIECE_BYTES, checksums_length},
     direct::create_new,
-    index::{BlobLocation, Entry},
-    remains::Remains,
+    index::{BlobLocation, IndexEntry},
+    remains::PartialCopy,
     shared::Shared,
 };
 use crate::{
@@ -125,8 +125,8 @@ impl LargeFile {
     }
 
     /// Makes the bytes durable and gives the file its final name. The caller then syncs the directory and adds the blob to the index.
-    pub(crate) fn finish(mut self, actual: BlobDigest, entering: &Entering) -> Result<FinishedLarge, StoreError> {
-        if matches!(entering, Entering::New) {
+    pub(crate) fn finish(mut self, actual: BlobDigest, entering: &IndexInsertion) -> Result<FinishedLarge, StoreError> {
+        if matches!(entering, IndexInsertion::New) {
             self.shared.is_stored(self.blob, &actual)?;
         }
         let checksums = std::mem::take(&mut self.checksums).finish();
@@ -146,17 +146,17 @@ impl LargeFile {
         }
         self.part = None;
         let location = BlobLocation::Large { sha256: Box::new(actual.sha256) };
-        let entry = Entry { length: actual.length, created_ms: now_ms(), location };
+        let entry = IndexEntry { length: actual.length, created_ms: now_ms(), location };
         Ok(FinishedLarge { shared: Arc::clone(&self.shared), blob: self.blob, digest: actual, entry })
     }
 
     /// Abandons the file, but keeps its bytes readable.
-    pub(crate) fn into_remains(mut self, runtime: Handle) -> Option<Remains> {
+    pub(crate) fn into_remains(mut self, runtime: Handle) -> Option<PartialCopy> {
         let length = self.written_bytes.checked_sub(1)? / PIECE_BYTES * PIECE_BYTES;
         // Reopen the file, because the write handle may use direct I/O.
         let file = Arc::new(File::open(self.part.as_ref().filter(|_| length > 0)?).ok()?);
         let checksums = std::mem::take(&mut self.checksums).finish();
-        Some(Remains { blob: self.blob, length, file, checksums, runtime })
+        Some(PartialCopy { blob: self.blob, length, file, checksums, runtime })
     }
 
     fn write_tail(&mut self) -> Result<(), StoreError> {
@@ -181,14 +181,16 @@ pub(crate) struct FinishedLarge {
     shared: Arc<Shared>,
     blob: BlobId,
     digest: BlobDigest,
-    entry: Entry,
+    entry: IndexEntry,
 }
 
 impl FinishedLarge {
-    pub(crate) fn enter(self, entering: &Entering) -> Result<(), StoreError> {
+    pub(crate) fn enter(self, entering: &IndexInsertion) -> Result<(), StoreError> {
         match entering {
-            Entering::Replacing => self.shared.enter_replacing(self.blob, self.entry.clone()),
-            Entering::New | Entering::Moved(_) => self.shared.enter_new(self.blob, self.entry.clone(), &self.digest)?,
+            IndexInsertion::Replacing => self.shared.enter_replacing(self.blob, self.entry.clone()),
+            IndexInsertion::New | IndexInsertion::Moved(_) => {
+                self.shared.enter_new(self.blob, self.entry.clone(), &self.digest)?
+            }
         };
         Counters::add(&self.shared.counters.blobs_written, 1);
         Counters::add(&self.shared.counters.large_finishes, 1);

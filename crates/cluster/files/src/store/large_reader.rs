@@ -12,7 +12,7 @@ use super::{
     blob_store::StoreParts,
     checksums::{Checksums, PIECE_BYTES, checksums_length, pieces_around, read_checksums},
     direct::open_existing,
-    index::Entry,
+    index::IndexEntry,
     shared::Shared,
 };
 use crate::{BlobDigest, BufferPool, StoreError, StreamError};
@@ -28,7 +28,7 @@ const READS_OF_FEW: u32 = 2;
 
 pub(crate) struct LargeReader {
     blob: BlobId,
-    entry: Entry,
+    entry: IndexEntry,
     file: File,
     direct: bool,
     /// The same file, read through the page cache, where one page holds the checksums for 256 MiB. `None` if an older build wrote the file.
@@ -37,7 +37,7 @@ pub(crate) struct LargeReader {
 
 /// The reason for reading a blob.
 #[derive(Clone, Copy)]
-pub(crate) enum Purpose {
+pub(crate) enum ReadPurpose {
     Use,
     /// Verification, which must read the disk rather than the page cache.
     Check,
@@ -55,13 +55,13 @@ impl LargeReader {
     pub(crate) fn open(
         shared: &Shared,
         blob: BlobId,
-        entry: &Entry,
+        entry: &IndexEntry,
         digest: &BlobDigest,
-        purpose: Purpose,
+        purpose: ReadPurpose,
     ) -> Result<Self, StoreError> {
         let failed = || StoreError::io("open a blob");
         let length = entry.length;
-        let goes_to_many = matches!(purpose, Purpose::Use) && shared.read_lately.count(blob) >= READS_OF_FEW;
+        let goes_to_many = matches!(purpose, ReadPurpose::Use) && shared.read_lately.count(blob) >= READS_OF_FEW;
         let wants_direct = shared.config.direct_io && !goes_to_many;
         let path = shared.layout.large_blob(blob, digest);
         let (file, direct) = open_existing(&path, wants_direct).map_err(failed())?;
@@ -118,14 +118,14 @@ impl LargeReader {
     }
 }
 
-type Reading = JoinHandle<io::Result<Unchecked>>;
+type PendingRead = JoinHandle<io::Result<Unchecked>>;
 
 struct ReadAhead {
     parts: Arc<StoreParts>,
     reader: Arc<LargeReader>,
     position: u64,
     end: u64,
-    reads: VecDeque<Reading>,
+    reads: VecDeque<PendingRead>,
 }
 
 impl ReadAhead {
@@ -142,7 +142,7 @@ impl ReadAhead {
 
     /// Verifies a chunk here rather than on the reading thread. The disk can read the next chunks in the meantime, and the bytes are in the
     /// CPU cache when they are encrypted.
-    async fn take(&mut self, reading: Reading) -> Result<Bytes, StoreError> {
+    async fn take(&mut self, reading: PendingRead) -> Result<Bytes, StoreError> {
         let read = reading.await.map_err(|_| StoreError::Closed)?.map_err(StoreError::io("read a blob"))?;
         self.keep_reading();
         self.reader.check(&self.parts.shared, read)

@@ -42,5 +42,5 @@ pub use blob_store::{BlobStat, BlobStore};
 pub use compaction::CompactionReport;
 pub use read_only::{FoundCopy, ReadOnlyStore, StoredCopy, VerifyingReader};
 pub use reader::BlobReader;
-pub use remains::Remains;
+pub use remains::PartialCopy;
 pub use writer::BlobWriter;

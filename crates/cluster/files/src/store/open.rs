@@ -15,9 +15,9 @@ use super::appender::SMALL_LIMIT_BYTES_MAX;
 use super::damaged::Damaged;
 use super::free_space::FreeSpace;
 use super::holes::dead_bytes;
-use super::index::{BlobLocation, Entry, Index, SegmentUse};
+use super::index::{BlobLocation, Index, IndexEntry, SegmentUse};
 use super::layout::{Layout, parse_large_name, parse_segment_name};
-use super::read_lately::ReadLately;
+use super::read_lately::RecentReads;
 use super::removed::Removed;
 use super::segment::{SegmentContents, read_index, scan, write_index};
 use super::shared::Shared;
@@ -52,7 +52,7 @@ pub(crate) fn open(mut config: BlobStoreConfig) -> Result<(Shared, u32), OpenErr
         index,
         removed: Removed::default(),
         damaged: Damaged::default(),
-        read_lately: ReadLately::default(),
+        read_lately: RecentReads::default(),
         space,
         _lock: lock,
     };
@@ -91,7 +91,7 @@ fn load_large(layout: &Layout, index: &Index) -> io::Result<()> {
             continue;
         };
         let location = BlobLocation::Large { sha256: Box::new(digest.sha256) };
-        index.put(blob, Entry { length: digest.length, created_ms, location });
+        index.put(blob, IndexEntry { length: digest.length, created_ms, location });
     }
     Ok(())
 }
@@ -139,7 +139,7 @@ pub(crate) fn load_segments(layout: &Layout, index: &Index) -> io::Result<Segmen
                 generations.insert(row.blob, row.generation);
             }
             let location = BlobLocation::Segment { number, offset: row.offset };
-            index.put(row.blob, Entry { length: row.length.into(), created_ms: row.created_ms, location });
+            index.put(row.blob, IndexEntry { length: row.length.into(), created_ms: row.created_ms, location });
             true
         });
         if contents.rows.is_empty() {

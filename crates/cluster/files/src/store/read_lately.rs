@@ -10,9 +10,9 @@ const REMEMBERED: usize = 256;
 
 /// Ordered from least to most recently read.
 #[derive(Default)]
-pub(crate) struct ReadLately(Mutex<VecDeque<(BlobId, u32)>>);
+pub(crate) struct RecentReads(Mutex<VecDeque<(BlobId, u32)>>);
 
-impl ReadLately {
+impl RecentReads {
     /// Counts a read, and returns the number of earlier reads.
     pub(crate) fn count(&self, blob: BlobId) -> u32 {
         let mut blobs = self.0.lock();
@@ -32,7 +32,7 @@ mod tests {
 
     #[test]
     fn only_the_most_recently_read_blobs_are_counted() {
-        let lately = ReadLately::default();
+        let lately = RecentReads::default();
         assert!((0..256).all(|blob| lately.count(BlobId(blob)) == 0));
         assert_eq!(lately.count(BlobId(0)), 1);
         assert_eq!(lately.count(BlobId(256)), 0, "it takes the place of 1, which was not read for longest");

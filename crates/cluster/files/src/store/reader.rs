@@ -8,8 +8,8 @@ use futures::stream;
 
 use super::{
     blob_store::StoreParts,
-    index::{BlobLocation, Entry},
-    large_reader::{LargeReader, Purpose, read_ahead},
+    index::{BlobLocation, IndexEntry},
+    large_reader::{LargeReader, ReadPurpose, read_ahead},
     segment::read_payload,
     shared::Shared,
 };
@@ -30,7 +30,7 @@ enum Contents {
 
 impl BlobReader {
     /// This call blocks.
-    pub(crate) fn open(parts: Arc<StoreParts>, blob: BlobId, purpose: Purpose) -> Result<Self, StoreError> {
+    pub(crate) fn open(parts: Arc<StoreParts>, blob: BlobId, purpose: ReadPurpose) -> Result<Self, StoreError> {
         let shared = &parts.shared;
         let mut entry = shared.index.get(blob).ok_or(StoreError::NotFound(blob))?;
         loop {
@@ -78,8 +78,8 @@ impl BlobReader {
 fn open_at(
     shared: &Shared,
     blob: BlobId,
-    entry: &Entry,
-    purpose: Purpose,
+    entry: &IndexEntry,
+    purpose: ReadPurpose,
 ) -> Result<(BlobDigest, Contents), StoreError> {
     match &entry.location {
         BlobLocation::Segment { number, offset } => {

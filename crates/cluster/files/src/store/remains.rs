@@ -11,7 +11,7 @@ use tokio::runtime::Handle;
 use super::checksums::{Checksums, PIECE_BYTES, checksums_length};
 use crate::{ChunkStream, StoreError, StreamError};
 
-pub struct Remains {
+pub struct PartialCopy {
     pub blob: BlobId,
     /// A whole number of pieces, and at least one byte less than was received.
     pub length: u64,
@@ -20,7 +20,7 @@ pub struct Remains {
     pub(super) runtime: Handle,
 }
 
-impl Remains {
+impl PartialCopy {
     /// Streams the bytes, verifying them against the checksums computed on receipt.
     pub fn chunks(self) -> ChunkStream {
         let (length, remains) = (self.length, Arc::new(self));

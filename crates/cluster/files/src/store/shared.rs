@@ -15,9 +15,9 @@ use flotilla_model::BlobId;
 use super::{
     damaged::Damaged,
     free_space::FreeSpace,
-    index::{BlobLocation, Entry, Index},
+    index::{BlobLocation, Index, IndexEntry},
     layout::Layout,
-    read_lately::ReadLately,
+    read_lately::RecentReads,
     record::{RECORD_HEADER_BYTES, RecordHeader},
     removed::Removed,
     segment::read_salt,
@@ -30,7 +30,7 @@ pub(crate) struct Shared {
     pub(crate) index: Index,
     pub(crate) removed: Removed,
     pub(crate) damaged: Damaged,
-    pub(crate) read_lately: ReadLately,
+    pub(crate) read_lately: RecentReads,
     pub(crate) space: Arc<FreeSpace>,
     pub(crate) pool: Arc<BufferPool>,
     pub(crate) counters: Arc<Counters>,
@@ -42,7 +42,7 @@ pub(crate) struct Shared {
 
 impl Shared {
     /// Adds a new blob to the index. Adds nothing if a repeated request has already stored the same contents.
-    pub(crate) fn enter_new(&self, blob: BlobId, entry: Entry, digest: &BlobDigest) -> Result<bool, StoreError> {
+    pub(crate) fn enter_new(&self, blob: BlobId, entry: IndexEntry, digest: &BlobDigest) -> Result<bool, StoreError> {
         match self.index.put_new(blob, entry.clone()) {
             // Check after inserting. A removal is recorded before it looks at the index, so at least one side sees the other.
             Ok(()) if self.removed.contains(blob) => {
@@ -56,7 +56,7 @@ impl Shared {
     }
 
     /// Replaces a damaged copy in the index.
-    pub(crate) fn enter_replacing(&self, blob: BlobId, entry: Entry) -> bool {
+    pub(crate) fn enter_replacing(&self, blob: BlobId, entry: IndexEntry) -> bool {
         let location = entry.location.clone();
         let replaced = self.index.put(blob, entry);
         self.damaged.forget(blob);
@@ -79,7 +79,7 @@ impl Shared {
     }
 
     /// Marks a blob as damaged after a read, unless that copy has been replaced in the meantime.
-    pub(crate) fn read_damaged(&self, blob: BlobId, entry: &Entry) {
+    pub(crate) fn read_damaged(&self, blob: BlobId, entry: &IndexEntry) {
         if self.index.get(blob).as_ref() == Some(entry) {
             self.found_damaged(blob);
         }
@@ -93,7 +93,7 @@ impl Shared {
     }
 
     /// Frees the disk space of an entry that has left the index. Space in segments is freed by compaction instead.
-    pub(crate) fn discard(&self, blob: BlobId, entry: &Entry) {
+    pub(crate) fn discard(&self, blob: BlobId, entry: &IndexEntry) {
         if let BlobLocation::Large { sha256 } = &entry.location {
             let path = self.layout.large_blob(blob, &BlobDigest { sha256: **sha256, length: entry.length });
             match std::fs::remove_file(&path) {
@@ -106,7 +106,7 @@ impl Shared {
     }
 
     /// The checksum that was stored with a blob. Reads the disk for small ones.
-    pub(crate) fn digest_at(&self, blob: BlobId, entry: &Entry) -> Result<BlobDigest, StoreError> {
+    pub(crate) fn digest_at(&self, blob: BlobId, entry: &IndexEntry) -> Result<BlobDigest, StoreError> {
         match &entry.location {
             BlobLocation::Large { sha256 } => Ok(BlobDigest { sha256: **sha256, length: entry.length }),
             BlobLocation::Segment { number, offset } => {

@@ -11,12 +11,12 @@ use flotilla_clock::now_ms;
 use flotilla_model::BlobId;
 
 use super::{
-    appender::Entering,
-    at_work::{AtWork, Work},
+    appender::IndexInsertion,
+    at_work::{BatchProcessor, BlockingWorker},
     blob_store::StoreParts,
     large_file::LargeFile,
     record::RecordHeader,
-    remains::Remains,
+    remains::PartialCopy,
     shared::Shared,
 };
 use crate::{BlobDigest, Counters, Seal, StoreError, stream::Hasher};
@@ -28,14 +28,14 @@ pub struct BlobWriter {
     parts: Arc<StoreParts>,
     blob: BlobId,
     announced: Option<u64>,
-    entering: Entering,
+    entering: IndexInsertion,
     state: State,
-    sums: Sums,
+    sums: DigestSource,
 }
 
 enum State {
     Small { chunks: Vec<Bytes>, length: u64 },
-    Large { waiting: Vec<Bytes>, waiting_bytes: usize, disk: AtWork<Disk> },
+    Large { waiting: Vec<Bytes>, waiting_bytes: usize, disk: BlockingWorker<Disk> },
 }
 
 /// Creates and writes the file of a large blob.
@@ -46,7 +46,7 @@ struct Disk {
     file: Option<LargeFile>,
 }
 
-impl Work for Disk {
+impl BatchProcessor for Disk {
     fn take(&mut self, batch: &[Bytes]) -> Result<(), StoreError> {
         let file = match &mut self.file {
             Some(file) => file,
@@ -56,7 +56,7 @@ impl Work for Disk {
     }
 }
 
-impl Work for Hasher {
+impl BatchProcessor for Hasher {
     fn take(&mut self, batch: &[Bytes]) -> Result<(), StoreError> {
         batch.iter().for_each(|chunk| self.update(chunk));
         Ok(())
@@ -64,9 +64,9 @@ impl Work for Hasher {
 }
 
 /// How the writer obtains the digest.
-enum Sums {
+enum DigestSource {
     /// A large blob is hashed as it streams.
-    Hash(AtWork<Hasher>),
+    Hash(BlockingWorker<Hasher>),
     /// A small blob is hashed once it is complete.
     Later,
     /// A copy is verified against its seal. Its checksum and length are cheaper to update here than on another thread.
@@ -75,10 +75,10 @@ enum Sums {
 }
 
 impl BlobWriter {
-    pub(crate) fn new(parts: Arc<StoreParts>, blob: BlobId, announced: Option<u64>, entering: Entering) -> Self {
+    pub(crate) fn new(parts: Arc<StoreParts>, blob: BlobId, announced: Option<u64>, entering: IndexInsertion) -> Self {
         let is_small = announced.is_none_or(|length| length <= parts.shared.config.small_limit_bytes);
         let state = State::Small { chunks: Vec::new(), length: 0 };
-        let mut writer = Self { parts, blob, announced, entering, state, sums: Sums::Later };
+        let mut writer = Self { parts, blob, announced, entering, state, sums: DigestSource::Later };
         if !is_small {
             writer.become_large();
         }
@@ -90,16 +90,16 @@ impl BlobWriter {
         let (waiting, waiting_bytes) = (mem::take(chunks), *length as usize);
         let shared = Arc::clone(&self.parts.shared);
         let disk = Disk { shared, blob: self.blob, announced: self.announced, file: None };
-        let disk = AtWork::new(disk, &self.parts.runtime);
+        let disk = BlockingWorker::new(disk, &self.parts.runtime);
         self.state = State::Large { waiting, waiting_bytes, disk };
-        if matches!(self.sums, Sums::Later) {
-            self.sums = Sums::Hash(AtWork::new(Hasher::default(), &self.parts.runtime));
+        if matches!(self.sums, DigestSource::Later) {
+            self.sums = DigestSource::Hash(BlockingWorker::new(Hasher::default(), &self.parts.runtime));
         }
     }
 
     /// Turns this into the writer of a copy, which must be completed with [`BlobWriter::finish_sealed`].
     pub(crate) fn of_copy(mut self) -> Self {
-        self.sums = Sums::Checksum(crc32fast::Hasher::new(), 0);
+        self.sums = DigestSource::Checksum(crc32fast::Hasher::new(), 0);
         self
     }
 
@@ -111,7 +111,7 @@ impl BlobWriter {
     }
 
     async fn take(&mut self, chunk: Bytes) -> Result<(), StoreError> {
-        if let Sums::Checksum(checksum, length) = &mut self.sums {
+        if let DigestSource::Checksum(checksum, length) = &mut self.sums {
             checksum.update(&chunk);
             *length += chunk.len() as u64;
         }
@@ -143,7 +143,7 @@ impl BlobWriter {
         }
         let chunks: Arc<[Bytes]> = mem::take(waiting).into();
         *waiting_bytes = 0;
-        if let Sums::Hash(hashing) = &self.sums {
+        if let DigestSource::Hash(hashing) = &self.sums {
             hashing.push(Arc::clone(&chunks)).await?;
         }
         disk.push(chunks).await
@@ -153,22 +153,22 @@ impl BlobWriter {
     pub(crate) async fn digest(&mut self) -> Result<BlobDigest, StoreError> {
         self.flush().await?;
         let digest = match (&mut self.sums, &self.state) {
-            (Sums::Known(digest), _) => *digest,
-            (Sums::Checksum(..), _) => return Err(StoreError::Unsealed { blob: self.blob }),
-            (Sums::Hash(hashing), _) => hashing.settle().await?.finish(),
-            (Sums::Later, State::Small { chunks, .. }) => {
+            (DigestSource::Known(digest), _) => *digest,
+            (DigestSource::Checksum(..), _) => return Err(StoreError::Unsealed { blob: self.blob }),
+            (DigestSource::Hash(hashing), _) => hashing.settle().await?.finish(),
+            (DigestSource::Later, State::Small { chunks, .. }) => {
                 let mut hasher = Hasher::default();
                 chunks.iter().for_each(|chunk| hasher.update(chunk));
                 hasher.finish()
             }
-            (Sums::Later, State::Large { .. }) => return Err(StoreError::Closed),
+            (DigestSource::Later, State::Large { .. }) => return Err(StoreError::Closed),
         };
-        self.sums = Sums::Known(digest);
+        self.sums = DigestSource::Known(digest);
         Ok(digest)
     }
 
     /// Returns the received bytes of a large blob whose source was interrupted.
-    pub(crate) async fn into_remains(mut self) -> Option<Remains> {
+    pub(crate) async fn into_remains(mut self) -> Option<PartialCopy> {
         self.flush().await.ok()?;
         let State::Large { disk, .. } = &self.state else { return None };
         let (file, runtime) = (disk.settle().await.ok()?.file?, self.parts.runtime.clone());
@@ -177,12 +177,14 @@ impl BlobWriter {
 
     /// Makes a copy durable and visible if the bytes match the seal.
     pub async fn finish_sealed(mut self, seal: Seal) -> Result<BlobDigest, StoreError> {
-        let Sums::Checksum(checksum, length) = &self.sums else { return Err(StoreError::Unsealed { blob: self.blob }) };
+        let DigestSource::Checksum(checksum, length) = &self.sums else {
+            return Err(StoreError::Unsealed { blob: self.blob });
+        };
         if (checksum.clone().finalize(), *length) != (seal.checksum, seal.digest.length) {
             Counters::add(&self.parts.shared.counters.writes_failed, 1);
             return Err(StoreError::Unsealed { blob: self.blob });
         }
-        self.sums = Sums::Known(seal.digest);
+        self.sums = DigestSource::Known(seal.digest);
         self.finish(None).await
     }
 
@@ -216,7 +218,7 @@ impl BlobWriter {
 
     async fn finish_small(&self, chunks: Vec<Bytes>, actual: BlobDigest) -> Result<(), StoreError> {
         let blob = self.blob;
-        if matches!(self.entering, Entering::New) && self.parts.shared.index.get(blob).is_some() {
+        if matches!(self.entering, IndexInsertion::New) && self.parts.shared.index.get(blob).is_some() {
             let shared = Arc::clone(&self.parts.shared);
             if self.parts.blocking(move || shared.is_stored(blob, &actual)).await? {
                 return Ok(());

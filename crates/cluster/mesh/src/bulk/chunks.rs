@@ -5,7 +5,7 @@ use bytes::Bytes;
 use crate::bulk::connection::{BulkConnection, aborted};
 use crate::bulk::error::StreamError;
 use crate::bulk::pool::Lease;
-use crate::wire::frame::Kind;
+use crate::wire::frame::FrameKind;
 
 /// Reads the chunks of a stream. It buffers at most one chunk, so the sender waits while the stream is not being read.
 pub struct ChunkReader {
@@ -59,16 +59,16 @@ impl ChunkReader {
         let Some(connection) = self.connection.as_mut() else { return Err(StreamError::Malformed) };
         let frame = connection.read().await?;
         match frame.kind {
-            Kind::Chunk => {
+            FrameKind::Chunk => {
                 self.received_bytes += frame.body.len() as u64;
                 Ok(Some(frame.body))
             }
-            Kind::End if frame.id == self.received_bytes => {
+            FrameKind::End if frame.id == self.received_bytes => {
                 self.trailer = frame.body;
                 Ok(None)
             }
-            Kind::End => Err(StreamError::Short { received_bytes: self.received_bytes, announced_bytes: frame.id }),
-            Kind::Refused => Err(aborted(frame.body)),
+            FrameKind::End => Err(StreamError::Short { received_bytes: self.received_bytes, announced_bytes: frame.id }),
+            FrameKind::Refused => Err(aborted(frame.body)),
             _ => Err(StreamError::Malformed),
         }
     }

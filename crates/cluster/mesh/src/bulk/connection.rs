@@ -11,7 +11,7 @@ use crate::error::Refusal;
 use crate::limits::Limits;
 use crate::network::BoxedStream;
 use crate::stats::Stats;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{RefusedBody, RefusedClass};
 use crate::wire::writer::{WriteEnd, write_frames};
@@ -73,12 +73,12 @@ impl BulkConnection {
 
     /// Refuses a stream that will send no more frames, so the connection can be reused.
     pub(super) async fn refuse_and_keep(mut self, refused: RefusedBody) -> Option<Self> {
-        self.write(&Frame::new(Kind::Refused, KEPT, refused.encode())).await.ok().map(|()| self)
+        self.write(&Frame::new(FrameKind::Refused, KEPT, refused.encode())).await.ok().map(|()| self)
     }
 
     /// Refuses or aborts a stream, then discards incoming data for a limited time until the peer has seen the refusal.
     pub(super) async fn refuse(mut self, refused: RefusedBody) {
-        let told = self.write(&Frame::new(Kind::Refused, 0, refused.encode())).await;
+        let told = self.write(&Frame::new(FrameKind::Refused, 0, refused.encode())).await;
         if told.is_ok() && self.writer.shutdown().await.is_ok() {
             // Closing the socket with unread data would reset it, and the refusal might be lost.
             let _ = tokio::time::timeout(self.limits.write_stall_timeout, self.reader.drain()).await;
@@ -89,7 +89,7 @@ impl BulkConnection {
 /// The error for a frame that the receiver sends in the middle of a stream.
 fn early_answer(frame: Frame) -> StreamError {
     match frame.kind {
-        Kind::Refused => StreamError::Receiver(RefusedBody::decode(frame.body).into()),
+        FrameKind::Refused => StreamError::Receiver(RefusedBody::decode(frame.body).into()),
         _ => StreamError::Malformed,
     }
 }

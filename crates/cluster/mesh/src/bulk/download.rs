@@ -4,7 +4,7 @@ use bytes::Bytes;
 
 use crate::bulk::connection::BulkConnection;
 use crate::bulk::error::StreamError;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 
 /// Sends the header and the chunks of a download. The mesh sends the end frame when the handler returns `Ok`.
 pub struct ChunkWriter {
@@ -25,7 +25,7 @@ impl ChunkWriter {
             return Err(StreamError::Header);
         }
         self.started = true;
-        self.write(Frame::new(Kind::Header, 0, header)).await
+        self.write(Frame::new(FrameKind::Header, 0, header)).await
     }
 
     /// Sends data, split into chunks if necessary. Waits if the reader is not keeping up.
@@ -36,7 +36,7 @@ impl ChunkWriter {
         while !piece.is_empty() {
             let chunk = piece.split_to(piece.len().min(self.connection.limits().chunk_max_bytes));
             let length = chunk.len() as u64;
-            self.write(Frame::new(Kind::Chunk, 0, chunk)).await?;
+            self.write(Frame::new(FrameKind::Chunk, 0, chunk)).await?;
             self.sent_bytes += length;
         }
         Ok(())
@@ -58,7 +58,7 @@ impl ChunkWriter {
         if self.failed || !self.started {
             return None;
         }
-        self.connection.write(&Frame::bare(Kind::End, self.sent_bytes)).await.ok()?;
+        self.connection.write(&Frame::bare(FrameKind::End, self.sent_bytes)).await.ok()?;
         Some(self.connection)
     }
 

@@ -18,7 +18,7 @@ use crate::lane::Lane;
 use crate::link::dial;
 use crate::network::Network;
 use crate::stats::{Stats, Traffic};
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::refusal::RefusedBody;
 
 pub(crate) struct Pool {
@@ -86,17 +86,17 @@ impl Pool {
             Some(connection) => connection,
             None => self.connect().await?,
         };
-        Ok(UploadStream::new(connection, lease, Frame::new(Kind::Upload, 0, header)))
+        Ok(UploadStream::new(connection, lease, Frame::new(FrameKind::Upload, 0, header)))
     }
 
     pub(crate) async fn download(&self, header: Bytes) -> Result<(Bytes, ChunkReader), CallError> {
         self.check_header(&header)?;
         let lease = self.lease(&self.shared.downloads).await?;
-        let mut connection = self.ask(&lease, &Frame::new(Kind::Download, 0, header)).await?;
+        let mut connection = self.ask(&lease, &Frame::new(FrameKind::Download, 0, header)).await?;
         let frame = connection.read().await?;
         match frame.kind {
-            Kind::Header => Ok((frame.body, ChunkReader::new(connection, Some(lease)))),
-            Kind::Refused => {
+            FrameKind::Header => Ok((frame.body, ChunkReader::new(connection, Some(lease)))),
+            FrameKind::Refused => {
                 if frame.id == KEPT {
                     lease.give_back(connection);
                 }

@@ -15,7 +15,7 @@ use crate::error::{CODE_ANSWER_TOO_LONG, CODE_PANIC, Refusal};
 use crate::handler::Handler;
 use crate::handshake::{Admission, Admitted};
 use crate::stats::Stats;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
 
 /// Serves a connection until it ends. A stream that is in flight when the process stops is cut, and its sender sees an error.
@@ -48,8 +48,8 @@ async fn streams(mut connection: BulkConnection, from: NodeId, handler: Arc<dyn 
         };
         let Ok(Ok(opening)) = opening else { return };
         let served = match opening.kind {
-            Kind::Upload => upload(connection, from, opening.body, &*handler).await,
-            Kind::Download => download(connection, from, opening.body, &*handler).await,
+            FrameKind::Upload => upload(connection, from, opening.body, &*handler).await,
+            FrameKind::Download => download(connection, from, opening.body, &*handler).await,
             _ => {
                 tracing::warn!(peer = from.0, "bulk connection cut: a stream must begin with its header");
                 return;
@@ -75,7 +75,7 @@ async fn upload(
     let (mut connection, whole) = chunks.into_connection()?;
     match outcome {
         Ok(Ok(answer)) if whole && answer.len() <= answer_max_bytes => {
-            connection.write(&Frame::new(Kind::Response, 0, answer)).await.ok()?;
+            connection.write(&Frame::new(FrameKind::Response, 0, answer)).await.ok()?;
             Some(connection)
         }
         Ok(Ok(_)) => {

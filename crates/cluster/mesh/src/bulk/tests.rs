@@ -19,7 +19,7 @@ use crate::handler::Handler;
 use crate::lane::Lane;
 use crate::limits::Limits;
 use crate::testing::admitted_pair;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 
 /// Records how the upload ended, and always reports success.
 #[derive(Default)]
@@ -65,35 +65,35 @@ async fn upload(frames: Vec<Frame>) -> (Option<Result<u64, StreamError>>, Option
 }
 
 fn open() -> Frame {
-    Frame::new(Kind::Upload, 0, Bytes::from_static(b"header"))
+    Frame::new(FrameKind::Upload, 0, Bytes::from_static(b"header"))
 }
 
 fn chunk() -> Frame {
-    Frame::new(Kind::Chunk, 0, Bytes::from_static(b"12345"))
+    Frame::new(FrameKind::Chunk, 0, Bytes::from_static(b"12345"))
 }
 
 #[tokio::test]
 async fn a_complete_stream_is_accepted() {
-    let (end, answer) = upload(vec![open(), chunk(), chunk(), Frame::bare(Kind::End, 10)]).await;
+    let (end, answer) = upload(vec![open(), chunk(), chunk(), Frame::bare(FrameKind::End, 10)]).await;
     assert_eq!(end, Some(Ok(10)));
-    assert_eq!(answer, Some(Frame::new(Kind::Response, 0, Bytes::from_static(b"stored"))));
+    assert_eq!(answer, Some(Frame::new(FrameKind::Response, 0, Bytes::from_static(b"stored"))));
 }
 
 #[tokio::test]
 async fn a_stream_with_a_wrong_length_is_never_reported_as_successful() {
     for announced_bytes in [0, 5, 11, u64::MAX] {
-        let (end, answer) = upload(vec![open(), chunk(), chunk(), Frame::bare(Kind::End, announced_bytes)]).await;
+        let (end, answer) = upload(vec![open(), chunk(), chunk(), Frame::bare(FrameKind::End, announced_bytes)]).await;
         assert_eq!(end, Some(Err(StreamError::Short { received_bytes: 10, announced_bytes })));
-        assert_eq!(answer.map(|frame| frame.kind), Some(Kind::Refused), "the handler's claim is not believed");
+        assert_eq!(answer.map(|frame| frame.kind), Some(FrameKind::Refused), "the handler's claim is not believed");
     }
 }
 
 #[tokio::test]
 async fn unexpected_frames_end_a_stream() {
-    for stray in [Kind::Request, Kind::Ping, Kind::Header, Kind::Upload, Kind::Goodbye] {
+    for stray in [FrameKind::Request, FrameKind::Ping, FrameKind::Header, FrameKind::Upload, FrameKind::Goodbye] {
         let (end, answer) = upload(vec![open(), chunk(), Frame::bare(stray, 0)]).await;
         assert_eq!(end, Some(Err(StreamError::Malformed)), "{stray:?}");
-        assert_eq!(answer.map(|frame| frame.kind), Some(Kind::Refused), "{stray:?}");
+        assert_eq!(answer.map(|frame| frame.kind), Some(FrameKind::Refused), "{stray:?}");
     }
     let (end, answer) = upload(vec![chunk()]).await;
     assert_eq!((end, answer), (None, None), "without a header there is no stream");

@@ -6,7 +6,7 @@ use crate::bulk::connection::{BulkConnection, KEPT, application};
 use crate::bulk::error::StreamError;
 use crate::bulk::pool::Lease;
 use crate::error::{CallError, UnknownReason};
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::refusal::RefusedBody;
 
 /// Data is buffered until this much can be sent in one write.
@@ -36,7 +36,7 @@ impl UploadStream {
             let length = chunk.len() as u64;
             self.sent_bytes += length;
             self.waiting_bytes += length as usize;
-            self.waiting.push(Frame::new(Kind::Chunk, 0, chunk));
+            self.waiting.push(Frame::new(FrameKind::Chunk, 0, chunk));
             if self.waiting_bytes >= TOGETHER_BYTES {
                 self.flush().await?;
             }
@@ -54,15 +54,15 @@ impl UploadStream {
 
     /// Ends the stream and waits for the receiver's response. The receiver can read `trailer` after the last chunk.
     pub async fn finish(mut self, trailer: Bytes) -> Result<Bytes, CallError> {
-        self.waiting.push(Frame::new(Kind::End, self.sent_bytes, trailer));
+        self.waiting.push(Frame::new(FrameKind::End, self.sent_bytes, trailer));
         self.flush().await?;
         let frame = self.connection.read().await?;
         match frame.kind {
-            Kind::Response => {
+            FrameKind::Response => {
                 self.lease.give_back(self.connection);
                 Ok(frame.body)
             }
-            Kind::Refused => {
+            FrameKind::Refused => {
                 if frame.id == KEPT {
                     self.lease.give_back(self.connection);
                 }

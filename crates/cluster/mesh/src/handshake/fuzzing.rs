@@ -8,7 +8,7 @@ use tokio::io::AsyncRead;
 
 use super::HandshakeStep;
 use super::message::{receive, send};
-use crate::wire::frame::Kind;
+use crate::wire::frame::FrameKind;
 use crate::wire::reader::FrameReader;
 use crate::wire::refusal::RefusedBody;
 
@@ -28,7 +28,7 @@ pub async fn repeat_frames(stream: impl AsyncRead + Unpin, body_max_bytes: usize
         let mut head = BytesMut::new();
         frame.put_head(&mut head);
         frames.push([&head[..], &frame.body[..]].concat());
-        if frame.kind == Kind::Refused {
+        if frame.kind == FrameKind::Refused {
             refusals.push(RefusedBody::decode(RefusedBody::decode(frame.body).encode()).text);
         }
     }

@@ -19,7 +19,7 @@ use crate::lane::Lane;
 use crate::link::backoff::Backoff;
 use crate::link::reachability::DialFailure;
 use crate::link::status::{LinkState, LinkStatus};
-use crate::link::succession::{PAUSE_MAX, PAUSE_MIN, Terms};
+use crate::link::succession::{PAUSE_MAX, PAUSE_MIN, ConnectionCertificates};
 use crate::network::Network;
 use crate::rpc::{ConnectionEnd, RequestClient};
 use crate::stats::{Stats, Traffic, wall_clock_ms};
@@ -39,12 +39,12 @@ pub(crate) struct Link {
     stats: Arc<Stats>,
     /// The connection in use; `None` between connections.
     current: watch::Sender<Option<RequestClient>>,
-    progress: Mutex<Progress>,
+    progress: Mutex<LinkRecord>,
     /// Ends the redial pause early.
     pub(crate) redial: Notify,
 }
 
-struct Progress {
+struct LinkRecord {
     state: LinkState,
     since_ms: u64,
     last_error: Option<String>,
@@ -54,7 +54,7 @@ struct Progress {
 }
 
 /// A running connection: its client, its stop token, and the future that reports how it ended.
-struct Running<'a> {
+struct ActiveConnection<'a> {
     client: RequestClient,
     stop: CancellationToken,
     end: Pin<Box<dyn Future<Output = ConnectionEnd> + Send + 'a>>,
@@ -63,7 +63,7 @@ struct Running<'a> {
 impl Link {
     /// `traffic` counts the bytes of the whole lane.
     pub(crate) fn new(peer: NodeId, address: String, lane: Lane, traffic: Arc<Traffic>) -> Self {
-        let progress = Progress {
+        let progress = LinkRecord {
             state: LinkState::Connecting,
             since_ms: wall_clock_ms(),
             last_error: None,
@@ -167,7 +167,7 @@ impl Link {
             tracing::warn!(peer = self.peer.0, lane = ?self.lane, %reason, "the peer had disconnected this node");
         }
         self.enter(LinkState::Connected, Some(&admitted));
-        let mut terms = Terms::of(&admitted.chain);
+        let mut terms = ConnectionCertificates::of(&admitted.chain);
         let mut running = self.start(admitted, admission, stop);
         self.current.send_replace(Some(running.client.clone()));
         on_event(LinkEvent::Connected);
@@ -186,7 +186,7 @@ impl Link {
                     admitted = &mut successor => break admitted,
                 }
             };
-            terms = Terms::of(&admitted.chain);
+            terms = ConnectionCertificates::of(&admitted.chain);
             let next = self.start(admitted, admission, stop);
             self.current.send_replace(Some(next.client.clone()));
             self.succeeded();
@@ -197,12 +197,12 @@ impl Link {
         }
     }
 
-    fn start<'a>(&'a self, admitted: Admitted, admission: &'a Admission, stop: &CancellationToken) -> Running<'a> {
+    fn start<'a>(&'a self, admitted: Admitted, admission: &'a Admission, stop: &CancellationToken) -> ActiveConnection<'a> {
         let client = RequestClient::new(admission.limits.lane(self.lane));
         let stop = stop.child_token();
         let (runs, stops) = (client.clone(), stop.clone());
         let end = Box::pin(async move { runs.run(admitted, admission, &self.stats, &stops).await });
-        Running { client, stop, end }
+        ActiveConnection { client, stop, end }
     }
 
     /// Waits until a connection is due for replacement, and opens the new one.
@@ -210,7 +210,7 @@ impl Link {
         &self,
         network: &dyn Network,
         admission: &Admission,
-        terms: Terms,
+        terms: ConnectionCertificates,
         client: RequestClient,
     ) -> Admitted {
         let mut pause = PAUSE_MIN;
@@ -271,7 +271,7 @@ impl Link {
 }
 
 /// Lets a connection finish its pending calls, then closes it.
-async fn retire(mut running: Running<'_>, timeout: Duration) {
+async fn retire(mut running: ActiveConnection<'_>, timeout: Duration) {
     running.client.retire();
     tokio::select! {
         biased;

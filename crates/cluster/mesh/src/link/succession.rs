@@ -18,7 +18,7 @@ pub(super) const PAUSE_MAX: Duration = Duration::from_secs(30);
 const AGE_PAUSE_MIN: Duration = Duration::from_millis(500);
 
 /// The certificates that a connection was established with.
-pub(super) struct Terms {
+pub(super) struct ConnectionCertificates {
     /// The fingerprint of the certificate that this node presented.
     own: Fingerprint,
     /// The certificates that the peer presented.
@@ -27,7 +27,7 @@ pub(super) struct Terms {
     aged: tokio::time::Instant,
 }
 
-impl Terms {
+impl ConnectionCertificates {
     pub(super) fn of(chain: &PeerChain) -> Self {
         let pause = chain.time_until_aged().max(AGE_PAUSE_MIN);
         Self { own: chain.own(), chain: chain.clone(), aged: tokio::time::Instant::now() + pause }

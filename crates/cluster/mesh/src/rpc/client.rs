@@ -21,7 +21,7 @@ use crate::limits::{LaneLimits, Limits};
 use crate::rpc::fair::first_of;
 use crate::rpc::ping::{ConnectionEnd, farewell, goodbye, keep_alive, linger};
 use crate::stats::Stats;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::outbox::Outbox;
 use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{CutReason, RefusedBody};
@@ -203,17 +203,17 @@ async fn read_answers<R: AsyncRead + Unpin>(
             Err(error) => return ConnectionEnd::from(error),
         };
         match frame.kind {
-            Kind::Response => shared.answer(frame.id, Ok(frame.body)),
-            Kind::Refused => shared.answer(frame.id, Err(RefusedBody::decode(frame.body).into())),
+            FrameKind::Response => shared.answer(frame.id, Ok(frame.body)),
+            FrameKind::Refused => shared.answer(frame.id, Err(RefusedBody::decode(frame.body).into())),
             // The id of a ping is its creation time.
-            Kind::Pong => stats.measured(stats.monotonic_us().saturating_sub(frame.id)),
-            Kind::Ping => {
-                if shared.outbox.push_control(Frame::bare(Kind::Pong, frame.id)).is_err() {
+            FrameKind::Pong => stats.measured(stats.monotonic_us().saturating_sub(frame.id)),
+            FrameKind::Ping => {
+                if shared.outbox.push_control(Frame::bare(FrameKind::Pong, frame.id)).is_err() {
                     return ConnectionEnd::Cut(CutReason::Flood);
                 }
             }
-            Kind::Renew => shared.renewal.notify_one(),
-            Kind::Goodbye => return ConnectionEnd::CutByPeer(CutReason::from_code(frame.id)),
+            FrameKind::Renew => shared.renewal.notify_one(),
+            FrameKind::Goodbye => return ConnectionEnd::CutByPeer(CutReason::from_code(frame.id)),
             _ => return ConnectionEnd::Cut(CutReason::Malformed),
         }
     }
@@ -244,11 +244,11 @@ impl RequestClient {
             Ok(Err(_closed)) => return Err(CallError::NotSent(NotSentReason::ConnectionEnded)),
             Ok(Ok(room)) => room,
         };
-        let (mut pending, answer) = Pending::register(shared);
+        let (mut pending, answer) = PendingCall::register(shared);
         let time_left = deadline.saturating_duration_since(Instant::now()).as_millis().min(DEADLINE_MAX_MS);
         let deadline_ms = u32::try_from(time_left).unwrap_or(u32::MAX);
         let Body { first, more } = body;
-        let frame = Frame { kind: Kind::Request, id: pending.id, deadline_ms, body: first, more };
+        let frame = Frame { kind: FrameKind::Request, id: pending.id, deadline_ms, body: first, more };
         if shared.outbox.push(frame, None).is_err() {
             return Err(CallError::NotSent(NotSentReason::ConnectionEnded));
         }
@@ -270,13 +270,13 @@ impl RequestClient {
 }
 
 /// An entry in the table of pending calls. When dropped, it removes itself and cancels an unanswered request on the peer.
-struct Pending<'a> {
+struct PendingCall<'a> {
     shared: &'a Shared,
     id: u64,
     queued: bool,
 }
 
-impl<'a> Pending<'a> {
+impl<'a> PendingCall<'a> {
     fn register(shared: &'a Shared) -> (Self, oneshot::Receiver<Result<Bytes, CallError>>) {
         let (sender, answer) = oneshot::channel();
         let id = shared.register(sender);
@@ -284,11 +284,11 @@ impl<'a> Pending<'a> {
     }
 }
 
-impl Drop for Pending<'_> {
+impl Drop for PendingCall<'_> {
     fn drop(&mut self) {
         if self.shared.forget(self.id) && self.queued && !self.shared.outbox.withdraw(self.id) {
             // Best effort: if the frame cannot be queued, the connection is ending and the peer drops the request anyway.
-            let _ = self.shared.outbox.push_control(Frame::bare(Kind::Cancel, self.id));
+            let _ = self.shared.outbox.push_control(Frame::bare(FrameKind::Cancel, self.id));
         }
     }
 }

@@ -25,12 +25,12 @@ const RUNG: u8 = 2;
 
 /// Wakes the task, unless it is being polled.
 #[derive(Default)]
-struct Bell {
+struct TaskWaker {
     phase: AtomicU8,
     task: AtomicWaker,
 }
 
-impl Wake for Bell {
+impl Wake for TaskWaker {
     fn wake(self: Arc<Self>) {
         self.wake_by_ref();
     }
@@ -43,7 +43,7 @@ impl Wake for Bell {
     }
 }
 
-impl Bell {
+impl TaskWaker {
     fn begin_poll(&self) {
         self.phase.store(POLLED, Ordering::Release);
     }
@@ -58,7 +58,7 @@ impl Bell {
 pub(super) async fn first_of<T>(one: impl Future<Output = T>, other: impl Future<Output = T>) -> T {
     let (mut one, mut other) = (pin!(one), pin!(other));
     let mut turn = false;
-    let bell = Arc::new(Bell::default());
+    let bell = Arc::new(TaskWaker::default());
     let waker = Waker::from(Arc::clone(&bell));
     poll_fn(|context| {
         bell.task.register(context.waker());

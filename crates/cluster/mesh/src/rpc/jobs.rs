@@ -15,7 +15,7 @@ use crate::error::{CODE_ANSWER_TOO_LONG, CODE_DEADLINE, CODE_PANIC};
 use crate::handler::Handler;
 use crate::identity::PeerIdentity;
 use crate::limits::LaneLimits;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::outbox::Outbox;
 use crate::wire::refusal::{RefusedBody, RefusedClass};
 
@@ -132,8 +132,8 @@ async fn run(context: &JobContext, request: Frame) {
         Ok(Ok(Err(refusal))) => Err(RefusedBody::new(RefusedClass::Application, refusal.code, refusal.text)),
     };
     let frame = match answer {
-        Ok(body) => Frame::new(Kind::Response, id, body),
-        Err(refused) => Frame::new(Kind::Refused, id, refused.encode()),
+        Ok(body) => Frame::new(FrameKind::Response, id, body),
+        Err(refused) => Frame::new(FrameKind::Refused, id, refused.encode()),
     };
     queue_answer(context, frame).await;
 }

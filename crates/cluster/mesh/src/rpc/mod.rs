@@ -16,4 +16,4 @@ mod tests;
 
 pub(crate) use client::RequestClient;
 pub(crate) use ping::ConnectionEnd;
-pub(crate) use server::{Serving, serve};
+pub(crate) use server::{ServeContext, serve};

@@ -9,7 +9,7 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 
 use crate::limits::LaneLimits;
 use crate::stats::Stats;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::outbox::Outbox;
 use crate::wire::reader::{FrameReader, ReadError};
 use crate::wire::refusal::CutReason;
@@ -94,7 +94,7 @@ pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Sta
         }
         was_silent = is_silent;
         // Pings cannot flood the queue: there is one per interval, and the connection ends after the silence timeout.
-        if outbox.push_control(Frame::bare(Kind::Ping, stats.monotonic_us())).is_err() {
+        if outbox.push_control(Frame::bare(FrameKind::Ping, stats.monotonic_us())).is_err() {
             return std::future::pending().await;
         }
         // This side only receives responses, so any traffic proves that the link works in both directions.
@@ -142,5 +142,5 @@ pub(crate) async fn linger<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(reader: 
 
 /// The last frame of a connection.
 pub(crate) fn goodbye(end: &ConnectionEnd) -> Frame {
-    Frame::bare(Kind::Goodbye, end.farewell_reason().code())
+    Frame::bare(FrameKind::Goodbye, end.farewell_reason().code())
 }

@@ -17,14 +17,14 @@ use crate::rpc::fair::first_of;
 use crate::rpc::jobs::Jobs;
 use crate::rpc::ping::{ConnectionEnd, farewell, goodbye, linger, watch_silence};
 use crate::stats::Stats;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::outbox::{Outbox, PushError};
 use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
 use crate::wire::writer::write_all;
 
 /// The request handler and the stop signals of a served connection.
-pub(crate) struct Serving {
+pub(crate) struct ServeContext {
     pub(crate) handler: Arc<dyn Handler>,
     /// The process is stopping: running requests are finished, and new ones are refused.
     pub(crate) stop: CancellationToken,
@@ -35,7 +35,7 @@ pub(crate) struct Serving {
     pub(crate) expired: CancellationToken,
 }
 
-impl Serving {
+impl ServeContext {
     /// Waits until a superseded connection must close.
     async fn over(&self, grace: Duration) {
         self.superseded.cancelled().await;
@@ -44,7 +44,7 @@ impl Serving {
 }
 
 /// Serves a connection until it ends.
-pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Serving) -> ConnectionEnd {
+pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: ServeContext) -> ConnectionEnd {
     let peer = admitted.peer;
     let lane_limits = admission.limits.lane(peer.lane);
     let stats = Arc::new(Stats::default());
@@ -96,7 +96,7 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
 async fn tell_of_another_certificate(admission: &Admission, shown: Fingerprint, outbox: &Outbox) -> Infallible {
     admission.shows_another(shown).await;
     // If the queue is closed or full, the connection is ending anyway.
-    let _ = outbox.push_control(Frame::bare(Kind::Renew, 0));
+    let _ = outbox.push_control(Frame::bare(FrameKind::Renew, 0));
     std::future::pending().await
 }
 
@@ -117,17 +117,17 @@ async fn read_requests<R: AsyncRead + Unpin>(
             Err(error) => return error.into(),
         };
         let pushed = match frame.kind {
-            Kind::Request => {
+            FrameKind::Request => {
                 let id = frame.id;
                 if jobs.begin(frame) { Ok(()) } else { outbox.push_control(not_processed(id, CODE_BUSY)) }
             }
-            Kind::Cancel => {
+            FrameKind::Cancel => {
                 jobs.cancel(frame.id);
                 Ok(())
             }
-            Kind::Ping => outbox.push_control(Frame::bare(Kind::Pong, frame.id)),
-            Kind::Pong => Ok(()),
-            Kind::Goodbye => return ConnectionEnd::CutByPeer(CutReason::from_code(frame.id)),
+            FrameKind::Ping => outbox.push_control(Frame::bare(FrameKind::Pong, frame.id)),
+            FrameKind::Pong => Ok(()),
+            FrameKind::Goodbye => return ConnectionEnd::CutByPeer(CutReason::from_code(frame.id)),
             _ => return ConnectionEnd::Cut(CutReason::Malformed),
         };
         match pushed {
@@ -140,12 +140,12 @@ async fn read_requests<R: AsyncRead + Unpin>(
 /// Refuses all new requests as not processed while the last ones are finishing.
 async fn refuse_requests<R: AsyncRead + Unpin>(reader: &mut FrameReader<R>, outbox: &Outbox) {
     while let Ok(frame) = reader.next().await {
-        if frame.kind == Kind::Request && outbox.push_control(not_processed(frame.id, CODE_SHUTDOWN)).is_err() {
+        if frame.kind == FrameKind::Request && outbox.push_control(not_processed(frame.id, CODE_SHUTDOWN)).is_err() {
             return;
         }
     }
 }
 
 fn not_processed(id: u64, code: u16) -> Frame {
-    Frame::new(Kind::Refused, id, RefusedBody::new(RefusedClass::NotProcessed, code, "").encode())
+    Frame::new(FrameKind::Refused, id, RefusedBody::new(RefusedClass::NotProcessed, code, "").encode())
 }

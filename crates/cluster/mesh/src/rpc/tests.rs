@@ -21,10 +21,10 @@ use crate::handshake::{Admission, Admitted};
 use crate::lane::Lane;
 use crate::limits::Limits;
 use crate::network::BoxedStream;
-use crate::rpc::{ConnectionEnd, RequestClient, Serving, serve};
+use crate::rpc::{ConnectionEnd, RequestClient, ServeContext, serve};
 use crate::stats::Stats;
 use crate::testing::admitted_pair;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
 
@@ -68,14 +68,14 @@ impl Raw {
     }
 
     fn request(id: u64, body: &'static str) -> Frame {
-        Frame { deadline_ms: 3_600_000, ..Frame::new(Kind::Request, id, Bytes::from(body)) }
+        Frame { deadline_ms: 3_600_000, ..Frame::new(FrameKind::Request, id, Bytes::from(body)) }
     }
 
     /// The next frame that is not a ping or pong.
     async fn next(&mut self) -> Frame {
         loop {
             let frame = self.reader.next().await.unwrap();
-            if !matches!(frame.kind, Kind::Ping | Kind::Pong) {
+            if !matches!(frame.kind, FrameKind::Ping | FrameKind::Pong) {
                 return frame;
             }
         }
@@ -103,7 +103,7 @@ async fn served(limits: Limits) -> (Raw, JoinHandle<ConnectionEnd>, Arc<Admissio
 async fn served_by(handler: Arc<dyn Handler>, limits: Limits) -> (Raw, JoinHandle<ConnectionEnd>, Arc<Admission>) {
     let [(_, near), (admission, far)] = admitted_pair(Lane::Control, limits).await;
     let admission = Arc::new(admission);
-    let serving = Serving {
+    let serving = ServeContext {
         handler,
         stop: CancellationToken::new(),
         superseded: CancellationToken::new(),
@@ -143,7 +143,7 @@ async fn a_peer_that_breaks_the_protocol_is_disconnected_with_a_reason() {
         let (mut raw, task, _) = served(Limits::default()).await;
         raw.send_bytes(bytes).await;
         let last = raw.next().await;
-        assert_eq!((last.kind, last.id), (Kind::Goodbye, reason.code()), "{bytes:?}");
+        assert_eq!((last.kind, last.id), (FrameKind::Goodbye, reason.code()), "{bytes:?}");
         assert!(raw.reader.next().await.is_err(), "nothing follows");
         drop(raw);
         assert_eq!(task.await.unwrap(), ConnectionEnd::Cut(reason));
@@ -161,7 +161,7 @@ async fn handlers_start_in_the_order_in_which_requests_arrive() {
     let asking = tokio::spawn(async move {
         for (id, body) in (1..).zip(asked) {
             let mut wire = BytesMut::new();
-            let frame = Frame { deadline_ms: 3_600_000, ..Frame::new(Kind::Request, id, body) };
+            let frame = Frame { deadline_ms: 3_600_000, ..Frame::new(FrameKind::Request, id, body) };
             frame.put_head(&mut wire);
             wire.extend_from_slice(&frame.body);
             writer.write_all(&wire).await.unwrap();
@@ -171,7 +171,7 @@ async fn handlers_start_in_the_order_in_which_requests_arrive() {
     });
     let mut answers = 0;
     while answers < REQUESTS {
-        answers += u64::from(reader.next().await.unwrap().kind == Kind::Response);
+        answers += u64::from(reader.next().await.unwrap().kind == FrameKind::Response);
     }
     assert_eq!(*noting.0.lock(), bodies);
     drop((reader, asking.await.unwrap()));
@@ -182,7 +182,7 @@ async fn handlers_start_in_the_order_in_which_requests_arrive() {
 async fn calls_fail_when_a_server_is_disconnected_for_breaking_the_protocol() {
     let (client, task, mut raw) = asking(Limits::default()).await;
     let call = tokio::spawn(async move { client.call("x".into(), Instant::now() + HOUR).await });
-    assert_eq!(raw.next().await.kind, Kind::Request);
+    assert_eq!(raw.next().await.kind, FrameKind::Request);
     raw.send_bytes(b"\0\0\0\x09\xff\0\0\0\0\0\0\0\0").await;
     assert!(matches!(call.await.unwrap(), Err(CallError::Unknown(UnknownReason::ConnectionEnded(_)))));
     assert_eq!(raw.next().await.id, CutReason::Malformed.code());
@@ -201,14 +201,14 @@ async fn requests_beyond_the_limit_are_refused_as_not_processed() {
     }
     raw.send(Raw::request(8, "0")).await;
     let refused = raw.next().await;
-    assert_eq!((refused.kind, refused.id), (Kind::Refused, 8));
+    assert_eq!((refused.kind, refused.id), (FrameKind::Refused, 8));
     let body = RefusedBody::decode(refused.body);
     assert_eq!((body.class, body.code), (RefusedClass::NotProcessed, CODE_BUSY));
     // A cancellation frees a slot.
-    raw.send(Frame::bare(Kind::Cancel, 3)).await;
+    raw.send(Frame::bare(FrameKind::Cancel, 3)).await;
     raw.send(Raw::request(9, "2")).await;
     let answer = raw.next().await;
-    assert_eq!((answer.kind, answer.id, &answer.body[..]), (Kind::Response, 9, &b"xx"[..]));
+    assert_eq!((answer.kind, answer.id, &answer.body[..]), (FrameKind::Response, 9, &b"xx"[..]));
 }
 
 #[tokio::test]
@@ -221,7 +221,7 @@ async fn requests_that_share_an_id_are_counted_separately() {
     }
     raw.send(Raw::request(2, "0")).await;
     let refused = raw.next().await;
-    assert_eq!((refused.kind, refused.id), (Kind::Refused, 2));
+    assert_eq!((refused.kind, refused.id), (FrameKind::Refused, 2));
 }
 
 #[tokio::test(start_paused = true)]
@@ -236,7 +236,7 @@ async fn a_peer_cut_off_for_not_reading_gets_the_reason_in_the_next_hello() {
         loop {
             ticks.tick().await;
             let mut wire = BytesMut::new();
-            Frame::bare(Kind::Ping, 1).put_head(&mut wire);
+            Frame::bare(FrameKind::Ping, 1).put_head(&mut wire);
             if raw.writer.write_all(&wire).await.is_err() || raw.writer.flush().await.is_err() {
                 return;
             }
@@ -314,10 +314,10 @@ async fn an_active_peer_is_pinged_less_often_without_delaying_silence_detection(
         let mut ticks = tokio::time::interval(interval);
         loop {
             tokio::select! {
-                frame = raw.reader.next() => pings += u32::from(frame.unwrap().kind == Kind::Ping),
+                frame = raw.reader.next() => pings += u32::from(frame.unwrap().kind == FrameKind::Ping),
                 _ = ticks.tick() => {
                     let mut wire = BytesMut::new();
-                    Frame::bare(Kind::Pong, 0).put_head(&mut wire);
+                    Frame::bare(FrameKind::Pong, 0).put_head(&mut wire);
                     raw.writer.write_all(&wire).await.unwrap();
                     raw.writer.flush().await.unwrap();
                 }

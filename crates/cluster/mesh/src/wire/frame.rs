@@ -11,7 +11,7 @@ pub(crate) const HEAD_MAX_BYTES: usize = LENGTH_BYTES + KIND_AND_ID_BYTES + DEAD
 
 /// The type of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum FrameKind {
     /// A request. The id identifies it, and `deadline_ms` is the time left.
     Request = 1,
     /// The response to the request with this id.
@@ -40,7 +40,7 @@ pub(crate) enum Kind {
     Renew = 13,
 }
 
-impl Kind {
+impl FrameKind {
     fn from_code(code: u8) -> Option<Self> {
         let kinds = [
             Self::Request,
@@ -63,7 +63,7 @@ impl Kind {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Frame {
-    pub(crate) kind: Kind,
+    pub(crate) kind: FrameKind,
     pub(crate) id: u64,
     /// Only used in requests; 0 otherwise.
     pub(crate) deadline_ms: u32,
@@ -84,11 +84,11 @@ pub(crate) enum FrameError {
 }
 
 impl Frame {
-    pub(crate) fn new(kind: Kind, id: u64, body: Bytes) -> Self {
+    pub(crate) fn new(kind: FrameKind, id: u64, body: Bytes) -> Self {
         Self { kind, id, deadline_ms: 0, body, more: Vec::new() }
     }
 
-    pub(crate) fn bare(kind: Kind, id: u64) -> Self {
+    pub(crate) fn bare(kind: FrameKind, id: u64) -> Self {
         Self::new(kind, id, Bytes::new())
     }
 
@@ -106,7 +106,7 @@ impl Frame {
     }
 
     fn head_bytes(&self) -> usize {
-        if self.kind == Kind::Request { HEAD_MAX_BYTES } else { HEAD_MAX_BYTES - DEADLINE_BYTES }
+        if self.kind == FrameKind::Request { HEAD_MAX_BYTES } else { HEAD_MAX_BYTES - DEADLINE_BYTES }
     }
 
     /// Appends everything except the body.
@@ -116,7 +116,7 @@ impl Frame {
         buffer.put_u32(u32::try_from(length).unwrap_or(u32::MAX));
         buffer.put_u8(self.kind as u8);
         buffer.put_u64(self.id);
-        if self.kind == Kind::Request {
+        if self.kind == FrameKind::Request {
             buffer.put_u32(self.deadline_ms);
         }
     }
@@ -142,11 +142,11 @@ pub(crate) fn decode(buffer: &mut BytesMut, body_max_bytes: usize) -> Result<Res
     let mut body = buffer.split_to(total).freeze();
     body.advance(LENGTH_BYTES);
     let code = body.get_u8();
-    let kind = Kind::from_code(code).ok_or(FrameError::UnknownKind { code })?;
+    let kind = FrameKind::from_code(code).ok_or(FrameError::UnknownKind { code })?;
     let id = body.get_u64();
     let deadline_ms = match kind {
-        Kind::Request if body.len() < DEADLINE_BYTES => return Err(FrameError::TooShort { length_bytes }),
-        Kind::Request => body.get_u32(),
+        FrameKind::Request if body.len() < DEADLINE_BYTES => return Err(FrameError::TooShort { length_bytes }),
+        FrameKind::Request => body.get_u32(),
         _ => 0,
     };
     Ok(Ok(Frame { deadline_ms, ..Frame::new(kind, id, body) }))
@@ -167,8 +167,8 @@ mod tests {
     fn frames() -> impl Strategy<Value = Frame> {
         (1u8..=12, any::<u64>(), any::<u32>(), proptest::collection::vec(any::<u8>(), 0..200)).prop_map(
             |(code, id, deadline_ms, body)| {
-                let kind = Kind::from_code(code).expect("a known kind");
-                let deadline_ms = if kind == Kind::Request { deadline_ms } else { 0 };
+                let kind = FrameKind::from_code(code).expect("a known kind");
+                let deadline_ms = if kind == FrameKind::Request { deadline_ms } else { 0 };
                 Frame { deadline_ms, ..Frame::new(kind, id, body.into()) }
             },
         )
@@ -176,9 +176,9 @@ mod tests {
 
     #[test]
     fn the_layout_of_version_1_is_stable() {
-        let request = Frame { deadline_ms: 250, ..Frame::new(Kind::Request, 7, Bytes::from_static(b"ab")) };
+        let request = Frame { deadline_ms: 250, ..Frame::new(FrameKind::Request, 7, Bytes::from_static(b"ab")) };
         assert_eq!(&encode(&request)[..], b"\0\0\0\x0f\x01\0\0\0\0\0\0\0\x07\0\0\0\xfaab");
-        let response = Frame::new(Kind::Response, 7, Bytes::from_static(b"ab"));
+        let response = Frame::new(FrameKind::Response, 7, Bytes::from_static(b"ab"));
         assert_eq!(&encode(&response)[..], b"\0\0\0\x0b\x02\0\0\0\0\0\0\0\x07ab");
     }
 

@@ -9,7 +9,7 @@ use std::collections::VecDeque;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, OwnedSemaphorePermit};
 
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 
 /// The limit on small frames without permits (cancellations and refusals). It exceeds the in-flight limit of every lane, so only a peer
 /// that ignores the limits and does not read can reach it.
@@ -79,7 +79,7 @@ impl Outbox {
         if state.phase != Phase::Open {
             return Err(PushError::Closed);
         }
-        if frame.kind == Kind::Pong {
+        if frame.kind == FrameKind::Pong {
             state.pong = Some(frame.id);
         } else if state.control_frames >= CONTROL_FRAMES_MAX {
             return Err(PushError::Flooded);
@@ -95,7 +95,7 @@ impl Outbox {
     /// Withdraws a request that has not been passed to the writer yet. Such a request was definitely not sent.
     pub(crate) fn withdraw(&self, request_id: u64) -> bool {
         let mut state = self.state.lock();
-        let is_it = |outgoing: &Outgoing| outgoing.frame.kind == Kind::Request && outgoing.frame.id == request_id;
+        let is_it = |outgoing: &Outgoing| outgoing.frame.kind == FrameKind::Request && outgoing.frame.id == request_id;
         let Some(position) = state.queue.iter().position(is_it) else { return false };
         state.queue.remove(position);
         true
@@ -116,7 +116,7 @@ impl Outbox {
         let mut frames = Vec::new();
         // A pong goes ahead of all other frames.
         if let Some(id) = state.pong.take() {
-            frames.push(Outgoing { frame: Frame::bare(Kind::Pong, id), control: false, _permit: None });
+            frames.push(Outgoing { frame: Frame::bare(FrameKind::Pong, id), control: false, _permit: None });
         }
         let mut bytes = 0;
         while bytes < batch_max_bytes {
@@ -141,7 +141,7 @@ impl Outbox {
         }
         state.phase = Phase::Finishing;
         let (unsent, mut queue): (VecDeque<_>, VecDeque<_>) =
-            state.queue.drain(..).partition(|outgoing| outgoing.frame.kind == Kind::Request);
+            state.queue.drain(..).partition(|outgoing| outgoing.frame.kind == FrameKind::Request);
         queue.push_back(Outgoing { frame: last, control: false, _permit: None });
         state.queue = queue;
         state.control_frames = state.queue.iter().filter(|outgoing| outgoing.control).count();
@@ -154,7 +154,7 @@ impl Outbox {
     pub(crate) fn close(&self) -> Vec<u64> {
         let mut state = self.state.lock();
         state.phase = Phase::Closed;
-        let unsent = state.queue.drain(..).filter(|outgoing| outgoing.frame.kind == Kind::Request);
+        let unsent = state.queue.drain(..).filter(|outgoing| outgoing.frame.kind == FrameKind::Request);
         let unsent = unsent.map(|outgoing| outgoing.frame.id).collect();
         state.control_frames = 0;
         drop(state);
@@ -167,7 +167,7 @@ impl Outbox {
 mod tests {
     use super::*;
 
-    fn taken(outbox: &Outbox) -> Vec<(Kind, u64)> {
+    fn taken(outbox: &Outbox) -> Vec<(FrameKind, u64)> {
         match outbox.try_take(usize::MAX) {
             Some(Batch::Frames(frames)) => frames.iter().map(|out| (out.frame.kind, out.frame.id)).collect(),
             _ => Vec::new(),
@@ -177,36 +177,36 @@ mod tests {
     #[test]
     fn pending_pings_get_one_pong_ahead_of_other_frames() {
         let outbox = Outbox::default();
-        outbox.push(Frame::bare(Kind::Response, 1), None).unwrap();
+        outbox.push(Frame::bare(FrameKind::Response, 1), None).unwrap();
         for id in 0..100_000 {
-            outbox.push_control(Frame::bare(Kind::Pong, id)).unwrap();
+            outbox.push_control(Frame::bare(FrameKind::Pong, id)).unwrap();
         }
-        assert_eq!(taken(&outbox), [(Kind::Pong, 99_999), (Kind::Response, 1)]);
+        assert_eq!(taken(&outbox), [(FrameKind::Pong, 99_999), (FrameKind::Response, 1)]);
     }
 
     #[test]
     fn excess_control_frames_are_refused_until_the_queue_drains() {
         let outbox = Outbox::default();
         for id in 0..CONTROL_FRAMES_MAX as u64 {
-            outbox.push_control(Frame::bare(Kind::Refused, id)).unwrap();
+            outbox.push_control(Frame::bare(FrameKind::Refused, id)).unwrap();
         }
-        assert_eq!(outbox.push_control(Frame::bare(Kind::Refused, 0)), Err(PushError::Flooded));
+        assert_eq!(outbox.push_control(Frame::bare(FrameKind::Refused, 0)), Err(PushError::Flooded));
         assert_eq!(taken(&outbox).len(), CONTROL_FRAMES_MAX);
-        outbox.push_control(Frame::bare(Kind::Refused, 0)).unwrap();
+        outbox.push_control(Frame::bare(FrameKind::Refused, 0)).unwrap();
     }
 
     #[test]
     fn only_queued_requests_can_be_withdrawn_or_reported_as_unsent() {
         let outbox = Outbox::default();
-        outbox.push(Frame::bare(Kind::Request, 1), None).unwrap();
-        assert_eq!(taken(&outbox), [(Kind::Request, 1)]);
+        outbox.push(Frame::bare(FrameKind::Request, 1), None).unwrap();
+        assert_eq!(taken(&outbox), [(FrameKind::Request, 1)]);
         for id in 2..5 {
-            outbox.push(Frame::bare(Kind::Request, id), None).unwrap();
+            outbox.push(Frame::bare(FrameKind::Request, id), None).unwrap();
         }
         assert!(!outbox.withdraw(1));
         assert!(outbox.withdraw(3));
         assert_eq!(outbox.close(), [2, 4]);
-        assert_eq!(outbox.push(Frame::bare(Kind::Request, 5), None), Err(PushError::Closed));
+        assert_eq!(outbox.push(Frame::bare(FrameKind::Request, 5), None), Err(PushError::Closed));
         assert!(matches!(outbox.try_take(1), Some(Batch::Finished)));
     }
 }

@@ -81,7 +81,7 @@ impl<R: AsyncRead + Unpin> FrameReader<R> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::frame::Kind;
+    use crate::wire::frame::FrameKind;
     use bytes::Bytes;
     use tokio::io::AsyncWriteExt;
 
@@ -89,7 +89,7 @@ mod tests {
     async fn frames_arrive_intact_however_the_bytes_are_split() {
         let (mut near, far) = tokio::io::duplex(7);
         let frames: Vec<Frame> =
-            (0..20).map(|id| Frame::new(Kind::Response, id, Bytes::from(vec![id as u8; id as usize * 37]))).collect();
+            (0..20).map(|id| Frame::new(FrameKind::Response, id, Bytes::from(vec![id as u8; id as usize * 37]))).collect();
         let mut wire = BytesMut::new();
         for frame in &frames {
             frame.put_head(&mut wire);

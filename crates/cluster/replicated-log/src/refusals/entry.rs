@@ -40,7 +40,7 @@ pub(super) enum Name {
 
 /// Identical refusals have equal entries. An entry without an address represents several addresses.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct Entry {
+pub(super) struct RefusalKey {
     pub(super) kind: RefusalKind,
     pub(super) name: Name,
     pub(super) address: Option<IpAddr>,
@@ -49,7 +49,7 @@ pub(super) struct Entry {
     pub(super) detail: Option<String>,
 }
 
-impl Entry {
+impl RefusalKey {
     pub(super) fn new(attempt: RefusedAttempt<'_>, state: &State) -> Self {
         let RefusedAttempt { kind, name, address, protocol, reason, detail } = attempt;
         let name = match name.map(|text| (text, AccountName::parse(text))) {
@@ -136,7 +136,7 @@ mod tests {
             let (kind, address, protocol) = (RefusalKind::PartnerLogin, [192, 0, 2, 7].into(), Protocol::Sftp);
             let attempt =
                 RefusedAttempt { kind, name: Some(name), address, protocol, reason: name, detail: Some(name) };
-            let row = Entry::new(attempt, &State::default()).row(1, 0);
+            let row = RefusalKey::new(attempt, &State::default()).row(1, 0);
             assert_eq!((row.who(), row.owner(), row.shown_path()), (shown.as_str(), None, ""));
             assert!(row.text_bytes() < 1024);
             assert!(!(row.failure.unwrap() + &row.target.unwrap()).contains(char::is_control));

@@ -17,9 +17,9 @@ use tokio::sync::Semaphore;
 use tokio::time::sleep;
 
 use crate::{ProposalError, ReplicatedLog};
-use entry::Entry;
+use entry::RefusalKey;
 pub use entry::{RefusalKind, RefusedAttempt};
-use tally::Tally;
+use tally::RefusalCounts;
 
 const GATHERED_FOR: Duration = Duration::from_secs(1);
 /// The time allowed for a user to find the authenticator and type its code.
@@ -30,27 +30,27 @@ const CODE_WAITS_MAX: usize = 1000;
 pub struct RefusalLog {
     log: Arc<dyn ReplicatedLog>,
     runtime: Handle,
-    pending: Mutex<Pending>,
+    pending: Mutex<UnreportedRefusals>,
     /// Held while rows are proposed, so that a flush also waits for rows in flight.
     writing: tokio::sync::Mutex<()>,
     code_waits: Arc<Semaphore>,
 }
 
-struct Pending {
-    tally: Tally,
+struct UnreportedRefusals {
+    tally: RefusalCounts,
     is_reporting: bool,
 }
 
 impl RefusalLog {
     /// Must be called within a tokio runtime.
     pub fn new(log: Arc<dyn ReplicatedLog>) -> Arc<Self> {
-        let pending = Mutex::new(Pending { tally: Tally::new(Instant::now()), is_reporting: false });
+        let pending = Mutex::new(UnreportedRefusals { tally: RefusalCounts::new(Instant::now()), is_reporting: false });
         let code_waits = Arc::new(Semaphore::new(CODE_WAITS_MAX));
         Arc::new(Self { log, runtime: Handle::current(), pending, writing: tokio::sync::Mutex::default(), code_waits })
     }
 
     pub fn record(self: &Arc<Self>, attempt: RefusedAttempt<'_>) {
-        self.add(Entry::new(attempt, &self.log.view().state));
+        self.add(RefusalKey::new(attempt, &self.log.view().state));
     }
 
     /// Records a browser login that stops after the password, unless the one-time code arrives soon. The code may be sent to another node,
@@ -60,7 +60,7 @@ impl RefusalLog {
         attempt: RefusedAttempt<'_>,
         has_code: impl FnOnce(&State) -> bool + Send + 'static,
     ) {
-        let entry = Entry::new(attempt, &self.log.view().state);
+        let entry = RefusalKey::new(attempt, &self.log.view().state);
         let Ok(place) = Arc::clone(&self.code_waits).try_acquire_owned() else { return self.add(entry) };
         let this = Arc::clone(self);
         // The task ends after the wait.
@@ -73,7 +73,7 @@ impl RefusalLog {
         });
     }
 
-    fn add(self: &Arc<Self>, entry: Entry) {
+    fn add(self: &Arc<Self>, entry: RefusalKey) {
         let mut pending = self.pending.lock();
         pending.tally.add(entry, Instant::now(), now_ms());
         if !std::mem::replace(&mut pending.is_reporting, true) {
@@ -166,7 +166,7 @@ mod tests {
     async fn a_flush_after_an_outage_writes_the_accumulated_counts() {
         let (log, refusals) = cluster(Release::newest());
         (0..5000).for_each(|number| refusals.record(attempt(&format!("guess{number}"))));
-        log.trouble_always(Some(crate::Trouble::Refused));
+        log.trouble_always(Some(crate::ProposalFault::Refused));
         refusals.flush().await;
         assert!(names(&log).is_empty());
         log.trouble_always(None);

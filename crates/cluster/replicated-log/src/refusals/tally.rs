@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_model::Activity;
 
-use super::entry::{Entry, Name};
+use super::entry::{Name, RefusalKey};
 
 /// The limits on individual rows reset after this time.
 const WINDOW: Duration = Duration::from_secs(600);
@@ -37,9 +37,9 @@ enum Detail {
     Nothing,
 }
 
-pub(super) struct Tally {
+pub(super) struct RefusalCounts {
     window: Window,
-    counts: HashMap<Entry, Count>,
+    counts: HashMap<RefusalKey, Count>,
     counts_by_detail: [usize; Detail::Nothing as usize + 1],
     counted_since: Instant,
     waiting: VecDeque<Activity>,
@@ -53,7 +53,7 @@ struct Count {
 struct Window {
     began: Instant,
     rows: usize,
-    of_equal: HashMap<Entry, usize>,
+    of_equal: HashMap<RefusalKey, usize>,
     of_address: HashMap<Option<IpAddr>, usize>,
 }
 
@@ -63,7 +63,7 @@ impl Window {
     }
 
     /// Claims a slot for an individual row, if one is available.
-    fn admit(&mut self, entry: &Entry, now: Instant) -> bool {
+    fn admit(&mut self, entry: &RefusalKey, now: Instant) -> bool {
         if now.duration_since(self.began) >= WINDOW {
             *self = Self::new(now);
         }
@@ -88,13 +88,13 @@ fn network(address: IpAddr) -> IpAddr {
     }
 }
 
-impl Tally {
+impl RefusalCounts {
     pub(super) fn new(now: Instant) -> Self {
         let (counts, waiting) = (HashMap::new(), VecDeque::new());
         Self { window: Window::new(now), counts, counts_by_detail: Default::default(), counted_since: now, waiting }
     }
 
-    pub(super) fn add(&mut self, entry: Entry, now: Instant, now_ms: u64) {
+    pub(super) fn add(&mut self, entry: RefusalKey, now: Instant, now_ms: u64) {
         if self.waiting.len() < WAITING_MAX && self.window.admit(&entry, now) {
             return self.waiting.push_back(entry.row(1, now_ms));
         }
@@ -110,8 +110,8 @@ impl Tally {
     }
 
     /// The most detailed count that already exists or that there is room for.
-    fn most_detailed(&self, entry: Entry) -> (Detail, Entry) {
-        let fits = |detail: Detail, entry: &Entry| {
+    fn most_detailed(&self, entry: RefusalKey) -> (Detail, RefusalKey) {
+        let fits = |detail: Detail, entry: &RefusalKey| {
             self.counts_by_detail[detail as usize] < COUNTS_MAX || self.counts.contains_key(entry)
         };
         let is_known = matches!(entry.name, Name::Known(_));
@@ -119,7 +119,7 @@ impl Tally {
         if fits(all, &entry) {
             return (all, entry);
         }
-        let vague = |name, address, reason: &str| Entry {
+        let vague = |name, address, reason: &str| RefusalKey {
             name,
             address,
             reason: reason.to_owned(),
@@ -170,9 +170,9 @@ mod tests {
     use super::*;
     use crate::RefusalKind;
 
-    fn entry(name: Name, address: u32) -> Entry {
+    fn entry(name: Name, address: u32) -> RefusalKey {
         let (kind, address) = (RefusalKind::PartnerLogin, Some(IpAddr::from(address.to_be_bytes())));
-        Entry { kind, name, address, protocol: Protocol::Sftp, reason: "wrong password".to_owned(), detail: None }
+        RefusalKey { kind, name, address, protocol: Protocol::Sftp, reason: "wrong password".to_owned(), detail: None }
     }
 
     fn known(name: &str) -> Name {
@@ -184,9 +184,9 @@ mod tests {
     }
 
     /// Simulates twenty refusals per second for twenty minutes. Returns the rows and the peak queue length.
-    fn flood(is_writing: bool, next: fn(u32) -> Entry) -> (Vec<Activity>, usize) {
+    fn flood(is_writing: bool, next: fn(u32) -> RefusalKey) -> (Vec<Activity>, usize) {
         let start = Instant::now();
-        let (mut tally, mut rows, mut waiting_max) = (Tally::new(start), Vec::new(), 0);
+        let (mut tally, mut rows, mut waiting_max) = (RefusalCounts::new(start), Vec::new(), 0);
         for second in 0..1200 {
             let now = start + Duration::from_secs(second.into());
             (0..20).for_each(|number| tally.add(next(second * 20 + number), now, second.into()));
@@ -203,7 +203,7 @@ mod tests {
 
     #[test]
     fn every_flood_is_counted_exactly_in_a_bounded_number_of_rows() {
-        let check = |next: fn(u32) -> Entry, rows_max: usize| {
+        let check = |next: fn(u32) -> RefusalKey, rows_max: usize| {
             for is_writing in [true, false] {
                 let (rows, waiting_max) = flood(is_writing, next);
                 assert_eq!(rows.iter().map(Activity::attempts).sum::<u64>(), 24_000);
@@ -220,7 +220,7 @@ mod tests {
     #[test]
     fn a_flood_of_unknown_names_does_not_hide_other_refusals() {
         let now = Instant::now();
-        let mut tally = Tally::new(now);
+        let mut tally = RefusalCounts::new(now);
         (0..5000).for_each(|number| tally.add(entry(guess(number), 1), now, 0));
         tally.add(entry(Name::Unknown("typo".to_owned()), 2), now, 0);
         assert_eq!(tally.waiting.back().unwrap().who(), "typo", "another address gets a single row");
@@ -234,10 +234,10 @@ mod tests {
     #[test]
     fn the_longest_rows_fit_into_a_command() {
         let (now, long) = (Instant::now(), "x".repeat(4000));
-        let mut tally = Tally::new(now);
+        let mut tally = RefusalCounts::new(now);
         for number in 0..200 {
             let entry = entry(Name::Unknown(long.clone()), number);
-            tally.add(Entry { reason: long.clone(), detail: Some(long.clone()), ..entry }, now, 0);
+            tally.add(RefusalKey { reason: long.clone(), detail: Some(long.clone()), ..entry }, now, 0);
         }
         assert!(Command::RecordActivity { rows: tally.take(), now_ms: 0 }.encoded_bytes() <= Command::BYTES_MAX);
     }

@@ -7,7 +7,7 @@ use std::io::{self, Cursor, Read};
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use flotilla_backup::{ContentName, Contents, Meter};
+use flotilla_backup::{ContentName, ContentSink, Meter};
 use flotilla_consensus::Replayed;
 use flotilla_files::{BlobDigest, FoundCopy, ReadOnlyStore, StoreError, StoredCopy, VerifyingReader};
 use flotilla_model::{BlobId, BlobRecord, Command, State};

@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::io::{self, Read};
 
 use bytes::{Bytes, BytesMut};
-use flotilla_backup::{ArchiveError, ContentName, Contents};
+use flotilla_backup::{ArchiveError, ContentName, ContentSink};
 use flotilla_files::{BlobDigest, BlobStore, BlobStoreConfig, StoreError};
 use tokio::runtime::Handle;
 use tokio::task::JoinHandle;
@@ -51,7 +51,7 @@ fn failed(error: StoreError) -> ArchiveError {
     io::Error::other(format!("a file cannot be stored: {error}")).into()
 }
 
-impl Contents for ContentWriter {
+impl ContentSink for ContentWriter {
     fn take(&mut self, name: &ContentName, length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
         let expected = Some(BlobDigest { sha256: name.sha256, length });
         let mut writer = self.store.writer(name.id, Some(length)).map_err(failed)?;

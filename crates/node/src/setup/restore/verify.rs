@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use flotilla_backup::{ArchiveError, ContentName, Contents, Meter, Password, Restorable, Source, read};
+use flotilla_backup::{ArchiveError, ContentName, ContentSink, Meter, Password, Restorable, Source, read};
 use flotilla_files::{MissingFiles, is_nowhere};
 use flotilla_pki::ClusterSecret;
 
@@ -66,7 +66,7 @@ impl Verified {
 /// Reads contents, verifies their checksums, and discards them.
 struct Nowhere;
 
-impl Contents for Nowhere {
+impl ContentSink for Nowhere {
     fn take(&mut self, _name: &ContentName, _length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
         io::copy(bytes, &mut io::sink())?;
         Ok(())

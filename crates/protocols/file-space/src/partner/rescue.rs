@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use flotilla_files::{Remains, StoredBlob, UploadRequest};
+use flotilla_files::{PartialCopy, StoredBlob, UploadRequest};
 use flotilla_model::{BlobId, LENGTH_UNKNOWN, Member, UploadId};
 
 use super::attempt::rows_of;
@@ -29,7 +29,7 @@ pub(super) fn may_be_rescued(permit: &Permit) -> bool {
 }
 
 /// Stores an incomplete copy as the first part of its upload, if the log has a row for it.
-pub async fn rescue(partners: &Partners, remains: Remains) {
+pub async fn rescue(partners: &Partners, remains: PartialCopy) {
     let id = UploadId(remains.blob.0);
     let state = partners.state();
     let row = state.uploads.iter().find(|((_, of), row)| *of == id && row.length == LENGTH_UNKNOWN);

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 
 use flotilla_model::{Command, FilePath, OpenUpload, PutCondition, UploadId};
-use flotilla_replicated_log::Trouble;
+use flotilla_replicated_log::ProposalFault;
 
 use crate::log::name;
 use crate::rig::{PASSWORD, header, problem, rig};
@@ -11,7 +11,12 @@ use crate::rig::{PASSWORD, header, problem, rig};
 #[tokio::test(flavor = "multi_thread")]
 async fn an_upload_retried_after_a_lost_response_is_recorded_once() {
     let rig = rig().await;
-    rig.log.trouble_next(&[Trouble::Refused, Trouble::Lost, Trouble::AnswerLost, Trouble::Refused]);
+    rig.log.trouble_next(&[
+        ProposalFault::Refused,
+        ProposalFault::Lost,
+        ProposalFault::AnswerLost,
+        ProposalFault::Refused,
+    ]);
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
     assert_eq!(rig.log.state().transfers.len(), 1);
     assert_eq!(rig.metrics.shared.commits_repeated.load(Ordering::Relaxed), 4);
@@ -48,14 +53,14 @@ async fn the_log_decides_whether_a_file_is_new() {
 async fn a_repeated_upload_reports_that_it_replaced_a_file() {
     let rig = rig().await;
     assert_eq!(rig.put("/files/a", "old").await.status(), 201);
-    rig.log.trouble_next(&[Trouble::AnswerLost]);
+    rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     assert_eq!(rig.put("/files/a", "new").await.status(), 204);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_quorum_nothing_is_stored() {
     let rig = rig().await;
-    rig.log.trouble_always(Some(Trouble::Refused));
+    rig.log.trouble_always(Some(ProposalFault::Refused));
     problem(rig.put("/files/a", "hello").await, 503, "no-quorum").await;
     rig.nodes.settle(&rig.log, 0).await;
 }
@@ -63,7 +68,7 @@ async fn without_a_quorum_nothing_is_stored() {
 #[tokio::test(flavor = "multi_thread")]
 async fn bytes_are_kept_when_the_outcome_is_unknown() {
     let rig = rig().await;
-    rig.log.trouble_always(Some(Trouble::Lost));
+    rig.log.trouble_always(Some(ProposalFault::Lost));
     problem(rig.put("/files/a", "hello").await, 504, "outcome-unknown").await;
     assert_eq!(rig.nodes.total(), 2);
 }
@@ -72,10 +77,10 @@ async fn bytes_are_kept_when_the_outcome_is_unknown() {
 async fn a_removal_is_not_retried_blindly() {
     let rig = rig().await;
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
-    rig.log.trouble_next(&[Trouble::Refused]);
+    rig.log.trouble_next(&[ProposalFault::Refused]);
     assert_eq!(rig.ask("DELETE", "/files/a").send().await.unwrap().status(), 204);
     assert_eq!(rig.put("/files/a", "hello").await.status(), 201);
-    rig.log.trouble_next(&[Trouble::AnswerLost]);
+    rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     problem(rig.ask("DELETE", "/files/a").send().await.unwrap(), 504, "outcome-unknown").await;
     problem(rig.ask("DELETE", "/files/a").send().await.unwrap(), 404, "not-found").await;
 }

@@ -10,7 +10,7 @@ use bytes::Bytes;
 use flotilla_model::{
     AppendToUpload, Command, EncodedCommand, FilePath, FileStored, NodeId, OpenUpload, Protocol, PutCondition, UploadId,
 };
-use flotilla_replicated_log::Trouble;
+use flotilla_replicated_log::ProposalFault;
 use futures::stream;
 use reqwest::{RequestBuilder, Response, StatusCode};
 
@@ -313,9 +313,9 @@ async fn a_standby_node_tells_the_client_to_retry() {
 async fn an_upload_survives_a_lost_response() {
     let rig = rig().await;
     let bytes = bytes_of(1000, 9);
-    rig.log.trouble_next(&[Trouble::AnswerLost, Trouble::AnswerLost, Trouble::Refused]);
+    rig.log.trouble_next(&[ProposalFault::AnswerLost, ProposalFault::AnswerLost, ProposalFault::Refused]);
     let at = create(&rig, "x", bytes.len()).await;
-    rig.log.trouble_next(&[Trouble::AnswerLost, Trouble::Refused, Trouble::AnswerLost]);
+    rig.log.trouble_next(&[ProposalFault::AnswerLost, ProposalFault::Refused, ProposalFault::AnswerLost]);
     assert_eq!(append(&rig, &at, 0, bytes.slice(..500)).await.status(), StatusCode::NO_CONTENT);
     assert_eq!(append(&rig, &at, 500, bytes.slice(500..)).await.status(), StatusCode::NO_CONTENT);
     assert_eq!(rig.get("/files/x").await, bytes);
@@ -329,8 +329,8 @@ async fn a_late_response_does_not_remove_a_file_that_another_node_assembled() {
     let at = create(&rig, "x", bytes.len()).await;
     let id = UploadId::parse(at.rsplit('/').next().unwrap()).unwrap();
     // The part is in the log, but this node does not get the response.
-    rig.log.trouble_next(&[Trouble::AnswerLost]);
-    rig.log.trouble_always(Some(Trouble::Refused));
+    rig.log.trouble_next(&[ProposalFault::AnswerLost]);
+    rig.log.trouble_always(Some(ProposalFault::Refused));
     let appended = tokio::spawn(part(&rig, &at, 0).body(bytes.clone()).send());
     let upload = || rig.log.state().upload(&name("ann"), id).cloned().unwrap();
     wait_until("the part is in the log", || upload().offset() == 1000).await;

@@ -28,7 +28,7 @@ const SHA2_PREFIX: &str = "2.16.840.1.101.3.4.2.";
 const PBE_PREFIX: &str = "1.2.840.113549.1.12.1.";
 
 #[derive(Default)]
-struct Tally {
+struct DecryptionCost {
     iterations: u64,
     containers: Vec<Container>,
 }
@@ -41,7 +41,7 @@ pub(super) struct Container {
 
 /// Rejects a file that would take too much time or memory to read.
 pub(super) fn check(file: &[u8], password: &str) -> Result<(), Pkcs12Error> {
-    let mut tally = Tally::default();
+    let mut tally = DecryptionCost::default();
     tally.walk_all(file, 0)?;
     let mut opened = 0;
     // Decrypting also has a cost, so it is counted first. The contents are then counted in turn.
@@ -61,7 +61,7 @@ pub(super) fn check(file: &[u8], password: &str) -> Result<(), Pkcs12Error> {
     tally.check()
 }
 
-impl Tally {
+impl DecryptionCost {
     fn check(&self) -> Result<(), Pkcs12Error> {
         if self.iterations > ITERATIONS_MAX {
             return Err(Pkcs12Error::TooCostly { iterations: self.iterations });

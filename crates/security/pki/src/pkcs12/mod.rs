@@ -16,7 +16,7 @@ use pkcs8::der::ErrorKind;
 use rustls_pki_types::CertificateDer;
 use zeroize::Zeroizing;
 
-use crate::bundle::Found;
+use crate::bundle::BundleItems;
 use crate::fingerprint::Fingerprint;
 use crate::key_file::PrivateKey;
 
@@ -79,13 +79,13 @@ pub enum Pkcs12Error {
 }
 
 /// Reads all keys and certificates from a file.
-pub(crate) fn read(file: &[u8], password: &str) -> Result<Found, Pkcs12Error> {
+pub(crate) fn read(file: &[u8], password: &str) -> Result<BundleItems, Pkcs12Error> {
     let file = plain::open(file, password)?;
     let archive = Pkcs12Archive::from_pkcs12(&file, password).map_err(read_error)?;
     let key = |bag: &p12_keystore::PrivateKeyBag| {
         (bag.friendly_name.clone(), PrivateKey::from_pkcs8(bag.key.as_der().to_vec()))
     };
-    Ok(Found {
+    Ok(BundleItems {
         keys: archive.keys.iter().map(key).collect(),
         certificates: archive.certs.iter().map(|bag| CertificateDer::from(bag.cert.as_der().to_vec())).collect(),
     })

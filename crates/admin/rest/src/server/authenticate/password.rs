@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use flotilla_credentials::parse_basic;
-use flotilla_ldap::{Answer, local_name};
+use flotilla_ldap::{DirectoryVerdict, local_name};
 use flotilla_model::{AccountName, Administrator, DirectoryPerson};
 
 use super::{Caller, DISABLED, LOCKED, bad_credentials, unreadable};
@@ -63,19 +63,19 @@ async fn by_directory(
     }
     let record = |reason: &str| admin.login_guard().record(Some(name.as_str()), remote, reason, None);
     let found = match directories.administrator(&name, typed, person.as_ref(), password).await {
-        Answer::Right(found) => found,
-        Answer::NotAsked => return Ok(None),
-        Answer::Limited => {
+        DirectoryVerdict::Right(found) => found,
+        DirectoryVerdict::NotAsked => return Ok(None),
+        DirectoryVerdict::Limited => {
             let detail = "too many wrong passwords: directory logins are paused for a few minutes";
             record(detail);
             return Err(ApiError::new(Code::TooManyRequests, detail).mend("wait, or log in as a local administrator"));
         }
-        Answer::Unavailable(reason) => {
+        DirectoryVerdict::Unavailable(reason) => {
             let detail = format!("the password was not checked: {reason}");
             record(&detail);
             return Err(ApiError::new(Code::Unavailable, detail).mend("try again, or log in as a local administrator"));
         }
-        Answer::Wrong => {
+        DirectoryVerdict::Wrong => {
             let reason = "the directory refused the name or the password";
             admin.login_guard().refused(name.as_str(), row.map(|row| &row.name), remote, reason);
             return Err(bad_credentials());

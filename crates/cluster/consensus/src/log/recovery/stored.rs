@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use flotilla_model::NodeId;
 
-use super::{Memory, Recovered, Recovery, recover};
+use super::{ReadBuffer, Recovered, Recovery, recover};
 use crate::config::Config;
 use crate::disk::{Disk, ReadOnlyDisk};
 use crate::log::index::Index;
@@ -53,7 +53,7 @@ fn is_damage(error: &LogError) -> bool {
 fn sound_part(disk: &dyn Disk, needed: u64) -> Result<Index, LogError> {
     let names = disk.list().map_err(LogError::io("list", "the data directory"))?;
     let numbers: Vec<u64> = names.iter().filter_map(|name| segment_number(name)).collect();
-    let (mut best, mut memory) = (Index::new(0), Memory::default());
+    let (mut best, mut memory) = (Index::new(0), ReadBuffer::default());
     let mut rest = &numbers[..];
     while !rest.is_empty() {
         let recovered = Recovered {

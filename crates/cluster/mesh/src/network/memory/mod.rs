@@ -6,7 +6,7 @@ mod carrier;
 mod listener;
 #[cfg(test)]
 mod tests;
-mod weather;
+mod injector;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -21,9 +21,9 @@ use tokio_util::sync::CancellationToken;
 
 use crate::network::{BoxedStream, Listener, Network};
 use listener::MemoryListener;
-use weather::Weather;
+use injector::FaultInjector;
 
-pub use weather::MemoryFaults;
+pub use injector::MemoryFaults;
 
 /// The limit on connections that are not yet accepted. Further ones are refused, as with a full listen queue.
 const LISTEN_QUEUE_LENGTH: usize = 1024;
@@ -37,7 +37,7 @@ pub struct MemoryNetwork {
 
 struct Shared {
     table: Mutex<Table>,
-    weather: Weather,
+    injector: FaultInjector,
 }
 
 #[derive(Default)]
@@ -71,7 +71,7 @@ impl MemoryNetwork {
 
     /// A network without delays, whose faults are drawn from a generator with this seed.
     pub fn seeded(seed: u64) -> Self {
-        let shared = Shared { table: Mutex::default(), weather: Weather::new(seed) };
+        let shared = Shared { table: Mutex::default(), injector: FaultInjector::new(seed) };
         Self { name: String::new(), shared: Arc::new(shared) }
     }
 
@@ -82,7 +82,7 @@ impl MemoryNetwork {
 
     /// Sets the delays and stalls of all connections, including existing ones.
     pub fn set_faults(&self, faults: MemoryFaults) {
-        self.shared.weather.set_faults(faults);
+        self.shared.injector.set_faults(faults);
     }
 
     /// Holds back all data and new connections between two nodes until [`MemoryNetwork::heal`].
@@ -93,12 +93,12 @@ impl MemoryNetwork {
 
     /// Holds back all data from one node to another, until [`MemoryNetwork::heal`].
     pub fn cut(&self, from: &str, to: &str) {
-        self.shared.weather.cut(from, to);
+        self.shared.injector.cut(from, to);
     }
 
     /// Ends all partitions.
     pub fn heal(&self) {
-        self.shared.weather.heal();
+        self.shared.injector.heal();
     }
 
     /// Breaks all connections between two nodes, like a firewall that has lost its connection state.
@@ -152,9 +152,9 @@ impl MemoryNetwork {
         let refused = || io::Error::from(io::ErrorKind::ConnectionRefused);
         let host = self.shared.table.lock().hosts.get(address).cloned().ok_or_else(refused)?;
         // A host that is cut off cannot refuse a connection, because the refusal would not arrive either.
-        self.shared.weather.joined(&self.name, &host).await;
-        self.shared.weather.joined(&host, &self.name).await;
-        tokio::time::sleep(self.shared.weather.delay()).await;
+        self.shared.injector.joined(&self.name, &host).await;
+        self.shared.injector.joined(&host, &self.name).await;
+        tokio::time::sleep(self.shared.injector.delay()).await;
         let mut table = self.shared.table.lock();
         let entry = table.listeners.get(address).ok_or_else(refused)?;
         let over = CancellationToken::new();

@@ -20,7 +20,7 @@ pub struct MemoryFaults {
     pub stalls_per_mille: u64,
 }
 
-pub(super) struct Weather {
+pub(super) struct FaultInjector {
     state: Mutex<State>,
     /// Wakes all waiters in arrival order. A `watch` would wake them in random order.
     changed: Notify,
@@ -33,7 +33,7 @@ struct State {
     random: u64,
 }
 
-impl Weather {
+impl FaultInjector {
     pub(super) fn new(seed: u64) -> Self {
         let state = State { faults: MemoryFaults::default(), cut: BTreeSet::new(), random: seed };
         Self { state: Mutex::new(state), changed: Notify::new() }

@@ -1,6 +1,6 @@
 //! `POST /events` with an array.
 
-use flotilla_replicated_log::Trouble;
+use flotilla_replicated_log::ProposalFault;
 use serde_json::{Value, json};
 
 use crate::rig::{Rig, problem, rig};
@@ -66,11 +66,11 @@ async fn a_malformed_or_oversized_batch_is_refused_entirely() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_outcome_is_reported_for_each_event() {
     let rig = rig().await;
-    rig.log.trouble_next(&[Trouble::AnswerLost]);
+    rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     let two = json!([{"kind": "a", "data": 1}, {"kind": "a", "data": 2}]);
     let results = post(&rig, &two).await;
     assert!(results.iter().all(|result| result["error"]["code"] == "outcome-unknown"), "{results:?}");
-    rig.log.trouble_always(Some(Trouble::Refused));
+    rig.log.trouble_always(Some(ProposalFault::Refused));
     for result in post(&rig, &two).await {
         assert_eq!((&result["error"]["code"], &result["error"]["retry_after_s"]), (&json!("no-quorum"), &json!(1)));
     }

@@ -1,7 +1,7 @@
 //! `GET` and `DELETE /events/{id}`.
 
 use flotilla_model::{Command, NodeId, SessionId, Step};
-use flotilla_replicated_log::Trouble;
+use flotilla_replicated_log::ProposalFault;
 use reqwest::Response;
 use serde_json::{Value, json};
 
@@ -65,7 +65,7 @@ async fn an_event_can_be_cancelled_only_once() {
     assert_eq!(delete(&rig, id).await.status(), 204);
     assert_eq!(get(&rig, id).await["state"], "cancelled");
     assert_eq!(delete(&rig, id).await.status(), 204, "once more is no fault");
-    rig.log.trouble_next(&[Trouble::AnswerLost]);
+    rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     assert_eq!(delete(&rig, id - 1).await.status(), 204, "the answer was lost");
     assert_eq!(rig.log.state().totals().events_cancelled, 2);
     problem(delete(&rig, 4711).await, 404, "no-such-event").await;

@@ -3,7 +3,7 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use flotilla_replicated_log::Trouble;
+use flotilla_replicated_log::ProposalFault;
 use serde_json::{Value, json};
 
 use crate::events::client::{Follower, Publisher, line};
@@ -27,12 +27,12 @@ fn code(answer: &Value) -> &str {
 async fn an_unapplied_proposal_is_retried() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
-    rig.log.trouble_next(&[Trouble::Refused, Trouble::Refused]);
+    rig.log.trouble_next(&[ProposalFault::Refused, ProposalFault::Refused]);
     publisher.send(bare()).await;
     assert_eq!(publisher.answer().await, Some(json!({"id": 1})));
     assert_eq!(rig.metrics.shared.commits_repeated.load(Ordering::Relaxed), 2);
 
-    rig.log.trouble_always(Some(Trouble::Refused));
+    rig.log.trouble_always(Some(ProposalFault::Refused));
     publisher.send(bare()).await;
     let answer = publisher.answer().await.unwrap();
     assert_eq!((code(&answer), &answer["error"]["retry_after_s"]), ("no-quorum", &json!(1)));
@@ -42,15 +42,15 @@ async fn an_unapplied_proposal_is_retried() {
 async fn a_proposal_with_an_unknown_outcome_is_retried_if_every_event_has_a_key() {
     let rig = rig().await;
     let mut publisher = Publisher::open(&rig).await;
-    rig.log.trouble_next(&[Trouble::AnswerLost]);
+    rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     publisher.send([keyed("a"), keyed("b")].concat()).await;
     assert_eq!(publisher.answer().await, Some(json!({"id": 1, "duplicate": true})));
     assert_eq!(publisher.answer().await, Some(json!({"id": 2, "duplicate": true})));
-    rig.log.trouble_next(&[Trouble::Lost]);
+    rig.log.trouble_next(&[ProposalFault::Lost]);
     publisher.send(keyed("c")).await;
     assert_eq!(publisher.answer().await, Some(json!({"id": 3})));
 
-    rig.log.trouble_next(&[Trouble::AnswerLost]);
+    rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     publisher.send([keyed("d"), bare()].concat()).await;
     for _ in 0..2 {
         let answer = publisher.answer().await.unwrap();
@@ -68,13 +68,13 @@ async fn a_retry_is_unsafe_if_keys_are_not_retained() {
     rig.log.set("EventQueue.maxDeduplicationKeys", "1");
     publisher.send(keyed("a")).await;
     assert_eq!(publisher.answer().await, Some(json!({"id": 1})));
-    rig.log.trouble_next(&[Trouble::AnswerLost]);
+    rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     publisher.send(keyed("b")).await;
     assert_eq!(code(&publisher.answer().await.unwrap()), "outcome-unknown", "others' keys push it out soon");
 
     rig.log.set("EventQueue.maxDeduplicationKeys", "9");
     rig.log.set("EventQueue.deduplicationWindow", "0");
-    rig.log.trouble_next(&[Trouble::AnswerLost]);
+    rig.log.trouble_next(&[ProposalFault::AnswerLost]);
     publisher.send(keyed("c")).await;
     assert_eq!(code(&publisher.answer().await.unwrap()), "outcome-unknown");
     assert_eq!(rig.log.state().journal.len(), 3);
