@@ -16,7 +16,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// Runs as long as the log does.
 pub(crate) async fn report(consensus: Consensus, node: NodeId) {
     let mut views = consensus.watch();
-    let mut news = News::since_start_of(node, &consensus.view().state);
+    let mut news = DeadLetterTracker::since_start_of(node, &consensus.view().state);
     loop {
         let state = views.borrow_and_update().state.clone();
         let dead = news.take(&state);
@@ -45,7 +45,7 @@ fn last_run<'a>(state: &'a State, event: &'a EventRecord) -> Option<&'a StepRepo
 }
 
 /// Tracks which dead letters are new.
-struct News {
+struct DeadLetterTracker {
     /// Dead letters before this time are not new. Measured by the log's clock, which never goes back.
     since_ms: u64,
     /// The dead letters at exactly `since_ms` that have already been logged.
@@ -54,7 +54,7 @@ struct News {
     total: Option<u64>,
 }
 
-impl News {
+impl DeadLetterTracker {
     /// Starts at the entry that announced this process, because that entry may have dead-lettered events that crashed the previous process.
     fn since_start_of(node: NodeId, state: &State) -> Self {
         let since_ms = state.members.get(&node).map_or_else(|| state.clock_ms(), |member| member.changed_ms);

@@ -34,7 +34,7 @@ const REACTIONS: [(&str, SignalKind, Reaction); 7] = [
     ("SIGALRM", SignalKind::alarm(), Reaction::GoOn),
 ];
 
-struct Handled {
+struct SignalHandler {
     name: &'static str,
     reaction: Reaction,
     signal: Signal,
@@ -42,14 +42,14 @@ struct Handled {
 
 /// The signal handlers of this process. Once they are installed, none of these signals kills the process by default.
 pub(crate) struct Signals {
-    handled: Vec<Handled>,
+    handled: Vec<SignalHandler>,
     ordered: Option<Instant>,
 }
 
 impl Signals {
     pub(crate) fn new() -> io::Result<Self> {
         let hang_up = (!is_hang_up_ignored()).then(|| ("SIGHUP", SignalKind::hangup(), on_hang_up()));
-        let handle = |(name, kind, reaction)| Ok(Handled { name, reaction, signal: signal(kind)? });
+        let handle = |(name, kind, reaction)| Ok(SignalHandler { name, reaction, signal: signal(kind)? });
         let handled = REACTIONS.into_iter().chain(hang_up).map(handle).collect::<io::Result<_>>()?;
         Ok(Self { handled, ordered: None })
     }

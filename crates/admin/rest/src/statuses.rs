@@ -17,10 +17,10 @@ const FIRST_PATIENCE: Duration = Duration::from_secs(1);
 
 /// The latest responses from the other nodes.
 #[derive(Default)]
-pub(crate) struct Statuses(Mutex<Known>);
+pub(crate) struct Statuses(Mutex<CachedStatuses>);
 
 #[derive(Default)]
-struct Known {
+struct CachedStatuses {
     asked: Option<Instant>,
     others: Vec<NodeStatus>,
 }

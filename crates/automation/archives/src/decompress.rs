@@ -22,7 +22,7 @@ pub struct Limits {
     pub ratio_max: u32,
 }
 
-type Each<'a> = dyn FnMut(&str, &mut dyn Read) -> io::Result<()> + 'a;
+type EntryCallback<'a> = dyn FnMut(&str, &mut dyn Read) -> io::Result<()> + 'a;
 
 /// Calls `each` with the safe relative path and the contents of every file; contents left unread are still checked. The first bytes
 /// determine the format. The file inside gzip, bzip2 or zstd is named after `name`, without its folder and extension. `code_page` applies
@@ -34,7 +34,7 @@ pub fn decompress(
     input: &mut dyn ReadSeek,
     limits: &Limits,
     code_page: u32,
-    each: &mut Each<'_>,
+    each: &mut EntryCallback<'_>,
 ) -> Result<Vec<String>, ArchiveError> {
     let allowance = Cell::new(u64::MAX);
     let mut input = Blocks::new(input, &allowance)?;
@@ -70,7 +70,12 @@ struct Budget {
 }
 
 impl Budget {
-    fn deliver(&mut self, path: &str, contents: &mut dyn Read, each: &mut Each<'_>) -> Result<(), ArchiveError> {
+    fn deliver(
+        &mut self,
+        path: &str,
+        contents: &mut dyn Read,
+        each: &mut EntryCallback<'_>,
+    ) -> Result<(), ArchiveError> {
         let mut reader = BudgetReader { contents, budget: self, failure: None };
         let result = each(path, &mut reader).and_then(|()| io::copy(&mut reader, &mut io::sink()).map(drop));
         reader.failure.map_or(result.map_err(ArchiveError::Io), Err)

@@ -20,7 +20,7 @@ pub(crate) fn is_padding(byte: u8) -> bool {
 }
 
 /// The positions of the parts of an archive.
-pub(crate) struct Layout {
+pub(crate) struct ZipLayout {
     /// The ranges before the directory that no entry covers.
     pub gaps: Vec<Range<u64>>,
     /// The last header of the directory, or the end record of an empty archive.
@@ -29,7 +29,7 @@ pub(crate) struct Layout {
     pub counts_prefix: bool,
 }
 
-impl Layout {
+impl ZipLayout {
     /// Returns a description of each kind of leftover bytes.
     pub(crate) fn check(self, input: &mut Blocks<'_>) -> Result<Vec<String>, ArchiveError> {
         let (mut left_out, mut unused_bytes) = (Vec::new(), 0);

@@ -12,7 +12,7 @@ use crate::{
     ArchiveError,
     blocks::Blocks,
     code_page::decode_name,
-    leftovers::{Layout, number},
+    leftovers::{ZipLayout, number},
     names::Names,
 };
 
@@ -84,7 +84,7 @@ pub(crate) fn unzip(
     }
     gaps.extend((directory_start > descriptor_bytes + covered).then_some(covered..directory_start));
     let last_record = entries.iter().map(|entry| entry.record).max().unwrap_or(directory_start);
-    let layout = Layout { gaps, last_record, counts_prefix: archive.offset() == 0 };
+    let layout = ZipLayout { gaps, last_record, counts_prefix: archive.offset() == 0 };
     Ok([skipped_entries(&entries), layout.check(&mut archive.into_inner())?].concat())
 }
 

@@ -12,7 +12,7 @@ use flotilla_ldap::{Check, Health};
 use flotilla_model::{AccountName, Feature, Integration};
 use futures::future::join_all;
 
-use crate::sites::{Caller, trouble};
+use crate::sites::{LoginPurpose, trouble};
 use crate::{Services, detail};
 
 const PROBE_EVERY: Duration = Duration::from_secs(60);
@@ -25,7 +25,7 @@ const KEY_WARNING_MS: u64 = 30 * 86_400_000;
 /// The number of probes per round. The rest follow in the next round.
 const PROBES_MAX: usize = 32;
 
-type Tested = Result<String, Box<dyn Error + Send + Sync>>;
+type TestResult = Result<String, Box<dyn Error + Send + Sync>>;
 
 impl Services {
     /// Records whether an integration responded.
@@ -101,11 +101,12 @@ impl Services {
         checks
     }
 
-    async fn test_server(&self, key: &AccountName, row: &Integration, url: &str) -> Tested {
+    async fn test_server(&self, key: &AccountName, row: &Integration, url: &str) -> TestResult {
         let name = key.as_str();
         match Service::of(row).ok_or("its settings cannot be read")? {
             Service::Site(_) => {
-                let (site, login) = (self.site(name)?, self.begin_login(key.clone(), row, Caller::Operator).await?);
+                let (site, login) =
+                    (self.site(name)?, self.begin_login(key.clone(), row, LoginPurpose::Operator).await?);
                 let tested = site.test(url).await;
                 login.end(tested.as_ref().err()).await;
                 return Ok(tested?);

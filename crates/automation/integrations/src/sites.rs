@@ -32,7 +32,7 @@ pub enum ConnectError {
 
 /// The reason for a login.
 #[derive(Clone, Copy, PartialEq)]
-pub(crate) enum Caller {
+pub(crate) enum LoginPurpose {
     Step,
     /// An operator may try a site that is held back.
     Operator,
@@ -63,10 +63,10 @@ pub(crate) struct Login<'a> {
 impl Services {
     /// Connects for a step, and records for the cluster whether the site has accepted the login.
     pub async fn connect(&self, name: &str) -> Result<Session, ConnectError> {
-        self.connect_as(name, Caller::Step).await
+        self.connect_as(name, LoginPurpose::Step).await
     }
 
-    async fn connect_as(&self, name: &str, caller: Caller) -> Result<Session, ConnectError> {
+    async fn connect_as(&self, name: &str, caller: LoginPurpose) -> Result<Session, ConnectError> {
         let (row, site) = (self.row(Integration::SITE, name)?, self.site(name)?);
         // Waiting for a connection slot can take a long time, so claim the login turn afterwards.
         let slot = site.slot().await?;
@@ -92,7 +92,7 @@ impl Services {
 
     /// Sends a probe file to a site's folder, and returns the server's behaviour and the settings that should change.
     pub async fn probe_site(&self, name: &str, folder: &str) -> Result<SiteHabits, ConnectError> {
-        let session = self.connect_as(name, Caller::Operator).await?;
+        let session = self.connect_as(name, LoginPurpose::Operator).await?;
         let habits = session.learn_habits(folder, &format!("flotilla-probe-{}.txt", now_ms())).await?;
         let Some(Service::Site(now)) = Service::of(&self.row(Integration::SITE, name)?.1) else {
             return Err(SiteError::Invalid("the settings of the site cannot be read".into()).into());
@@ -117,17 +117,17 @@ impl Services {
         &self,
         name: AccountName,
         site: &Integration,
-        caller: Caller,
+        caller: LoginPurpose,
     ) -> Result<Login<'_>, ConnectError> {
         let (mut login, began_ms) = (Login { services: self, name, version: site.version, has_turn: false }, now_ms());
         while let Some(row) = login.row() {
             let is_held = match caller {
-                Caller::Step => row.held_until_ms().is_some_and(|until_ms| until_ms > now_ms()),
-                Caller::Operator => row.rejected_logins > 0 && row.rejected_ms + SAME_TEST_MS >= began_ms,
+                LoginPurpose::Step => row.held_until_ms().is_some_and(|until_ms| until_ms > now_ms()),
+                LoginPurpose::Operator => row.rejected_logins > 0 && row.rejected_ms + SAME_TEST_MS >= began_ms,
             };
             if is_held {
                 return Err(ConnectError::HeldBack(match (caller, &row.failure) {
-                    (Caller::Operator, Some(failure)) => format!(
+                    (LoginPurpose::Operator, Some(failure)) => format!(
                         "not tried, because a login was rejected a moment ago and the partner may lock the account: {}",
                         failure.reason
                     ),

@@ -9,7 +9,7 @@ pub use oauth::check_mail_secret;
 pub use settings::{check_address, check_mail};
 
 /// The name of an invalid integration field, and the reason.
-pub type Invalid = (&'static str, String);
+pub type InvalidField = (&'static str, String);
 
 #[derive(Debug, thiserror::Error)]
 pub enum MailError {

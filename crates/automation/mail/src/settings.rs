@@ -4,9 +4,9 @@ use flotilla_config::MailSettings;
 use lettre::message::Mailbox;
 use url::Url;
 
-use crate::Invalid;
+use crate::InvalidField;
 
-pub fn check_mail(urls: &[String], settings: &MailSettings) -> Result<(), Invalid> {
+pub fn check_mail(urls: &[String], settings: &MailSettings) -> Result<(), InvalidField> {
     if urls.is_empty() {
         return Err(("urls", "specify a server, such as smtp://mail.example.org:587".to_owned()));
     }
@@ -23,7 +23,7 @@ pub fn check_mail(urls: &[String], settings: &MailSettings) -> Result<(), Invali
     check_oauth(settings)
 }
 
-fn check_oauth(settings: &MailSettings) -> Result<(), Invalid> {
+fn check_oauth(settings: &MailSettings) -> Result<(), InvalidField> {
     let is_plain_https = |url: Url| url.scheme() == "https" && url.username().is_empty() && url.password().is_none();
     let (field, problem) = match &settings.oauth_token_url {
         None if settings.oauth_client_id.is_none() && settings.oauth_scope.is_none() => return Ok(()),

@@ -20,7 +20,7 @@ use crate::{
     armor::position,
     error::guarded,
     public_key::read_key,
-    validity::{Component, Purpose, timestamp},
+    validity::{Component, KeyUsage, timestamp},
 };
 
 /// An unlocked private key with its subkeys. Clones are cheap.
@@ -104,7 +104,7 @@ impl PrivateKey {
 
     /// Like [`PublicKey::check_usable`], but an expired or revoked key still decrypts, and the secret parts must be present.
     pub fn check_usable(&self, now_ms: u64) -> Result<(), PgpError> {
-        let mut encrypting = self.public.validity.serving(Purpose::Encrypt);
+        let mut encrypting = self.public.validity.serving(KeyUsage::Encrypt);
         let decrypts = encrypting.any(|component| !component.is_elgamal && self.secret(component).is_some());
         match self.public.check_usable(now_ms) {
             Ok(()) | Err(PgpError::Expired(_) | PgpError::Revoked(_)) if decrypts => Ok(()),
@@ -115,7 +115,7 @@ impl PrivateKey {
 
     pub(crate) fn signing_key(&self, now_ms: u64) -> Result<&dyn SigningKey, PgpError> {
         let chosen =
-            self.public.validity.choose(Purpose::Sign, now_ms, &|component| self.secret(component).is_some())?;
+            self.public.validity.choose(KeyUsage::Sign, now_ms, &|component| self.secret(component).is_some())?;
         self.secret(chosen).ok_or(PgpError::NotPrivate)
     }
 

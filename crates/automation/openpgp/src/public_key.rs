@@ -16,7 +16,7 @@ use crate::{
     encrypt,
     error::guarded,
     is_private_key,
-    validity::{NEVER, Purpose, Validity},
+    validity::{KeyUsage, NEVER, Validity},
 };
 
 /// Enough for a photo and a few hundred certifications.
@@ -61,7 +61,7 @@ impl PublicKey {
 
     /// The earliest time at which the key loses the ability to encrypt or to sign.
     pub fn expires_ms(&self) -> Option<u64> {
-        let ends = [Purpose::Encrypt, Purpose::Sign].into_iter().filter_map(|purpose| {
+        let ends = [KeyUsage::Encrypt, KeyUsage::Sign].into_iter().filter_map(|purpose| {
             let usable = self.validity.serving(purpose).filter(|component| component.revoked_ms == NEVER);
             usable.map(|component| component.expires_ms).max()
         });
@@ -78,7 +78,7 @@ impl PublicKey {
     }
 
     pub fn check_signs(&self, now_ms: u64) -> Result<(), PgpError> {
-        self.validity.choose(Purpose::Sign, now_ms, &|_| true).map(drop)
+        self.validity.choose(KeyUsage::Sign, now_ms, &|_| true).map(drop)
     }
 
     /// A key intended for encryption must be able to encrypt now. Any other key must be able to sign.

@@ -16,7 +16,7 @@ use crate::{
     error::guarded,
     layers::{Layers, SIGNATURES_MAX},
     unix_lines::UnixLines,
-    validity::{Component, Purpose, is_elgamal, signed_ms},
+    validity::{Component, KeyUsage, is_elgamal, signed_ms},
 };
 
 const DETACHED_BYTES_MAX: usize = 256 << 10;
@@ -260,7 +260,7 @@ fn accepted<'s, 'k>(
         let is_issuer =
             |component: &&Component| ids.contains(&&component.id) || fingerprints.contains(&&component.fingerprint);
         for key in signed_by {
-            let Some(component) = key.validity.serving(Purpose::Sign).find(is_issuer) else { continue };
+            let Some(component) = key.validity.serving(KeyUsage::Sign).find(is_issuer) else { continue };
             error = Some(match signed_ms(signature) {
                 time if time >= component.revoked_ms => PgpError::Revoked(key.fingerprint()),
                 time if time >= component.expires_ms => PgpError::Expired(key.fingerprint()),

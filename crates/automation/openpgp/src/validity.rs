@@ -13,7 +13,7 @@ use crate::PgpError;
 pub(crate) const NEVER: u64 = u64::MAX;
 
 #[derive(Clone, Copy)]
-pub(crate) enum Purpose {
+pub(crate) enum KeyUsage {
     Encrypt,
     Sign,
 }
@@ -78,10 +78,10 @@ impl Component {
         Some(component)
     }
 
-    pub(crate) fn serves(&self, purpose: Purpose) -> bool {
+    pub(crate) fn serves(&self, purpose: KeyUsage) -> bool {
         match purpose {
-            Purpose::Encrypt => self.encrypts,
-            Purpose::Sign => self.signs,
+            KeyUsage::Encrypt => self.encrypts,
+            KeyUsage::Sign => self.signs,
         }
     }
 }
@@ -130,22 +130,22 @@ impl Validity {
         format!("{:X}", self.primary.fingerprint)
     }
 
-    pub(crate) fn serving(&self, purpose: Purpose) -> impl Iterator<Item = &Component> {
+    pub(crate) fn serving(&self, purpose: KeyUsage) -> impl Iterator<Item = &Component> {
         [&self.primary].into_iter().chain(&self.subkeys).filter(move |component| component.serves(purpose))
     }
 
     /// Chooses the newest usable component, as GnuPG does, or reports why the last candidate was rejected.
     pub(crate) fn choose(
         &self,
-        purpose: Purpose,
+        purpose: KeyUsage,
         now_ms: u64,
         available: &dyn Fn(&Component) -> bool,
     ) -> Result<&Component, PgpError> {
         let mut candidates: Vec<_> = self.serving(purpose).filter(|component| available(component)).collect();
         if candidates.is_empty() {
             let purpose = match purpose {
-                Purpose::Encrypt => "encrypt",
-                Purpose::Sign => "sign",
+                KeyUsage::Encrypt => "encrypt",
+                KeyUsage::Sign => "sign",
             };
             return Err(PgpError::Unfit { fingerprint: self.fingerprint(), purpose });
         }

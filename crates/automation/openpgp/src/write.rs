@@ -22,7 +22,7 @@ use crate::{
     PgpError, PrivateKey, PublicKey,
     error::guarded,
     packets::{Contents, Packet},
-    validity::{Purpose, timestamp},
+    validity::{KeyUsage, timestamp},
 };
 
 /// The magic numbers of ZIP, gzip and zstd. Compressing such files again gains nothing and takes two thirds of the time.
@@ -49,7 +49,7 @@ pub fn encrypt(
         let (session_key, mut recipients) = (cipher.new_session_key(OsRng), Vec::new());
         for key in to {
             let primary = &key.signed.primary_key;
-            let packet = match &key.validity.choose(Purpose::Encrypt, now_ms, &|_| true)?.subkey {
+            let packet = match &key.validity.choose(KeyUsage::Encrypt, now_ms, &|_| true)?.subkey {
                 Some(subkey) => {
                     PublicKeyEncryptedSessionKey::from_session_key_v3(OsRng, &session_key, cipher, subkey, false)
                 }

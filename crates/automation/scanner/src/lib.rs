@@ -33,7 +33,7 @@ pub use server::check_scanner;
 pub type Chunks = futures::stream::BoxStream<'static, io::Result<bytes::Bytes>>;
 
 /// The name of an invalid integration field, and the reason.
-pub type Invalid = (&'static str, String);
+pub type InvalidField = (&'static str, String);
 
 /// The result of a scan.
 #[derive(Clone, Debug, PartialEq, Eq)]

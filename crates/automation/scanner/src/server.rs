@@ -11,13 +11,13 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use url::Url;
 
-use crate::{Invalid, ScanError};
+use crate::{InvalidField, ScanError};
 
 /// How long a failed server stays at the end of the order.
 const DEMOTION: Duration = Duration::from_secs(30);
 
 /// Checks addresses and settings without I/O.
-pub fn check_scanner(urls: &[String], settings: &ScannerSettings) -> Result<(), Invalid> {
+pub fn check_scanner(urls: &[String], settings: &ScannerSettings) -> Result<(), InvalidField> {
     if urls.is_empty() {
         return Err(("urls", "specify a server, such as icap://scanner.example.org/avscan".to_owned()));
     }

@@ -12,7 +12,7 @@ use crate::pinning::parse_fingerprint;
 use crate::sftp::{TrustedHostKeys, check_older_algorithms};
 
 /// The name of an invalid field, and the reason.
-type Mistake = (&'static str, String);
+type InvalidField = (&'static str, String);
 
 #[derive(Clone)]
 pub(crate) enum SiteAddress {
@@ -74,11 +74,11 @@ fn is_label(text: &str) -> bool {
     is_plain(text) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte))
 }
 
-fn require(holds: bool, field: &'static str, message: &str) -> Result<(), Mistake> {
+fn require(holds: bool, field: &'static str, message: &str) -> Result<(), InvalidField> {
     if holds { Ok(()) } else { Err((field, message.into())) }
 }
 
-fn check_encryption(settings: &SiteSettings) -> Result<(), Mistake> {
+fn check_encryption(settings: &SiteSettings) -> Result<(), InvalidField> {
     let encryption = settings.encryption.as_deref();
     let is_known = matches!(encryption, None | Some("AES256" | "aws:kms" | "aws:kms:dsse"));
     require(is_known, "encryption", "use AES256, aws:kms or aws:kms:dsse")?;

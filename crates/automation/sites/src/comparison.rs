@@ -4,12 +4,12 @@ use futures::TryStreamExt;
 use ring::digest::{Context, SHA256};
 
 use crate::error::{Result, SiteError};
-use crate::session::Sight;
+use crate::session::FileExistence;
 use crate::{Delivery, RemoteFile, Session, Source};
 
 /// How much a successful comparison was able to verify.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Proof {
+pub(crate) enum ComparisonDepth {
     Checksum,
     Size,
     /// The name exists.
@@ -18,7 +18,7 @@ pub(crate) enum Proof {
     Nothing,
 }
 
-impl Proof {
+impl ComparisonDepth {
     pub(crate) fn in_words(self) -> &'static str {
         match self {
             Self::Checksum => "size and SHA-256 compared",
@@ -37,17 +37,17 @@ impl Session {
         delivery: &Delivery,
         reads: bool,
         source: Option<&dyn Source>,
-    ) -> Result<Proof> {
+    ) -> Result<ComparisonDepth> {
         let seen = match self.look(path).await? {
-            Sight::File(file) => Some(file),
-            Sight::Hidden => None,
-            Sight::Absent => return Err(SiteError::Missing(path.into())),
+            FileExistence::File(file) => Some(file),
+            FileExistence::Hidden => None,
+            FileExistence::Absent => return Err(SiteError::Missing(path.into())),
         };
         match seen {
-            _ if reads => self.compare_contents(path, seen, delivery, source).await.map(|()| Proof::Checksum),
-            None => Ok(Proof::Nothing),
-            Some(_) if self.site.config.settings.skip_size => Ok(Proof::Name),
-            Some(file) if file.length == delivery.length => Ok(Proof::Size),
+            _ if reads => self.compare_contents(path, seen, delivery, source).await.map(|()| ComparisonDepth::Checksum),
+            None => Ok(ComparisonDepth::Nothing),
+            Some(_) if self.site.config.settings.skip_size => Ok(ComparisonDepth::Name),
+            Some(file) if file.length == delivery.length => Ok(ComparisonDepth::Size),
             Some(file) => Err(SiteError::WrongSize { path: path.into(), reported: file.length, sent: delivery.length }),
         }
     }
@@ -55,15 +55,17 @@ impl Session {
     /// Describes what the site has at the target path of a delivery whose outcome is unknown.
     pub async fn describe_target(&self, delivery: &Delivery) -> String {
         match self.look(&delivery.path).await {
-            Ok(Sight::Absent) => "the file is not there: ask the partner whether they have taken it".into(),
-            Ok(Sight::File(file)) if file.length < delivery.length => format!(
+            Ok(FileExistence::Absent) => "the file is not there: ask the partner whether they have taken it".into(),
+            Ok(FileExistence::File(file)) if file.length < delivery.length => format!(
                 "the site has only {} of {} bytes under that name: ask the partner to remove that file",
                 file.length, delivery.length
             ),
-            Ok(Sight::File(file)) => {
+            Ok(FileExistence::File(file)) => {
                 format!("a file of {} bytes has that name: ask the partner whether it is this one", file.length)
             }
-            Ok(Sight::Hidden) | Err(_) => "the site does not show whether it has the file: ask the partner".into(),
+            Ok(FileExistence::Hidden) | Err(_) => {
+                "the site does not show whether it has the file: ask the partner".into()
+            }
         }
     }
 

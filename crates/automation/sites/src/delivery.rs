@@ -1,13 +1,13 @@
 //! Stages and commits deliveries, and resolves unknown outcomes.
 
-use crate::comparison::Proof;
+use crate::comparison::ComparisonDepth;
 use crate::download::Retries;
 use crate::error::{CommitError, Result, SiteError};
 use crate::flow::{contents, reporting, signalling};
 use crate::names::{check_path, split, temporary};
 use crate::protocol::{FileTree, SiteLink, WriteMode};
 use crate::s3::MultipartUpload;
-use crate::session::{Sight, make_folders};
+use crate::session::{FileExistence, make_folders};
 use crate::{Session, Source};
 
 const RENAMING_ADVICE: &str = "if the site does not allow renames, set `skip_temporary_name`";
@@ -29,12 +29,12 @@ pub struct Staged {
     delivery: Delivery,
     upload: Option<MultipartUpload>,
     /// How the temporary file was compared.
-    proof: Proof,
+    proof: ComparisonDepth,
 }
 
 /// The outcome of a commit whose response was lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Finding {
+pub enum CommitOutcome {
     Delivered,
     /// The temporary file still exists, or only another commit can reveal whether it does. Continue with [`Session::stage_again`].
     NotDelivered,
@@ -49,7 +49,7 @@ impl Session {
         check_path(&delivery.path)?;
         self.check_free(delivery).await?;
         source.advanced();
-        let mut staged = Staged { delivery: delivery.clone(), upload: None, proof: Proof::Nothing };
+        let mut staged = Staged { delivery: delivery.clone(), upload: None, proof: ComparisonDepth::Nothing };
         match self.link().await? {
             SiteLink::Bucket(bucket) => staged.upload = bucket.stage(delivery, source).await?,
             SiteLink::Tree(tree) => {
@@ -102,39 +102,39 @@ impl Session {
     }
 
     /// Determines the outcome after a crash or a lost response between a successful `stage` and the end of `commit`.
-    pub async fn find_out(&self, delivery: &Delivery) -> Result<Finding> {
+    pub async fn find_out(&self, delivery: &Delivery) -> Result<CommitOutcome> {
         check_path(&delivery.path)?;
         let link = self.link().await?;
         let reads = self.reads_final_name(&link);
         let proof = async || match self.compare(&delivery.path, delivery, reads, None).await {
             Err(error) if error.is_mismatch() || matches!(error, SiteError::Missing(_) | SiteError::Refused(_)) => {
-                Ok(Proof::Nothing)
+                Ok(ComparisonDepth::Nothing)
             }
             compared => compared,
         };
         let is_delivered = match &link {
-            SiteLink::Bucket(bucket) if bucket.can_complete(delivery).await? => return Ok(Finding::NotDelivered),
-            SiteLink::Bucket(bucket) => bucket.holds(delivery).await? && proof().await? != Proof::Nothing,
+            SiteLink::Bucket(bucket) if bucket.can_complete(delivery).await? => return Ok(CommitOutcome::NotDelivered),
+            SiteLink::Bucket(bucket) => bucket.holds(delivery).await? && proof().await? != ComparisonDepth::Nothing,
             // The size alone cannot distinguish the file from the one it was to replace, and the name alone cannot rule out a partial
             // file.
             SiteLink::Tree(_) if self.site.config.settings.skip_temporary_name => match proof().await? {
-                Proof::Checksum => true,
-                Proof::Size => !delivery.replaces,
-                Proof::Name | Proof::Nothing => false,
+                ComparisonDepth::Checksum => true,
+                ComparisonDepth::Size => !delivery.replaces,
+                ComparisonDepth::Name | ComparisonDepth::Nothing => false,
             },
             SiteLink::Tree(tree) => {
                 let path = temporary(delivery, tree.temporary_suffix());
                 match self.look(&path).await? {
-                    Sight::Absent => proof().await? != Proof::Nothing,
-                    Sight::File(_) if !delivery.replaces && proof().await? != Proof::Nothing => {
+                    FileExistence::Absent => proof().await? != ComparisonDepth::Nothing,
+                    FileExistence::File(_) if !delivery.replaces && proof().await? != ComparisonDepth::Nothing => {
                         // Both names remain if a server that renames by link and unlink stopped halfway.
-                        matches!(self.look(&path).await?, Sight::Absent)
+                        matches!(self.look(&path).await?, FileExistence::Absent)
                     }
-                    Sight::File(_) | Sight::Hidden => return Ok(Finding::NotDelivered),
+                    FileExistence::File(_) | FileExistence::Hidden => return Ok(CommitOutcome::NotDelivered),
                 }
             }
         };
-        Ok(if is_delivered { Finding::Delivered } else { Finding::Unknown })
+        Ok(if is_delivered { CommitOutcome::Delivered } else { CommitOutcome::Unknown })
     }
 
     /// A mailbox server allows one download per file, so a file that is visible to the partner is read back only where that is known to be
@@ -147,7 +147,7 @@ impl Session {
 
     /// If the server does not report whether the name exists, the request that creates the file must prevent overwriting.
     async fn check_free(&self, delivery: &Delivery) -> Result<()> {
-        if !delivery.replaces && matches!(self.look(&delivery.path).await?, Sight::File(_)) {
+        if !delivery.replaces && matches!(self.look(&delivery.path).await?, FileExistence::File(_)) {
             return Err(SiteError::Exists(delivery.path.clone()));
         }
         Ok(())
@@ -165,11 +165,11 @@ impl Session {
         // Servers also report a generic failure for a file that the partner has collected.
         Err(match self.look(&path).await {
             // A gateway that has timed out waiting for its back end may still perform the rename.
-            Ok(Sight::File(_)) if matches!(error, SiteError::Failed(_)) => {
+            Ok(FileExistence::File(_)) if matches!(error, SiteError::Failed(_)) => {
                 CommitError::Unknown(SiteError::Failed(format!("{error}; {RENAMING_ADVICE}")))
             }
-            Ok(Sight::File(_)) => CommitError::NotDone(error),
-            Ok(Sight::Absent) => CommitError::Unknown(SiteError::Missing(path)),
+            Ok(FileExistence::File(_)) => CommitError::NotDone(error),
+            Ok(FileExistence::Absent) => CommitError::Unknown(SiteError::Missing(path)),
             _ if error.is_retryable() => CommitError::Unknown(error),
             _ => CommitError::NotDone(error),
         })
@@ -177,8 +177,8 @@ impl Session {
 
     /// Some gateways confirm a rename that they have only queued, or that they never perform.
     async fn check_renamed(&self, temporary: &str, delivery: &Delivery) -> Result<(), CommitError> {
-        if matches!(self.look(temporary).await, Ok(Sight::File(_)))
-            && matches!(self.look(&delivery.path).await, Ok(Sight::Absent))
+        if matches!(self.look(temporary).await, Ok(FileExistence::File(_)))
+            && matches!(self.look(&delivery.path).await, Ok(FileExistence::Absent))
         {
             let why = format!("the site confirmed the rename, but the file is still named {temporary:?}");
             return Err(CommitError::Unknown(SiteError::Failed(why)));
@@ -186,11 +186,16 @@ impl Session {
         Ok(())
     }
 
-    async fn write_temporary(&self, tree: &dyn FileTree, delivery: &Delivery, source: &dyn Source) -> Result<Proof> {
+    async fn write_temporary(
+        &self,
+        tree: &dyn FileTree,
+        delivery: &Delivery,
+        source: &dyn Source,
+    ) -> Result<ComparisonDepth> {
         let path = temporary(delivery, tree.temporary_suffix());
         // Only the checksum can show that an earlier attempt left the right bytes.
         if !self.site.config.settings.skip_checksum
-            && let Sight::File(left) = self.look(&path).await?
+            && let FileExistence::File(left) = self.look(&path).await?
         {
             if left.length < delivery.length && tree.can_resume() {
                 match self.write(tree, &path, WriteMode::ResumeAt(left.length), delivery, source).await {
@@ -215,7 +220,7 @@ impl Session {
         }
     }
 
-    async fn compare_temporary(&self, path: &str, delivery: &Delivery, source: &dyn Source) -> Result<Proof> {
+    async fn compare_temporary(&self, path: &str, delivery: &Delivery, source: &dyn Source) -> Result<ComparisonDepth> {
         let reads = !self.site.config.settings.skip_checksum;
         let compared = self.compare(path, delivery, reads, Some(source)).await;
         let is_gone = match &compared {
@@ -223,9 +228,9 @@ impl Session {
             Err(error) if error.concerns_site() => false,
             // Reading may have consumed the file.
             _ if reads || compared.is_err() => match self.look_patiently(path).await? {
-                Sight::Absent => true,
-                Sight::Hidden => matches!(compared, Err(SiteError::Failed(_) | SiteError::NotOpened(_))),
-                Sight::File(_) => false,
+                FileExistence::Absent => true,
+                FileExistence::Hidden => matches!(compared, Err(SiteError::Failed(_) | SiteError::NotOpened(_))),
+                FileExistence::File(_) => false,
             },
             _ => false,
         };
@@ -233,7 +238,7 @@ impl Session {
     }
 
     /// Retries the lookup after a failure, because a later attempt could not distinguish a collected file from one that was never written.
-    async fn look_patiently(&self, path: &str) -> Result<Sight> {
+    async fn look_patiently(&self, path: &str) -> Result<FileExistence> {
         let mut retries = Retries::at(0);
         loop {
             match self.look(path).await {

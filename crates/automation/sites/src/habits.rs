@@ -11,7 +11,7 @@ use ring::digest::{SHA256, digest};
 use crate::error::{Result, SiteError};
 use crate::names::{check_path, join, temporary};
 use crate::protocol::{FileTree, SiteLink, WriteMode};
-use crate::session::{Sight, make_folders};
+use crate::session::{FileExistence, make_folders};
 use crate::{Chunks, CommitError, Delivery, Session, Source};
 
 const CONTENTS: &[u8] = b"This file tests a connection of Flotilla. It holds no data. Please ignore or delete it.\n";
@@ -41,7 +41,7 @@ impl Source for ProbeFile {
     fn advanced(&self) {}
 }
 
-struct Probing<'a> {
+struct QuirkProbe<'a> {
     session: &'a Session,
     delivery: Delivery,
     habits: Habits,
@@ -66,7 +66,8 @@ impl Session {
         check_path(&path)?;
         sha256.copy_from_slice(digest(&SHA256, CONTENTS).as_ref());
         let delivery = Delivery { id: path.clone(), path, length: CONTENTS.len() as u64, sha256, replaces: false };
-        let mut probing = Probing { session: self, delivery, habits: Habits::default(), path: None, has_read: false };
+        let mut probing =
+            QuirkProbe { session: self, delivery, habits: Habits::default(), path: None, has_read: false };
         let learned = probing.learn(folder).await;
         probing.tidy().await;
         match (learned, probing.path) {
@@ -78,7 +79,7 @@ impl Session {
     }
 }
 
-impl Probing<'_> {
+impl QuirkProbe<'_> {
     fn observe(&mut self, sentence: impl Into<String>) {
         self.habits.observations.push(sentence.into());
     }
@@ -218,7 +219,7 @@ impl Probing<'_> {
 
     async fn tidy(&mut self) {
         let Some(path) = self.path.clone() else { return };
-        if matches!(self.session.look(&path).await, Ok(Sight::Absent)) {
+        if matches!(self.session.look(&path).await, Ok(FileExistence::Absent)) {
             self.path = None;
             return self.observe("the partner has collected the probe file");
         }

@@ -54,7 +54,7 @@ mod whole_file;
 mod xml;
 
 pub use address::check_site;
-pub use delivery::{Delivery, Finding, Staged};
+pub use delivery::{CommitOutcome, Delivery, Staged};
 pub use error::{CommitError, SiteError};
 pub use flow::{Chunks, Source};
 pub use habits::Habits;

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::error::{Result, SiteError};
 use crate::names::{PATH_BYTES_MAX, check_path, is_plain, is_temporary, join, split};
 use crate::protocol::{FolderEntries, check_count};
-use crate::session::Sight;
+use crate::session::FileExistence;
 use crate::{RemoteFile, Session};
 
 /// The length to which an invalid path is truncated.
@@ -123,7 +123,7 @@ impl Session {
                 Err(error) if current == folder || error.concerns_site() => return Err(error),
                 // The server may have listed a file as a folder.
                 Err(error) => match self.look(&current).await {
-                    Ok(Sight::File(file)) => listing.files.push(file),
+                    Ok(FileExistence::File(file)) => listing.files.push(file),
                     _ => listing.leave_out(&current, true, error),
                 },
             }
@@ -141,10 +141,10 @@ impl Session {
     /// Checks whether a file is still as it was listed. If `stat` is not conclusive, the folder is listed again.
     pub async fn presence(&self, listed: &RemoteFile) -> Result<Presence> {
         let seen = match self.look(&listed.path).await? {
-            Sight::File(now) if agrees(listed, &now) => return Ok(Presence::Unchanged(Some(now))),
-            Sight::File(now) => Some(now),
-            Sight::Absent if self.has_seen_a_file() => return Ok(Presence::Gone),
-            Sight::Absent | Sight::Hidden => None,
+            FileExistence::File(now) if agrees(listed, &now) => return Ok(Presence::Unchanged(Some(now))),
+            FileExistence::File(now) => Some(now),
+            FileExistence::Absent if self.has_seen_a_file() => return Ok(Presence::Gone),
+            FileExistence::Absent | FileExistence::Hidden => None,
         };
         Ok(match self.listing(split(&listed.path).0, false).await?.find(&listed.path) {
             Some(now) if now.version == listed.version => Presence::Unchanged(seen),

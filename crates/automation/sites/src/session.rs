@@ -24,7 +24,7 @@ pub struct RemoteFile {
 
 /// Whether a file exists, according to the server.
 #[derive(Debug)]
-pub(crate) enum Sight {
+pub(crate) enum FileExistence {
     File(RemoteFile),
     Absent,
     /// The server withholds the information.
@@ -77,15 +77,15 @@ impl Session {
         }
     }
 
-    pub(crate) async fn look(&self, path: &str) -> Result<Sight> {
+    pub(crate) async fn look(&self, path: &str) -> Result<FileExistence> {
         match self.stat(path).await {
             Ok(Some(mut file)) => {
                 self.has_seen_a_file.store(true, Ordering::Relaxed);
                 self.drop_ignored_time(&mut file);
-                Ok(Sight::File(file))
+                Ok(FileExistence::File(file))
             }
-            Ok(None) => Ok(Sight::Absent),
-            Err(SiteError::Refused(_)) if self.link().await.is_ok() => Ok(Sight::Hidden),
+            Ok(None) => Ok(FileExistence::Absent),
+            Err(SiteError::Refused(_)) if self.link().await.is_ok() => Ok(FileExistence::Hidden),
             Err(error) => Err(error),
         }
     }
@@ -104,7 +104,7 @@ impl Session {
     /// Moves a file, creating the target folders. Never replaces a file.
     pub async fn move_file(&self, from: &str, to: &str) -> Result<()> {
         check_path(from).and(check_path(to))?;
-        if matches!(self.look(to).await?, Sight::File(_)) {
+        if matches!(self.look(to).await?, FileExistence::File(_)) {
             return Err(SiteError::Exists(to.into()));
         }
         match self.link().await? {

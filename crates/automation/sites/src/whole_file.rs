@@ -10,7 +10,7 @@ use crate::download::Retries;
 use crate::error::{Result, SiteError};
 use crate::flow::Pieces;
 use crate::protocol::Incoming;
-use crate::session::Sight;
+use crate::session::FileExistence;
 use crate::{Chunks, Presence, RemoteFile, Session};
 
 impl Session {
@@ -154,9 +154,11 @@ impl WholeReader {
     async fn was_taken_whole(&mut self) -> Result<bool> {
         let path = &self.file.path;
         let is_gone = match self.session.look(path).await? {
-            Sight::File(now) if now.version != self.file.version => return Err(SiteError::Changed(path.clone())),
-            Sight::File(_) if self.can_resume() => return Ok(false),
-            Sight::Absent if self.is_seen => true,
+            FileExistence::File(now) if now.version != self.file.version => {
+                return Err(SiteError::Changed(path.clone()));
+            }
+            FileExistence::File(_) if self.can_resume() => return Ok(false),
+            FileExistence::Absent if self.is_seen => true,
             _ => matches!(self.session.presence(&self.file).await?, Presence::Gone),
         };
         match (is_gone, self.has_listed_size()) {
@@ -184,7 +186,7 @@ impl WholeReader {
         };
         if self.is_seen
             && is_suspect
-            && let Ok(Sight::File(now)) = self.session.look(&self.file.path).await
+            && let Ok(FileExistence::File(now)) = self.session.look(&self.file.path).await
             && now.version != self.file.version
         {
             return Err(SiteError::Changed(self.file.path.clone()));

@@ -31,7 +31,7 @@ pub use settings::check_tracker;
 pub use tracker::Tracker;
 
 /// The name of an invalid integration field, and the reason.
-pub type Invalid = (&'static str, String);
+pub type InvalidField = (&'static str, String);
 
 /// After any error, retry the call with the same position.
 #[derive(Debug, thiserror::Error)]

@@ -4,11 +4,11 @@ use flotilla_config::TrackingSettings;
 use flotilla_model::{ActivityKind, TransferChange};
 use url::Url;
 
-use crate::Invalid;
+use crate::InvalidField;
 use crate::event::TYPE_PREFIX;
 
 /// Checks addresses and settings without I/O.
-pub fn check_tracker(urls: &[String], settings: &TrackingSettings) -> Result<(), Invalid> {
+pub fn check_tracker(urls: &[String], settings: &TrackingSettings) -> Result<(), InvalidField> {
     let servers = parse_all(urls).map_err(|problem| ("urls", problem))?;
     let Some(first) = servers.first() else {
         return Err(("urls", "specify a server, such as https://monitor.example.org/events".to_owned()));

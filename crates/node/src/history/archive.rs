@@ -16,7 +16,7 @@ const WRITE_EVERY: usize = 6;
 const FORMAT_VERSION: u32 = 1;
 
 #[derive(Debug, Default, Serialize, Deserialize)]
-struct Kept {
+struct ArchiveFile {
     format_version: u32,
     /// Oldest first.
     means: VecDeque<Sample>,
@@ -31,10 +31,10 @@ pub(super) struct Archive {
 
 impl Archive {
     pub(super) fn open(dir: DataDir) -> Self {
-        let means = match dir.read_json::<Kept>(&dir.history_file()) {
+        let means = match dir.read_json::<ArchiveFile>(&dir.history_file()) {
             Ok(Some(kept)) if kept.format_version == FORMAT_VERSION => kept.means,
             Ok(None) => VecDeque::new(),
-            Ok(Some(Kept { format_version, .. })) => {
+            Ok(Some(ArchiveFile { format_version, .. })) => {
                 tracing::warn!(format_version, "the node's history has a different format version; starting a new one");
                 VecDeque::new()
             }
@@ -64,7 +64,7 @@ impl Archive {
             means.pop_front();
         }
         let is_due = slot(&means[means.len() - 1], MEAN_MS).is_multiple_of(WRITE_EVERY as u64);
-        let kept = is_due.then(|| Kept { format_version: FORMAT_VERSION, means: means.clone() });
+        let kept = is_due.then(|| ArchiveFile { format_version: FORMAT_VERSION, means: means.clone() });
         drop(means);
         // Serialising numbers and times cannot fail.
         let bytes = kept.and_then(|kept| serde_json::to_vec(&kept).ok());

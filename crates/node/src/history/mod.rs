@@ -23,16 +23,16 @@ use crate::facts::Facts;
 
 /// A cheap handle to this node's samples.
 #[derive(Clone)]
-pub(crate) struct History(Arc<Kept>);
+pub(crate) struct History(Arc<StoredSamples>);
 
-struct Kept {
+struct StoredSamples {
     last_hour: Ring,
     archive: Archive,
 }
 
 impl History {
     pub(crate) fn open(dir: DataDir) -> Self {
-        Self(Arc::new(Kept { last_hour: Ring::default(), archive: Archive::open(dir) }))
+        Self(Arc::new(StoredSamples { last_hour: Ring::default(), archive: Archive::open(dir) }))
     }
 
     /// The last hour's samples after `since_ms`, or all of them; oldest first.

@@ -13,7 +13,7 @@ use tokio::sync::watch;
 
 use super::Operations;
 use super::approval::PresentedCredentials;
-use crate::setup::pki::{Surroundings, carry_out};
+use crate::setup::pki::{PkiContext, carry_out};
 use crate::tls_ports::PortCredentials;
 
 /// How long to wait for the log to reflect a change, so that the caller sees it. This normally takes milliseconds, but longer without a
@@ -80,13 +80,8 @@ impl Operations {
                 let is_its = |(port, alias): &(TlsPort, String)| (alias == local.alias.as_str()).then_some(*port);
                 shown.approve(local, &uses.iter().filter_map(is_its).collect::<Vec<_>>())
             };
-            let around = Surroundings {
-                node: Some(node.0),
-                name: Some(name),
-                internal,
-                approve: &approve,
-                now_ms: machine_ms(),
-            };
+            let around =
+                PkiContext { node: Some(node.0), name: Some(name), internal, approve: &approve, now_ms: machine_ms() };
             carry_out(&store, &around, request)
         };
         let done = tokio::task::spawn_blocking(job).await;

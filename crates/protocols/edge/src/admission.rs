@@ -20,19 +20,19 @@ pub struct EdgeCounts {
 }
 
 #[derive(Default)]
-struct Tally {
+struct OpenConnections {
     counts: EdgeCounts,
     by_address: HashMap<IpAddr, u32>,
 }
 
 #[derive(Default)]
-pub(crate) struct Admissions(Arc<Mutex<Tally>>);
+pub(crate) struct Admissions(Arc<Mutex<OpenConnections>>);
 
 /// An open connection, counted until this value is dropped.
-pub(crate) struct Counted(Arc<Mutex<Tally>>, IpAddr);
+pub(crate) struct ConnectionGuard(Arc<Mutex<OpenConnections>>, IpAddr);
 
 impl Admissions {
-    pub(crate) fn enter(&self, settings: &EdgeSettings, address: IpAddr) -> Option<Counted> {
+    pub(crate) fn enter(&self, settings: &EdgeSettings, address: IpAddr) -> Option<ConnectionGuard> {
         let (is_allowed, key) = (settings.allows(address), owner(address));
         let mut tally = self.0.lock();
         let own = tally.by_address.get(&key).copied().unwrap_or(0);
@@ -48,7 +48,7 @@ impl Admissions {
         tally.counts.accepted += 1;
         tally.by_address.insert(key, own + 1);
         drop(tally);
-        Some(Counted(Arc::clone(&self.0), key))
+        Some(ConnectionGuard(Arc::clone(&self.0), key))
     }
 
     pub(crate) fn counts(&self) -> EdgeCounts {
@@ -64,7 +64,7 @@ fn owner(address: IpAddr) -> IpAddr {
     }
 }
 
-impl Drop for Counted {
+impl Drop for ConnectionGuard {
     fn drop(&mut self) {
         let mut tally = self.0.lock();
         tally.counts.open -= 1;

@@ -10,7 +10,7 @@ use flotilla_pki::{Fingerprint, Purpose};
 use flotilla_replicated_log::ProposalError;
 use tokio::time::{sleep, timeout};
 
-use crate::identity::{Code, Identity};
+use crate::identity::{Identity, PairingCode};
 use crate::tunnels::{Edge, EdgeError, Edges, Endpoint, KIND, RETRY_PAUSE, SILENCE, Tunnel, unusable};
 use crate::wire::{EdgeReport, Intent, PING, receive, send_byte};
 
@@ -26,7 +26,7 @@ fn new_identity() -> Result<(Identity, String), EdgeError> {
 
 impl Edges {
     /// Pairs this cluster with an Edge using a new key, which is returned as PEM.
-    pub async fn pair(&self, address: &HostPort, code: &Code) -> Result<String, EdgeError> {
+    pub async fn pair(&self, address: &HostPort, code: &PairingCode) -> Result<String, EdgeError> {
         let (identity, pem) = new_identity()?;
         let endpoint = Endpoint::new(address.clone(), &identity, Fingerprint::from_bytes(code.fingerprint))?;
         self.connect(&endpoint, Intent::Pair { secret: code.secret_text() }).await?;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use flotilla_pki::{Fingerprint, constant_time_eq, write_private};
 use serde::{Deserialize, Serialize};
 
-use crate::identity::{Code, Identity, IdentityError, server_name};
+use crate::identity::{Identity, IdentityError, PairingCode, server_name};
 use crate::wire::NodeCluster;
 
 const KEY: &str = "key.pem";
@@ -29,7 +29,7 @@ pub enum FolderError {
 
 /// Contents of `edge.json`.
 #[derive(Clone, Serialize, Deserialize)]
-struct Saved {
+struct EdgeFile {
     version: u32,
     /// The address that nodes connect to.
     listen: SocketAddr,
@@ -66,13 +66,13 @@ struct NextKeys {
 
 pub struct Folder {
     path: PathBuf,
-    saved: Saved,
+    saved: EdgeFile,
     identity: Identity,
 }
 
 impl Folder {
     /// Creates the folder, or unpairs it from its cluster. Returns a code that admits one cluster.
-    pub fn init(path: &Path, listen: SocketAddr) -> Result<Code, FolderError> {
+    pub fn init(path: &Path, listen: SocketAddr) -> Result<PairingCode, FolderError> {
         let at = |path: PathBuf| move |error| FolderError::File { path, error };
         std::fs::create_dir_all(path).map_err(at(path.to_owned()))?;
         let key = path.join(KEY);
@@ -80,8 +80,8 @@ impl Folder {
             write_private(&key, Identity::generate()?.as_bytes()).map_err(at(key.clone()))?;
         }
         let identity = Identity::read(&std::fs::read(&key).map_err(at(key.clone()))?)?;
-        let code = Code::draw(identity.fingerprint())?;
-        let saved = Saved {
+        let code = PairingCode::draw(identity.fingerprint())?;
+        let saved = EdgeFile {
             version: VERSION,
             listen,
             pairing: Some(code.secret_text()),
@@ -100,7 +100,7 @@ impl Folder {
             std::fs::read(&path).map_err(|error| FolderError::File { path, error })
         };
         let file = path.join(SETTINGS);
-        let saved: Saved = serde_json::from_slice(&read(SETTINGS)?)
+        let saved: EdgeFile = serde_json::from_slice(&read(SETTINGS)?)
             .map_err(|error| FolderError::Form { path: file.clone(), error })?;
         if saved.version != VERSION {
             return Err(FolderError::Version { path: file, version: saved.version });
@@ -109,7 +109,7 @@ impl Folder {
     }
 
     /// A change takes effect only once it is on disk.
-    fn save(&mut self, saved: Saved) -> Result<(), FolderError> {
+    fn save(&mut self, saved: EdgeFile) -> Result<(), FolderError> {
         let path = self.path.join(SETTINGS);
         let text = serde_json::to_vec_pretty(&saved);
         let text = text.map_err(|error| FolderError::Form { path: path.clone(), error })?;
@@ -163,7 +163,7 @@ impl Folder {
         let path = self.path.join(KEY);
         write_private(&path, next.key_pem.as_bytes()).map_err(|error| FolderError::File { path, error })?;
         self.identity = Identity::read(next.key_pem.as_bytes())?;
-        let mut saved = Saved { owner: Some(next.owner), renewals: Vec::new(), ..self.saved.clone() };
+        let mut saved = EdgeFile { owner: Some(next.owner), renewals: Vec::new(), ..self.saved.clone() };
         if next.takes_over {
             saved.cluster = None;
             saved.former_owners.splice(0..0, self.saved.owner);
@@ -198,7 +198,7 @@ impl Folder {
         let was_always_named = self.saved.cluster.as_ref().is_some_and(|served| served.is_always_named);
         let is_always_named = was_always_named || cluster.is_always_named;
         let cluster = Some(ServedCluster { id: cluster.id.clone(), is_always_named });
-        if cluster == self.saved.cluster { Ok(()) } else { self.save(Saved { cluster, ..self.saved.clone() }) }
+        if cluster == self.saved.cluster { Ok(()) } else { self.save(EdgeFile { cluster, ..self.saved.clone() }) }
     }
 
     /// Checks whether a node with this certificate may serve partners here. The correct secret makes its cluster the owner, and works only
@@ -216,7 +216,7 @@ impl Folder {
             let mend = "run 'flotilla edge init' there, and add it with the new code";
             return Err(format!("this Edge belongs to another cluster, or its code was used: {mend}"));
         }
-        self.save(Saved { owner: Some(certificate), pairing: None, ..self.saved.clone() })
+        self.save(EdgeFile { owner: Some(certificate), pairing: None, ..self.saved.clone() })
             .map_err(|error| error.to_string())
     }
 }

@@ -82,12 +82,12 @@ pub(crate) fn server_name(certificate: Fingerprint) -> String {
 
 /// The code printed by `flotilla edge init`. Both sides use it to authenticate each other on first contact.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub struct Code {
+pub struct PairingCode {
     pub fingerprint: [u8; FINGERPRINT_BYTES],
     pub secret: [u8; SECRET_BYTES],
 }
 
-impl Code {
+impl PairingCode {
     pub fn draw(fingerprint: Fingerprint) -> Result<Self, IdentityError> {
         let mut secret = [0; SECRET_BYTES];
         SystemRandom::new().fill(&mut secret).map_err(|_| IdentityError::Random)?;
@@ -99,19 +99,19 @@ impl Code {
     }
 }
 
-impl fmt::Display for Code {
+impl fmt::Display for PairingCode {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str(&URL_SAFE_NO_PAD.encode([&self.fingerprint[..], &self.secret[..]].concat()))
     }
 }
 
-impl fmt::Debug for Code {
+impl fmt::Debug for PairingCode {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.write_str("Code(..)")
     }
 }
 
-impl FromStr for Code {
+impl FromStr for PairingCode {
     type Err = IdentityError;
 
     fn from_str(text: &str) -> Result<Self, IdentityError> {
@@ -175,11 +175,11 @@ mod tests {
     #[test]
     fn a_code_round_trips_and_is_hidden_in_debug_output() {
         let identity = Identity::read(Identity::generate().unwrap().as_bytes()).unwrap();
-        let code = Code::draw(identity.fingerprint()).unwrap();
-        assert_eq!(format!(" {code}\n").parse::<Code>().unwrap(), code);
+        let code = PairingCode::draw(identity.fingerprint()).unwrap();
+        assert_eq!(format!(" {code}\n").parse::<PairingCode>().unwrap(), code);
         assert!(!format!("{code:?}").contains(&code.secret_text()));
         for wrong in ["", "abc", &code.to_string()[1..]] {
-            assert!(wrong.parse::<Code>().is_err(), "{wrong}");
+            assert!(wrong.parse::<PairingCode>().is_err(), "{wrong}");
         }
     }
 }

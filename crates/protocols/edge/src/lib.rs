@@ -33,6 +33,6 @@ mod wire;
 
 pub use admission::EdgeCounts;
 pub use folder::{Folder, FolderError};
-pub use identity::{Code, Identity, IdentityError};
+pub use identity::{Identity, IdentityError, PairingCode};
 pub use relay::{Relay, RelayError};
 pub use tunnels::{EdgeError, Edges, KIND, OwnPorts};

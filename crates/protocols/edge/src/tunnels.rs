@@ -109,7 +109,7 @@ pub(crate) struct Edge {
 }
 
 /// The task that maintains the connections to an Edge.
-struct Running {
+struct TunnelTask {
     version: u64,
     stop: CancellationToken,
     task: JoinHandle<()>,
@@ -124,7 +124,7 @@ pub struct Edges {
     ports: OwnPorts,
     /// Whether this node serves partners now.
     is_serving: Arc<dyn Fn() -> bool + Send + Sync>,
-    running: Mutex<BTreeMap<AccountName, Running>>,
+    running: Mutex<BTreeMap<AccountName, TunnelTask>>,
     pub(crate) health: HealthOfAll,
     pub(crate) reports: Mutex<BTreeMap<AccountName, EdgeReport>>,
 }
@@ -244,7 +244,7 @@ impl Edges {
                     let stop = CancellationToken::new();
                     // The task ends when the Edge is removed or changed. After a panic, the next check restarts it.
                     let task = tokio::spawn(Arc::clone(self).serve(Arc::new(edge), stop.clone()));
-                    running.insert(name.clone(), Running { version: row.version, stop, task });
+                    running.insert(name.clone(), TunnelTask { version: row.version, stop, task });
                 }
                 Err(error) => self.health.note::<(), _>(name, &Err(error)),
             }

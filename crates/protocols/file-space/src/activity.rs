@@ -30,7 +30,7 @@ const LOGINS_MAX: usize = 20_000;
 pub struct Recorder {
     log: Arc<dyn ReplicatedLog>,
     runtime: Handle,
-    pending: Mutex<Pending>,
+    pending: Mutex<UnreportedActivity>,
     logins: Mutex<HashMap<Login, Instant>>,
     refusals: Arc<RefusalLog>,
 }
@@ -39,7 +39,7 @@ pub struct Recorder {
 type Login = (AccountName, Client, Option<String>);
 
 #[derive(Default)]
-struct Pending {
+struct UnreportedActivity {
     rows: VecDeque<Activity>,
     bytes: usize,
     bytes_of: HashMap<AccountName, usize>,
@@ -52,7 +52,7 @@ fn bytes_of(row: &Activity) -> usize {
     ROW_BYTES + row.text_bytes()
 }
 
-impl Pending {
+impl UnreportedActivity {
     fn add(&mut self, row: Activity) {
         let own_bytes = self.bytes_of.get(&row.account).copied().unwrap_or(0);
         if self.bytes + own_bytes + bytes_of(&row) > PENDING_BYTES_MAX {
@@ -243,7 +243,7 @@ fn activity(kind: ActivityKind, account: &AccountName, client: Client, path: &st
 }
 
 /// A download in progress. Dropping it records how far it got.
-pub struct Delivery {
+pub struct TrackedDownload {
     recorder: Arc<Recorder>,
     row: Activity,
     left_bytes: u64,
@@ -251,7 +251,7 @@ pub struct Delivery {
     contents: Option<BlobId>,
 }
 
-impl Delivery {
+impl TrackedDownload {
     pub fn new(
         recorder: &Arc<Recorder>,
         (account, client): (&AccountName, Client),
@@ -274,7 +274,7 @@ impl Delivery {
     }
 }
 
-impl Drop for Delivery {
+impl Drop for TrackedDownload {
     fn drop(&mut self) {
         let mut row = self.row.clone();
         if self.left_bytes == 0 {
@@ -299,7 +299,7 @@ mod tests {
 
     #[test]
     fn a_flood_leaves_room_for_other_accounts_and_is_split_into_small_commands() {
-        let (mut pending, long) = (Pending::default(), download("ann", &"x".repeat(4096)));
+        let (mut pending, long) = (UnreportedActivity::default(), download("ann", &"x".repeat(4096)));
         (0..10_000).for_each(|_| pending.add(long.clone()));
         pending.add(download("bob", "probe.txt"));
         let (waiting, refused) = (pending.rows.len(), pending.take());

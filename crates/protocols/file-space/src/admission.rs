@@ -117,14 +117,14 @@ fn shed(partners: &Partners, uploads_max: usize) -> Problem {
 }
 
 /// The nodes for the copies of a new file.
-pub struct Copies {
+pub struct ReplicaPlan {
     /// The number of copies, including the one on this node.
     pub replicas: usize,
     /// The other nodes that can store a copy.
     candidates: Vec<NodeId>,
 }
 
-impl Copies {
+impl ReplicaPlan {
     /// Refuses when there are too few nodes.
     pub fn plan(state: &State, node: NodeId) -> Result<Self, Problem> {
         let candidates = candidates(state, node);
@@ -160,9 +160,9 @@ mod tests {
 
     #[test]
     fn copies_are_spread_across_nodes() {
-        let copies = Copies { replicas: 2, candidates: vec![NodeId(2), NodeId(3), NodeId(4)] };
+        let copies = ReplicaPlan { replicas: 2, candidates: vec![NodeId(2), NodeId(3), NodeId(4)] };
         let first: std::collections::BTreeSet<_> = (0..9).map(|blob| copies.rotated(BlobId(blob))[0]).collect();
         assert_eq!(first.len(), 3);
-        assert!(Copies { replicas: 1, candidates: Vec::new() }.rotated(BlobId(1)).is_empty());
+        assert!(ReplicaPlan { replicas: 1, candidates: Vec::new() }.rotated(BlobId(1)).is_empty());
     }
 }

@@ -24,11 +24,11 @@ impl Guard {
     }
 
     /// Waits until a password may be checked. Fails with the remaining lockout time.
-    pub(crate) async fn enter(&self, account: Option<&str>, address: IpAddr) -> Result<Attempt<'_>, Duration> {
+    pub(crate) async fn enter(&self, account: Option<&str>, address: IpAddr) -> Result<LoginAttempt<'_>, Duration> {
         let key = key(account, address);
         loop {
             let ended = match self.0.lock().begin(&key, Instant::now()) {
-                Admission::Admitted => return Ok(Attempt { guard: self, key, is_wrong: false }),
+                Admission::Admitted => return Ok(LoginAttempt { guard: self, key, is_wrong: false }),
                 Admission::Refused(wait) => return Err(wait),
                 Admission::Undecided(ended) => ended.notified_owned(),
             };
@@ -38,13 +38,13 @@ impl Guard {
 }
 
 /// A password check in progress. Its result is counted when this value is dropped.
-pub struct Attempt<'a> {
+pub struct LoginAttempt<'a> {
     guard: &'a Guard,
     key: Key,
     pub is_wrong: bool,
 }
 
-impl Drop for Attempt<'_> {
+impl Drop for LoginAttempt<'_> {
     fn drop(&mut self) {
         self.guard.0.lock().end(&self.key, self.is_wrong, Instant::now());
     }

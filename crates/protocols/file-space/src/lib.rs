@@ -42,7 +42,7 @@ mod spelling;
 
 pub use authority::{BoxError, Caller, Operation, Permit, Proof, is_from, may_see_digest, settings_digest, shut_out};
 pub use counters::{Counters, OwnedGauge, add};
-pub use guard::Attempt;
+pub use guard::LoginAttempt;
 pub use limits::{Direction, Presence};
 pub use login::{Client, check_password, refused};
 pub use partners::{Partners, PartnersConfig, Services, Standby, new_id, now_ms};

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use crate::authority::{shut_out, shut_out_with_password};
 use crate::codes;
 use crate::counters::add;
-use crate::guard::Attempt;
+use crate::guard::LoginAttempt;
 use crate::partners::{Partners, now_ms};
 use crate::problem::Problem;
 use crate::refusals::RETRY_AFTER_S;
@@ -67,7 +67,7 @@ impl Partners {
         (name, account): (&'a str, Option<&AccountName>),
         client: Client,
         reason: &'static str,
-    ) -> Result<Check<'a>, Problem> {
+    ) -> Result<CredentialCheck<'a>, Problem> {
         let attempt = self.guard.enter(account.map(AccountName::as_str), client.address).await.map_err(|wait| {
             add(&self.counters.logins_limited, 1);
             self.activity.refused_as(Some(name), client, "too many failed logins from this address", None);
@@ -75,21 +75,21 @@ impl Partners {
                 Problem::new(&codes::TOO_MANY_ATTEMPTS, "too many wrong passwords for this account from this address");
             problem.retry_after_s(wait.as_secs() + 1)
         })?;
-        Ok(Check { partners: self, name, client, attempt, reason })
+        Ok(CredentialCheck { partners: self, name, client, attempt, reason })
     }
 }
 
 /// A password or code check in progress. A failure is recorded when this value is dropped, even if the client has disconnected.
-pub(crate) struct Check<'a> {
+pub(crate) struct CredentialCheck<'a> {
     partners: &'a Partners,
     name: &'a str,
     client: Client,
-    pub(crate) attempt: Attempt<'a>,
+    pub(crate) attempt: LoginAttempt<'a>,
     /// The reason to record if the check fails.
     reason: &'static str,
 }
 
-impl Check<'_> {
+impl CredentialCheck<'_> {
     fn reason_against(&self) -> Option<&'static str> {
         self.partners.reason_against(self.name, self.client).or_else(|| {
             let state = self.partners.state();
@@ -109,7 +109,7 @@ impl Check<'_> {
     }
 }
 
-impl Drop for Check<'_> {
+impl Drop for CredentialCheck<'_> {
     fn drop(&mut self) {
         if !self.attempt.is_wrong {
             return;
@@ -146,7 +146,7 @@ async fn find(
     partners: &Partners,
     credentials: &BasicCredentials,
     account: Option<&AccountName>,
-    check: &mut Check<'_>,
+    check: &mut CredentialCheck<'_>,
 ) -> Result<(AccountName, Arc<State>), Problem> {
     // A directory may contain a name that is not a valid account name.
     if let Some(name) = account.cloned().or_else(|| local_name(&credentials.name))
@@ -164,7 +164,7 @@ async fn by_directory(
     partners: &Partners,
     name: &AccountName,
     credentials: &BasicCredentials,
-    check: &mut Check<'_>,
+    check: &mut CredentialCheck<'_>,
 ) -> Result<Option<(AccountName, Arc<State>)>, Problem> {
     let Some(directories) = &partners.directories else { return Ok(None) };
     let mut state = partners.state();
@@ -243,7 +243,7 @@ async fn matching(
     partners: &Partners,
     credentials: &BasicCredentials,
     (account, client): (Option<&AccountName>, Client),
-    attempt: &mut Attempt<'_>,
+    attempt: &mut LoginAttempt<'_>,
 ) -> Result<Option<Arc<State>>, Problem> {
     let state = partners.state();
     let stored = stored_hash(&state, account, client);

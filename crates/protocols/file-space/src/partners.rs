@@ -18,7 +18,7 @@ use crate::codes;
 use crate::counters::Counters;
 use crate::guard::Guard;
 use crate::limits::Limits;
-use crate::partner::{JustStored, UnderWay};
+use crate::partner::{ActiveUploads, RecentUploads};
 use crate::problem::Problem;
 use crate::refusals::RETRY_AFTER_S;
 use crate::slots::Slots;
@@ -90,8 +90,8 @@ pub struct Partners {
     pub counters: Arc<Counters>,
     pub activity: Arc<Recorder>,
     pub uploads: Slots,
-    pub(crate) under_way: UnderWay,
-    pub(crate) just_stored: JustStored,
+    pub(crate) active_uploads: ActiveUploads,
+    pub(crate) recent_uploads: RecentUploads,
     pub(crate) guard: Guard,
     pub(crate) limits: Arc<Limits>,
 }
@@ -116,8 +116,8 @@ impl Partners {
             counters,
             activity,
             uploads,
-            under_way: UnderWay::default(),
-            just_stored: JustStored::default(),
+            active_uploads: ActiveUploads::default(),
+            recent_uploads: RecentUploads::default(),
             guard,
             limits: Arc::default(),
         })

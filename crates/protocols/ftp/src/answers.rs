@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::command::{Command, read_time, show_time};
 use crate::control::Reply;
-use crate::data::{Data, Passive};
+use crate::data::{DataConnection, Passive};
 use crate::download::{Download, broken};
 use crate::listing::{Form, line};
 use crate::session::{Session, Transfer};
@@ -257,7 +257,7 @@ impl Session {
         &mut self,
         passive: Passive,
         text: &str,
-        transfer: impl FnOnce(Result<Data, Reply>, CancellationToken) -> F + Send + 'static,
+        transfer: impl FnOnce(Result<DataConnection, Reply>, CancellationToken) -> F + Send + 'static,
     ) -> Reply
     where
         F: Future<Output = Reply> + Send,

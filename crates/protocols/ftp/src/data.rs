@@ -46,7 +46,7 @@ impl Passive {
     }
 
     /// Accepts the client's connection, and refuses connections from other addresses.
-    pub(crate) async fn accept(self, shared: &Shared, client: IpAddr, is_secure: bool) -> io::Result<Data> {
+    pub(crate) async fn accept(self, shared: &Shared, client: IpAddr, is_secure: bool) -> io::Result<DataConnection> {
         let coming = async {
             loop {
                 let (stream, peer) = self.0.accept().await?;
@@ -65,7 +65,7 @@ impl Passive {
         } else {
             Box::new(stream)
         };
-        Ok(Data { stream, buffer: BytesMut::new() })
+        Ok(DataConnection { stream, buffer: BytesMut::new() })
     }
 }
 
@@ -81,14 +81,14 @@ async fn of_client(
     (peer.ip() == client).then_some(stream)
 }
 
-pub(crate) struct Data {
+pub(crate) struct DataConnection {
     stream: Box<dyn Duplex>,
     buffer: BytesMut,
 }
 
 /// How the client ended an upload.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum End {
+pub(crate) enum UploadEnd {
     /// The client shut down TLS, or closed a plain connection.
     Complete,
     /// The connection closed without a TLS shutdown, so bytes may be missing.
@@ -98,20 +98,20 @@ pub(crate) enum End {
     Broken,
 }
 
-impl Data {
+impl DataConnection {
     /// Returns the next bytes, or how the upload ended.
-    pub(crate) async fn read(&mut self, patience: Duration) -> Result<Bytes, End> {
+    pub(crate) async fn read(&mut self, patience: Duration) -> Result<Bytes, UploadEnd> {
         self.buffer.reserve(READ_BYTES);
         match timeout(patience, self.stream.read_buf(&mut self.buffer)).await {
             Ok(Ok(0)) => {
                 // Some clients wait for our TLS shutdown.
                 let _ = timeout(LINGER, self.stream.shutdown()).await;
-                Err(End::Complete)
+                Err(UploadEnd::Complete)
             }
             Ok(Ok(_)) => Ok(self.buffer.split().freeze()),
-            Ok(Err(error)) if error.kind() == io::ErrorKind::UnexpectedEof => Err(End::Unclear),
-            Ok(Err(_)) => Err(End::Broken),
-            Err(_) => Err(End::Silent),
+            Ok(Err(error)) if error.kind() == io::ErrorKind::UnexpectedEof => Err(UploadEnd::Unclear),
+            Ok(Err(_)) => Err(UploadEnd::Broken),
+            Err(_) => Err(UploadEnd::Silent),
         }
     }
 

@@ -1,12 +1,12 @@
 //! Downloads.
 
-use flotilla_file_space::activity::Delivery;
+use flotilla_file_space::activity::TrackedDownload;
 use flotilla_file_space::{Direction, Permit, add};
 use flotilla_model::FileRecord;
 use futures::StreamExt;
 
 use crate::control::Reply;
-use crate::data::Data;
+use crate::data::DataConnection;
 
 /// The reply to an interrupted transfer.
 pub(crate) fn broken(reason: impl std::fmt::Display) -> Reply {
@@ -20,20 +20,20 @@ pub(crate) struct Download {
 }
 
 impl Download {
-    pub(crate) async fn send(&self, data: Data) -> Reply {
+    pub(crate) async fn send(&self, data: DataConnection) -> Reply {
         tokio::select! {
             reply = self.send_all(data) => reply,
             problem = self.permit.withdrawn() => problem.into(),
         }
     }
 
-    async fn send_all(&self, mut data: Data) -> Reply {
+    async fn send_all(&self, mut data: DataConnection) -> Reply {
         let (Self { permit, record, .. }, offset) = (self, self.offset);
         let (caller, partners) = (permit.caller(), &permit.caller().partners);
         let length = record.length - offset;
         let contents = (offset == 0).then_some(record.blob);
         let client = (&caller.account, caller.client);
-        let mut delivery = Delivery::new(&partners.activity, client, permit.path(), length, contents);
+        let mut delivery = TrackedDownload::new(&partners.activity, client, permit.path(), length, contents);
         if length > 0 {
             let mut chunks = match permit.open(record, offset..record.length).await {
                 Ok(download) => download.chunks,

@@ -5,7 +5,7 @@ use flotilla_file_space::partner::{Attributes, Listing, Partner, VisibleEntry};
 
 use crate::command::{Command, show_time};
 use crate::control::Reply;
-use crate::data::Data;
+use crate::data::DataConnection;
 use crate::download::broken;
 use crate::list_argument::{ListArgument, prefix_of};
 use crate::pattern::Pattern;
@@ -46,10 +46,10 @@ struct Lines {
     owner: String,
     /// The prefix for each name in `NLST` output.
     prefix: String,
-    source: Source,
+    source: ListingSource,
 }
 
-enum Source {
+enum ListingSource {
     Folder(Box<Listing>, Option<Pattern>),
     File(Option<(String, Attributes)>),
 }
@@ -58,8 +58,8 @@ impl Lines {
     /// `None` at the end. A page is empty if none of its names matches.
     fn next_page(&mut self) -> Result<Option<Vec<String>>, Reply> {
         let entries = match &mut self.source {
-            Source::File(file) => file.take().map(|file| vec![file]),
-            Source::Folder(listing, pattern) => {
+            ListingSource::File(file) => file.take().map(|file| vec![file]),
+            ListingSource::Folder(listing, pattern) => {
                 listing.permit().check()?;
                 let is_listed = |name: &str| {
                     name != "." && name != ".." && pattern.as_ref().is_none_or(|pattern| pattern.matches(name))
@@ -75,7 +75,7 @@ impl Lines {
         Ok(entries.map(|entries| entries.into_iter().map(write).collect()))
     }
 
-    async fn send(mut self, mut data: Data) -> Result<Reply, Reply> {
+    async fn send(mut self, mut data: DataConnection) -> Result<Reply, Reply> {
         while let Some(page) = self.next_page()? {
             let text: String = page.into_iter().map(|line| line + "\r\n").collect();
             data.write(text.as_bytes()).await.map_err(broken)?;
@@ -133,15 +133,17 @@ impl Session {
         let path = self.path(argument.path.as_bytes())?;
         let (prefix, source) = match (partner.inspect(&path).await, pattern.filter(|_| form != Form::Facts)) {
             (Ok((_, VisibleEntry::Folder { .. })), _) => {
-                (String::new(), Source::Folder(partner.list(&path).await?.into(), None))
+                (String::new(), ListingSource::Folder(partner.list(&path).await?.into(), None))
             }
             (_, Some(pattern)) => {
                 let listing = partner.list(&self.path(folder.as_bytes())?).await?;
-                (prefix_of(folder), Source::Folder(listing.into(), Some(pattern)))
+                (prefix_of(folder), ListingSource::Folder(listing.into(), Some(pattern)))
             }
             (Ok(_), None) if form == Form::Facts => return Err(Reply::new(501, format!("/{path} is a file"))),
             // Clients also use the size in this line as the offset to resume from.
-            (_, None) => (prefix_of(folder), Source::File(Some((name.to_owned(), partner.stat(&path).await?.1)))),
+            (_, None) => {
+                (prefix_of(folder), ListingSource::File(Some((name.to_owned(), partner.stat(&path).await?.1))))
+            }
         };
         Ok(Lines { form, owner: partner.account.to_string(), prefix, source })
     }

@@ -10,7 +10,7 @@ const PATTERN_BYTES_MAX: usize = 255;
 pub(crate) struct PatternTooLong;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Piece {
+enum PatternToken {
     /// `*`
     AnyText,
     /// `?`
@@ -22,7 +22,7 @@ enum Piece {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Pattern {
     text: String,
-    pieces: Vec<Piece>,
+    pieces: Vec<PatternToken>,
     matches_dot_names: bool,
 }
 
@@ -37,16 +37,16 @@ impl Pattern {
         while let Some(first) = rest.chars().next() {
             rest = &rest[first.len_utf8()..];
             let wildcard = match (first, rest.split_once('}')) {
-                ('*', _) => Some(Piece::AnyText),
-                ('?', _) => Some(Piece::AnyCharacter),
+                ('*', _) => Some(PatternToken::AnyText),
+                ('?', _) => Some(PatternToken::AnyCharacter),
                 ('{', Some((choices, after))) => {
                     rest = after;
-                    Some(Piece::OneOf(choices.split(',').map(str::to_owned).collect()))
+                    Some(PatternToken::OneOf(choices.split(',').map(str::to_owned).collect()))
                 }
                 _ => None,
             };
             has_wildcard |= wildcard.is_some();
-            pieces.push(wildcard.unwrap_or_else(|| Piece::OneOf(vec![first.to_string()])));
+            pieces.push(wildcard.unwrap_or_else(|| PatternToken::OneOf(vec![first.to_string()])));
         }
         let matches_dot_names = shows_all || text.starts_with('.');
         Ok(has_wildcard.then(|| Self { text: text.to_owned(), pieces, matches_dot_names }))
@@ -64,11 +64,11 @@ impl Pattern {
         for piece in &self.pieces {
             let Some(&first) = ends.first() else { return false };
             match piece {
-                Piece::AnyText => next.extend((first..=name.len()).filter(|at| name.is_char_boundary(*at))),
-                Piece::AnyCharacter => {
+                PatternToken::AnyText => next.extend((first..=name.len()).filter(|at| name.is_char_boundary(*at))),
+                PatternToken::AnyCharacter => {
                     next.extend(ends.iter().filter_map(|at| Some(at + name[*at..].chars().next()?.len_utf8())));
                 }
-                Piece::OneOf(choices) => {
+                PatternToken::OneOf(choices) => {
                     for choice in choices {
                         let found = ends.iter().filter(|at| name[**at..].starts_with(choice.as_str()));
                         next.extend(found.map(|at| at + choice.len()));

@@ -57,7 +57,7 @@ pub(crate) struct Transfer {
 }
 
 /// Events that a session waits for.
-enum Next {
+enum SessionEvent {
     Line(Option<Vec<u8>>),
     Transferred(Reply),
     End(Reply),
@@ -120,13 +120,13 @@ impl Session {
         self.control.reply(&Reply::new(220, "Flotilla")).await?;
         loop {
             let last = match self.next().await? {
-                Next::Transferred(reply) => {
+                SessionEvent::Transferred(reply) => {
                     self.control.reply(&reply).await?;
                     false
                 }
-                Next::Line(Some(line)) => self.serve(&Command::parse(&line)).await?,
-                Next::Line(None) => true,
-                Next::End(reply) => {
+                SessionEvent::Line(Some(line)) => self.serve(&Command::parse(&line)).await?,
+                SessionEvent::Line(None) => true,
+                SessionEvent::End(reply) => {
                     let _ = timeout(FAREWELL_TIMEOUT, self.control.reply(&reply)).await;
                     true
                 }
@@ -151,16 +151,16 @@ impl Session {
         Err(Problem::new(&codes::UPGRADE_UNFINISHED, "FTPS is unavailable until the cluster upgrade is finished"))
     }
 
-    async fn next(&mut self) -> io::Result<Next> {
+    async fn next(&mut self) -> io::Result<SessionEvent> {
         let Self { control, transfer, shared, deadline, .. } = self;
         let is_idle = transfer.is_none();
         let next = tokio::select! {
             biased;
-            reply = ended(transfer) => Next::Transferred(reply),
-            line = control.line() => Next::Line(line?),
-            () = shared.port.draining.cancelled(), if is_idle => Next::End(Reply::new(421, "the server is stopping: connect again")),
-            () = shared.port.cut.cancelled() => Next::End(Reply::new(421, "the server is stopping: connect again")),
-            () = sleep_until(*deadline), if is_idle => Next::End(Reply::new(421, "the connection was idle for too long")),
+            reply = ended(transfer) => SessionEvent::Transferred(reply),
+            line = control.line() => SessionEvent::Line(line?),
+            () = shared.port.draining.cancelled(), if is_idle => SessionEvent::End(Reply::new(421, "the server is stopping: connect again")),
+            () = shared.port.cut.cancelled() => SessionEvent::End(Reply::new(421, "the server is stopping: connect again")),
+            () = sleep_until(*deadline), if is_idle => SessionEvent::End(Reply::new(421, "the connection was idle for too long")),
         };
         Ok(next)
     }

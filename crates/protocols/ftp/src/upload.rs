@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::command::Command;
 use crate::control::Reply;
-use crate::data::{Data, End};
+use crate::data::{DataConnection, UploadEnd};
 use crate::download::broken;
 use crate::session::Session;
 
@@ -70,7 +70,7 @@ impl Session {
                 let is_complete = Completeness { announced, is_lenient };
                 let (ready, held, end) = (None, None, None);
                 let source =
-                    Source { data, abort, stop, ready, held, live_attributes, counters, end, is_complete, began };
+                    UploadSource { data, abort, stop, ready, held, live_attributes, counters, end, is_complete, began };
                 match source.store(&mut upload).await {
                     Ok(reply) => reply,
                     Err(problem) => {
@@ -98,8 +98,8 @@ impl Session {
 }
 
 /// The client's bytes.
-struct Source {
-    data: Data,
+struct UploadSource {
+    data: DataConnection,
     abort: CancellationToken,
     /// Cancelled when the client resumes the upload on another connection.
     stop: CancellationToken,
@@ -109,7 +109,7 @@ struct Source {
     held: Option<Bytes>,
     live_attributes: Arc<LiveAttributes>,
     counters: Arc<Counters>,
-    end: Option<End>,
+    end: Option<UploadEnd>,
     is_complete: Completeness,
     began: Instant,
 }
@@ -128,40 +128,40 @@ struct Completeness {
 }
 
 impl Completeness {
-    fn judge(&self, end: End, length: u64) -> End {
+    fn judge(&self, end: UploadEnd, length: u64) -> UploadEnd {
         match end {
-            End::Unclear if self.is_lenient || self.announced == Some(length) => End::Complete,
-            End::Unclear => End::Broken,
+            UploadEnd::Unclear if self.is_lenient || self.announced == Some(length) => UploadEnd::Complete,
+            UploadEnd::Unclear => UploadEnd::Broken,
             clear => clear,
         }
     }
 }
 
-impl Source {
+impl UploadSource {
     async fn store(mut self, upload: &mut Upload) -> Result<Reply, Problem> {
         let received = loop {
             let bytes =
                 stream::unfold(&mut self, |source| async { Some((Ok::<_, Problem>(source.next().await?), source)) });
             let received = upload.receive(bytes).await?;
             match self.end.take() {
-                Some(End::Complete) if !self.abort.is_cancelled() => {
+                Some(UploadEnd::Complete) if !self.abort.is_cancelled() => {
                     let length = received.length();
                     upload.finish(received, length, None).await?;
                     return Ok(Reply::new(226, "the file was stored"));
                 }
-                Some(End::Complete) => {
+                Some(UploadEnd::Complete) => {
                     // If its last byte were kept, the upload would look complete to the client but never become a file.
                     upload.discard(received).await;
                     break None;
                 }
-                Some(End::Silent) => upload.pause(received).await?,
+                Some(UploadEnd::Silent) => upload.pause(received).await?,
                 _ => break Some(received),
             }
             tokio::select! {
                 () = self.read(SILENCE_MAX - PAUSE) => {}
                 problem = upload.permit().withdrawn() => return Err(problem),
             }
-            if self.end.is_some_and(|end| end != End::Complete) {
+            if self.end.is_some_and(|end| end != UploadEnd::Complete) {
                 break None;
             }
         };
@@ -179,7 +179,7 @@ impl Source {
             }
             match self.end {
                 None => self.read(PAUSE).await,
-                Some(End::Complete) => return self.held.take(),
+                Some(UploadEnd::Complete) => return self.held.take(),
                 Some(_) => {
                     let last = self.held.as_mut()?;
                     return Some(last.split_to(last.len() - 1)).filter(|sure| !sure.is_empty());
@@ -191,8 +191,8 @@ impl Source {
     async fn read(&mut self, patience: Duration) {
         let read = tokio::select! {
             read = self.data.read(patience) => read,
-            () = self.abort.cancelled() => Err(End::Broken),
-            () = self.stop.cancelled() => Err(End::Broken),
+            () = self.abort.cancelled() => Err(UploadEnd::Broken),
+            () = self.stop.cancelled() => Err(UploadEnd::Broken),
         };
         match read {
             Ok(bytes) => {
@@ -203,7 +203,8 @@ impl Source {
             Err(end) => {
                 let end = self.is_complete.judge(end, self.live_attributes.length.load(Ordering::Relaxed));
                 let leaving = timeout(leaving_time(self.began.elapsed()), self.abort.cancelled());
-                self.end = Some(if end == End::Complete && leaving.await.is_ok() { End::Broken } else { end });
+                self.end =
+                    Some(if end == UploadEnd::Complete && leaving.await.is_ok() { UploadEnd::Broken } else { end });
             }
         }
     }
@@ -216,12 +217,12 @@ mod tests {
     #[test]
     fn an_upload_without_tls_shutdown_needs_other_evidence_of_completeness() {
         for (announced, is_lenient, end, expected) in [
-            (None, false, End::Complete, End::Complete),
-            (None, false, End::Unclear, End::Broken),
-            (Some(5), false, End::Unclear, End::Complete),
-            (Some(6), false, End::Unclear, End::Broken),
-            (None, true, End::Unclear, End::Complete),
-            (Some(5), true, End::Broken, End::Broken),
+            (None, false, UploadEnd::Complete, UploadEnd::Complete),
+            (None, false, UploadEnd::Unclear, UploadEnd::Broken),
+            (Some(5), false, UploadEnd::Unclear, UploadEnd::Complete),
+            (Some(6), false, UploadEnd::Unclear, UploadEnd::Broken),
+            (None, true, UploadEnd::Unclear, UploadEnd::Complete),
+            (Some(5), true, UploadEnd::Broken, UploadEnd::Broken),
         ] {
             assert_eq!(Completeness { announced, is_lenient }.judge(end, 5), expected, "{announced:?} {end:?}");
         }

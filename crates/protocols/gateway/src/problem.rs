@@ -19,7 +19,7 @@ struct Document<'a> {
 
 /// The short form of an error, used within a list of results.
 #[derive(Serialize)]
-struct Short<'a> {
+struct ProblemSummary<'a> {
     error: ShortError<'a>,
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn write_short(problem: &Problem, out: &mut Vec<u8>) {
         retry_after_s: problem.seconds_to_retry(),
     };
     // Strings and numbers always serialise, and writing to a vector cannot fail.
-    let _ = serde_json::to_writer(out, &Short { error });
+    let _ = serde_json::to_writer(out, &ProblemSummary { error });
 }
 
 pub(crate) fn response(problem: &Problem) -> HttpResponse {

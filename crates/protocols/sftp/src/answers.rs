@@ -28,7 +28,7 @@ const TOGETHER_BYTES: usize = 32 << 10;
 /// The status codes that this server sends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u32)]
-pub(crate) enum Status {
+pub(crate) enum StatusCode {
     Ok = status::OK,
     EndOfFile = status::EOF,
     NoSuchFile = status::NO_SUCH_FILE,
@@ -38,7 +38,7 @@ pub(crate) enum Status {
     Unsupported = status::UNSUPPORTED,
 }
 
-struct Answer {
+struct QueuedResponse {
     packet: Bytes,
     /// Data sent after the packet, without copying.
     data: Vec<Bytes>,
@@ -47,22 +47,22 @@ struct Answer {
 
 /// The queue into which all tasks of a channel put their responses.
 #[derive(Clone)]
-pub(crate) struct Answers {
-    sender: mpsc::UnboundedSender<Answer>,
+pub(crate) struct ResponseQueue {
+    sender: mpsc::UnboundedSender<QueuedResponse>,
     waiting: Arc<AtomicUsize>,
     room: Arc<Semaphore>,
 }
 
 /// The receiving end of the queue, drained by a dedicated task.
 pub(crate) struct Outbox {
-    receiver: mpsc::UnboundedReceiver<Answer>,
+    receiver: mpsc::UnboundedReceiver<QueuedResponse>,
     waiting: Arc<AtomicUsize>,
 }
 
-pub(crate) fn answers() -> (Answers, Outbox) {
+pub(crate) fn answers() -> (ResponseQueue, Outbox) {
     let (sender, receiver) = mpsc::unbounded_channel();
     let (waiting, room) = (Arc::new(AtomicUsize::new(0)), Arc::new(Semaphore::new(DATA_BYTES_MAX)));
-    (Answers { sender, waiting: Arc::clone(&waiting), room }, Outbox { receiver, waiting })
+    (ResponseQueue { sender, waiting: Arc::clone(&waiting), room }, Outbox { receiver, waiting })
 }
 
 /// Builds a packet that starts with its request id.
@@ -72,11 +72,11 @@ fn packet(kind: u8, id: u32, fill: impl FnOnce(&mut BytesMut)) -> Bytes {
     finish_packet(out, 0)
 }
 
-impl Answers {
+impl ResponseQueue {
     fn send(&self, packet: Bytes, data: Vec<Bytes>, room: Option<OwnedSemaphorePermit>) {
         self.waiting.fetch_add(1, Ordering::Relaxed);
         // If the receiver is gone, the client has disconnected.
-        let _ = self.sender.send(Answer { packet, data, _room: room });
+        let _ = self.sender.send(QueuedResponse { packet, data, _room: room });
     }
 
     /// Whether the client keeps sending requests without reading the responses.
@@ -93,7 +93,7 @@ impl Answers {
         self.send(finish_packet(out, 0), Vec::new(), None);
     }
 
-    pub(crate) fn status(&self, id: u32, status: Status, text: &str) {
+    pub(crate) fn status(&self, id: u32, status: StatusCode, text: &str) {
         let packet = packet(STATUS, id, |out| {
             out.put_u32(status as u32);
             put_string(out, text);
@@ -103,7 +103,7 @@ impl Answers {
     }
 
     pub(crate) fn ok(&self, id: u32) {
-        self.status(id, Status::Ok, "");
+        self.status(id, StatusCode::Ok, "");
     }
 
     pub(crate) fn problem(&self, id: u32, problem: &Problem) {
@@ -157,10 +157,10 @@ impl Answers {
 }
 
 /// The status code that clients act on, and often the only thing they display.
-fn status_of(problem: &Problem) -> Status {
+fn status_of(problem: &Problem) -> StatusCode {
     let is_one_of = |codes: &[&codes::Code]| codes.iter().any(|code| problem.is_of(code));
     if is_one_of(&[&codes::NOT_FOUND, &codes::FOLDER_MISSING, &codes::PARENT_IS_FILE]) {
-        Status::NoSuchFile
+        StatusCode::NoSuchFile
     } else if is_one_of(&[
         &codes::NO_RIGHT,
         &codes::ACCOUNT_DISABLED,
@@ -168,9 +168,9 @@ fn status_of(problem: &Problem) -> Status {
         &codes::LOCKED,
         &codes::TOP_FOLDER,
     ]) {
-        Status::PermissionDenied
+        StatusCode::PermissionDenied
     } else {
-        Status::Failure
+        StatusCode::Failure
     }
 }
 

@@ -11,12 +11,12 @@ const FOLDER_MODE: u32 = 0o040_755;
 
 /// Attributes that a client wants to set.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Wanted {
+pub(crate) struct RequestedAttributes {
     pub(crate) length: Option<u64>,
     pub(crate) modified_ms: Option<u64>,
 }
 
-impl Wanted {
+impl RequestedAttributes {
     /// Owner and mode have no meaning here and are skipped.
     pub(crate) fn read(fields: &mut Fields) -> Result<Self, Malformed> {
         let SftpAttributes { length, modified_seconds, .. } = SftpAttributes::read(fields)?;
@@ -42,7 +42,7 @@ mod tests {
     fn attributes_round_trip() {
         let mut out = BytesMut::new();
         write(Attributes::file(5, 7_000), &mut out);
-        let wanted = Wanted::read(&mut Fields::new(out.freeze())).unwrap();
-        assert_eq!(wanted, Wanted { length: Some(5), modified_ms: Some(7_000) });
+        let wanted = RequestedAttributes::read(&mut Fields::new(out.freeze())).unwrap();
+        assert_eq!(wanted, RequestedAttributes { length: Some(5), modified_ms: Some(7_000) });
     }
 }

@@ -7,7 +7,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flotilla_file_space::activity::Delivery;
+use flotilla_file_space::activity::TrackedDownload;
 use flotilla_file_space::{Direction, Permit, Problem};
 use flotilla_files::ChunkStream;
 use flotilla_model::FileRecord;
@@ -15,7 +15,7 @@ use futures::StreamExt;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::answers::{Answers, Status};
+use crate::answers::{ResponseQueue, StatusCode};
 use crate::session::Partner;
 
 /// The largest response. Some clients lose data if they get less than they requested.
@@ -25,7 +25,7 @@ const WAITING_MAX: usize = 50_000;
 
 /// Requests with consecutive ids and offsets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Run {
+struct ReadSequence {
     id: u32,
     offset: u64,
     length: u32,
@@ -33,8 +33,8 @@ struct Run {
 }
 
 #[derive(Default)]
-struct Waiting {
-    runs: VecDeque<Run>,
+struct PendingReads {
+    runs: VecDeque<ReadSequence>,
     /// The request that closes the file.
     close: Option<u32>,
     is_gone: bool,
@@ -46,7 +46,7 @@ enum Next {
     Gone,
 }
 
-impl Waiting {
+impl PendingReads {
     /// Returns `false` if the queue is full.
     fn push(&mut self, id: u32, offset: u64, length: u32) -> bool {
         if let Some(last) = self.runs.back_mut()
@@ -60,7 +60,7 @@ impl Waiting {
         }
         let has_room = self.runs.len() < WAITING_MAX;
         if has_room {
-            self.runs.push_back(Run { id, offset, length, count: 1 });
+            self.runs.push_back(ReadSequence { id, offset, length, count: 1 });
         }
         has_room
     }
@@ -83,12 +83,12 @@ impl Waiting {
 
 #[derive(Default)]
 struct Queue {
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<PendingReads>,
     changed: Notify,
 }
 
 impl Queue {
-    fn change(&self, change: impl FnOnce(&mut Waiting) -> bool) -> bool {
+    fn change(&self, change: impl FnOnce(&mut PendingReads) -> bool) -> bool {
         let result = change(&mut self.waiting.lock());
         self.changed.notify_one();
         result
@@ -113,9 +113,9 @@ pub(crate) struct Download {
 }
 
 impl Download {
-    pub(crate) fn begin(partner: &Arc<Partner>, answers: &Answers, permit: Permit, record: FileRecord) -> Self {
+    pub(crate) fn begin(partner: &Arc<Partner>, answers: &ResponseQueue, permit: Permit, record: FileRecord) -> Self {
         let (queue, path) = (Arc::new(Queue::default()), permit.path().to_owned());
-        let reading = Reading {
+        let reading = DownloadTask {
             answers: answers.clone(),
             permit,
             record: record.clone(),
@@ -153,8 +153,8 @@ impl Drop for Download {
     }
 }
 
-struct Reading {
-    answers: Answers,
+struct DownloadTask {
+    answers: ResponseQueue,
     permit: Permit,
     record: FileRecord,
     stream: Option<ChunkStream>,
@@ -163,10 +163,10 @@ struct Reading {
     rest: Bytes,
     /// The end of the contiguous range that the client has received from the start of the file.
     seen_to: u64,
-    delivery: Option<Delivery>,
+    delivery: Option<TrackedDownload>,
 }
 
-impl Reading {
+impl DownloadTask {
     async fn run(mut self, queue: Arc<Queue>) {
         loop {
             match queue.next().await {
@@ -182,10 +182,10 @@ impl Reading {
         if self.delivery.is_none() {
             let (client, length, blob) = ((&caller.account, caller.client), self.record.length, self.record.blob);
             self.delivery =
-                Some(Delivery::new(&caller.partners.activity, client, self.permit.path(), length, Some(blob)));
+                Some(TrackedDownload::new(&caller.partners.activity, client, self.permit.path(), length, Some(blob)));
         }
         if offset >= self.record.length {
-            return self.answers.status(id, Status::EndOfFile, "");
+            return self.answers.status(id, StatusCode::EndOfFile, "");
         }
         let wanted = u64::from(length.min(READ_BYTES_MAX)).min(self.record.length - offset) as usize;
         // Requests may have been queued for a long time.
@@ -249,7 +249,7 @@ mod tests {
 
     #[test]
     fn pipelined_reads_of_a_whole_file_are_queued_as_one_entry() {
-        let mut waiting = Waiting::default();
+        let mut waiting = PendingReads::default();
         for number in 0..10_000 {
             assert!(waiting.push(number, u64::from(number) * 32_768, 32_768));
         }

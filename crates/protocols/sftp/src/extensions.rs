@@ -3,7 +3,7 @@
 use bytes::BufMut;
 use flotilla_file_space::{Problem, codes};
 
-use crate::answers::Answers;
+use crate::answers::ResponseQueue;
 use crate::session::Partner;
 
 /// The supported extensions and their versions. Links are not supported.
@@ -26,7 +26,7 @@ const HANDLES: u64 = 1000;
 
 const BLOCK_BYTES: u64 = 4096;
 
-pub(crate) fn limits(answers: &Answers, id: u32) {
+pub(crate) fn limits(answers: &ResponseQueue, id: u32) {
     answers.extended(id, |out| {
         for limit in [PACKET_BYTES, DATA_BYTES, DATA_BYTES, HANDLES] {
             out.put_u64(limit);
@@ -35,7 +35,7 @@ pub(crate) fn limits(answers: &Answers, id: u32) {
 }
 
 /// Reports the quota of the account that owns the path, or otherwise this node's disk space.
-pub(crate) fn space(partner: &Partner, path: &str, answers: &Answers, id: u32) -> Result<(), Problem> {
+pub(crate) fn space(partner: &Partner, path: &str, answers: &ResponseQueue, id: u32) -> Result<(), Problem> {
     let partners = &partner.shared.partners;
     let state = partners.state();
     let owner = state.owner_of(&partner.account, path);

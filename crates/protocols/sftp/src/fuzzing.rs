@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use flotilla_sftp_codec::{Fields, Malformed, kind};
 
-use crate::attributes::Wanted;
+use crate::attributes::RequestedAttributes;
 use crate::wire::{Packet, Packets};
 
 /// The fields of one request. A field is `None` if the request lacks it, or is malformed at or before that field.
@@ -50,7 +50,7 @@ fn read_fields(request: &mut FuzzedRequest, mut fields: Fields) -> Result<(), Ma
         fields.u32()?;
     }
     if matches!(request.kind, kind::OPEN | kind::SETSTAT | kind::FSETSTAT) {
-        let wanted = Wanted::read(&mut fields)?;
+        let wanted = RequestedAttributes::read(&mut fields)?;
         request.attributes = Some((wanted.length, wanted.modified_ms));
     }
     Ok(())

@@ -15,8 +15,8 @@ use russh::server::Msg;
 use russh::{Channel, ChannelMsg};
 use tokio::task::JoinHandle;
 
-use crate::answers::{Answers, Status, answers};
-use crate::attributes::Wanted;
+use crate::answers::{ResponseQueue, StatusCode, answers};
+use crate::attributes::RequestedAttributes;
 use crate::download::Download;
 use crate::extensions::{OFFERED, limits, space};
 use crate::server::Shared;
@@ -41,7 +41,7 @@ impl Deref for Partner {
 }
 
 #[derive(Default)]
-struct Open {
+struct OpenHandle {
     download: Option<Download>,
     upload: Option<Upload>,
     listing: Option<Listing>,
@@ -49,8 +49,8 @@ struct Open {
 
 struct Session {
     partner: Arc<Partner>,
-    answers: Answers,
-    handles: HashMap<u32, Open>,
+    answers: ResponseQueue,
+    handles: HashMap<u32, OpenHandle>,
     last_handle: u32,
     /// Uploads whose CLOSE has not been answered yet.
     closing: Vec<(String, JoinHandle<()>)>,
@@ -121,7 +121,7 @@ impl Session {
                     }
                     (Ok(()), Some(upload)) => upload.write(write).await,
                     (Ok(()), None) => {
-                        self.answers.status(write.id, Status::Failure, "the handle is not open for writing")
+                        self.answers.status(write.id, StatusCode::Failure, "the handle is not open for writing")
                     }
                 }
             }
@@ -139,7 +139,7 @@ impl Session {
                         tracing::debug!(account = %self.partner.account, kind, %problem, "refused a request");
                         self.answers.problem(id, &problem);
                     }
-                    Err(Malformed) => self.answers.status(id, Status::BadMessage, "the request is malformed"),
+                    Err(Malformed) => self.answers.status(id, StatusCode::BadMessage, "the request is malformed"),
                 }
             }
         }
@@ -170,22 +170,22 @@ impl Session {
                 let (offset, length) = (fields.u64()?, fields.u32()?);
                 match self.handles.get(&handle).and_then(|open| open.download.as_ref()) {
                     Some(download) if download.read(id, offset, length) => {}
-                    Some(_) => self.answers.status(id, Status::Failure, "too many pending requests"),
-                    None => self.answers.status(id, Status::Failure, "the handle is not open for reading"),
+                    Some(_) => self.answers.status(id, StatusCode::Failure, "too many pending requests"),
+                    None => self.answers.status(id, StatusCode::Failure, "the handle is not open for reading"),
                 }
             }
-            kind::FSTAT => match self.handles.get(&handle).and_then(Open::attributes) {
+            kind::FSTAT => match self.handles.get(&handle).and_then(OpenHandle::attributes) {
                 Some(attributes) => self.answers.attributes(id, attributes),
                 None => self.unknown_handle(id),
             },
             kind::FSETSTAT => {
-                let wanted = Wanted::read(fields)?;
+                let wanted = RequestedAttributes::read(fields)?;
                 return Ok(self.set_attributes(id, handle, wanted).await);
             }
             _ => match self.handles.get_mut(&handle).and_then(|open| open.listing.as_mut()) {
                 Some(listing) if listing.permit().check().is_err() => return Ok(listing.permit().check()),
                 Some(listing) => match listing.next_entries() {
-                    entries if entries.is_empty() => self.answers.status(id, Status::EndOfFile, ""),
+                    entries if entries.is_empty() => self.answers.status(id, StatusCode::EndOfFile, ""),
                     entries => {
                         let (owner, now_ms) = (self.partner.account.as_str(), now_ms());
                         let line = |(name, attributes): (String, Attributes)| {
@@ -210,14 +210,14 @@ impl Session {
         match kind {
             kind::OPEN => {
                 let (path, flags) = (fields.string()?, fields.u32()?);
-                let wanted = Wanted::read(fields)?;
+                let wanted = RequestedAttributes::read(fields)?;
                 return Ok(self.open(id, &path, flags, wanted).await);
             }
             kind::LSTAT | kind::STAT => return Ok(self.stat(id, &fields.string()?).await),
             kind::OPENDIR => return Ok(self.open_folder(id, &fields.string()?).await),
             kind::REALPATH => return Ok(self.real_path(id, &fields.string()?)),
             kind::SETSTAT => {
-                let (path, wanted) = (fields.string()?, Wanted::read(fields)?);
+                let (path, wanted) = (fields.string()?, RequestedAttributes::read(fields)?);
                 return Ok(self.set_attributes_by_name(id, &path, wanted).await);
             }
             kind::REMOVE | kind::MKDIR | kind::RMDIR => return Ok(self.change(kind, id, &fields.string()?).await),
@@ -225,7 +225,7 @@ impl Session {
                 let (from, to) = (fields.string()?, fields.string()?);
                 return Ok(self.rename(id, &from, &to, Replaces::Nothing).await);
             }
-            _ => self.answers.status(id, Status::Unsupported, "this server does not support that operation"),
+            _ => self.answers.status(id, StatusCode::Unsupported, "this server does not support that operation"),
         }
         Ok(Ok(()))
     }
@@ -280,13 +280,13 @@ impl Session {
                     }
                 }
             }
-            _ => self.answers.status(id, Status::Unsupported, "this server does not support that extension"),
+            _ => self.answers.status(id, StatusCode::Unsupported, "this server does not support that extension"),
         }
         Ok(Ok(()))
     }
 
     fn unknown_handle(&self, id: u32) {
-        self.answers.status(id, Status::Failure, "the handle does not exist");
+        self.answers.status(id, StatusCode::Failure, "the handle does not exist");
     }
 
     /// Waits for uploads whose outcome affects a request for this path.
@@ -310,7 +310,7 @@ impl Session {
         flotilla_file_space::spelled(&self.partner.partners.state(), &self.partner.account, path)
     }
 
-    fn add(&mut self, id: u32, open: Open) {
+    fn add(&mut self, id: u32, open: OpenHandle) {
         self.last_handle = self.last_handle.wrapping_add(1);
         self.handles.insert(self.last_handle, open);
         self.answers.handle(id, self.last_handle);
@@ -360,7 +360,12 @@ impl Session {
         Ok(())
     }
 
-    async fn set_attributes_by_name(&mut self, id: u32, raw: &[u8], wanted: Wanted) -> Result<(), Problem> {
+    async fn set_attributes_by_name(
+        &mut self,
+        id: u32,
+        raw: &[u8],
+        wanted: RequestedAttributes,
+    ) -> Result<(), Problem> {
         let path = self.settled(raw).await?;
         let spelled = self.spelled(&path);
         // Some clients set the times by name while the file is still open.
@@ -372,7 +377,7 @@ impl Session {
         Ok(())
     }
 
-    async fn set_attributes(&mut self, id: u32, handle: u32, wanted: Wanted) -> Result<(), Problem> {
+    async fn set_attributes(&mut self, id: u32, handle: u32, wanted: RequestedAttributes) -> Result<(), Problem> {
         let Some(open) = self.handles.get(&handle) else {
             self.unknown_handle(id);
             return Ok(());
@@ -397,14 +402,14 @@ impl Session {
         self.check_room()?;
         let path = self.settled(raw).await?;
         let listing = self.partner.list(&path).await?;
-        self.add(id, Open { listing: Some(listing), ..Open::default() });
+        self.add(id, OpenHandle { listing: Some(listing), ..Open::default() });
         Ok(())
     }
 
-    async fn open(&mut self, id: u32, raw: &[u8], flags: u32, wanted: Wanted) -> Result<(), Problem> {
+    async fn open(&mut self, id: u32, raw: &[u8], flags: u32, wanted: RequestedAttributes) -> Result<(), Problem> {
         self.check_room()?;
         let path = self.settled(raw).await?;
-        let mut open = Open::default();
+        let mut open = OpenHandle::default();
         if flags & (open::WRITE | open::APPEND) == 0 {
             open.download = Some(self.open_for_reading(&path).await?);
         } else {
@@ -423,7 +428,7 @@ impl Session {
         Ok(Download::begin(&self.partner, &self.answers, permit, record))
     }
 
-    async fn open_for_writing(&self, path: &str, flags: u32, wanted: Wanted) -> Result<Upload, Problem> {
+    async fn open_for_writing(&self, path: &str, flags: u32, wanted: RequestedAttributes) -> Result<Upload, Problem> {
         let mode = Mode {
             is_append: flags & open::APPEND != 0,
             is_truncate: flags & open::TRUNCATE != 0,
@@ -439,7 +444,7 @@ impl Session {
     }
 }
 
-impl Open {
+impl OpenHandle {
     fn attributes(&self) -> Option<Attributes> {
         match self {
             Self { upload: Some(upload), .. } => Some(upload.live_attributes.attributes()),

@@ -20,10 +20,10 @@ pub(super) struct Finder {
     dialler: Dialler,
     /// The timeout for each address of a host.
     limit: Duration,
-    found: Arc<Mutex<HashMap<String, Found>>>,
+    found: Arc<Mutex<HashMap<String, CachedAddresses>>>,
 }
 
-struct Found {
+struct CachedAddresses {
     at: Instant,
     addresses: Vec<IpAddr>,
 }
@@ -39,12 +39,12 @@ impl Finder {
             // An IP address needs no lookup.
             return Ok(());
         };
-        let is_fresh = |found: &Found| found.at.elapsed() < FOUND_FOR;
+        let is_fresh = |found: &CachedAddresses| found.at.elapsed() < FOUND_FOR;
         if self.found.lock().get(host).is_some_and(is_fresh) {
             return Ok(());
         }
         let addresses = self.dialler.locate(host, port, self.limit).await?;
-        self.found.lock().insert(host.to_owned(), Found { at: Instant::now(), addresses });
+        self.found.lock().insert(host.to_owned(), CachedAddresses { at: Instant::now(), addresses });
         Ok(())
     }
 }

@@ -28,7 +28,7 @@ const SIGN_OF_LIFE_EVERY: Duration = Duration::from_secs(15);
 /// The maximum duration of a stream. The client then reconnects automatically and authenticates again.
 const LIFE: Duration = Duration::from_secs(300);
 
-struct Watched {
+struct ChangeStream {
     admin: Admin,
     caller: Caller,
     marks: Marks,
@@ -51,7 +51,7 @@ pub(crate) fn stream(
 ) -> impl Stream<Item = Result<Bytes, Infallible>> {
     let view = admin.view();
     let now = Instant::now();
-    let watched = Watched {
+    let watched = ChangeStream {
         marks: Marks::of(&view.state),
         index: view.index,
         nodes: standings(&admin, &view),
@@ -75,7 +75,7 @@ pub(crate) fn stream(
 
 /// The first event of a stream, which tells the client what to read. Equal log indexes mean equal states on any node. Changes between two
 /// indexes are not kept, so a client that last saw a different index must read everything again.
-fn present(watched: &Watched, view: &View, seen: Option<u64>) -> String {
+fn present(watched: &ChangeStream, view: &View, seen: Option<u64>) -> String {
     let kinds = if seen == Some(view.index) { vec![ChangeKind::Nodes] } else { ChangeKind::ALL.to_vec() };
     let change = Change { log_index: view.index, kinds, queue: Some(queue(view)), nodes: Some(watched.nodes.clone()) };
     format!("retry: 1000\n{}", event("present", &change))
@@ -86,7 +86,7 @@ fn queue(view: &View) -> QueueStatus {
 }
 
 /// Waits for the next change. Returns `None` when the stream must end.
-async fn next(watched: &mut Watched) -> Option<String> {
+async fn next(watched: &mut ChangeStream) -> Option<String> {
     let mut stopping = watched.admin.stopping();
     loop {
         let earliest = watched.looked_at + AT_MOST_EVERY;
@@ -110,12 +110,12 @@ async fn next(watched: &mut Watched) -> Option<String> {
 }
 
 /// Waits until the state has advanced and `earliest` has passed.
-async fn later(watched: &Watched, earliest: Instant) {
+async fn later(watched: &ChangeStream, earliest: Instant) {
     watched.admin.parts().log.later_than(watched.index).await;
     sleep_until(earliest).await;
 }
 
-fn compared(watched: &mut Watched, view: &View) -> Option<String> {
+fn compared(watched: &mut ChangeStream, view: &View) -> Option<String> {
     let (marks, nodes) = (Marks::of(&view.state), standings(&watched.admin, view));
     let mut kinds = marks.since(&watched.marks);
     let moved = nodes != watched.nodes;

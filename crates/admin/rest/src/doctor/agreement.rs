@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use flotilla_api::Finding;
 use flotilla_model::NodeId;
 
-use super::{Examined, failed, fine, warning};
+use super::{NodeExamination, failed, fine, warning};
 use flotilla_api::nodes::Examination;
 
-pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
+pub(super) fn judge(nodes: &[NodeExamination], findings: &mut Vec<Finding>) {
     let known: Vec<(NodeId, &Examination)> =
         nodes.iter().filter_map(|one| Some((one.node, one.found.as_ref().ok()?))).collect();
     if known.is_empty() {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use flotilla_api::Finding;
 use flotilla_model::NodeId;
 
-use super::{Examined, failed};
+use super::{NodeExamination, failed};
 use flotilla_api::nodes::MemberCertificate;
 
 /// The nodes that accept one member's certificate, and those that refuse it.
@@ -15,7 +15,7 @@ struct ChainAcceptance<'a> {
     refusing: Vec<(NodeId, &'a MemberCertificate, &'a str)>,
 }
 
-pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
+pub(super) fn judge(nodes: &[NodeExamination], findings: &mut Vec<Finding>) {
     let seers: Vec<_> = nodes.iter().filter_map(|one| Some((one, one.found.as_ref().ok()?))).collect();
     let mut members: BTreeMap<NodeId, ChainAcceptance<'_>> = BTreeMap::new();
     for (one, found) in &seers {

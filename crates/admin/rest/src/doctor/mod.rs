@@ -35,7 +35,7 @@ pub(crate) use sites::site_problems;
 use flotilla_api::nodes::Examination;
 
 /// One node's facts, or the reason why they are missing.
-pub(crate) struct Examined {
+pub(crate) struct NodeExamination {
     pub(crate) node: NodeId,
     pub(crate) found: Result<Examination, String>,
     /// This node's clock at the midpoint of the request. The time of the response is accurate to half the round trip.
@@ -46,7 +46,7 @@ pub(crate) struct Examined {
 }
 
 /// Runs all checks. `nodes` holds the examination of every member.
-pub(crate) fn diagnose(nodes: &[Examined]) -> Vec<Finding> {
+pub(crate) fn diagnose(nodes: &[NodeExamination]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for one in nodes {
         match &one.found {

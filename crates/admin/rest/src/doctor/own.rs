@@ -3,7 +3,7 @@
 use flotilla_api::{Finding, FindingLevel, from_ms};
 use flotilla_model::NodeId;
 
-use super::{Examined, failed, fine, warning};
+use super::{NodeExamination, failed, fine, warning};
 use flotilla_api::nodes::{CertificateFacts, DiskFacts, Examination, PortFacts};
 
 const DAY_MS: u64 = 86_400_000;
@@ -17,7 +17,7 @@ const FREE_FAILED_BYTES: u64 = 192 << 20;
 const FREE_WARNING_BYTES: u64 = 2 << 30;
 const EXPIRY_WARNING_DAYS: u64 = 14;
 
-pub(super) fn judge(one: &Examined, found: &Examination, findings: &mut Vec<Finding>) {
+pub(super) fn judge(one: &NodeExamination, found: &Examination, findings: &mut Vec<Finding>) {
     findings.push(clock(one, found));
     findings.push(disk(one.node, &found.disk));
     if found.is_restored {
@@ -31,7 +31,7 @@ pub(super) fn judge(one: &Examined, found: &Examination, findings: &mut Vec<Find
     findings.extend(found.authorities.iter().filter_map(|authority| expiring(one, "CA", authority)));
 }
 
-fn clock(one: &Examined, found: &Examination) -> Finding {
+fn clock(one: &NodeExamination, found: &Examination) -> Finding {
     // Half the round trip is subtracted, so that network delay does not count as clock skew.
     let skew_ms = found.now_ms.abs_diff(one.asked_ms).saturating_sub(one.round_trip_ms / 2);
     let detail = format!("the clock is {skew_ms} ms off");
@@ -61,7 +61,7 @@ fn disk(node: NodeId, disk: &DiskFacts) -> Finding {
     }
 }
 
-fn certificate(one: &Examined, found: &Examination) -> Finding {
+fn certificate(one: &NodeExamination, found: &Examination) -> Finding {
     let certificate = &found.certificate;
     if certificate.alias != found.alias {
         let detail =
@@ -80,7 +80,7 @@ fn certificate(one: &Examined, found: &Examination) -> Finding {
 }
 
 /// Checks the certificate of the admin or partner port. If the cluster port uses it too, its expiry is reported elsewhere.
-fn port_certificate(one: &Examined, found: &Examination, port: &PortFacts) -> Option<Finding> {
+fn port_certificate(one: &NodeExamination, found: &Examination, port: &PortFacts) -> Option<Finding> {
     let (name, shown) = (&port.port, &port.certificate.alias);
     if *shown != port.alias && port.alias != found.alias {
         let detail =
@@ -104,7 +104,7 @@ fn port_certificate(one: &Examined, found: &Examination, port: &PortFacts) -> Op
     }
 }
 
-fn expiring(one: &Examined, what: &str, certificate: &CertificateFacts) -> Option<Finding> {
+fn expiring(one: &NodeExamination, what: &str, certificate: &CertificateFacts) -> Option<Finding> {
     let left_ms = certificate.not_after_ms.saturating_sub(one.asked_ms);
     let (subject, until) = (&certificate.subject, from_ms(certificate.not_after_ms));
     let mend = Some(match what {

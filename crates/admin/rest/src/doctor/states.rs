@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use flotilla_api::Finding;
 use flotilla_model::NodeId;
 
-use super::{Examined, failed};
+use super::{NodeExamination, failed};
 
 /// Reports the nodes that differ from most others. With only two nodes, both are reported.
-pub(super) fn judge(nodes: &[Examined], findings: &mut Vec<Finding>) {
+pub(super) fn judge(nodes: &[NodeExamination], findings: &mut Vec<Finding>) {
     let mut differing: BTreeMap<NodeId, BTreeMap<NodeId, u64>> = BTreeMap::new();
     for one in nodes {
         for (other, index) in one.found.iter().flat_map(|found| &found.differing) {

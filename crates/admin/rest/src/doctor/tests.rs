@@ -4,7 +4,7 @@ use flotilla_api::FindingLevel::{Failed, Warning};
 use flotilla_api::{Finding, FindingLevel, ProcessStatus};
 use flotilla_model::NodeId;
 
-use super::{Examined, diagnose};
+use super::{NodeExamination, diagnose};
 use flotilla_api::nodes::{
     CertificateFacts, ContentFacts, DiskFacts, Examination, MemberCertificate, PortFacts, TargetFacts, TargetKind,
 };
@@ -91,8 +91,8 @@ fn behind_proxy(connects: Result<(), &str>) -> TargetFacts {
     TargetFacts { connected, proxy: Some("proxy.example.org:3128".to_owned()), ..well }
 }
 
-fn examined(node: u64, found: Result<Examination, String>) -> Examined {
-    Examined { node: NodeId(node), found, asked_ms: NOW_MS, round_trip_ms: 10, renewed_aliases: Vec::new() }
+fn examined(node: u64, found: Result<Examination, String>) -> NodeExamination {
+    NodeExamination { node: NodeId(node), found, asked_ms: NOW_MS, round_trip_ms: 10, renewed_aliases: Vec::new() }
 }
 
 /// The findings when `change` is applied to node 1, and nodes 2 and 3 are healthy.
@@ -236,7 +236,7 @@ fn a_certificate_that_no_node_accepts_is_reported_once() {
         found.members[1] = accepted(2, Some(reason));
         Ok(found)
     };
-    let told = |nodes: &[Examined]| -> Vec<_> {
+    let told = |nodes: &[NodeExamination]| -> Vec<_> {
         let findings = diagnose(nodes).into_iter();
         findings.filter(|finding| finding.level == FindingLevel::Failed).map(|one| (one.node.0, one.detail)).collect()
     };
@@ -272,14 +272,14 @@ fn facts_that_an_older_node_omits_are_tolerated() {
 
 #[test]
 fn the_node_whose_state_differs_is_reported() {
-    let examined = |node: u64, differing: &[u64]| Examined {
+    let examined = |node: u64, differing: &[u64]| NodeExamination {
         node: NodeId(node),
         found: Ok(Examination { differing: differing.iter().map(|other| (NodeId(*other), 37)).collect(), ..well() }),
         asked_ms: NOW_MS,
         round_trip_ms: 0,
         renewed_aliases: Vec::new(),
     };
-    let named = |nodes: &[Examined]| -> Vec<(u64, String)> {
+    let named = |nodes: &[NodeExamination]| -> Vec<(u64, String)> {
         let states = diagnose(nodes).into_iter().filter(|finding| finding.check == "state");
         states.map(|finding| (finding.node.0, finding.detail)).collect()
     };
@@ -293,7 +293,7 @@ fn the_node_whose_state_differs_is_reported() {
 #[test]
 fn a_restored_node_without_a_vote_is_reported() {
     let found = Ok(Examination { is_restored: true, ..well() });
-    let found = diagnose(&[Examined { round_trip_ms: 0, ..examined(2, found) }]);
+    let found = diagnose(&[NodeExamination { round_trip_ms: 0, ..examined(2, found) }]);
     assert!(found.iter().any(|finding| finding.check == "vote" && finding.level == FindingLevel::Warning), "{found:?}");
 }
 
@@ -302,7 +302,8 @@ fn an_auto_renewed_short_lived_certificate_is_reported_only_after_expiry() {
     for (not_after_ms, levels) in [(NOW_MS + 3 * DAY_MS, &[][..]), (NOW_MS, &[Failed])] {
         let mut found = well();
         found.ports[0].certificate.not_after_ms = not_after_ms;
-        let findings = diagnose(&[Examined { renewed_aliases: vec!["site".to_owned()], ..examined(1, Ok(found)) }]);
+        let findings =
+            diagnose(&[NodeExamination { renewed_aliases: vec!["site".to_owned()], ..examined(1, Ok(found)) }]);
         let of_port = findings.iter().filter(|finding| finding.detail.contains("certificate for partners"));
         assert_eq!(of_port.map(|finding| finding.level).collect::<Vec<_>>(), levels);
     }

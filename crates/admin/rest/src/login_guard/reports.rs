@@ -18,11 +18,11 @@ const NAMES_MAX: usize = 1000;
 
 pub(super) struct Reports {
     log: Arc<dyn ReplicatedLog>,
-    pending: Mutex<Pending>,
+    pending: Mutex<UnreportedFailures>,
 }
 
 #[derive(Default)]
-struct Pending {
+struct UnreportedFailures {
     /// Keyed by administrator, which bounds the size of the map.
     failed: BTreeMap<AccountName, (u32, String)>,
     is_reporting: bool,

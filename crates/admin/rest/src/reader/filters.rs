@@ -6,12 +6,12 @@ use askama::filters::Safe;
 use askama::{Template, Values};
 
 use super::schema;
-use super::words::Words;
+use super::words::InlineText;
 
 /// Renders text that contains code in backticks.
 #[askama::filter_fn]
 pub(super) fn words(text: &str, _: &dyn Values) -> askama::Result<Safe<String>> {
-    Words(text).render().map(Safe)
+    InlineText(text).render().map(Safe)
 }
 
 /// The anchor of a schema on the page.

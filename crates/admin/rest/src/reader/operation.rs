@@ -19,7 +19,7 @@ pub(super) struct Operation<'a> {
     description: Option<&'a str>,
     parameters: Vec<Parameter<'a>>,
     body: Vec<Content<'a>>,
-    answers: Vec<Answer<'a>>,
+    answers: Vec<ResponseDescription<'a>>,
 }
 
 struct Parameter<'a> {
@@ -36,7 +36,7 @@ struct Content<'a> {
     schema: &'a Value,
 }
 
-struct Answer<'a> {
+struct ResponseDescription<'a> {
     status: &'a str,
     meaning: &'a str,
     contents: Vec<Content<'a>>,
@@ -72,7 +72,9 @@ impl<'a> Operation<'a> {
             description: described["description"].as_str(),
             parameters: described["parameters"].as_array().into_iter().flatten().map(parameter).collect(),
             body: contents(&described["requestBody"]),
-            answers: answers.map(|(status, answer)| Answer::read(status, resolved(tree, answer))).collect(),
+            answers: answers
+                .map(|(status, answer)| ResponseDescription::read(status, resolved(tree, answer)))
+                .collect(),
         }
     }
 
@@ -87,7 +89,7 @@ fn resolved<'a>(tree: &'a Value, answer: &'a Value) -> &'a Value {
     name.map_or(answer, |name| &tree["components"]["responses"][name])
 }
 
-impl<'a> Answer<'a> {
+impl<'a> ResponseDescription<'a> {
     fn read(status: &'a str, answer: &'a Value) -> Self {
         let mut contents = contents(answer);
         // All error responses have the same body, so it is not repeated.

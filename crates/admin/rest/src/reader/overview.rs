@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::filters;
 use super::operation::Operation;
 use super::page::{STYLE_PATH, rendered};
-use super::schema::InFull;
+use super::schema::SchemaDescription;
 use crate::interface::document;
 use crate::problems::Code;
 

@@ -67,7 +67,7 @@ impl<'a> TypeOf<'a> {
 /// The full description of a schema.
 #[derive(Template)]
 #[template(path = "reader/in_full.html")]
-pub(super) struct InFull<'a>(pub(super) &'a Value);
+pub(super) struct SchemaDescription<'a>(pub(super) &'a Value);
 
 struct Field<'a> {
     name: &'a str,
@@ -76,7 +76,7 @@ struct Field<'a> {
     is_required: bool,
 }
 
-impl<'a> InFull<'a> {
+impl<'a> SchemaDescription<'a> {
     /// The subschemas that this schema is composed of, and the word that joins them.
     fn parts(&self) -> Option<(&'static str, &'a [Value])> {
         let schema = self.0;

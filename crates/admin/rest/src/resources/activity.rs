@@ -27,7 +27,7 @@ pub(crate) async fn list(
     query: web::Query<ActivityQuery>,
 ) -> Result<web::Json<Page<ActivityView>>, ApiError> {
     let limit = page_size(query.limit)?;
-    let (state, wanted) = (admin.view().state, Wanted::new(query.into_inner(), scope)?);
+    let (state, wanted) = (admin.view().state, ActivityFilter::new(query.into_inner(), scope)?);
     let found = move || {
         let mut rows = state.activity.range(..wanted.query.cursor.unwrap_or(u64::MAX)).rev();
         let mut found = rows.by_ref().filter(|(_, row)| wanted.fits(row));
@@ -45,7 +45,7 @@ pub(crate) async fn search(
     query: ActivityQuery,
     part: Part,
 ) -> Result<Found<ActivityView>, ApiError> {
-    let (state, wanted) = (admin.view().state, Wanted::new(query, scope)?);
+    let (state, wanted) = (admin.view().state, ActivityFilter::new(query, scope)?);
     let found = move || {
         let rows = state.activity.iter().rev().filter(|(_, row)| wanted.fits(row));
         let found = select(rows, &part, |(id, row), column| match column {
@@ -66,7 +66,7 @@ async fn export(
     query: web::Query<ActivityQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let limit = checked_limit(query.limit.unwrap_or(TABLE_ROWS_MAX), TABLE_ROWS_MAX)?;
-    let (state, wanted) = (admin.fresh_view().await?.state, Wanted::new(query.into_inner(), scope)?);
+    let (state, wanted) = (admin.fresh_view().await?.state, ActivityFilter::new(query.into_inner(), scope)?);
     let table = move || {
         let first = wanted.query.cursor.map_or(0, |last| last.saturating_add(1));
         let rows = state.activity.range(first..).filter(|(_, row)| wanted.fits(row)).take(limit);
@@ -76,14 +76,14 @@ async fn export(
     Ok(listing::csv_answer(table?))
 }
 
-struct Wanted {
+struct ActivityFilter {
     query: ActivityQuery,
     kind: Option<ActivityKind>,
     contains: String,
     scope: Scope,
 }
 
-impl Wanted {
+impl ActivityFilter {
     fn new(query: ActivityQuery, scope: Scope) -> Result<Self, ApiError> {
         let parse = |text: &str| {
             let found = ActivityKind::ALL.into_iter().find(|kind| kind.name().eq_ignore_ascii_case(text));

@@ -10,7 +10,7 @@ use crate::api_token::ApiTokenSecret;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
-use crate::server::{Anybody, Body, Caller, Credential, IdempotencyKey, Making, Read, now_ms};
+use crate::server::{Anybody, Body, Caller, Credential, IdempotencyKey, IdempotentCreation, Read, now_ms};
 
 /// A minute to ten years.
 const LIFETIME_S: std::ops::RangeInclusive<u64> = 60..=315_360_000;
@@ -91,7 +91,7 @@ pub(crate) async fn create(
         expires_ms,
         now_ms,
     });
-    let making = Making { key: &key, operation: "api-tokens", request: &request, command };
+    let making = IdempotentCreation { key: &key, operation: "api-tokens", request: &request, command };
     let answer = ApiTokenAnswer { token: secret.to_text(), view };
     Ok(web::Json(admin.make(&caller, making, answer).await?))
 }

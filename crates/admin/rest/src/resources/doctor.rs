@@ -8,7 +8,7 @@ use flotilla_model::NodeId;
 use futures::future::join_all;
 
 use crate::doctor::{
-    Examined, ambiguous_schedules, diagnose, edge_problems, isolation, misread_rules, public_certificates,
+    NodeExamination, ambiguous_schedules, diagnose, edge_problems, isolation, misread_rules, public_certificates,
     site_problems,
 };
 use crate::error::ApiError;
@@ -59,7 +59,7 @@ pub(crate) async fn examine(
     Ok(web::Json(Diagnosis { failed: count(FindingLevel::Failed), warnings: count(FindingLevel::Warning), items }))
 }
 
-async fn ask(admin: &Admin, node: NodeId) -> Examined {
+async fn ask(admin: &Admin, node: NodeId) -> NodeExamination {
     let (begun, begun_ms) = (Instant::now(), now_ms());
     let answer = admin.ask(node, NodeRequest::Examine).await;
     let took_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
@@ -70,7 +70,13 @@ async fn ask(admin: &Admin, node: NodeId) -> Examined {
     };
     let renewed_aliases = admin.view().state.acme_certificates.iter().map(|(alias, _)| alias.clone()).collect();
     // The node reads its clock at the very end of its examination.
-    Examined { node, found, asked_ms: begun_ms + took_ms, round_trip_ms: ROUND_TRIP_MS.min(took_ms), renewed_aliases }
+    NodeExamination {
+        node,
+        found,
+        asked_ms: begun_ms + took_ms,
+        round_trip_ms: ROUND_TRIP_MS.min(took_ms),
+        renewed_aliases,
+    }
 }
 
 /// An upper bound on the time that a response takes between nodes of one cluster.

@@ -141,7 +141,7 @@ fn answer(resolution: Resolution) -> ResolveAnswer {
     }
 }
 
-async fn change_one(admin: &Admin, who: Who<'_>, id: EventId, action: EventAction) -> OneDone {
+async fn change_one(admin: &Admin, who: ScopedCaller<'_>, id: EventId, action: EventAction) -> OneDone {
     let (applied, _, mut refused) = change(admin, who, vec![id], action).await?;
     match refused.pop() {
         Some((_, error)) => Err(error),
@@ -149,7 +149,7 @@ async fn change_one(admin: &Admin, who: Who<'_>, id: EventId, action: EventActio
     }
 }
 
-async fn change_many(admin: &Admin, who: Who<'_>, ids: Vec<EventId>, action: EventAction) -> ManyDone {
+async fn change_many(admin: &Admin, who: ScopedCaller<'_>, ids: Vec<EventId>, action: EventAction) -> ManyDone {
     if !(1..=CHANGED_EVENTS_MAX).contains(&ids.len()) {
         return Err(ApiError::invalid("ids", format!("a request must list 1 to {CHANGED_EVENTS_MAX} events"))
             .mend("send the rest in further requests"));
@@ -164,15 +164,15 @@ async fn change_many(admin: &Admin, who: Who<'_>, ids: Vec<EventId>, action: Eve
 }
 
 /// The caller, and the accounts whose events they may change.
-type Who<'a> = (&'a Caller, &'a Scope);
-type Changed = (Committed, u64, Vec<(EventId, ApiError)>);
+type ScopedCaller<'a> = (&'a Caller, &'a Scope);
+type ChangeOutcome = (Committed, u64, Vec<(EventId, ApiError)>);
 
 async fn change(
     admin: &Admin,
-    (caller, scope): Who<'_>,
+    (caller, scope): ScopedCaller<'_>,
     events: Vec<EventId>,
     action: EventAction,
-) -> Result<Changed, ApiError> {
+) -> Result<ChangeOutcome, ApiError> {
     let (events, others) = split(&admin.view().state, scope, events);
     if events.is_empty() {
         // There is nothing to propose to the log.

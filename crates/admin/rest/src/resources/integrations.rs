@@ -8,7 +8,7 @@ use flotilla_api::{
     Service,
 };
 use flotilla_config::{DirectoryServer, DirectorySettings, EdgeSettings, HostPort, Mismatch, SignOnSettings, check_dn};
-use flotilla_edge::{Code as EdgeCode, IdentityError, KIND as EDGE};
+use flotilla_edge::{IdentityError, KIND as EDGE, PairingCode as EdgeCode};
 use flotilla_integrations::SecretParts;
 use flotilla_model::{AccountName, Command, Integration, NodeId, State};
 use flotilla_oidc::KIND as SIGN_ON;

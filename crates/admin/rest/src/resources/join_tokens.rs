@@ -8,7 +8,7 @@ use flotilla_pki::Fingerprint;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
-use crate::server::{Administer, Body, IdempotencyKey, Making, now_ms};
+use crate::server::{Administer, Body, IdempotencyKey, IdempotentCreation, now_ms};
 use flotilla_api::join_token::JoinToken;
 
 const LIFETIME_S_DEFAULT: u64 = 3600;
@@ -50,7 +50,7 @@ pub(crate) async fn create(
         expires_at: token.expires_at,
         url: admin.parts().admin_url.clone(),
     };
-    let making = Making { key: &key, operation: "join-tokens", request: &request, command };
+    let making = IdempotentCreation { key: &key, operation: "join-tokens", request: &request, command };
     let answer = admin.make(&caller, making, answer).await?;
     tracing::info!(token = %answer.id, created_by = %caller.name, lifetime_s, "join token created");
     Ok(web::Json(answer))

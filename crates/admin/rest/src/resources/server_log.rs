@@ -11,7 +11,7 @@ use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::server::Read;
-use crate::server_log::{Cursor, Position, Wanted, page, since, stream};
+use crate::server_log::{Cursor, LineFilter, Position, page, since, stream};
 
 const EVENTS: &str = "text/event-stream";
 /// The maximum number of lines per node in one poll of a stream.
@@ -52,7 +52,7 @@ pub(crate) async fn list(
     let query = query.into_inner();
     let limit = page_size(query.limit)?;
     let wanted = wanted(&admin, query.node, query.level.as_deref(), query.contains.as_deref(), limit)?;
-    let wanted = Wanted { since_us: query.since.map(to_us), ..wanted };
+    let wanted = LineFilter { since_us: query.since.map(to_us), ..wanted };
     if let Some(after) = &query.after {
         let position = Position::parse(after);
         let position = position.ok_or_else(|| ApiError::invalid("after", "this is not a valid position"))?;
@@ -90,7 +90,7 @@ fn wanted(
     level: Option<&str>,
     contains: Option<&str>,
     limit: usize,
-) -> Result<Wanted, ApiError> {
+) -> Result<LineFilter, ApiError> {
     if let Some(node) = node.filter(|node| !admin.view().state.members.contains(node)) {
         return Err(ApiError::not_found(format!("there is no member {node}")));
     }
@@ -106,5 +106,5 @@ fn wanted(
         ));
     }
     let contains = contains.filter(|text| !text.is_empty()).map(str::to_lowercase);
-    Ok(Wanted { node, level: level.transpose()?.unwrap_or_default(), since_us: None, contains, limit })
+    Ok(LineFilter { node, level: level.transpose()?.unwrap_or_default(), since_us: None, contains, limit })
 }

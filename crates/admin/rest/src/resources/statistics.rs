@@ -9,7 +9,7 @@ use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::server::{ReadOf, now_ms};
-use crate::statistics::{self, Arrivals, Per, TooManyRows, Wanted, count};
+use crate::statistics::{self, Arrivals, Per, StatisticsSelection, TooManyRows, count};
 
 const PERIOD_DEFAULT_MS: u64 = 7 * 86_400_000;
 
@@ -60,7 +60,7 @@ pub(crate) async fn arrivals(
     found.map(|found| found.into_iter().collect()).map_err(|error| ApiError::internal(error.to_string()))
 }
 
-fn wanted(query: &StatisticsQuery) -> Result<Wanted, ApiError> {
+fn wanted(query: &StatisticsQuery) -> Result<StatisticsSelection, ApiError> {
     let until = query.until.unwrap_or_else(|| from_ms(now_ms() + 1));
     let until_ms = to_ms(until);
     let since_ms = query.since.map_or(until_ms.saturating_sub(PERIOD_DEFAULT_MS), to_ms);
@@ -74,5 +74,5 @@ fn wanted(query: &StatisticsQuery) -> Result<Wanted, ApiError> {
             ApiError::invalid("per", "unknown interval").mend(format!("use one of {names}"))
         })?,
     };
-    Ok(Wanted { since_ms, until_ms, per })
+    Ok(StatisticsSelection { since_ms, until_ms, per })
 }

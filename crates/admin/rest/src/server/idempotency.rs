@@ -68,7 +68,7 @@ impl Input for IdempotencyKey {
 }
 
 /// A creation that is applied at most once. `operation` and `request` identify what is requested.
-pub(crate) struct Making<'a, R> {
+pub(crate) struct IdempotentCreation<'a, R> {
     pub(crate) key: &'a IdempotencyKey,
     pub(crate) operation: &'static str,
     pub(crate) request: &'a R,
@@ -80,10 +80,10 @@ impl Admin {
     pub(crate) async fn make<R: Serialize, T: Serialize + DeserializeOwned>(
         &self,
         caller: &Caller,
-        making: Making<'_, R>,
+        making: IdempotentCreation<'_, R>,
         answer: T,
     ) -> Result<T, ApiError> {
-        let Making { key, operation, request, command } = making;
+        let IdempotentCreation { key, operation, request, command } = making;
         let Some(text) = &key.0 else {
             self.change(caller, command).await?;
             return Ok(answer);

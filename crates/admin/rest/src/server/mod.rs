@@ -31,7 +31,7 @@ pub(crate) use authenticate::{
 pub(crate) use body::{Body, LargeBody, read as read_body};
 pub use context::{Admin, AdminParts};
 pub(crate) use flotilla_clock::now_ms;
-pub(crate) use idempotency::{IdempotencyKey, Making};
+pub(crate) use idempotency::{IdempotencyKey, IdempotentCreation};
 pub(crate) use merge_patch::{MergePatch, Patch};
 pub(crate) use precondition::{IfFingerprint, IfMatch, Precondition, Tagged, Versioned, tag};
 pub use start::{AdminServer, StartError};

@@ -12,7 +12,7 @@ use flotilla_api::nodes::{LogLines, LogRequest, NodeAnswer, NodeRequest};
 
 /// The filter for log lines.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Wanted {
+pub(crate) struct LineFilter {
     pub(crate) node: Option<NodeId>,
     pub(crate) level: LogLevel,
     pub(crate) since_us: Option<u64>,
@@ -21,7 +21,7 @@ pub(crate) struct Wanted {
     pub(crate) limit: usize,
 }
 
-impl Wanted {
+impl LineFilter {
     /// The ids and names of the selected nodes, in order of promotion.
     pub(super) fn nodes(&self, admin: &Admin) -> Vec<(NodeId, String)> {
         admin.named_nodes(self.node)
@@ -34,7 +34,7 @@ impl Wanted {
 }
 
 /// The page of lines after a cursor, newest first.
-pub(crate) async fn page(admin: &Admin, wanted: &Wanted, cursor: Option<Cursor>) -> ServerLog {
+pub(crate) async fn page(admin: &Admin, wanted: &LineFilter, cursor: Option<Cursor>) -> ServerLog {
     let begun_us = machine_ms().saturating_mul(1000);
     let ask = |node: NodeId| LogRequest { before_us: cursor.map(|cursor| cursor.before_us(node)), ..wanted.request() };
     let asked = ask_all(admin, wanted, ask).await;
@@ -50,7 +50,7 @@ pub(crate) async fn page(admin: &Admin, wanted: &Wanted, cursor: Option<Cursor>)
 }
 
 /// The lines logged after a position, oldest first.
-pub(crate) async fn since(admin: &Admin, wanted: &Wanted, mut position: Position) -> (ServerLog, Position) {
+pub(crate) async fn since(admin: &Admin, wanted: &LineFilter, mut position: Position) -> (ServerLog, Position) {
     let ask = |node: NodeId| LogRequest { after_us: Some(position.of(node)), ..wanted.request() };
     let asked = ask_all(admin, wanted, ask).await;
     for (node, _, answer) in &asked {
@@ -69,9 +69,9 @@ pub(crate) async fn since(admin: &Admin, wanted: &Wanted, mut position: Position
     (log, position)
 }
 
-type Asked = (NodeId, String, Result<LogLines, String>);
+type NodeResponse = (NodeId, String, Result<LogLines, String>);
 
-async fn ask_all(admin: &Admin, wanted: &Wanted, request: impl Fn(NodeId) -> LogRequest) -> Vec<Asked> {
+async fn ask_all(admin: &Admin, wanted: &LineFilter, request: impl Fn(NodeId) -> LogRequest) -> Vec<NodeResponse> {
     let ask = |(node, name): (NodeId, String)| {
         let asked = admin.ask_patiently(node, NodeRequest::LogLines(request(node)));
         async move {
@@ -86,7 +86,7 @@ async fn ask_all(admin: &Admin, wanted: &Wanted, request: impl Fn(NodeId) -> Log
     join_all(wanted.nodes(admin).into_iter().map(ask)).await
 }
 
-fn told(asked: Vec<Asked>) -> (Vec<LogSourceView>, Vec<(NodeId, LogLines)>) {
+fn told(asked: Vec<NodeResponse>) -> (Vec<LogSourceView>, Vec<(NodeId, LogLines)>) {
     let (mut nodes, mut answers) = (Vec::new(), Vec::new());
     for (node, name, answer) in asked {
         let mut source = LogSourceView { node, name, kept: None, lost: None, oldest_at: None, failure: None };

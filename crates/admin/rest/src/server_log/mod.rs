@@ -5,7 +5,7 @@ mod merge;
 mod position;
 mod stream;
 
-pub(crate) use ask::{Wanted, page, since};
+pub(crate) use ask::{LineFilter, page, since};
 pub(crate) use merge::Cursor;
 pub(crate) use position::Position;
 pub(crate) use stream::stream;

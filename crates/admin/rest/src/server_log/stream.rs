@@ -13,7 +13,7 @@ use serde::Serialize;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep_until};
 
-use super::{Position, Wanted, since};
+use super::{LineFilter, Position, since};
 use crate::Admin;
 use crate::server::{Caller, now_ms};
 
@@ -24,10 +24,10 @@ const SIGN_OF_LIFE_EVERY: Duration = Duration::from_secs(15);
 /// The maximum duration of a stream. The client then reconnects automatically and authenticates again.
 const LIFE: Duration = Duration::from_secs(300);
 
-struct Followed {
+struct LogStream {
     admin: Admin,
     caller: Caller,
-    wanted: Wanted,
+    wanted: LineFilter,
     position: Position,
     /// For each node, whether it failed to respond to the last poll. The client is notified when this changes.
     missing: Option<Vec<bool>>,
@@ -43,7 +43,7 @@ struct Followed {
 pub(crate) fn stream(
     admin: Admin,
     caller: Caller,
-    wanted: Wanted,
+    wanted: LineFilter,
     position: Option<Position>,
     place: OwnedSemaphorePermit,
 ) -> impl Stream<Item = Result<Bytes, Infallible>> {
@@ -52,7 +52,7 @@ pub(crate) fn stream(
         let nodes = wanted.nodes(&admin).into_iter().map(|(node, _)| node);
         Position::at(machine_ms().saturating_mul(1000), nodes)
     };
-    let followed = Followed {
+    let followed = LogStream {
         position: position.unwrap_or_else(from_now),
         wanted,
         missing: None,
@@ -71,7 +71,7 @@ pub(crate) fn stream(
 }
 
 /// Waits for the next lines. Returns `None` when the stream must end.
-async fn next(followed: &mut Followed) -> Option<String> {
+async fn next(followed: &mut LogStream) -> Option<String> {
     let mut stopping = followed.admin.stopping();
     loop {
         // The first poll runs immediately, to tell the client which nodes respond.

@@ -43,7 +43,7 @@ impl Per {
 
 /// The parameters of a statistics query.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Wanted {
+pub(crate) struct StatisticsSelection {
     pub(crate) since_ms: u64,
     pub(crate) until_ms: u64,
     pub(crate) per: Per,
@@ -61,15 +61,15 @@ pub(crate) struct TooManyRows {
     pub(crate) limit: usize,
 }
 
-type Counted<'a> = BTreeMap<(u64, &'a AccountName), (TransferStatistics, EventCounts)>;
+type CountsByInterval<'a> = BTreeMap<(u64, &'a AccountName), (TransferStatistics, EventCounts)>;
 
 /// Counts the activity of the selected accounts.
 pub(crate) fn count(
     state: &State,
-    wanted: &Wanted,
+    wanted: &StatisticsSelection,
     is_wanted: impl Fn(&AccountName) -> bool,
 ) -> Result<Statistics, TooManyRows> {
-    let mut counted = Counted::new();
+    let mut counted = CountsByInterval::new();
     let is_within = |at_ms: u64| at_ms >= wanted.since_ms && at_ms < wanted.until_ms;
     let key = |at_ms: u64| wanted.per.begin_ms(at_ms, wanted.since_ms);
     let earliest_ms = wanted.since_ms.saturating_sub(CLOCKS_DIFFER_MS);
@@ -94,7 +94,7 @@ pub(crate) fn count(
     Ok(told(state, wanted, counted))
 }
 
-fn told(state: &State, wanted: &Wanted, counted: Counted<'_>) -> Statistics {
+fn told(state: &State, wanted: &StatisticsSelection, counted: CountsByInterval<'_>) -> Statistics {
     let (mut transfers, mut events) = (TransferStatistics::default(), EventCounts::default());
     let items = counted.into_iter().map(|((begin_ms, account), of_row)| {
         add_transfers(&mut transfers, &of_row.0);

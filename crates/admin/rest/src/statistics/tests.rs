@@ -86,7 +86,7 @@ fn state() -> State {
 }
 
 fn counted(state: &State, per: Per, since_ms: u64, until_ms: u64) -> Statistics {
-    count(state, &Wanted { since_ms, until_ms, per }, |_| true).unwrap()
+    count(state, &StatisticsSelection { since_ms, until_ms, per }, |_| true).unwrap()
 }
 
 fn rows(statistics: &Statistics) -> Vec<(u64, &str, u64, u64)> {
@@ -120,7 +120,7 @@ fn files_and_events_are_counted_by_hour_and_account() {
     assert_eq!((by_hour.transfers_complete_since, by_hour.events_complete_since), (None, None));
     let by_day = counted(&state, Per::Day, DAY_MS, DAY_MS + 48 * HOUR_MS);
     assert_eq!(rows(&by_day), [(0, "alice", 3, 3), (0, "bob", 1, 0), (24, "alice", 1, 0)]);
-    let of_bob = Wanted { since_ms: DAY_MS + 5, until_ms: DAY_MS + 48 * HOUR_MS, per: Per::Period };
+    let of_bob = StatisticsSelection { since_ms: DAY_MS + 5, until_ms: DAY_MS + 48 * HOUR_MS, per: Per::Period };
     let of_bob = count(&state, &of_bob, |account| account.as_str() == "bob").unwrap();
     assert_eq!((of_bob.items.len(), of_bob.transfers.count), (1, 1));
 }

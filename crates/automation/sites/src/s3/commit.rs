@@ -5,7 +5,7 @@
 use reqwest::{Method, RequestBuilder};
 use ring::digest::{SHA256, digest};
 
-use super::requests::{Attempt, CONFLICT, Repetition, StoreFailure};
+use super::requests::{CONFLICT, Repetition, StoreFailure, StoreResult};
 use super::upload::{PayloadReader, describes};
 use super::{MultipartUpload, S3Client};
 use crate::error::{Result, SiteError};
@@ -95,7 +95,7 @@ impl S3Client {
     }
 
     /// Retries the request as Amazon advises, but first checks whether it succeeded after all.
-    async fn publish<F: Future<Output = Attempt<()>>>(
+    async fn publish<F: Future<Output = StoreResult<()>>>(
         &self,
         delivery: &Delivery,
         act: impl Fn() -> F,

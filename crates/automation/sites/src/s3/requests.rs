@@ -34,7 +34,7 @@ pub(super) struct StoreFailure {
     pub pause: Duration,
 }
 
-pub(super) type Attempt<T> = Result<T, StoreFailure>;
+pub(super) type StoreResult<T> = Result<T, StoreFailure>;
 
 impl From<SiteError> for StoreFailure {
     fn from(error: SiteError) -> Self {
@@ -90,7 +90,7 @@ fn code_and_message(root: Node<'_, '_>) -> (String, String) {
 }
 
 /// Retries an idempotent request.
-pub(super) async fn repeating<T, F: Future<Output = Attempt<T>>>(attempt: impl Fn() -> F) -> Result<T> {
+pub(super) async fn repeating<T, F: Future<Output = StoreResult<T>>>(attempt: impl Fn() -> F) -> Result<T> {
     let mut repeats = Repeats::default();
     loop {
         let failure = match attempt().await {
@@ -128,12 +128,12 @@ impl S3Client {
         request: &RequestBuilder,
         body_sha256: Option<&[u8]>,
         path: &str,
-    ) -> Attempt<Response> {
+    ) -> StoreResult<Response> {
         let signed = self.sign(copy_of(request)?, body_sha256)?;
         self.accepted(self.site.http.send(signed).await?, path).await
     }
 
-    pub(super) async fn accepted(&self, response: Response, path: &str) -> Attempt<Response> {
+    pub(super) async fn accepted(&self, response: Response, path: &str) -> StoreResult<Response> {
         let (status, pause) = (response.status(), asked_pause(&response));
         if status.is_success() {
             return Ok(response);
@@ -143,7 +143,7 @@ impl S3Client {
     }
 
     /// Reads the result of a long operation. Its status is sent before the work is done, so only the body shows success.
-    pub(super) async fn finished(&self, response: Response, result: &'static str, path: &str) -> Attempt<()> {
+    pub(super) async fn finished(&self, response: Response, result: &'static str, path: &str) -> StoreResult<()> {
         let (status, answer) = (response.status(), xml::read(response, self.site.timeout).await?);
         let parsing = answer.parse_any(move |root| match root.tag_name().name() {
             "Error" => Ok(Some(code_and_message(root))),

@@ -11,7 +11,7 @@ use reqwest::{Method, RequestBuilder, Response};
 use ring::digest::{Context, SHA256};
 
 use super::S3Client;
-use super::requests::{ACCESS_DENIED, Attempt, repeating};
+use super::requests::{ACCESS_DENIED, StoreResult, repeating};
 use crate::error::{Result, SiteError, found, printable};
 use crate::flow::{Pieces, contents, reporting, signalling};
 use crate::http::{SHA256_METADATA, copy_of, encode, header};
@@ -232,7 +232,7 @@ impl S3Client {
         path: &str,
         payload: &Payload,
         source: &dyn Source,
-    ) -> Attempt<Response> {
+    ) -> StoreResult<Response> {
         let signed = self.sign(copy_of(request)?.header("content-md5", &payload.md5), Some(&payload.sha256))?;
         let pieces = stream::iter(payload.pieces.clone()).map(Ok).boxed();
         let (pieces, signal) = signalling(self.site.pacer.pace(pieces));

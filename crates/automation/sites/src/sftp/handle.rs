@@ -52,7 +52,7 @@ impl SftpHandle {
     /// Reads a range, or less if the server reports the end earlier.
     pub(super) fn read(self, range: Range<u64>, is_ordered: bool) -> Pieces {
         let expected_end = range.end;
-        Reading { file: self, left: range, expected_end, is_ordered, open: VecDeque::new(), last_version: None }
+        PipelinedRead { file: self, left: range, expected_end, is_ordered, open: VecDeque::new(), last_version: None }
             .pieces()
     }
 
@@ -65,7 +65,7 @@ impl SftpHandle {
         is_ordered: bool,
     ) -> Pieces {
         let (left, last_version) = (offset..u64::MAX, Some(last_version));
-        Reading { file: self, left, expected_end, is_ordered, open: VecDeque::new(), last_version }.pieces()
+        PipelinedRead { file: self, left, expected_end, is_ordered, open: VecDeque::new(), last_version }.pieces()
     }
 
     /// Writes the file, syncs it if the server supports that, and closes it.
@@ -101,7 +101,7 @@ impl SftpHandle {
     }
 }
 
-struct Reading {
+struct PipelinedRead {
     file: SftpHandle,
     /// The bytes that have not been requested yet.
     left: Range<u64>,
@@ -111,7 +111,7 @@ struct Reading {
     last_version: Option<Arc<OnceLock<String>>>,
 }
 
-impl Reading {
+impl PipelinedRead {
     fn pieces(self) -> Pieces {
         stream::try_unfold(self, |mut reading| async move { Ok(reading.next().await?.map(|data| (data, reading))) })
             .boxed()

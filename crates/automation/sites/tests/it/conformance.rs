@@ -3,13 +3,13 @@
 use std::sync::atomic::Ordering::SeqCst;
 
 use anyhow::Result;
-use flotilla_sites::{CommitError, Finding, RemoteFile, Session, SiteError};
+use flotilla_sites::{CommitError, CommitOutcome, RemoteFile, Session, SiteError};
 use futures::TryStreamExt;
 
 use crate::support::{CuttingRelay, TestFile, fails, read};
 
 /// Runs the checks against an empty site. `when_staged` is the expected finding between stage and commit.
-pub(crate) async fn check(session: &Session, when_staged: Finding) -> Result<()> {
+pub(crate) async fn check(session: &Session, when_staged: CommitOutcome) -> Result<()> {
     let mut sent = Vec::new();
     for (path, length) in [("a b/ü+&<x>/100%41 #?*'\".txt", 700_001), ("empty", 0), ("plain", 9)] {
         let file = TestFile::new(path, length);
@@ -17,7 +17,7 @@ pub(crate) async fn check(session: &Session, when_staged: Finding) -> Result<()>
         assert_eq!(session.list("", true).await?, sent);
         assert_eq!(session.find_out(&file.delivery).await?, when_staged);
         let remote = file.send(session).await?;
-        assert_eq!(session.find_out(&file.delivery).await?, Finding::Delivered);
+        assert_eq!(session.find_out(&file.delivery).await?, CommitOutcome::Delivered);
         assert!(read(session, &remote, 0..remote.length).await? == file.bytes);
         assert!(
             read(session, &remote, remote.length / 3..remote.length / 2).await? == file.bytes[length / 3..length / 2]
@@ -46,7 +46,7 @@ pub(crate) async fn check(session: &Session, when_staged: Finding) -> Result<()>
     fails(read(session, &sent[2], 0..9).await, "changed");
     session.remove("plain").await?;
     session.remove("plain").await?;
-    assert_eq!(session.find_out(&newer.delivery).await?, Finding::Unknown);
+    assert_eq!(session.find_out(&newer.delivery).await?, CommitOutcome::Unknown);
 
     session.move_file("empty", "done/today/empty").await?;
     assert_eq!((session.stat("empty").await?, session.list("done", true).await?.len()), (None, 1));
@@ -89,7 +89,7 @@ pub(crate) async fn check_cuts(session: &Session, relay: &CuttingRelay, resumes:
             Err(CommitError::NotDone(_)) => assert_eq!(session.stat(&file.delivery.path).await?, None),
             outcome => {
                 fails(outcome, "outcome is unknown");
-                assert_eq!(session.find_out(&file.delivery).await?, Finding::Delivered);
+                assert_eq!(session.find_out(&file.delivery).await?, CommitOutcome::Delivered);
                 return Ok(());
             }
         }

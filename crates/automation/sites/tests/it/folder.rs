@@ -6,7 +6,7 @@ use std::time::Instant;
 
 use anyhow::Result;
 use flotilla_config::SiteSettings;
-use flotilla_sites::{Finding, Site, SiteConfig, check_site};
+use flotilla_sites::{CommitOutcome, Site, SiteConfig, check_site};
 use futures::FutureExt;
 
 use crate::conformance;
@@ -18,7 +18,7 @@ fn site(root: &Path, below: &str) -> SiteConfig {
 
 #[tokio::test]
 async fn a_folder_conforms_with_and_without_temporary_names() -> Result<()> {
-    for (skips, finding) in [(false, Finding::NotDelivered), (true, Finding::Unknown)] {
+    for (skips, finding) in [(false, CommitOutcome::NotDelivered), (true, CommitOutcome::Unknown)] {
         let root = tempfile::tempdir()?;
         test(site(root.path(), "")).await?;
         let config = changed(site(root.path(), ""), |site| site.settings.skip_temporary_name = skips);

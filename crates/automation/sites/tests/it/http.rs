@@ -1,7 +1,7 @@
 //! WebDAV against nginx, and S3 against moto.
 
 use anyhow::Result;
-use flotilla_sites::{Finding, SiteConfig};
+use flotilla_sites::{CommitOutcome, SiteConfig};
 use ring::digest::{SHA256, digest};
 
 use crate::conformance;
@@ -24,7 +24,7 @@ async fn nginx_conforms_and_downloads_resume() -> Result<()> {
     std::fs::write(server.root.join("bell\x07"), "x")?;
     let relay = CuttingRelay::start(server.port).await?;
     let session = connect(site(&server, relay.port)).await?;
-    conformance::check(&session, Finding::NotDelivered).await?;
+    conformance::check(&session, CommitOutcome::NotDelivered).await?;
     conformance::check_cuts(&session, &relay, false).await
 }
 
@@ -38,7 +38,7 @@ async fn nginx_conforms_behind_a_proxy_without_ranges_or_temporary_names() -> Re
     config.urls = vec![format!("https://127.0.0.1:{}/none", forbidden.port), format!("{}/in box/", config.urls[0])];
     config.settings.proxy = Some(format!("http://127.0.0.1:{}", proxy.port));
     config.settings.skip_temporary_name = true;
-    conformance::check(&connect(config).await?, Finding::Unknown).await
+    conformance::check(&connect(config).await?, CommitOutcome::Unknown).await
 }
 
 #[tokio::test]
@@ -105,7 +105,7 @@ async fn moto_conforms_and_transfers_resume() -> Result<()> {
         put(key).await?;
     }
     let session = connect(site(Moto::BUCKET, Moto::SECRET)).await?;
-    conformance::check(&session, Finding::Unknown).await?;
+    conformance::check(&session, CommitOutcome::Unknown).await?;
     conformance::check_cuts(&session, &relay, true).await?;
     for number in 0..1001 {
         put(&format!("many/{number}")).await?;

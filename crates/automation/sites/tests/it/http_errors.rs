@@ -2,7 +2,7 @@
 
 use anyhow::Result;
 use flotilla_config::SiteSettings;
-use flotilla_sites::{CommitError, Finding, Session, SiteConfig, SiteError, check_site};
+use flotilla_sites::{CommitError, CommitOutcome, Session, SiteConfig, SiteError, check_site};
 use flotilla_test_servers::habits::FaultAnswer::{Disconnect, Embedded, Error};
 use flotilla_test_servers::habits::Operation::{
     self, CompleteUpload, Delete, List, ListParts, Read, Rename, Stat, Write,
@@ -79,7 +79,7 @@ async fn a_persistent_s3_error_has_an_unknown_outcome_only_if_lookup_is_denied()
     // The retry finds that the name is taken, but cannot tell who wrote the object.
     let (server, session) = start(S3, &[&WRITE_ONLY[..], &[fault(Write, INTERNAL, 1, true)]].concat()).await?;
     fails(deliver(&session, &file).await, "outcome is unknown");
-    assert_eq!((session.find_out(&file.delivery).await?, copies(&server, &file)), (Finding::Unknown, 1));
+    assert_eq!((session.find_out(&file.delivery).await?, copies(&server, &file)), (CommitOutcome::Unknown, 1));
     Ok(())
 }
 
@@ -103,7 +103,7 @@ async fn an_open_upload_shows_that_nothing_was_delivered() -> Result<()> {
     let file = TestFile::new("file", LARGE);
     let (server, session) = start(S3, &[fault(CompleteUpload, Disconnect, 1, false)]).await?;
     fails(deliver(&session, &file).await, "outcome is unknown");
-    assert_eq!(session.find_out(&file.delivery).await?, Finding::NotDelivered);
+    assert_eq!(session.find_out(&file.delivery).await?, CommitOutcome::NotDelivered);
     session.commit(session.stage_again(&file.delivery, &file).await?, &file).await?;
     assert_eq!((copies(&server, &file), server.ledger().requests[&Write]), (1, 2), "no part is sent again");
     Ok(())
@@ -115,9 +115,9 @@ async fn a_completed_upload_that_was_collected_is_not_restarted() -> Result<()> 
     let habits = [Habit::CollectsFinalNames, Habit::Forbids(ListParts), fault(CompleteUpload, Disconnect, 1, true)];
     let (server, session) = start(S3, &habits).await?;
     fails(deliver(&session, &file).await, "outcome is unknown");
-    assert_eq!(session.find_out(&file.delivery).await?, Finding::NotDelivered);
+    assert_eq!(session.find_out(&file.delivery).await?, CommitOutcome::NotDelivered);
     fails(session.commit(session.stage_again(&file.delivery, &file).await?, &file).await, "outcome is unknown");
-    assert_eq!((session.find_out(&file.delivery).await?, copies(&server, &file)), (Finding::Unknown, 1));
+    assert_eq!((session.find_out(&file.delivery).await?, copies(&server, &file)), (CommitOutcome::Unknown, 1));
     Ok(())
 }
 
@@ -212,7 +212,10 @@ async fn webdav_retries_only_requests_that_cannot_take_effect_twice() -> Result<
     }
     let (server, session) = start(WebDav, &[fault(Rename, Error(502, ""), 1, true)]).await?;
     fails(deliver(&session, &file).await, "outcome is unknown");
-    assert_eq!((session.find_out(&file.delivery).await?, server.ledger().requests[&Rename]), (Finding::Delivered, 1));
+    assert_eq!(
+        (session.find_out(&file.delivery).await?, server.ledger().requests[&Rename]),
+        (CommitOutcome::Delivered, 1)
+    );
 
     for (status, is_known) in [(423, true), (429, true), (502, false), (507, false)] {
         let server = HabitServer::start(WebDav, &[fault(Write, Error(status, ""), 1, false)]).await?;

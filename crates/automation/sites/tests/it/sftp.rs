@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 
 use anyhow::Result;
-use flotilla_sites::{Finding, SiteConfig};
+use flotilla_sites::{CommitOutcome, SiteConfig};
 use futures::TryStreamExt;
 
 use crate::conformance;
@@ -27,7 +27,7 @@ async fn openssh_conforms_and_transfers_resume() -> Result<()> {
     let session = connect(site(&server, relay.port)).await?;
     let left_out = session.listing("", true).await?.left_out;
     assert_eq!(left_out.iter().map(|entry| &entry.path).collect::<Vec<_>>(), ["..\\up", "line\nbreak", "loop"]);
-    conformance::check(&session, Finding::NotDelivered).await?;
+    conformance::check(&session, CommitOutcome::NotDelivered).await?;
     conformance::check_cuts(&session, &relay, true).await?;
     for base in ["/~/a b".to_owned(), format!("{}/a%20b/", server.root.display())] {
         let session = connect(changed(site(&server, server.port), |site| site.urls[0] += &base)).await?;
@@ -105,7 +105,7 @@ async fn rsa_keys_work_for_host_and_client() -> Result<()> {
 #[tokio::test]
 async fn a_server_without_posix_rename_conforms() -> Result<()> {
     let server = Sshd::start("ForceCommand internal-sftp -P posix-rename,fsync").await?;
-    conformance::check(&connect(site(&server, server.port)).await?, Finding::NotDelivered).await
+    conformance::check(&connect(site(&server, server.port)).await?, CommitOutcome::NotDelivered).await
 }
 
 #[tokio::test]

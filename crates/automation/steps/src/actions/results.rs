@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use flotilla_actors::ports::Progress;
 use flotilla_config::parameters::Parameters;
-use flotilla_file_space::admission::Copies;
+use flotilla_file_space::admission::ReplicaPlan;
 use flotilla_file_space::new_id;
 use flotilla_files::{StoredBlob, UploadError, UploadRequest};
 use flotilla_model::{BlobId, FilePath, FileSubject, Inputs, RunChange, TransferId, WorkFile};
@@ -23,7 +23,7 @@ use crate::content_source::ContentReader;
 /// When two chunks are queued, the thread waits for the disks.
 const CHUNK_BYTES: usize = 256 << 10;
 
-pub(super) type Made<T> = Result<T, Box<dyn Error + Send + Sync>>;
+pub(super) type BlockingResult<T> = Result<T, Box<dyn Error + Send + Sync>>;
 
 /// A file's contents, readable from a blocking thread.
 pub(super) struct InputFile {
@@ -109,8 +109,8 @@ impl Results {
         &self,
         input: usize,
         path: FilePath,
-        fill: impl FnOnce(&mut dyn Write) -> Made<T>,
-    ) -> Made<T> {
+        fill: impl FnOnce(&mut dyn Write) -> BlockingResult<T>,
+    ) -> BlockingResult<T> {
         let (sender, chunks) = mpsc::channel(2);
         self.0.blocking_send(NewResult { input, path, chunks })?;
         let mut writer = BufWriter::with_capacity(CHUNK_BYTES, ChunkWriter(&sender));
@@ -129,7 +129,7 @@ impl StepRun<'_> {
     /// Runs `make` on the run's files, and holds the results that it writes.
     pub(super) async fn make<T: Send + 'static>(
         &self,
-        make: impl FnOnce(Vec<InputFile>, &Results) -> Made<T> + Send + 'static,
+        make: impl FnOnce(Vec<InputFile>, &Results) -> BlockingResult<T> + Send + 'static,
     ) -> Result<T, StepFailure> {
         let failure = Arc::new(OnceLock::new());
         let input = |one: &WorkFile| InputFile {
@@ -195,7 +195,7 @@ impl StepRun<'_> {
         let request = {
             let state = self.state();
             let too_few = |_| UploadError::TooFewNodes { wanted: state.needed_replicas(), reached: 1 };
-            let copies = Copies::plan(&state, node).map_err(too_few)?;
+            let copies = ReplicaPlan::plan(&state, node).map_err(too_few)?;
             let parameters = Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone()));
             let (limit_bytes, candidates) = (parameters.files_size_max_bytes().min(bytes_max), copies.rotated(blob));
             UploadRequest {

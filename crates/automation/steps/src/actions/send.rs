@@ -8,7 +8,7 @@ use flotilla_api::SendStep;
 use flotilla_clock::now_ms;
 use flotilla_integrations::ConnectError;
 use flotilla_model::{FilePath, RunChange};
-use flotilla_sites::{CommitError, Delivery, Finding, Session, SiteError, Source};
+use flotilla_sites::{CommitError, CommitOutcome, Delivery, Session, SiteError, Source};
 
 use super::{Report, StepFailure, StepRun, listed};
 
@@ -115,7 +115,7 @@ impl StepRun<'_> {
     /// Resolves a delivery that is in doubt. A failure never clears the doubt, because the earlier attempt's request may still take effect.
     async fn settle(&self, site: &str, session: &Session, delivery: &Delivery, source: &dyn Source) -> Report {
         let mut finding = self.answer_of(site, session.find_out(delivery).await).await?;
-        if finding == Finding::NotDelivered {
+        if finding == CommitOutcome::NotDelivered {
             let error = match session.stage_again(delivery, source).await {
                 Ok(staged) => match session.commit(staged, source).await {
                     Ok(proof) => return Ok(proof),
@@ -125,13 +125,13 @@ impl StepRun<'_> {
             };
             finding = self.answer_of(site, session.find_out(delivery).await).await?;
             match finding {
-                Finding::Delivered => {}
+                CommitOutcome::Delivered => {}
                 _ if !error.is_retryable() => return Err(unknown(delivery, site, &error)),
                 _ => return Err(StepFailure::retryable(format!("{} may have been delivered: {error}", delivery.path))),
             }
         }
         match finding {
-            Finding::Delivered => Ok("found at the site after an interruption".to_owned()),
+            CommitOutcome::Delivered => Ok("found at the site after an interruption".to_owned()),
             _ => {
                 let seen = session.describe_target(delivery).await;
                 Err(unknown(delivery, site, &format!("it was interrupted, and {seen}")))

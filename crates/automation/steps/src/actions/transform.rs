@@ -11,7 +11,7 @@ use flotilla_model::{FilePath, Inputs, RUN_FILES_MAX};
 use flotilla_openpgp::{Opened, PrivateKey, PublicKey, ReadOptions};
 use flotilla_routes::Naming;
 
-use super::results::{InputFile, Made, Results};
+use super::results::{BlockingResult, InputFile, Results};
 use super::{Report, StepFailure, StepRun, listed};
 use crate::command::Order;
 
@@ -57,9 +57,9 @@ fn member_names(paths: &[&FilePath]) -> Vec<String> {
 }
 
 /// Only regular files are accepted, because a link could point to one of the node's files.
-fn write_folder(results: &Results, input: usize, directory: &Path, folder: &str) -> Made<()> {
+fn write_folder(results: &Results, input: usize, directory: &Path, folder: &str) -> BlockingResult<()> {
     // The list is processed from its end.
-    let entries_of = |directory: &Path, folder: &str| -> Made<Vec<(FilePath, PathBuf)>> {
+    let entries_of = |directory: &Path, folder: &str| -> BlockingResult<Vec<(FilePath, PathBuf)>> {
         let mut entries = Vec::new();
         for entry in std::fs::read_dir(directory)? {
             let entry = entry?;
@@ -89,7 +89,7 @@ impl StepRun<'_> {
         &self,
         paths: Vec<FilePath>,
         inputs: Inputs,
-        make: impl Fn(InputFile, &str, &mut dyn Write) -> Made<Opened> + Send + 'static,
+        make: impl Fn(InputFile, &str, &mut dyn Write) -> BlockingResult<Opened> + Send + 'static,
     ) -> Report {
         let making = self.make(move |files, results| {
             let (mut signers, mut remarks) = (Vec::new(), Vec::new());

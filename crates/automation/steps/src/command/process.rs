@@ -14,7 +14,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::group::ProcessGroup;
-use super::guard::{Guarded, Limit};
+use super::guard::{GuardedProgram, Limit};
 use super::tail::Tail;
 use crate::cpu::NICENESS;
 
@@ -91,7 +91,7 @@ pub(super) async fn run<E: ToString>(
 }
 
 /// Keeps the guard from killing the program while it is running and this node may still run it.
-async fn guarded_while<T>(guarded: Option<Guarded<'_>>, running: impl Future<Output = T>) -> T {
+async fn guarded_while<T>(guarded: Option<GuardedProgram<'_>>, running: impl Future<Output = T>) -> T {
     let Some(guarded) = guarded else { return running.await };
     tokio::select! {
         biased;

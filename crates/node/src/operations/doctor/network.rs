@@ -9,7 +9,7 @@ use flotilla_config::HostPort;
 use futures::future::join_all;
 use tokio::time::timeout;
 
-use super::receivers::{Receiver, Unreached};
+use super::receivers::{ConnectFailure, Receiver};
 use super::targets::Target;
 use flotilla_steps::HttpClients;
 
@@ -53,7 +53,7 @@ async fn look_at_receiver(host: String, port: u16, receiver: &Receiver, http: &H
         port,
         addresses: resolved.map(texts),
         reverse,
-        connected: connected.map_err(|Unreached { reason, .. }| reason),
+        connected: connected.map_err(|ConnectFailure { reason, .. }| reason),
         proxy: proxy.map(|(host, port)| HostPort { host, port }.to_string()),
         refused_certificate,
     }

@@ -23,12 +23,12 @@ pub(super) struct Receiver {
 }
 
 /// Why a receiver could not be reached.
-pub(super) struct Unreached {
+pub(super) struct ConnectFailure {
     pub(super) reason: String,
     pub(super) refused_certificate: bool,
 }
 
-impl From<ClientError> for Unreached {
+impl From<ClientError> for ConnectFailure {
     fn from(error: ClientError) -> Self {
         Self { reason: error.to_string(), refused_certificate: false }
     }
@@ -44,7 +44,7 @@ impl Receiver {
     }
 
     /// Connects, and returns the time taken in microseconds.
-    pub(super) async fn connect(&self, http: &HttpClients) -> Result<u64, Unreached> {
+    pub(super) async fn connect(&self, http: &HttpClients) -> Result<u64, ConnectFailure> {
         let builder = http.builder(self.authorities_pem.as_deref())?.timeout(DEADLINE);
         let client = builder.connector_layer(OnlyConnect).build().map_err(ClientError::from)?;
         let begun = Instant::now();
@@ -56,7 +56,7 @@ impl Receiver {
                 let innermost = causes(&error).last().map(ToString::to_string).unwrap_or_default();
                 let reason = if error.is_timeout() { format!("no response within {DEADLINE:?}") } else { innermost };
                 let refused_certificate = refused_certificate(&error).is_some();
-                Err(Unreached { reason: reason + &http.missing_trust(&error), refused_certificate })
+                Err(ConnectFailure { reason: reason + &http.missing_trust(&error), refused_certificate })
             }
         }
     }

@@ -6,13 +6,13 @@ use flotilla_api::nodes::{NodeProblem, PkiAnswer};
 use flotilla_api::{GenerateAuthority, RenewAuthority};
 use flotilla_pki::{Authority, AuthorityParameters, Store};
 
-use super::Surroundings;
+use super::PkiContext;
 use super::problems::of_store;
 use crate::setup::trust::{AUTHORITY_LIFETIME, authority_name};
 
 pub(super) fn generate(
     store: &Store,
-    around: &Surroundings<'_>,
+    around: &PkiContext<'_>,
     request: &GenerateAuthority,
 ) -> Result<PkiAnswer, NodeProblem> {
     let common_name = match &request.common_name {

@@ -11,13 +11,13 @@ use flotilla_pki::{
     StoreError,
 };
 
-use super::Surroundings;
+use super::PkiContext;
 use super::problems::{of_alias, of_authority, of_bundle, of_store};
 use crate::setup::trust::CERTIFICATE_LIFETIME;
 
 pub(super) fn generate(
     store: &Store,
-    around: &Surroundings<'_>,
+    around: &PkiContext<'_>,
     request: &GenerateCertificate,
 ) -> Result<PkiAnswer, NodeProblem> {
     let alias: Alias = request.alias.parse().map_err(of_alias)?;
@@ -45,7 +45,7 @@ pub(super) fn generate(
 
 pub(super) fn import(
     store: &Store,
-    around: &Surroundings<'_>,
+    around: &PkiContext<'_>,
     request: &ImportCertificate,
 ) -> Result<PkiAnswer, NodeProblem> {
     let password = request.password.as_ref().map(|password| password.as_str());
@@ -64,7 +64,7 @@ pub(super) fn import(
 /// Stores a certificate that has passed all checks.
 pub(super) fn keep(
     store: &Store,
-    around: &Surroundings<'_>,
+    around: &PkiContext<'_>,
     local: &LocalCertificate,
     replace: bool,
 ) -> Result<PkiAnswer, NodeProblem> {
@@ -76,7 +76,7 @@ pub(super) fn keep(
 }
 
 /// Rejects a certificate that is bound to another node: peers refuse it from any node but the one it names.
-fn check_bound(local: &LocalCertificate, around: &Surroundings<'_>) -> Result<(), NodeProblem> {
+fn check_bound(local: &LocalCertificate, around: &PkiContext<'_>) -> Result<(), NodeProblem> {
     let info = local.info().map_err(|error| of_store(StoreError::Import(error)))?;
     let Some(bound) = info.node_id.filter(|bound| around.node != Some(*bound)) else { return Ok(()) };
     let this = around
@@ -114,7 +114,7 @@ pub(super) fn export(store: &Store, alias: &str, export: &ExportCertificate) -> 
     }))
 }
 
-pub(super) fn renew(store: &Store, around: &Surroundings<'_>, alias: &str) -> Result<PkiAnswer, NodeProblem> {
+pub(super) fn renew(store: &Store, around: &PkiContext<'_>, alias: &str) -> Result<PkiAnswer, NodeProblem> {
     let alias: Alias = alias.parse().map_err(of_alias)?;
     let old = store.require_local(&alias).map_err(of_store)?;
     let authority = store.load_authority().map_err(of_store)?.ok_or_else(|| of_store(StoreError::NoAuthority))?;

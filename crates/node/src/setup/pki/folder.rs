@@ -13,7 +13,7 @@ use flotilla_pki::{
 };
 
 use super::problems::{of_alias, of_store};
-use super::{Surroundings, carry_out};
+use super::{PkiContext, carry_out};
 use crate::data_dir::{DataDir, DataDirError, Identity};
 
 /// The keys and certificates in a folder, which stays locked while this value exists.
@@ -48,7 +48,7 @@ impl FolderPki {
     pub fn carry_out(&self, request: PkiRequest) -> Result<PkiAnswer, NodeProblem> {
         let own = self.store.list_authorities().map_err(of_store)?;
         let own = own.iter().filter(|authority| authority.is_own || authority.is_former());
-        let around = Surroundings {
+        let around = PkiContext {
             node: self.identity.as_ref().map(|identity| identity.node.0),
             name: self.name.clone(),
             internal: own.map(|authority| authority.info.fingerprint).collect(),

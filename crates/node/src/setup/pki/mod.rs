@@ -13,7 +13,7 @@ use flotilla_pki::{Fingerprint, LocalCertificate, Store};
 pub use folder::{FolderPki, FolderPkiError};
 
 /// The context that a PKI request needs in addition to the store.
-pub(crate) struct Surroundings<'a> {
+pub(crate) struct PkiContext<'a> {
     /// The node's id, once it is a member.
     pub(crate) node: Option<u64>,
     /// The host's name.
@@ -26,11 +26,7 @@ pub(crate) struct Surroundings<'a> {
 }
 
 /// Carries out a request on the store. Key generation may take several seconds.
-pub(crate) fn carry_out(
-    store: &Store,
-    around: &Surroundings<'_>,
-    request: PkiRequest,
-) -> Result<PkiAnswer, NodeProblem> {
+pub(crate) fn carry_out(store: &Store, around: &PkiContext<'_>, request: PkiRequest) -> Result<PkiAnswer, NodeProblem> {
     match request {
         PkiRequest::GenerateAuthority(request) => authorities::generate(store, around, &request),
         PkiRequest::RenewAuthority(request) => authorities::renew(store, &request),
@@ -51,7 +47,7 @@ pub(crate) fn carry_out(
     }
 }
 
-impl Surroundings<'_> {
+impl PkiContext<'_> {
     /// The host's name, for use in new certificates.
     fn name(&self) -> Result<&str, NodeProblem> {
         let missing =

@@ -4,13 +4,13 @@ use flotilla_api::nodes::{NodeProblem, PkiAnswer};
 use flotilla_api::{ImportReply, RequestCertificate, RequestView};
 use flotilla_pki::{Alias, CertificateRequest, Store, StoreError};
 
-use super::Surroundings;
+use super::PkiContext;
 use super::certificates::keep;
 use super::problems::{of_alias, of_authority, of_store};
 
 pub(super) fn make(
     store: &Store,
-    around: &Surroundings<'_>,
+    around: &PkiContext<'_>,
     request: &RequestCertificate,
 ) -> Result<PkiAnswer, NodeProblem> {
     let alias: Alias = request.alias.parse().map_err(of_alias)?;
@@ -25,7 +25,7 @@ pub(super) fn make(
     Ok(PkiAnswer::Requests(vec![view(&alias, made, around)]))
 }
 
-pub(super) fn list(store: &Store, around: &Surroundings<'_>) -> Result<PkiAnswer, NodeProblem> {
+pub(super) fn list(store: &Store, around: &PkiContext<'_>) -> Result<PkiAnswer, NodeProblem> {
     let mut views = Vec::new();
     for alias in store.list_requests().map_err(of_store)? {
         if let Some(request) = store.load_request(&alias).map_err(of_store)? {
@@ -37,7 +37,7 @@ pub(super) fn list(store: &Store, around: &Surroundings<'_>) -> Result<PkiAnswer
 
 pub(super) fn import_reply(
     store: &Store,
-    around: &Surroundings<'_>,
+    around: &PkiContext<'_>,
     reply: &ImportReply,
 ) -> Result<PkiAnswer, NodeProblem> {
     let alias: Alias = reply.alias.parse().map_err(of_alias)?;
@@ -57,7 +57,7 @@ pub(super) fn delete(store: &Store, alias: &str) -> Result<PkiAnswer, NodeProble
     Ok(PkiAnswer::Done)
 }
 
-fn view(alias: &Alias, request: CertificateRequest, around: &Surroundings<'_>) -> RequestView {
+fn view(alias: &Alias, request: CertificateRequest, around: &PkiContext<'_>) -> RequestView {
     let names = request.names();
     let missing = around.name.as_ref().filter(|host| !names.iter().any(|name| stands_for(name, host)));
     let warning = missing.map(|host| {
@@ -83,7 +83,7 @@ mod tests {
 
     #[test]
     fn a_request_that_omits_the_nodes_name_produces_a_warning() {
-        let around = Surroundings {
+        let around = PkiContext {
             node: Some(1),
             name: Some("ft1.example.org".to_owned()),
             internal: Vec::new(),

@@ -64,9 +64,9 @@ impl Verified {
 }
 
 /// Reads contents, verifies their checksums, and discards them.
-struct Nowhere;
+struct DiscardingSink;
 
-impl ContentSink for Nowhere {
+impl ContentSink for DiscardingSink {
     fn take(&mut self, _name: &ContentName, _length: u64, bytes: &mut dyn Read) -> Result<(), ArchiveError> {
         io::copy(bytes, &mut io::sink())?;
         Ok(())
@@ -81,7 +81,7 @@ pub async fn verify(
     meter: Arc<Meter>,
 ) -> Result<Verified, RestoreError> {
     let work = move || {
-        let restorable = read(source, password.as_deref(), &scratch, &mut Nowhere, &meter)?;
+        let restorable = read(source, password.as_deref(), &scratch, &mut DiscardingSink, &meter)?;
         Verified::of(&restorable, &meter)
     };
     tokio::task::spawn_blocking(work).await.map_err(|_| RestoreError::Interrupted)?

@@ -9,7 +9,7 @@ use crate::codes;
 use crate::problem::Problem;
 
 /// A name that a request changes.
-struct Touched<'a> {
+struct ChangedName<'a> {
     path: &'a str,
     /// Whether everything below the name changes too.
     is_deep: bool,
@@ -17,7 +17,7 @@ struct Touched<'a> {
     in_folder: bool,
 }
 
-impl<'a> Touched<'a> {
+impl<'a> ChangedName<'a> {
     fn itself(path: &'a str) -> Self {
         Self { path, is_deep: false, in_folder: false }
     }
@@ -38,15 +38,15 @@ impl<'a> Touched<'a> {
 }
 
 /// The names that an operation changes.
-fn touched<'a>(state: &State, account: &AccountName, operation: &'a Operation) -> Vec<Touched<'a>> {
+fn touched<'a>(state: &State, account: &AccountName, operation: &'a Operation) -> Vec<ChangedName<'a>> {
     let path = operation.path();
     match operation {
-        Operation::Write { .. } if state.entry(account, path).is_some() => vec![Touched::itself(path)],
-        Operation::Write { .. } | Operation::MakeFolder(_) => vec![Touched::new_name(path)],
-        Operation::Annotate(_) => vec![Touched::itself(path)],
-        Operation::Remove(_) => vec![Touched::tree(path)],
-        Operation::Move { to, .. } => vec![Touched::tree(path), Touched::tree(to.as_str())],
-        Operation::Copy { to, .. } => vec![Touched::tree(to.as_str())],
+        Operation::Write { .. } if state.entry(account, path).is_some() => vec![ChangedName::itself(path)],
+        Operation::Write { .. } | Operation::MakeFolder(_) => vec![ChangedName::new_name(path)],
+        Operation::Annotate(_) => vec![ChangedName::itself(path)],
+        Operation::Remove(_) => vec![ChangedName::tree(path)],
+        Operation::Move { to, .. } => vec![ChangedName::tree(path), ChangedName::tree(to.as_str())],
+        Operation::Copy { to, .. } => vec![ChangedName::tree(to.as_str())],
         // Conflicts between two locks are resolved in the log.
         Operation::Lock { .. }
         | Operation::Inspect(_)

@@ -16,7 +16,7 @@ use crate::partners::now_ms;
 use crate::problem::Problem;
 use crate::space::NewUpload;
 
-pub(super) struct Attempt {
+pub(super) struct UploadAttempt {
     /// Identifies the attempt across resumptions. A later attempt has a later time.
     pub(super) began_ms: u64,
     /// The blob stored under the name when the attempt began.
@@ -29,7 +29,7 @@ pub(super) struct Attempt {
     pub(super) is_overtaken: AtomicBool,
 }
 
-impl Attempt {
+impl UploadAttempt {
     pub(super) fn new(permit: &Permit) -> Self {
         let state = permit.state();
         let file = permit.entry().ok().and_then(|entry| entry.file());

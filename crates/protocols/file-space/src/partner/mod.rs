@@ -12,16 +12,16 @@
 //! | `upload` | an upload from its beginning to its end |
 //! | `attempt` | the log rows for an upload that replaces or resumes |
 //! | `rescue` | uploads whose node has died |
-//! | `under_way`, `just_stored` | uploads that this node receives, and those that it has just stored |
+//! | `active_uploads`, `recent_uploads` | uploads that this node receives, and those that it has just stored |
 
+mod active_uploads;
 mod attempt;
 mod attributes;
-mod just_stored;
 mod listing;
 mod names;
+mod recent_uploads;
 mod rescue;
 mod start;
-mod under_way;
 mod upload;
 mod visible_entry;
 
@@ -32,64 +32,64 @@ use std::ops::Deref;
 use flotilla_model::{FilePath, State};
 use parking_lot::Mutex;
 
+pub use active_uploads::LiveAttributes;
 pub use attributes::Attributes;
 pub use listing::Listing;
 pub use names::{below_the_top, resolve, resolve_file};
 pub use rescue::rescue;
 pub use start::Mode;
-pub use under_way::LiveAttributes;
 pub use upload::{PAUSE, Received, Upload};
 pub use visible_entry::VisibleEntry;
 
-pub(crate) use just_stored::JustStored;
-pub(crate) use under_way::UnderWay;
+pub(crate) use active_uploads::ActiveUploads;
+pub(crate) use recent_uploads::RecentUploads;
 
 use crate::authority::Caller;
 use crate::limits::Presence;
 use crate::problem::Problem;
-use start::{Told, Version};
+use start::{ReportedSize, Version};
 
 /// The number of reported sizes that a connection remembers. Clients query one size at a time, or a few in advance.
-const TOLD_MAX: usize = 64;
+const REPORTED_MAX: usize = 64;
 
 pub struct Partner {
     caller: Caller,
     peer: SocketAddr,
     /// The connection's sequence number on this node. Later connections have higher numbers.
     connection: u64,
-    memory: Mutex<Memory>,
+    memory: Mutex<ConnectionHistory>,
     /// Counts towards the account's connection limit.
     _presence: Presence,
 }
 
 /// Earlier requests on a connection that determine the meaning of later ones.
 #[derive(Default)]
-struct Memory {
+struct ConnectionHistory {
     /// The most recent sizes reported to the client, by path.
-    told: VecDeque<(String, Told)>,
+    reported: VecDeque<(String, ReportedSize)>,
     last_stored: Option<FilePath>,
     /// The last file that the client tried to delete but may only replace.
     to_replace: Option<FilePath>,
 }
 
-impl Memory {
-    fn take_told(&mut self, path: &str) -> Option<Told> {
-        let at = self.told.iter().position(|(told, _)| told == path)?;
-        self.told.remove(at).map(|(_, told)| told)
+impl ConnectionHistory {
+    fn take_reported(&mut self, path: &str) -> Option<ReportedSize> {
+        let at = self.reported.iter().position(|(reported, _)| reported == path)?;
+        self.reported.remove(at).map(|(_, reported)| reported)
     }
 
     /// The reported size from which an upload starts. A part's size is remembered until the file is stored or replaced, so that retrying a
     /// refused resumption is not mistaken for an append.
-    fn told_for_upload(&mut self, path: &str) -> Option<Told> {
-        let told = self.take_told(path);
-        self.tell(path, told.filter(|told| matches!(told.version, Version::Part(_))));
-        told
+    fn reported_for_upload(&mut self, path: &str) -> Option<ReportedSize> {
+        let reported = self.take_reported(path);
+        self.record_reported(path, reported.filter(|reported| matches!(reported.version, Version::Part(_))));
+        reported
     }
 
-    fn tell(&mut self, path: &str, told: Option<Told>) {
-        self.take_told(path);
-        self.told.truncate(TOLD_MAX - 1);
-        told.into_iter().for_each(|told| self.told.push_front((path.to_owned(), told)));
+    fn record_reported(&mut self, path: &str, reported: Option<ReportedSize>) {
+        self.take_reported(path);
+        self.reported.truncate(REPORTED_MAX - 1);
+        reported.into_iter().for_each(|reported| self.reported.push_front((path.to_owned(), reported)));
     }
 }
 
@@ -98,7 +98,7 @@ impl Partner {
     pub fn enter(caller: Caller, state: &State, peer: SocketAddr) -> Result<Self, Problem> {
         Ok(Self {
             peer,
-            connection: caller.partners.under_way.next_connection(),
+            connection: caller.partners.active_uploads.next_connection(),
             memory: Mutex::default(),
             _presence: caller.partners.enter(state, &caller.account)?,
             caller,

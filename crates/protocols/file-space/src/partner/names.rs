@@ -81,7 +81,7 @@ impl Partner {
             VisibleEntry::Folder { .. } => {
                 return Err(Problem::new(&codes::PATH_IS_FOLDER, format!("/{} is a folder", permit.path())));
             }
-            _ if self.partners.under_way.is_written_by(&permit, self.connection) => {
+            _ if self.partners.active_uploads.is_written_by(&permit, self.connection) => {
                 return Err(Problem::new(
                     &codes::UPLOAD_BUSY,
                     format!("/{} is still open: close it first", permit.path()),
@@ -121,13 +121,13 @@ impl Partner {
     }
 
     async fn end_attempts(&self, permit: &Permit) -> Result<(), Problem> {
-        self.partners.under_way.overtake(permit);
+        self.partners.active_uploads.overtake(permit);
         drop_rows(permit, row_ids(permit.state(), permit)).await
     }
 
     /// Forgets the sizes reported for a name that this connection itself changes.
     fn forget(&self, path: &str) {
-        self.memory.lock().take_told(path);
+        self.memory.lock().take_reported(path);
         self.forget_stored(path);
     }
 

@@ -9,7 +9,7 @@ use flotilla_files::{PartialCopy, StoredBlob, UploadRequest};
 use flotilla_model::{BlobId, LENGTH_UNKNOWN, Member, UploadId};
 
 use super::attempt::rows_of;
-use crate::admission::Copies;
+use crate::admission::ReplicaPlan;
 use crate::authority::Permit;
 use crate::partners::{Partners, new_id, now_ms};
 use crate::problem::Problem;
@@ -37,7 +37,7 @@ pub async fn rescue(partners: &Partners, remains: PartialCopy) {
     let Some(((account, _), row)) = row.filter(|((account, _), _)| is_waiting(account)) else { return };
     let (account, path, length) = (account.clone(), row.path.clone(), remains.length);
     let has_room = state.check_target(&account, &path, length);
-    let copies = has_room.map_err(Problem::from).and_then(|_| Copies::plan(&state, partners.node));
+    let copies = has_room.map_err(Problem::from).and_then(|_| ReplicaPlan::plan(&state, partners.node));
     drop(state);
     let stored = async {
         let (blob, copies) = (BlobId(new_id()), copies?);

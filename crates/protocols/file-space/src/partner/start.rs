@@ -39,7 +39,7 @@ pub(super) enum Version {
 /// A size that was reported to a client. A resuming client sends the bytes after `length`, even if the broken connection has delivered more
 /// since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Told {
+pub(super) struct ReportedSize {
     pub(super) version: Version,
     pub(super) length: u64,
 }
@@ -56,19 +56,28 @@ pub(super) enum Start {
 
 impl Start {
     /// `offset` is the offset of the first byte. FTP appends without an offset, and `curl -a` appends with offsets that start at 0.
-    pub(super) fn decide(mode: Mode, told: Option<Told>, former: &VisibleEntry, offset: u64) -> Result<Self, Problem> {
-        let was_empty = told.is_some_and(|told| matches!(told.version, Version::Part(_)) && told.length == 0);
+    pub(super) fn decide(
+        mode: Mode,
+        reported: Option<ReportedSize>,
+        former: &VisibleEntry,
+        offset: u64,
+    ) -> Result<Self, Problem> {
+        let was_empty =
+            reported.is_some_and(|reported| matches!(reported.version, Version::Part(_)) && reported.length == 0);
         if mode.is_truncate || (offset == 0 && (was_empty || !mode.is_append)) {
             return Ok(Self::Replace);
         }
-        if told.is_some_and(|told| Some(told.version) != former.version()) {
+        if reported.is_some_and(|reported| Some(reported.version) != former.version()) {
             return Err(changed());
         }
         let refused = |detail: String| Err(Problem::new(&codes::PARTIAL_PUT, detail));
         match former {
             VisibleEntry::Part(part) => {
-                match if offset > 0 { Some(offset) } else { told.filter(|_| !mode.has_offsets).map(|told| told.length) }
-                {
+                match if offset > 0 {
+                    Some(offset)
+                } else {
+                    reported.filter(|_| !mode.has_offsets).map(|reported| reported.length)
+                } {
                     Some(length) if length <= part.parts_bytes() => Ok(Self::Resume(part.clone(), length)),
                     Some(_) => refused(format!(
                         "only {} bytes of the upload are stored: resume from there",
@@ -139,44 +148,44 @@ mod tests {
         let (file, part, nothing) = (file(), part(), VisibleEntry::Nothing);
         let (plain, append) = (Mode::default(), Mode { is_append: true, ..Mode::default() });
         let truncate = Mode { is_truncate: true, ..plain };
-        let told = |version, length| Some(Told { version, length });
+        let reported = |version, length| Some(ReportedSize { version, length });
         let (this_part, other_part) = (Version::Part(1), Version::Part(2));
         let (this_file, other_file) = (Version::File(Sha256([0; 32])), Version::File(Sha256([1; 32])));
-        for (mode, told, former, offset, expected) in [
-            (truncate, told(this_part, 7), &part, 3, "replace 0"),
-            (plain, told(other_file, 7), &file, 0, "replace 0"),
+        for (mode, reported, former, offset, expected) in [
+            (truncate, reported(this_part, 7), &part, 3, "replace 0"),
+            (plain, reported(other_file, 7), &file, 0, "replace 0"),
             (plain, None, &part, 0, "replace 0"),
             (plain, None, &nothing, 32_768, "replace 0"),
-            (append, told(other_part, 0), &file, 0, "replace 0"),
-            (append, told(this_part, 7), &part, 0, "resume 7"),
+            (append, reported(other_part, 0), &file, 0, "replace 0"),
+            (append, reported(this_part, 7), &part, 0, "resume 7"),
             (append, None, &part, 10, "resume 10"),
             (plain, None, &part, 7, "resume 7"),
             (append, None, &file, 0, "append 10"),
-            (append, told(this_file, 10), &file, 0, "append 10"),
+            (append, reported(this_file, 10), &file, 0, "append 10"),
             (plain, None, &file, 10, "append 10"),
-            (append, told(Version::Nothing, 0), &nothing, 0, "append 0"),
+            (append, reported(Version::Nothing, 0), &nothing, 0, "append 0"),
             (append, None, &part, 0, "partial-put"),
-            (Mode { has_offsets: true, ..append }, told(this_part, 7), &part, 0, "partial-put"),
-            (append, told(this_part, 11), &part, 0, "partial-put"),
+            (Mode { has_offsets: true, ..append }, reported(this_part, 7), &part, 0, "partial-put"),
+            (append, reported(this_part, 11), &part, 0, "partial-put"),
             (append, None, &nothing, 5, "partial-put"),
             (plain, None, &file, 5, "partial-put"),
             (plain, None, &file, 11, "partial-put"),
-            (append, told(other_part, 7), &part, 0, "upload-busy"),
-            (plain, told(other_part, 7), &part, 7, "upload-busy"),
-            (append, told(this_part, 10), &file, 10, "upload-busy"),
-            (append, told(this_part, 7), &nothing, 0, "upload-busy"),
-            (append, told(this_file, 10), &part, 10, "upload-busy"),
-            (append, told(other_file, 10), &file, 0, "upload-busy"),
-            (append, told(this_file, 10), &nothing, 0, "upload-busy"),
-            (append, told(Version::Nothing, 0), &file, 0, "upload-busy"),
+            (append, reported(other_part, 7), &part, 0, "upload-busy"),
+            (plain, reported(other_part, 7), &part, 7, "upload-busy"),
+            (append, reported(this_part, 10), &file, 10, "upload-busy"),
+            (append, reported(this_part, 7), &nothing, 0, "upload-busy"),
+            (append, reported(this_file, 10), &part, 10, "upload-busy"),
+            (append, reported(other_file, 10), &file, 0, "upload-busy"),
+            (append, reported(this_file, 10), &nothing, 0, "upload-busy"),
+            (append, reported(Version::Nothing, 0), &file, 0, "upload-busy"),
         ] {
-            let decided = match Start::decide(mode, told, former, offset) {
+            let decided = match Start::decide(mode, reported, former, offset) {
                 Ok(Start::Replace) => "replace 0".to_owned(),
                 Ok(start @ Start::Resume(..)) => format!("resume {}", start.length()),
                 Ok(start @ Start::Append(_)) => format!("append {}", start.length()),
                 Err(problem) => problem.code().code.to_owned(),
             };
-            assert_eq!(decided, expected, "{mode:?} {told:?} {former:?} {offset}");
+            assert_eq!(decided, expected, "{mode:?} {reported:?} {former:?} {offset}");
         }
     }
 }

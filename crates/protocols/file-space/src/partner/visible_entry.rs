@@ -7,7 +7,7 @@ use flotilla_model::{Entry, FileRecord, PartialUpload};
 use tokio::time::{Instant, timeout_at};
 
 use super::rescue::{RESCUE_PATIENCE, may_be_rescued};
-use super::start::{Told, Version};
+use super::start::{ReportedSize, Version};
 use super::{Attributes, Partner};
 use crate::authority::{Operation, Permit};
 use crate::codes;
@@ -88,7 +88,7 @@ impl Partner {
     }
 
     pub(super) fn visible(&self, permit: &Permit) -> VisibleEntry {
-        self.partners.under_way.visible_to(permit, self.connection).unwrap_or_else(|| VisibleEntry::in_log(permit))
+        self.partners.active_uploads.visible_to(permit, self.connection).unwrap_or_else(|| VisibleEntry::in_log(permit))
     }
 
     /// Looks up an entry that must exist.
@@ -141,7 +141,7 @@ impl Partner {
         let version = visible
             .version()
             .map(|version| if version == Version::Nothing && length > 0 { Version::Taken } else { version });
-        self.memory.lock().tell(permit.path(), version.map(|version| Told { version, length }));
+        self.memory.lock().record_reported(permit.path(), version.map(|version| ReportedSize { version, length }));
         found.map(|found| (permit.path().to_owned(), found)).ok_or_else(|| not_found(&permit))
     }
 }

@@ -12,7 +12,7 @@ use flotilla_model::{
 use flotilla_telemetry::{Upload, UploadSpan};
 use futures::Stream;
 
-use crate::admission::{Copies, SizeLimit, candidates, over_quota};
+use crate::admission::{ReplicaPlan, SizeLimit, candidates, over_quota};
 use crate::authority::{BoxError, Caller, Operation, Permit};
 use crate::commit::{CommitError, Committed, Repeat, propose};
 use crate::partners::{Partners, new_id, now_ms};
@@ -36,7 +36,7 @@ pub struct NewFile {
     pub length: Option<u64>,
     pub sha256: Option<Sha256>,
     pub size_limit: SizeLimit,
-    pub copies: Copies,
+    pub copies: ReplicaPlan,
 }
 
 /// An upload in progress: its blob id and its trace.

@@ -8,11 +8,11 @@ use flotilla_sessions::CSRF_HEADER;
 
 use crate::access::session::Session;
 use crate::context::Context;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use crate::webdav::named_locks;
 
 /// Identifies the partner who sent the request.
-pub(crate) async fn authenticate(context: &Context, head: Head<'_>) -> Result<Caller, Problem> {
+pub(crate) async fn authenticate(context: &Context, head: RequestHead<'_>) -> Result<Caller, Problem> {
     if !head.headers.contains_key(header::AUTHORIZATION)
         && let Some(session) = Session::of(context, head).await
     {
@@ -35,7 +35,7 @@ pub(crate) async fn authenticate(context: &Context, head: Head<'_>) -> Result<Ca
     Ok(Caller::new(&context.partners, &state, account, head.client(), proof).holding(named_locks(head)))
 }
 
-fn credentials(context: &Context, head: Head<'_>) -> Result<BasicCredentials, Problem> {
+fn credentials(context: &Context, head: RequestHead<'_>) -> Result<BasicCredentials, Problem> {
     let value = head.headers.get(header::AUTHORIZATION).ok_or_else(refused)?;
     value.to_str().ok().and_then(parse_basic).ok_or_else(|| {
         // Microsoft Office sends just the scheme to request the challenge.

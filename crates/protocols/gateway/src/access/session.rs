@@ -8,7 +8,7 @@ use flotilla_model::{AccountName, Protocol, State};
 use flotilla_sessions::{CSRF_HEADER, CookieKind, Opened, SessionCookie};
 
 use crate::context::{Context, now_ms};
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use flotilla_file_space::{Caller, Problem, Proof, codes};
 
 pub(crate) const COOKIE: CookieKind = CookieKind::new("__Host-flotilla-partner", b"flotilla v1 partner's cookie");
@@ -31,7 +31,7 @@ pub(crate) struct Session {
 
 impl Session {
     /// Returns `None` if the request has no cookie for a valid session.
-    pub(crate) async fn of(context: &Context, head: Head<'_>) -> Option<Self> {
+    pub(crate) async fn of(context: &Context, head: RequestHead<'_>) -> Option<Self> {
         let (Opened { cookie, .. }, had_code) = opened(context, head)?;
         let (now_ms, mut state) = (now_ms(), context.state());
         if !state.partner_sessions.contains(&cookie.id)
@@ -60,7 +60,7 @@ impl Session {
     }
 
     /// Checks the CSRF token in the header, for requests other than forms.
-    pub(super) fn check_header(&self, head: Head<'_>) -> Result<(), Problem> {
+    pub(super) fn check_header(&self, head: RequestHead<'_>) -> Result<(), Problem> {
         let shown = head.headers.get(CSRF_HEADER).map(HeaderValue::as_bytes).unwrap_or_default();
         let is_permitted = self.cookie.permits(head.method.as_str(), shown);
         if is_permitted { Ok(()) } else { Err(token_wrong().field(CSRF_HEADER)) }
@@ -72,7 +72,7 @@ fn token_wrong() -> Problem {
 }
 
 /// Returns the cookie, and whether its login used a one-time code.
-fn opened(context: &Context, head: Head<'_>) -> Option<(Opened, bool)> {
+fn opened(context: &Context, head: RequestHead<'_>) -> Option<(Opened, bool)> {
     let headers = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok());
     let (value, secrets) = (COOKIE.among(headers)?, context.secrets.current());
     let plain = COOKIE.open(value, &secrets).map(|opened| (opened, false));
@@ -84,7 +84,7 @@ fn idle_timeout(context: &Context, state: &State) -> Duration {
 }
 
 /// Returns `Set-Cookie` for the response if the cookie is due for renewal. Failing to seal the cookie does not fail the request.
-pub(crate) fn renewed(context: &Context, head: Head<'_>) -> Option<HeaderValue> {
+pub(crate) fn renewed(context: &Context, head: RequestHead<'_>) -> Option<HeaderValue> {
     let (opened, had_code) = opened(context, head)?;
     let (state, now_ms) = (context.state(), now_ms());
     state.partner_sessions.get(&opened.cookie.id).filter(|session| session.expires_ms > now_ms)?;

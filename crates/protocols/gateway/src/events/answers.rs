@@ -4,7 +4,7 @@ use crate::problem::write_short;
 use flotilla_model::EventId;
 use serde::Serialize;
 
-use crate::events::batch::{Answer, Answers};
+use crate::events::batch::{BatchResults, EventResult};
 
 /// The size of a response line with an eight-digit id.
 const LINE_BYTES: usize = 16;
@@ -16,24 +16,24 @@ struct Published {
 }
 
 /// One line for each event.
-pub(crate) fn write_lines(answers: &Answers, out: &mut Vec<u8>) {
+pub(crate) fn write_lines(answers: &BatchResults, out: &mut Vec<u8>) {
     answers.each(|answer| {
         out.reserve(LINE_BYTES);
         match answer {
-            Answer::Published(event) => {
+            EventResult::Published(event) => {
                 out.extend_from_slice(b"{\"id\":");
                 write(&event, out);
                 out.push(b'}');
             }
-            Answer::Repeated(id) => write(&Published { id, duplicate: true }, out),
-            Answer::Refused(problem) => write_short(problem, out),
+            EventResult::Repeated(id) => write(&Published { id, duplicate: true }, out),
+            EventResult::Refused(problem) => write_short(problem, out),
         }
         out.push(b'\n');
     });
 }
 
 /// `{"results":[...]}`
-pub(crate) fn write_results<'a>(all: impl IntoIterator<Item = &'a Answers>) -> Vec<u8> {
+pub(crate) fn write_results<'a>(all: impl IntoIterator<Item = &'a BatchResults>) -> Vec<u8> {
     let mut out = b"{\"results\":[".to_vec();
     let mut is_first = true;
     for answers in all {
@@ -48,11 +48,11 @@ pub(crate) fn write_results<'a>(all: impl IntoIterator<Item = &'a Answers>) -> V
     out
 }
 
-pub(crate) fn write_one(answer: &Answer<'_>, out: &mut Vec<u8>) {
+pub(crate) fn write_one(answer: &EventResult<'_>, out: &mut Vec<u8>) {
     match answer {
-        Answer::Published(id) => write(&Published { id: *id, duplicate: false }, out),
-        Answer::Repeated(id) => write(&Published { id: *id, duplicate: true }, out),
-        Answer::Refused(problem) => write_short(problem, out),
+        EventResult::Published(id) => write(&Published { id: *id, duplicate: false }, out),
+        EventResult::Repeated(id) => write(&Published { id: *id, duplicate: true }, out),
+        EventResult::Refused(problem) => write_short(problem, out),
     }
 }
 

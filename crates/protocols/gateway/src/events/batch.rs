@@ -27,7 +27,7 @@ pub(crate) struct Batch {
 
 /// The result for one event.
 #[derive(Debug)]
-pub(crate) enum Answer<'a> {
+pub(crate) enum EventResult<'a> {
     Published(EventId),
     /// The event had already been published.
     Repeated(EventId),
@@ -35,7 +35,7 @@ pub(crate) enum Answer<'a> {
 }
 
 /// The results for a batch.
-pub(crate) struct Answers {
+pub(crate) struct BatchResults {
     publications: Result<Vec<Publication>, (usize, Problem)>,
     refused: Vec<(usize, Problem)>,
 }
@@ -96,38 +96,38 @@ impl Batch {
     }
 
     /// Splits the batch into the events for the log and the part that waits for the log's response.
-    pub(crate) fn split(self) -> (Vec<NewEvent>, Unanswered) {
+    pub(crate) fn split(self) -> (Vec<NewEvent>, PendingEvents) {
         let count = self.events.len();
-        (self.events, Unanswered { count, refused: self.refused })
+        (self.events, PendingEvents { count, refused: self.refused })
     }
 }
 
 /// Events that have no result yet.
-pub(crate) struct Unanswered {
+pub(crate) struct PendingEvents {
     count: usize,
     refused: Vec<(usize, Problem)>,
 }
 
-impl Unanswered {
+impl PendingEvents {
     /// `outcome` holds one publication per event, or the problem that failed the whole batch.
-    pub(crate) fn answered(self, outcome: Result<Vec<Publication>, Problem>) -> Answers {
+    pub(crate) fn answered(self, outcome: Result<Vec<Publication>, Problem>) -> BatchResults {
         let publications = outcome.map_err(|problem| (self.count, problem.retried_within(RETRY_AFTER_S)));
         let refused = self.refused.into_iter().map(|(before, problem)| (before, problem.retried_within(RETRY_AFTER_S)));
-        Answers { publications, refused: refused.collect() }
+        BatchResults { publications, refused: refused.collect() }
     }
 }
 
 /// Event counts by outcome.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Tally {
+pub(crate) struct OutcomeCounts {
     pub(crate) published: u64,
     pub(crate) repeated: u64,
     pub(crate) refused: u64,
 }
 
-impl Answers {
-    pub(crate) fn tally(&self) -> Tally {
-        let mut tally = Tally { refused: self.refused.len() as u64, ..Tally::default() };
+impl BatchResults {
+    pub(crate) fn tally(&self) -> OutcomeCounts {
+        let mut tally = OutcomeCounts { refused: self.refused.len() as u64, ..Tally::default() };
         match &self.publications {
             Ok(publications) => publications.iter().for_each(|publication| match publication {
                 Publication::New(_) => tally.published += 1,
@@ -140,7 +140,7 @@ impl Answers {
     }
 
     /// Visits the results in event order.
-    pub(crate) fn each(&self, mut take: impl FnMut(Answer<'_>)) {
+    pub(crate) fn each(&self, mut take: impl FnMut(EventResult<'_>)) {
         let mut refused = self.refused.iter().peekable();
         let count = match &self.publications {
             Ok(publications) => publications.len(),
@@ -148,21 +148,21 @@ impl Answers {
         };
         for index in 0..count {
             while let Some((_, problem)) = refused.next_if(|(before, _)| *before <= index) {
-                take(Answer::Refused(problem));
+                take(EventResult::Refused(problem));
             }
             match &self.publications {
                 Ok(publications) => match &publications[index] {
-                    Publication::New(event) => take(Answer::Published(*event)),
-                    Publication::Again(event) => take(Answer::Repeated(*event)),
+                    Publication::New(event) => take(EventResult::Published(*event)),
+                    Publication::Again(event) => take(EventResult::Repeated(*event)),
                     Publication::Refused(rejection) => {
                         let problem = Problem::from(rejection.clone()).retried_within(RETRY_AFTER_S);
-                        take(Answer::Refused(&problem));
+                        take(EventResult::Refused(&problem));
                     }
                 },
-                Err((_, problem)) => take(Answer::Refused(problem)),
+                Err((_, problem)) => take(EventResult::Refused(problem)),
             }
         }
-        refused.for_each(|(_, problem)| take(Answer::Refused(problem)));
+        refused.for_each(|(_, problem)| take(EventResult::Refused(problem)));
     }
 }
 
@@ -181,13 +181,13 @@ mod tests {
         Err(Problem::new(&codes::BAD_EVENT, detail))
     }
 
-    fn read(answers: &Answers) -> Vec<String> {
+    fn read(answers: &BatchResults) -> Vec<String> {
         let mut all = Vec::new();
         answers.each(|answer| {
             all.push(match answer {
-                Answer::Published(id) => format!("new {id}"),
-                Answer::Repeated(id) => format!("again {id}"),
-                Answer::Refused(problem) => format!("{problem:?}"),
+                EventResult::Published(id) => format!("new {id}"),
+                EventResult::Repeated(id) => format!("again {id}"),
+                EventResult::Refused(problem) => format!("{problem:?}"),
             });
         });
         all
@@ -204,7 +204,7 @@ mod tests {
         let full = Publication::Refused(Rejection::QueueFull { limit: 1 });
         let answers = unanswered.answered(Ok(vec![Publication::New(EventId(5)), full, Publication::Again(EventId(4))]));
         let found = read(&answers);
-        assert_eq!(answers.tally(), Tally { published: 1, repeated: 1, refused: 5 });
+        assert_eq!(answers.tally(), OutcomeCounts { published: 1, repeated: 1, refused: 5 });
         let starts = ["bad-event", "new 5", "bad-event", "bad-event", "queue-full", "again 4", "bad-event"];
         assert!(found.iter().zip(starts).all(|(found, start)| found.starts_with(start)), "{found:?}");
         assert_eq!(found.len(), starts.len());

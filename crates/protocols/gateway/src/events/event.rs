@@ -34,7 +34,7 @@ impl EventReader {
     pub(crate) fn read(&mut self, json: &Bytes) -> Result<NewEvent, Problem> {
         let mut at = None;
         let mut deserializer = serde_json::Deserializer::from_slice(json);
-        let fields = Reading { at: &mut at }
+        let fields = EventVisitor { at: &mut at }
             .deserialize(&mut deserializer)
             .and_then(|fields| deserializer.end().map(|()| fields))
             .map_err(|error| malformed(&error, at))?;
@@ -106,11 +106,11 @@ struct Fields<'a> {
 }
 
 /// Reads the object and tracks the current field for error messages.
-struct Reading<'f> {
+struct EventVisitor<'f> {
     at: &'f mut Option<&'static str>,
 }
 
-impl<'de> DeserializeSeed<'de> for Reading<'_> {
+impl<'de> DeserializeSeed<'de> for EventVisitor<'_> {
     type Value = Fields<'de>;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Fields<'de>, D::Error> {
@@ -118,7 +118,7 @@ impl<'de> DeserializeSeed<'de> for Reading<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Reading<'_> {
+impl<'de> Visitor<'de> for EventVisitor<'_> {
     type Value = Fields<'de>;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {

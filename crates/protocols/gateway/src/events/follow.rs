@@ -16,7 +16,7 @@ use tokio_util::sync::CancellationToken;
 use crate::context::Context;
 use crate::events::frames;
 use crate::events::stream_guard::StreamGuard;
-use crate::events::wanted::{Piece, Wanted};
+use crate::events::subscription::{JournalChunk, Subscription};
 use crate::metrics::Metrics;
 use flotilla_file_space::Problem;
 use flotilla_file_space::slots::Slot;
@@ -24,7 +24,7 @@ use flotilla_file_space::{OwnedGauge, add};
 
 pub(crate) struct Follower {
     context: Arc<Context>,
-    wanted: Wanted,
+    subscription: Subscription,
     guard: StreamGuard,
     client_left: CancellationToken,
     journal: watch::Receiver<EventId>,
@@ -46,7 +46,7 @@ enum Stage {
 impl Follower {
     pub(crate) fn new(
         context: Arc<Context>,
-        wanted: Wanted,
+        subscription: Subscription,
         guard: StreamGuard,
         slot: Slot,
         client_left: CancellationToken,
@@ -56,11 +56,11 @@ impl Follower {
         journal.mark_changed();
         Self {
             journal,
-            told: wanted.after,
+            told: subscription.after,
             heartbeat_at: Instant::now() + context.config.heartbeat,
             _gauge: OwnedGauge::enter(&context.metrics, |metrics| &metrics.followers),
             context,
-            wanted,
+            subscription,
             guard,
             client_left,
             stage: Stage::Begin,
@@ -87,7 +87,7 @@ impl Follower {
             Stage::Begin => {
                 self.stage = Stage::Following;
                 // Lets a client that is disconnected before the first event resume from here.
-                return Some(frames::begin(self.wanted.after));
+                return Some(frames::begin(self.subscription.after));
             }
             Stage::Following => {}
             Stage::Over => return None,
@@ -100,8 +100,9 @@ impl Follower {
             if let Some(problem) = self.guard.lost(&self.context).now_or_never() {
                 return self.end(&problem);
             }
-            let Piece { mut frames, count, after, is_at_end } = self.wanted.next(self.context.state()).await;
-            self.wanted.after = after;
+            let JournalChunk { mut frames, count, after, is_at_end } =
+                self.subscription.next(self.context.state()).await;
+            self.subscription.after = after;
             add(&self.context.metrics.events_followed, count);
             let is_at_end = is_at_end.unwrap_or_else(|error| {
                 self.stage = Stage::Over;
@@ -123,7 +124,7 @@ impl Follower {
                 problem = self.guard.lost(&self.context) => return self.end(&problem),
                 _ = self.journal.changed() => {}
                 () = sleep_until(self.heartbeat_at) => {
-                    self.told = self.wanted.after;
+                    self.told = self.subscription.after;
                     return Some(frames::heartbeat(self.told));
                 }
             }

@@ -2,12 +2,12 @@
 
 use actix_web::http::header;
 
-use crate::request::head::{Head, text};
+use crate::request::head::{RequestHead, text};
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
 
 /// Refuses a body that has another media type or is compressed.
-pub(crate) fn check_media_type(head: Head<'_>, expected: &str) -> Result<(), Problem> {
+pub(crate) fn check_media_type(head: RequestHead<'_>, expected: &str) -> Result<(), Problem> {
     let refused = |detail: String, field| Err(Problem::new(&codes::MEDIA_TYPE_UNSUPPORTED, detail).field(field));
     let found = text(head.headers, header::CONTENT_TYPE.as_str())?.unwrap_or_default();
     let essence = found.split(';').next().unwrap_or_default().trim();
@@ -23,7 +23,7 @@ pub(crate) fn check_media_type(head: Head<'_>, expected: &str) -> Result<(), Pro
 }
 
 /// The trace id from `traceparent` (W3C Trace Context). A malformed header is ignored, as the standard requires.
-pub(crate) fn trace_id(head: Head<'_>) -> Option<u128> {
+pub(crate) fn trace_id(head: RequestHead<'_>) -> Option<u128> {
     parse_trace_parent(head.headers.get("traceparent")?.to_str().ok()?)
 }
 

@@ -13,7 +13,7 @@ use futures::Stream;
 
 use crate::events::batch::Batch;
 use crate::events::event::EventReader;
-use crate::events::lines::{LINE_BYTES_MAX, Lines, is_blank};
+use crate::events::lines::{LINE_BYTES_MAX, LineSplitter, is_blank};
 use crate::metrics::Metrics;
 use flotilla_file_space::Problem;
 use flotilla_file_space::add;
@@ -23,16 +23,16 @@ use flotilla_file_space::codes;
 /// discards the remaining input, so that the client receives all responses. The connection only does so while the request body exists.
 pub(crate) type SharedPayload = Rc<RefCell<Payload>>;
 
-pub(crate) struct Input {
+pub(crate) struct StreamInput {
     payload: SharedPayload,
-    lines: Lines,
+    lines: LineSplitter,
     reader: EventReader,
     metrics: Arc<Metrics>,
     /// The events that have been read but not yet proposed.
     pub(crate) batch: Batch,
 }
 
-/// The outcome of a call to [`Input::read`].
+/// The outcome of a call to [`StreamInput::read`].
 pub(crate) enum Read {
     /// Events were read, or the batch is full.
     More,
@@ -40,10 +40,10 @@ pub(crate) enum Read {
     End(Option<Problem>),
 }
 
-impl Input {
+impl StreamInput {
     pub(crate) fn new(payload: Payload, reader: EventReader, metrics: Arc<Metrics>) -> Self {
         let payload = Rc::new(RefCell::new(payload));
-        Self { payload, lines: Lines::default(), reader, metrics, batch: Batch::default() }
+        Self { payload, lines: LineSplitter::default(), reader, metrics, batch: Batch::default() }
     }
 
     pub(crate) fn payload(&self) -> SharedPayload {

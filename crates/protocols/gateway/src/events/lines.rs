@@ -12,15 +12,15 @@ pub(crate) const LINE_BYTES_MAX: usize = Payload::MAX_LENGTH + (4 << 10);
 pub(crate) struct TooLong;
 
 #[derive(Default)]
-pub(crate) struct Lines {
+pub(crate) struct LineSplitter {
     /// The beginning of a line, from earlier pieces.
     begun: Vec<u8>,
     /// The unread remainder of the last piece.
     rest: Bytes,
 }
 
-impl Lines {
-    /// Adds the next piece. Call it only after [`Lines::next_line`] has returned all lines of the previous piece.
+impl LineSplitter {
+    /// Adds the next piece. Call it only after [`LineSplitter::next_line`] has returned all lines of the previous piece.
     pub(crate) fn push(&mut self, piece: Bytes) {
         debug_assert!(self.rest.is_empty(), "the lines of the last piece were not taken");
         self.rest = piece;
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     fn cut(pieces: impl IntoIterator<Item = impl Into<Bytes>>) -> Result<Vec<Bytes>, TooLong> {
-        let (mut lines, mut all) = (Lines::default(), Vec::new());
+        let (mut lines, mut all) = (LineSplitter::default(), Vec::new());
         for piece in pieces {
             lines.push(piece.into());
             while let Some(line) = lines.next_line()? {
@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn a_line_within_a_piece_is_not_copied() {
         let piece = Bytes::from_static(b"abc\ndef\n");
-        let mut lines = Lines::default();
+        let mut lines = LineSplitter::default();
         lines.push(piece.clone());
         assert_eq!(lines.next_line().unwrap().unwrap().as_ptr(), piece.as_ptr());
     }
@@ -98,7 +98,7 @@ mod tests {
         assert_eq!(cut([longest.clone(), "\n".to_owned()]).unwrap(), [&*longest]);
         assert_eq!(cut([longest.clone(), "y".to_owned()]), Err(TooLong));
         assert_eq!(cut([format!("{longest}y\n")]), Err(TooLong));
-        let mut lines = Lines::default();
+        let mut lines = LineSplitter::default();
         for _ in 0..LINE_BYTES_MAX / 1000 {
             lines.push(vec![b'x'; 1000].into());
             assert_eq!(lines.next_line(), Ok(None));

@@ -8,7 +8,7 @@
 //! | `open`, `stream_guard` | whether a stream may begin, and whether it may continue |
 //! | `stream`, `input`, `lines` | `POST /events/stream`: a body of lines, each answered individually |
 //! | `event`, `batch`, `publish`, `answers` | parsing, batching, proposing and answering events |
-//! | `follow`, `wanted`, `frames` | `GET /events/stream`: the journal as server-sent events |
+//! | `follow`, `subscription`, `frames` | `GET /events/stream`: the journal as server-sent events |
 
 mod answers;
 mod batch;
@@ -24,8 +24,8 @@ mod post;
 mod publish;
 mod stream;
 mod stream_guard;
+mod subscription;
 mod target;
-mod wanted;
 
 use std::sync::Arc;
 
@@ -35,29 +35,29 @@ use actix_web::web::Payload;
 use tokio_util::sync::CancellationToken;
 
 use crate::context::Context;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
 
 pub(crate) use head::check_media_type;
 pub(crate) use post::BODIES_BYTES_MAX;
-pub(crate) use target::Target;
+pub(crate) use target::EventTarget;
 
 /// Handles a request for a path below `/events`. `client_left` is cancelled when the client has closed its end of the connection.
 pub(crate) async fn answer(
     context: &Arc<Context>,
-    head: Head<'_>,
-    target: Target,
+    head: RequestHead<'_>,
+    target: EventTarget,
     payload: Payload,
     client_left: CancellationToken,
 ) -> Result<HttpResponse, Problem> {
     match (target, head.method.as_str()) {
         (_, "OPTIONS") => Ok(HttpResponse::NoContent().insert_header((header::ALLOW, target.allow())).finish()),
-        (Target::All, "POST") => post::post(context, head, payload).await,
-        (Target::Stream, "POST") => open::publisher(context, head, payload).await,
-        (Target::Stream, "GET") => open::follower(context, head, client_left).await,
-        (Target::One(id), "GET" | "HEAD") => one::get(context, head, id).await,
-        (Target::One(id), "DELETE") => one::cancel(context, head, id).await,
+        (EventTarget::All, "POST") => post::post(context, head, payload).await,
+        (EventTarget::Stream, "POST") => open::publisher(context, head, payload).await,
+        (EventTarget::Stream, "GET") => open::follower(context, head, client_left).await,
+        (EventTarget::One(id), "GET" | "HEAD") => one::get(context, head, id).await,
+        (EventTarget::One(id), "DELETE") => one::cancel(context, head, id).await,
         (_, other) => {
             let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on this path"));
             Err(problem.with(header::ALLOW, target.allow()))

@@ -13,7 +13,7 @@ use serde_json::value::RawValue;
 use crate::access::authenticate;
 use crate::context::{Context, now_ms};
 use crate::events::frames::raw;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use crate::request::time::rfc3339;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
@@ -40,7 +40,7 @@ struct View<'a> {
     data: &'a RawValue,
 }
 
-pub(crate) async fn get(context: &Context, head: Head<'_>, id: EventId) -> Result<HttpResponse, Problem> {
+pub(crate) async fn get(context: &Context, head: RequestHead<'_>, id: EventId) -> Result<HttpResponse, Problem> {
     let (account, mut state) = (authenticate(context, head).await?.account, context.state());
     // The event may have just been published through another node.
     if !is_known(&state, &account, id) {
@@ -131,7 +131,7 @@ fn missing(id: EventId) -> Problem {
 }
 
 /// Cancels an event that has not finished.
-pub(crate) async fn cancel(context: &Context, head: Head<'_>, id: EventId) -> Result<HttpResponse, Problem> {
+pub(crate) async fn cancel(context: &Context, head: RequestHead<'_>, id: EventId) -> Result<HttpResponse, Problem> {
     let (account, mut state) = (authenticate(context, head).await?.account, context.state());
     if queued(&state, &account, id).is_none() {
         state = context.latest_or_refuse().await?;

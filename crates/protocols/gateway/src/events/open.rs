@@ -16,9 +16,9 @@ use crate::events::follow::Follower;
 use crate::events::head::{check_media_type, trace_id};
 use crate::events::stream::EventStream;
 use crate::events::stream_guard::StreamGuard;
-use crate::events::wanted::Wanted;
+use crate::events::subscription::Subscription;
 use crate::observer::newest;
-use crate::request::head::{Head, text};
+use crate::request::head::{RequestHead, text};
 use crate::server::LongLived;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
@@ -40,7 +40,7 @@ struct FollowQuery {
 
 pub(crate) async fn publisher(
     context: &Arc<Context>,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
@@ -57,7 +57,7 @@ pub(crate) async fn publisher(
 
 pub(crate) async fn follower(
     context: &Arc<Context>,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     client_left: CancellationToken,
 ) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
@@ -70,7 +70,7 @@ pub(crate) async fn follower(
     let after = position(context, head, query.after).await?;
     let slot = enter(context, &state, &context.followers, &account)?;
     let guard = StreamGuard::new(context, &state, caller);
-    let follower = Follower::new(Arc::clone(context), Wanted { account, kind, after }, guard, slot, client_left);
+    let follower = Follower::new(Arc::clone(context), Subscription { account, kind, after }, guard, slot, client_left);
     let mut response = HttpResponse::Ok();
     response.content_type("text/event-stream");
     Ok(long_lived(response).streaming(follower.frames()))
@@ -101,7 +101,7 @@ fn kind_pattern(text: &str) -> Result<KindPattern, Problem> {
 }
 
 /// The follower's starting position: after the last event the client saw, after the requested event, or at the end of the journal.
-async fn position(context: &Context, head: Head<'_>, after: Option<u64>) -> Result<EventId, Problem> {
+async fn position(context: &Context, head: RequestHead<'_>, after: Option<u64>) -> Result<EventId, Problem> {
     let known = *context.observed.journal.borrow();
     // The header that a client sends on reconnecting takes precedence over the position in its URL.
     let last = text(head.headers, LAST_EVENT_ID)?.filter(|last| !last.is_empty());

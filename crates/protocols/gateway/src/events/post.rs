@@ -15,12 +15,12 @@ use tokio::sync::SemaphorePermit;
 use crate::access::authenticate;
 use crate::context::Context;
 use crate::events::answers::{write_one, write_results};
-use crate::events::batch::{Answer, Answers, Batch};
+use crate::events::batch::{Batch, BatchResults, EventResult};
 use crate::events::event::{EventReader, event_key};
 use crate::events::head::{check_media_type, trace_id};
 use crate::events::publish::{pressure, publish, slow_down};
 use crate::request::body::Body;
-use crate::request::head::{Head, text};
+use crate::request::head::{RequestHead, text};
 use flotilla_file_space::BodyError;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
@@ -38,7 +38,7 @@ const UNCOUNTED_BYTES_MAX: u64 = 32 << 10;
 
 const IDEMPOTENCY_KEY: &str = "idempotency-key";
 
-pub(crate) async fn post(context: &Context, head: Head<'_>, payload: Payload) -> Result<HttpResponse, Problem> {
+pub(crate) async fn post(context: &Context, head: RequestHead<'_>, payload: Payload) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
     check_media_type(head, "application/json")?;
     let key = text(head.headers, IDEMPOTENCY_KEY)?.map(|key| idempotency_key(&key)).transpose()?;
@@ -81,11 +81,11 @@ async fn one(
     response
 }
 
-fn respond(answer: &Answer<'_>) -> Result<HttpResponse, Problem> {
+fn respond(answer: &EventResult<'_>) -> Result<HttpResponse, Problem> {
     let (status, id) = match answer {
-        Answer::Published(id) => (StatusCode::CREATED, id),
-        Answer::Repeated(id) => (StatusCode::OK, id),
-        Answer::Refused(problem) => return Err((*problem).clone()),
+        EventResult::Published(id) => (StatusCode::CREATED, id),
+        EventResult::Repeated(id) => (StatusCode::OK, id),
+        EventResult::Refused(problem) => return Err((*problem).clone()),
     };
     let mut body = Vec::new();
     write_one(answer, &mut body);
@@ -114,7 +114,7 @@ async fn many(
     Ok(HttpResponse::Ok().content_type("application/json").body(write_results(&all)))
 }
 
-async fn send(context: &Context, account: &AccountName, batch: Batch) -> Answers {
+async fn send(context: &Context, account: &AccountName, batch: Batch) -> BatchResults {
     let pressure = pressure(&context.state(), account, &batch);
     if let Pressure::Slow(delay) = pressure {
         slow_down(context, delay).await;

@@ -7,7 +7,7 @@ use flotilla_telemetry::{Publish, Trace};
 use tokio::time::sleep;
 
 use crate::context::{Context, now_ms};
-use crate::events::batch::{Answers, Batch};
+use crate::events::batch::{Batch, BatchResults};
 use flotilla_file_space::Problem;
 use flotilla_file_space::add;
 use flotilla_file_space::codes;
@@ -32,7 +32,7 @@ pub(crate) async fn slow_down(context: &Context, delay: Duration) {
 
 /// Proposes the events of a batch until each has a result. Events that do not fit in the queue are refused here, to keep the load off the
 /// log.
-pub(crate) async fn publish(context: &Context, account: AccountName, mut batch: Batch) -> Answers {
+pub(crate) async fn publish(context: &Context, account: AccountName, mut batch: Batch) -> BatchResults {
     let state = context.state();
     if Pressure::of(&state) == Pressure::Full {
         let mut routed = Routed::new(&state, &account);

@@ -21,9 +21,9 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::context::Context;
 use crate::events::answers::write_lines;
-use crate::events::batch::{Answers, Batch};
+use crate::events::batch::{Batch, BatchResults};
 use crate::events::event::EventReader;
-use crate::events::input::{Input, Read};
+use crate::events::input::{Read, StreamInput};
 use crate::events::publish::{pressure, publish, slow_down};
 use crate::events::stream_guard::StreamGuard;
 use flotilla_file_space::OwnedGauge;
@@ -42,27 +42,27 @@ pub(crate) struct EventStream {
     context: Arc<Context>,
     account: AccountName,
     guard: StreamGuard,
-    input: Input,
+    input: StreamInput,
     /// Proposals in flight. Their results are returned in event order.
     proposals: FuturesOrdered<LocalBoxFuture<'static, Proposed>>,
     /// The number of in-flight proposals whose order matters. Such proposals run one at a time.
     ordered: usize,
     /// Set once reading has stopped.
-    end: Option<End>,
+    end: Option<StreamEnd>,
     _slot: Slot,
     _gauge: OwnedGauge<Metrics>,
 }
 
 /// How a stream ends once all proposals have completed.
 #[derive(Default)]
-struct End {
+struct StreamEnd {
     last_words: Option<Problem>,
     /// The time at which the stream ends even if proposals are still pending.
     deadline: Option<Instant>,
 }
 
 struct Proposed {
-    answers: Answers,
+    answers: BatchResults,
     has_order: bool,
 }
 
@@ -77,7 +77,7 @@ impl EventStream {
     ) -> Self {
         let gauge = OwnedGauge::enter(&context.metrics, |metrics| &metrics.event_streams);
         Self {
-            input: Input::new(payload, reader, Arc::clone(&context.metrics)),
+            input: StreamInput::new(payload, reader, Arc::clone(&context.metrics)),
             context,
             account,
             guard,
@@ -126,7 +126,7 @@ impl EventStream {
                 }
                 read = self.input.read(), if is_open && !self.input.batch.is_full() => match read {
                     Read::More => {}
-                    Read::End(last_words) => self.end = Some(End { last_words, deadline: None }),
+                    Read::End(last_words) => self.end = Some(StreamEnd { last_words, deadline: None }),
                 },
             }
         }
@@ -168,7 +168,7 @@ impl EventStream {
     /// Stops reading and discards events that were read but not proposed.
     fn stop(&mut self, problem: Problem, deadline: Option<Instant>) {
         self.input.batch = Batch::default();
-        self.end = Some(End { last_words: Some(problem), deadline });
+        self.end = Some(StreamEnd { last_words: Some(problem), deadline });
     }
 
     fn last_words(&mut self) -> Option<Bytes> {

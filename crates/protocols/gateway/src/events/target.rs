@@ -9,13 +9,13 @@ const ROOT: &str = "/events";
 
 /// The event resource that a request path addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Target {
+pub(crate) enum EventTarget {
     All,
     Stream,
     One(EventId),
 }
 
-impl Target {
+impl EventTarget {
     /// Returns `None` for a path outside `/events`.
     pub(crate) fn parse(path: &str) -> Option<Result<Self, Problem>> {
         let rest = path.strip_prefix(ROOT)?;
@@ -48,10 +48,10 @@ mod tests {
 
     #[test]
     fn paths_are_parsed_into_targets() {
-        let parse = |path| Target::parse(path).map(Result::ok);
-        assert_eq!(parse("/events"), Some(Some(Target::All)));
-        assert_eq!(parse("/events/stream"), Some(Some(Target::Stream)));
-        assert_eq!(parse("/events/7"), Some(Some(Target::One(EventId(7)))));
+        let parse = |path| EventTarget::parse(path).map(Result::ok);
+        assert_eq!(parse("/events"), Some(Some(EventTarget::All)));
+        assert_eq!(parse("/events/stream"), Some(Some(EventTarget::Stream)));
+        assert_eq!(parse("/events/7"), Some(Some(EventTarget::One(EventId(7)))));
         for path in
             ["/events/", "/events/07", "/events/+7", "/events/-1", "/events/7/", "/events/stream/", "/events/%37"]
         {

@@ -7,19 +7,19 @@ use flotilla_model::{Entry, FilePath, PutCondition, Replaces, State};
 use crate::access::authenticate;
 use crate::context::Context;
 use crate::request::conditions::Conditions;
-use crate::request::head::{Head, text};
-use crate::request::path::{Target, encode};
+use crate::request::head::{RequestHead, text};
+use crate::request::path::{PathTarget, encode};
 use crate::webdav::permit_change;
 use flotilla_file_space::admission::check_folder_above;
 use flotilla_file_space::partner::below_the_top;
 use flotilla_file_space::{Operation, Problem, codes};
 
 /// The file or folder that a request changes.
-fn subject(head: Head<'_>) -> Result<FilePath, Problem> {
-    below_the_top(&Target::parse(head.uri.path())?.into_path())
+fn subject(head: RequestHead<'_>) -> Result<FilePath, Problem> {
+    below_the_top(&PathTarget::parse(head.uri.path())?.into_path())
 }
 
-pub(crate) async fn delete(context: &Context, head: Head<'_>) -> Result<HttpResponse, Problem> {
+pub(crate) async fn delete(context: &Context, head: RequestHead<'_>) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
     let (path, conditions) = (subject(head)?, Conditions::parse(head.headers)?);
     let mut permit = permit_change(&caller, head, Operation::Remove(path)).await?;
@@ -42,7 +42,7 @@ fn unexpected() -> Problem {
     Problem::new(&codes::PRECONDITION_FAILED, "the file does not match the precondition")
 }
 
-pub(crate) async fn make_folder(context: &Context, head: Head<'_>) -> Result<HttpResponse, Problem> {
+pub(crate) async fn make_folder(context: &Context, head: RequestHead<'_>) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
     let has_body =
         head.content_length()?.is_some_and(|length| length > 0) || head.headers.contains_key(header::TRANSFER_ENCODING);
@@ -69,13 +69,17 @@ pub(crate) async fn make_folder(context: &Context, head: Head<'_>) -> Result<Htt
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Placing {
+pub(crate) enum MoveOrCopy {
     Move,
     Copy,
 }
 
 /// MOVE and COPY.
-pub(crate) async fn place(context: &Context, head: Head<'_>, placing: Placing) -> Result<HttpResponse, Problem> {
+pub(crate) async fn place(
+    context: &Context,
+    head: RequestHead<'_>,
+    placing: MoveOrCopy,
+) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
     let conditions = Conditions::parse(head.headers)?;
     let to = destination(head, &context.state())?;
@@ -93,8 +97,8 @@ pub(crate) async fn place(context: &Context, head: Head<'_>, placing: Placing) -
     }
     let from = subject(head)?;
     let operation = match placing {
-        Placing::Move => Operation::Move { from, to, replaces },
-        Placing::Copy => Operation::Copy { from, to, replaces, is_shallow },
+        MoveOrCopy::Move => Operation::Move { from, to, replaces },
+        MoveOrCopy::Copy => Operation::Copy { from, to, replaces, is_shallow },
     };
     let permit = permit_change(&caller, head, operation).await?;
     let (Operation::Move { to, .. } | Operation::Copy { to, .. }) = permit.operation() else {
@@ -109,7 +113,7 @@ pub(crate) async fn place(context: &Context, head: Head<'_>, placing: Placing) -
 }
 
 /// The path in `Destination`, which may be a full URL on this server or just a path.
-fn destination(head: Head<'_>, state: &State) -> Result<FilePath, Problem> {
+fn destination(head: RequestHead<'_>, state: &State) -> Result<FilePath, Problem> {
     let value =
         text(head.headers, "destination")?.ok_or_else(|| Problem::header("destination", "the header is missing"))?;
     let path = match value.split_once("://") {
@@ -127,12 +131,12 @@ fn destination(head: Head<'_>, state: &State) -> Result<FilePath, Problem> {
     if path.contains(['?', '#']) {
         return Err(Problem::header("destination", "a query or fragment is not allowed"));
     }
-    let target = Target::parse(&path).map_err(Problem::from);
+    let target = PathTarget::parse(&path).map_err(Problem::from);
     target.and_then(|target| below_the_top(&target.into_path())).map_err(|problem| problem.field("destination"))
 }
 
 /// Matches the host name that the client used, or any known name of a node. Proxies may rewrite `Host`.
-fn is_this_server(head: Head<'_>, state: &State, scheme: &str, authority: &str) -> Result<bool, Problem> {
+fn is_this_server(head: RequestHead<'_>, state: &State, scheme: &str, authority: &str) -> Result<bool, Problem> {
     let host = text(head.headers, header::HOST.as_str())?;
     let port = if scheme.eq_ignore_ascii_case("http") { ":80" } else { ":443" };
     let plain = |name: &str| name.strip_suffix(port).unwrap_or(name).to_ascii_lowercase();

@@ -11,13 +11,13 @@ use futures::{Stream, StreamExt, stream};
 use crate::access::authenticate;
 use crate::context::{Context, now_ms};
 use crate::files::folder;
-use crate::request::conditions::{Conditions, Unmet, if_range_holds};
-use crate::request::head::{Head, text};
-use crate::request::path::{Target, encode};
-use crate::request::range::{Wanted, wanted};
+use crate::request::conditions::{Conditions, FailedPrecondition, if_range_holds};
+use crate::request::head::{RequestHead, text};
+use crate::request::path::{PathTarget, encode};
+use crate::request::range::{RequestedRange, wanted};
 use crate::request::time::http_date;
 use crate::request::{digest, etag};
-use flotilla_file_space::activity::Delivery;
+use flotilla_file_space::activity::TrackedDownload;
 use flotilla_file_space::codes;
 use flotilla_file_space::{Caller, Direction, Operation, Problem};
 
@@ -28,16 +28,21 @@ const PIECE_BYTES: usize = 64 << 10;
 /// The query that makes a browser save the file instead of displaying it.
 const AS_ATTACHMENT: &str = "download";
 
-pub(crate) async fn get(context: &Context, head: Head<'_>) -> Result<HttpResponse, Problem> {
+pub(crate) async fn get(context: &Context, head: RequestHead<'_>) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
-    match Target::parse(head.uri.path())? {
-        Target::Folder(_) if !head.uri.path().ends_with('/') => Ok(moved_to_folder("")),
-        Target::Folder(name) => folder::get(context, head, &caller, name).await,
-        Target::File(path) => file(context, head, &caller, &path).await,
+    match PathTarget::parse(head.uri.path())? {
+        PathTarget::Folder(_) if !head.uri.path().ends_with('/') => Ok(moved_to_folder("")),
+        PathTarget::Folder(name) => folder::get(context, head, &caller, name).await,
+        PathTarget::File(path) => file(context, head, &caller, &path).await,
     }
 }
 
-async fn file(context: &Context, head: Head<'_>, caller: &Caller, path: &FilePath) -> Result<HttpResponse, Problem> {
+async fn file(
+    context: &Context,
+    head: RequestHead<'_>,
+    caller: &Caller,
+    path: &FilePath,
+) -> Result<HttpResponse, Problem> {
     let operation = if head.method == Method::HEAD { Operation::Describe } else { Operation::Read };
     let permit = caller.permit(operation(path.to_string())).await?;
     let (client, conditions) = ((&caller.account, caller.client), Conditions::parse(head.headers)?);
@@ -47,16 +52,16 @@ async fn file(context: &Context, head: Head<'_>, caller: &Caller, path: &FilePat
     };
     match conditions.check_read(&record) {
         Ok(()) => {}
-        Err(Unmet::NotModified) => return Ok(describe(StatusCode::NOT_MODIFIED, &record).finish()),
-        Err(Unmet::Failed) => {
+        Err(FailedPrecondition::NotModified) => return Ok(describe(StatusCode::NOT_MODIFIED, &record).finish()),
+        Err(FailedPrecondition::Failed) => {
             let problem = Problem::new(&codes::PRECONDITION_FAILED, "the file does not match the precondition");
             return Err(problem.with(header::ETAG, etag::of(&record.sha256)));
         }
     }
     let range = match range_of(head, &record)? {
-        Wanted::Whole => None,
-        Wanted::Part(range) => Some(range),
-        Wanted::Nothing => {
+        RequestedRange::Whole => None,
+        RequestedRange::Part(range) => Some(range),
+        RequestedRange::Nothing => {
             let problem =
                 Problem::new(&codes::RANGE_NOT_SATISFIABLE, format!("the file is {} bytes long", record.length));
             return Err(problem.with(header::CONTENT_RANGE, format!("bytes */{}", record.length)));
@@ -77,7 +82,7 @@ async fn file(context: &Context, head: Head<'_>, caller: &Caller, path: &FilePat
     let range = range.unwrap_or(0..record.length);
     if head.method == Method::HEAD || range.is_empty() {
         if head.method != Method::HEAD {
-            drop(Delivery::new(&context.activity, client, permit.path(), 0, Some(record.blob)));
+            drop(TrackedDownload::new(&context.activity, client, permit.path(), 0, Some(record.blob)));
         }
         let nothing = stream::empty::<Result<Bytes, StreamError>>();
         return Ok(response.body(SizedStream::new(range.end - range.start, nothing)));
@@ -86,7 +91,7 @@ async fn file(context: &Context, head: Head<'_>, caller: &Caller, path: &FilePat
     let contents = (range == (0..record.length)).then_some(record.blob);
     let presence = context.enter(permit.state(), &caller.account)?;
     let download = permit.open(&record, range).await?;
-    let mut delivery = Delivery::new(&context.activity, client, permit.path(), download.length, contents);
+    let mut delivery = TrackedDownload::new(&context.activity, client, permit.path(), download.length, contents);
     let pieces = permit.metered(Direction::Download, pieces(download.chunks));
     let pieces = pieces.map(|piece| piece.map_err(std::io::Error::other));
     let counted = pieces.inspect(move |piece| {
@@ -122,10 +127,10 @@ fn describe(status: StatusCode, record: &FileRecord) -> HttpResponseBuilder {
     response
 }
 
-fn range_of(head: Head<'_>, record: &FileRecord) -> Result<Wanted, Problem> {
-    let Some(range) = text(head.headers, header::RANGE.as_str())? else { return Ok(Wanted::Whole) };
+fn range_of(head: RequestHead<'_>, record: &FileRecord) -> Result<RequestedRange, Problem> {
+    let Some(range) = text(head.headers, header::RANGE.as_str())? else { return Ok(RequestedRange::Whole) };
     if head.method == Method::HEAD || !if_range_holds(head.headers, record.modified_ms(), &record.sha256)? {
-        return Ok(Wanted::Whole);
+        return Ok(RequestedRange::Whole);
     }
     Ok(wanted(&range, record.length))
 }

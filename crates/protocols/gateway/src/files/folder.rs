@@ -8,9 +8,9 @@ use flotilla_model::{FileRecord, FolderRecord};
 use serde::{Deserialize, Serialize};
 
 use crate::context::Context;
-use crate::files::{Listing, ListingFormat, Piece, Remaining};
+use crate::files::{Listing, ListingChunk, ListingFormat, Remaining};
 use crate::request::etag;
-use crate::request::head::{Head, text};
+use crate::request::head::{RequestHead, text};
 use crate::request::path::encode;
 use crate::request::time::{http_date, rfc3339};
 use flotilla_file_space::{Caller, Operation, Permit, Problem, codes};
@@ -53,7 +53,7 @@ impl Folder {
 
 pub(crate) async fn get(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     caller: &Caller,
     path: String,
 ) -> Result<HttpResponse, Problem> {
@@ -83,7 +83,7 @@ pub(crate) async fn get(
 }
 
 /// Browsers ask for HTML; rclone's http backend sends no `Accept` and follows links.
-fn wants_html(head: Head<'_>) -> Result<bool, Problem> {
+fn wants_html(head: RequestHead<'_>) -> Result<bool, Problem> {
     let agent = text(head.headers, header::USER_AGENT.as_str())?.unwrap_or_default();
     Ok(match text(head.headers, header::ACCEPT.as_str())? {
         Some(accept) => accept.contains("text/html"),
@@ -146,7 +146,7 @@ struct Json {
 }
 
 impl ListingFormat for Json {
-    fn write_entries(&mut self, piece: &mut Piece<'_>) {
+    fn write_entries(&mut self, piece: &mut ListingChunk<'_>) {
         while let Some(entry) = piece.next_entry() {
             let file = entry.file.as_ref();
             let line = Line {
@@ -176,7 +176,7 @@ fn json(value: &impl Serialize) -> String {
 struct Html;
 
 impl ListingFormat for Html {
-    fn write_entries(&mut self, piece: &mut Piece<'_>) {
+    fn write_entries(&mut self, piece: &mut ListingChunk<'_>) {
         while let Some(entry) = piece.next_entry() {
             html_line(&mut piece.text, &entry);
         }

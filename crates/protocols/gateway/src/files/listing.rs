@@ -16,8 +16,8 @@ pub(crate) const PIECE_BYTES: usize = 32 << 10;
 
 /// HTML, JSON or the XML of WebDAV.
 pub(crate) trait ListingFormat: Send + 'static {
-    /// Writes every entry that [`Piece::next_entry`] returns.
-    fn write_entries(&mut self, piece: &mut Piece<'_>);
+    /// Writes every entry that [`ListingChunk::next_entry`] returns.
+    fn write_entries(&mut self, piece: &mut ListingChunk<'_>);
 
     /// `next` is the name of the last entry, if more entries follow.
     fn write_end(&self, text: &mut String, next: Option<&str>);
@@ -33,13 +33,13 @@ impl Remaining {
     pub(crate) const ALL: Self = Self { after: None, count: usize::MAX };
 }
 
-pub(crate) struct Piece<'a> {
+pub(crate) struct ListingChunk<'a> {
     pub(crate) text: String,
     entries: Peekable<Box<dyn Iterator<Item = Entry> + 'a>>,
     remaining: &'a mut Remaining,
 }
 
-impl Piece<'_> {
+impl ListingChunk<'_> {
     /// `None` when the piece is full or the listing ends.
     pub(crate) fn next_entry(&mut self) -> Option<Entry> {
         if self.text.len() >= PIECE_BYTES || self.remaining.count == 0 {
@@ -80,7 +80,7 @@ impl<F: ListingFormat> Listing<F> {
         let after = self.remaining.after.clone();
         let (mut text, has_more) = {
             let entries: Box<dyn Iterator<Item = Entry> + '_> = Box::new(self.folder.entries(after.as_deref()));
-            let mut piece = Piece { text, entries: entries.peekable(), remaining: &mut self.remaining };
+            let mut piece = ListingChunk { text, entries: entries.peekable(), remaining: &mut self.remaining };
             self.format.write_entries(&mut piece);
             let has_more = piece.entries.peek().is_some();
             (piece.text, has_more)

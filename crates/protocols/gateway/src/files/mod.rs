@@ -19,10 +19,10 @@ mod listing;
 mod target;
 mod upload;
 
-pub(crate) use changes::{Placing, delete, make_folder, place};
+pub(crate) use changes::{MoveOrCopy, delete, make_folder, place};
 pub(crate) use download::get;
 pub(crate) use folder::{Entry, Folder, escape};
-pub(crate) use listing::{Listing, ListingFormat, PIECE_BYTES, Piece, Remaining};
+pub(crate) use listing::{Listing, ListingChunk, ListingFormat, PIECE_BYTES, Remaining};
 pub(crate) use target::{permit_upload, replaced};
 pub(crate) use upload::{check as check_put, new_file, put, put_empty};
 

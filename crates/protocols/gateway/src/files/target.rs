@@ -4,13 +4,13 @@ use flotilla_file_space::{Caller, Operation, Permit, Problem, codes};
 use flotilla_model::{FileRecord, PutCondition};
 
 use crate::request::conditions::Conditions;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use crate::webdav::permit_change;
 
 /// Authorises an upload. Returns the condition under which it may replace an existing file.
 pub(crate) async fn permit_upload(
     caller: &Caller,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     operation: Operation,
     conditions: &Conditions,
 ) -> Result<(Permit, PutCondition), Problem> {

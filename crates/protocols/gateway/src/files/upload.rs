@@ -15,12 +15,12 @@ use crate::context::{Context, now_ms};
 use crate::files::target::{permit_upload, replaced};
 use crate::request::body::Body;
 use crate::request::conditions::Conditions;
-use crate::request::head::{Head, text};
-use crate::request::path::{Target, encode};
+use crate::request::head::{RequestHead, text};
+use crate::request::path::{PathTarget, encode};
 use crate::request::time::read_seconds;
 use crate::request::{digest, etag};
 use flotilla_file_space::Problem;
-use flotilla_file_space::admission::{Copies, SizeLimit, check_folder_above, check_size, check_slot, slot};
+use flotilla_file_space::admission::{ReplicaPlan, SizeLimit, check_folder_above, check_size, check_slot, slot};
 use flotilla_file_space::codes;
 use flotilla_file_space::commit::Committed;
 use flotilla_file_space::pressure;
@@ -28,7 +28,7 @@ use flotilla_file_space::storage::{IncomingFile, NewFile, store};
 use flotilla_file_space::{Caller, Direction, Operation, Permit};
 
 /// An upload that may begin.
-struct Plan {
+struct AdmittedUpload {
     permit: Permit,
     condition: PutCondition,
     file: NewFile,
@@ -39,7 +39,7 @@ struct Plan {
 const MODIFIED: &str = "x-oc-mtime";
 
 #[derive(Serialize)]
-struct Stored<'a> {
+struct UploadReceipt<'a> {
     path: &'a str,
     length: u64,
     sha256: String,
@@ -48,12 +48,12 @@ struct Stored<'a> {
 }
 
 /// Runs the checks that need only the headers. `Expect: 100-continue` waits for these.
-pub(crate) async fn check(context: &Context, head: Head<'_>) -> Result<(), Problem> {
+pub(crate) async fn check(context: &Context, head: RequestHead<'_>) -> Result<(), Problem> {
     let plan = plan(context, head).await?;
     check_slot(context, plan.permit.state(), plan.permit.account())
 }
 
-pub(crate) async fn put<S>(context: &Context, head: Head<'_>, payload: S) -> Result<HttpResponse, Problem>
+pub(crate) async fn put<S>(context: &Context, head: RequestHead<'_>, payload: S) -> Result<HttpResponse, Problem>
 where
     S: Stream<Item = Result<Bytes, PayloadError>> + Unpin,
 {
@@ -71,11 +71,11 @@ where
     result
 }
 
-async fn plan(context: &Context, head: Head<'_>) -> Result<Plan, Problem> {
+async fn plan(context: &Context, head: RequestHead<'_>) -> Result<AdmittedUpload, Problem> {
     let caller = authenticate(context, head).await?;
-    let path = match Target::parse(head.uri.path())? {
-        Target::File(path) => path,
-        Target::Folder(_) => {
+    let path = match PathTarget::parse(head.uri.path())? {
+        PathTarget::File(path) => path,
+        PathTarget::Folder(_) => {
             return Err(Problem::new(&codes::BAD_PATH, "a file path must not end with '/'").field("path"));
         }
     };
@@ -92,7 +92,7 @@ async fn plan(context: &Context, head: Head<'_>) -> Result<Plan, Problem> {
     let (permit, condition) = permit_upload(&caller, head, write, &conditions).await?;
     check_folder_above(context, permit.state(), &caller.account, permit.target()?)?;
     let file = NewFile { sha256, ..new_file(&permit, length)? };
-    Ok(Plan { permit, condition, file, client_modified_ms: client_modified_ms(head)? })
+    Ok(AdmittedUpload { permit, condition, file, client_modified_ms: client_modified_ms(head)? })
 }
 
 /// Determines the size limit and the nodes for the new file.
@@ -101,16 +101,16 @@ pub(crate) fn new_file(permit: &Permit, length: Option<u64>) -> Result<NewFile, 
     pressure::check_upload(state, account)?;
     let replaced_bytes = replaced(permit).map_or(0, |old| old.length);
     let size_limit = SizeLimit::check(partners, state, (account, permit.target()?), length, replaced_bytes)?;
-    Ok(NewFile { length, sha256: None, size_limit, copies: Copies::plan(state, partners.node)? })
+    Ok(NewFile { length, sha256: None, size_limit, copies: ReplicaPlan::plan(state, partners.node)? })
 }
 
-fn client_modified_ms(head: Head<'_>) -> Result<Option<u64>, Problem> {
+fn client_modified_ms(head: RequestHead<'_>) -> Result<Option<u64>, Problem> {
     let Some(value) = text(head.headers, MODIFIED)? else { return Ok(None) };
     read_seconds(&value).map(Some).map_err(|error| Problem::header(MODIFIED, error.to_string()))
 }
 
 /// Creates an empty file under an unused name, as LOCK requires.
-pub(crate) async fn put_empty(caller: &Caller, head: Head<'_>, path: FilePath) -> Result<(), Problem> {
+pub(crate) async fn put_empty(caller: &Caller, head: RequestHead<'_>, path: FilePath) -> Result<(), Problem> {
     let write = Operation::Write { path, length: 0 };
     let (permit, _) = permit_upload(caller, head, write, &Conditions::default()).await?;
     check_folder_above(&caller.partners, permit.state(), &caller.account, permit.target()?)?;
@@ -122,7 +122,7 @@ pub(crate) async fn put_empty(caller: &Caller, head: Head<'_>, path: FilePath) -
     result
 }
 
-fn refuse_partial_and_encoded(head: Head<'_>) -> Result<(), Problem> {
+fn refuse_partial_and_encoded(head: RequestHead<'_>) -> Result<(), Problem> {
     if head.headers.contains_key(header::CONTENT_RANGE) {
         return Err(Problem::new(&codes::PARTIAL_PUT, "Content-Range is not allowed with PUT").field("content-range"));
     }
@@ -135,7 +135,7 @@ fn refuse_partial_and_encoded(head: Head<'_>) -> Result<(), Problem> {
     }
 }
 
-fn created(plan: &Plan, stored: &StoredBlob, committed: &Committed) -> HttpResponse {
+fn created(plan: &AdmittedUpload, stored: &StoredBlob, committed: &Committed) -> HttpResponse {
     let replaces = replaced(&plan.permit).is_some();
     let (transfer, replaced) = match &committed.outcome {
         // Use the outcome to tell whether a file was replaced, since this node's state may be stale. Only the outcome of a retried command
@@ -158,7 +158,7 @@ fn created(plan: &Plan, stored: &StoredBlob, committed: &Committed) -> HttpRespo
         return response.finish();
     }
     response.insert_header((header::LOCATION, format!("/files/{}", encode(plan.permit.path()))));
-    response.json(Stored {
+    response.json(UploadReceipt {
         path: plan.permit.path(),
         length: stored.length,
         sha256: stored.sha256.to_string(),

@@ -17,10 +17,10 @@ use crate::access::Session;
 use crate::context::Context;
 use crate::page::form::read_signed;
 use crate::page::members::{Member, Members, below};
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use crate::request::path::encode;
 use flotilla_file_space::Problem;
-use flotilla_file_space::activity::Delivery;
+use flotilla_file_space::activity::TrackedDownload;
 use flotilla_file_space::codes;
 use flotilla_file_space::refusals::RETRY_AFTER_S;
 use flotilla_file_space::{Direction, Operation, Permit};
@@ -39,7 +39,7 @@ const COMPRESSION: i64 = 1;
 
 pub(super) async fn send(
     context: &Arc<Context>,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: Session,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
@@ -73,12 +73,12 @@ pub(super) async fn send(
         }
         // The client cannot use any file until it has received the end of the archive.
         if is_taken.await.is_err() {
-            deliveries.into_iter().for_each(Delivery::lost);
+            deliveries.into_iter().for_each(TrackedDownload::lost);
         }
     });
     tokio::task::spawn_blocking(move || {
         let _held = (slots, presence);
-        let mut out = Out { chunk: Vec::new(), chunks: packed.0 };
+        let mut out = ResponseWriter { chunk: Vec::new(), chunks: packed.0 };
         if let Err(error) = pack(pieces.1, &mut out) {
             // A truncated archive must not look complete. The send fails if the client has disconnected.
             let _ = out.chunks.blocking_send(Err(error));
@@ -115,7 +115,7 @@ struct Archive {
 }
 
 /// Input for the archive writer.
-enum Piece {
+enum ArchiveInput {
     Folder(String),
     File { name: String, length: u64, modified_ms: u64 },
     Bytes(Bytes),
@@ -123,18 +123,18 @@ enum Piece {
 }
 
 impl Archive {
-    async fn read(&self, pieces: mpsc::Sender<Piece>, deliveries: &mut Vec<Delivery>) -> io::Result<()> {
+    async fn read(&self, pieces: mpsc::Sender<ArchiveInput>, deliveries: &mut Vec<TrackedDownload>) -> io::Result<()> {
         let give = async |piece| pieces.send(piece).await.map_err(|_| io::Error::from(io::ErrorKind::BrokenPipe));
         for Member { name, file } in &self.members {
             let Some(file) = file else {
-                give(Piece::Folder(harmless(name))).await?;
+                give(ArchiveInput::Folder(harmless(name))).await?;
                 continue;
             };
             let (length, modified_ms) = (file.length, file.modified_ms());
-            give(Piece::File { name: harmless(name), length, modified_ms }).await?;
+            give(ArchiveInput::File { name: harmless(name), length, modified_ms }).await?;
             let caller = self.permit.caller();
             let (client, path) = ((&caller.account, caller.client), below(self.permit.path(), name));
-            deliveries.push(Delivery::new(&caller.partners.activity, client, &path, length, Some(file.blob)));
+            deliveries.push(TrackedDownload::new(&caller.partners.activity, client, &path, length, Some(file.blob)));
             if length == 0 {
                 continue;
             }
@@ -143,20 +143,20 @@ impl Archive {
             while let Some(chunk) = chunks.next().await {
                 let chunk = chunk.map_err(io::Error::other)?;
                 let bytes = chunk.len();
-                give(Piece::Bytes(chunk)).await?;
+                give(ArchiveInput::Bytes(chunk)).await?;
                 deliveries.last_mut().into_iter().for_each(|delivery| delivery.sent(bytes));
             }
         }
-        give(Piece::End).await
+        give(ArchiveInput::End).await
     }
 }
 
-fn pack(mut pieces: mpsc::Receiver<Piece>, out: &mut Out) -> io::Result<()> {
+fn pack(mut pieces: mpsc::Receiver<ArchiveInput>, out: &mut ResponseWriter) -> io::Result<()> {
     stream_zip(out, |zip| {
         while let Some(piece) = pieces.blocking_recv() {
             match piece {
-                Piece::Folder(name) => zip.add_directory(name, SimpleFileOptions::default())?,
-                Piece::File { name, length, modified_ms } => {
+                ArchiveInput::Folder(name) => zip.add_directory(name, SimpleFileOptions::default())?,
+                ArchiveInput::File { name, length, modified_ms } => {
                     let options = SimpleFileOptions::default()
                         .compression_method(CompressionMethod::Deflated)
                         .compression_level(Some(COMPRESSION))
@@ -164,8 +164,8 @@ fn pack(mut pieces: mpsc::Receiver<Piece>, out: &mut Out) -> io::Result<()> {
                         .last_modified_time(zip_time(modified_ms));
                     zip.start_file(name, options)?;
                 }
-                Piece::Bytes(bytes) => zip.write_all(&bytes)?,
-                Piece::End => return Ok(()),
+                ArchiveInput::Bytes(bytes) => zip.write_all(&bytes)?,
+                ArchiveInput::End => return Ok(()),
             }
         }
         Err(io::Error::other("not all files could be read"))
@@ -174,12 +174,12 @@ fn pack(mut pieces: mpsc::Receiver<Piece>, out: &mut Out) -> io::Result<()> {
 }
 
 /// Passes the archive's bytes to the connection.
-struct Out {
+struct ResponseWriter {
     chunk: Vec<u8>,
     chunks: mpsc::Sender<io::Result<Bytes>>,
 }
 
-impl Write for Out {
+impl Write for ResponseWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         self.chunk.extend_from_slice(bytes);
         if self.chunk.len() >= CHUNK_BYTES {

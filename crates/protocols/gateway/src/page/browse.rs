@@ -20,8 +20,8 @@ use crate::page::form::bad;
 use crate::page::frame::{Frame, html, notice};
 use crate::page::members::below;
 use crate::page::target::FILES;
-use crate::request::head::Head;
-use crate::request::path::{Target, encode};
+use crate::request::head::RequestHead;
+use crate::request::path::{PathTarget, encode};
 use crate::request::time::rfc3339;
 use flotilla_file_space::{Operation, Permit, Problem};
 
@@ -56,7 +56,7 @@ struct FilesPage {
     folder: String,
     /// Names and URLs of the folder's ancestors and of the folder itself.
     above: Vec<(String, String)>,
-    may: May,
+    may: AllowedActions,
     /// Text that the names must contain.
     contains: String,
     lines: Vec<Line>,
@@ -74,14 +74,14 @@ impl FilesPage {
 }
 
 /// Actions that the partner may take on the folder's contents. Other actions are not offered.
-struct May {
+struct AllowedActions {
     read: bool,
     write: bool,
     delete: bool,
     rename: bool,
 }
 
-impl May {
+impl AllowedActions {
     fn of(session: &Session, folder: &str) -> Self {
         let may = |right| session.state.allows(&session.account, right, folder);
         let [read, write] = [Right::Read, Right::Write].map(may);
@@ -106,18 +106,22 @@ struct FileFacts {
     modified_shown: String,
 }
 
-pub(super) async fn browse(context: &Context, head: Head<'_>, session: Session) -> Result<HttpResponse, Problem> {
+pub(super) async fn browse(
+    context: &Context,
+    head: RequestHead<'_>,
+    session: Session,
+) -> Result<HttpResponse, Problem> {
     let raw = head.uri.path().strip_prefix("/web").unwrap_or_default();
-    let path = match Target::parse(raw)? {
-        Target::Folder(path) => path,
-        Target::File(path) => return Ok(super::frame::see_other(&folder_address(path.as_str()))),
+    let path = match PathTarget::parse(raw)? {
+        PathTarget::Folder(path) => path,
+        PathTarget::File(path) => return Ok(super::frame::see_other(&folder_address(path.as_str()))),
     };
     let query = actix_web::web::Query::<BrowseQuery>::from_query(head.uri.query().unwrap_or_default());
     let BrowseQuery { after, contains } = query.map_err(bad)?.into_inner();
     let (frame, room) = (Frame::of(&session), room(&session));
     let entered = Folder::of(session.caller.permit(Operation::Enter(path)).await?)?.permit;
     let path = entered.path().to_owned();
-    let may = May::of(&session, &path);
+    let may = AllowedActions::of(&session, &path);
     let folder =
         session.caller.authorise(entered.state().clone(), Operation::List(path.clone())).and_then(Folder::of).ok();
     let is_long = |folder: &Folder| folder.entries(None).nth(SMALL_ENTRIES_MAX).is_some();

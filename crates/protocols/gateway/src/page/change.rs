@@ -12,7 +12,7 @@ use crate::page::browse::{folder_address, folder_of};
 use crate::page::form::{bad, read_signed};
 use crate::page::frame::see_other;
 use crate::page::members::below;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use flotilla_file_space::codes::{self, Code};
 use flotilla_file_space::{Operation, Problem};
 
@@ -32,7 +32,7 @@ struct Renaming {
 
 pub(super) async fn delete(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: Session,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
@@ -63,7 +63,7 @@ async fn remove(session: &Session, path: &str) -> Result<&'static str, Problem> 
 
 pub(super) async fn rename(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: Session,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
@@ -88,7 +88,7 @@ struct NewFolder {
 
 pub(super) async fn make_folder(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: Session,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {

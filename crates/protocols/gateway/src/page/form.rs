@@ -9,7 +9,7 @@ use crate::access::Session;
 use crate::context::Context;
 use crate::events::check_media_type;
 use crate::request::body::Body;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use flotilla_file_space::BodyError;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
@@ -30,7 +30,7 @@ struct Signature {
 /// Reads a form without checking its sender.
 pub(super) async fn read<T: DeserializeOwned>(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     payload: Payload,
 ) -> Result<T, Problem> {
     parse(&text(context, head, None, payload).await?)
@@ -39,7 +39,7 @@ pub(super) async fn read<T: DeserializeOwned>(
 /// Reads a form and checks that it came from one of the session's pages.
 pub(super) async fn read_signed<T: DeserializeOwned>(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: &Session,
     payload: Payload,
 ) -> Result<T, Problem> {
@@ -59,7 +59,7 @@ fn parse<T: DeserializeOwned>(text: &str) -> Result<T, Problem> {
 
 async fn text(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: Option<&Session>,
     payload: Payload,
 ) -> Result<String, Problem> {

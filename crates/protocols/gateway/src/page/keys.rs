@@ -16,7 +16,7 @@ use crate::access::Session;
 use crate::context::{Context, now_ms};
 use crate::page::form::read_signed;
 use crate::page::frame::{Frame, html, notice, see_other};
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use crate::request::time::date;
 
 const KEYS: &str = "/web/keys";
@@ -42,7 +42,7 @@ impl KeysPage {
 
 /// Adds keys, or removes the one with this fingerprint.
 #[derive(Deserialize)]
-struct Change {
+struct KeysForm {
     #[serde(default)]
     public_keys: String,
     #[serde(default)]
@@ -55,18 +55,18 @@ fn keys_of(state: &State, session: &Session) -> Vec<SshKey> {
     state.ssh_keys_of(&session.account).cloned().collect()
 }
 
-pub(super) fn show(head: Head<'_>, session: &Session) -> HttpResponse {
+pub(super) fn show(head: RequestHead<'_>, session: &Session) -> HttpResponse {
     let (keys, notice) = (keys_of(&session.state, session), notice(head.uri.query()));
     html(StatusCode::OK, &KeysPage { frame: Frame::of(session), notice, error: None, keys, text: String::new() })
 }
 
 pub(super) async fn change(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: Session,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
-    let fields: Change = read_signed(context, head, &session, payload).await?;
+    let fields: KeysForm = read_signed(context, head, &session, payload).await?;
     let (text, is_removal) = (fields.public_keys.clone(), !fields.remove.is_empty());
     let notice = if is_removal { "key-removed" } else { "key-added" };
     match carry_out(context, head, &session, fields).await {
@@ -79,7 +79,12 @@ pub(super) async fn change(
     }
 }
 
-async fn carry_out(context: &Context, head: Head<'_>, session: &Session, fields: Change) -> Result<(), Problem> {
+async fn carry_out(
+    context: &Context,
+    head: RequestHead<'_>,
+    session: &Session,
+    fields: KeysForm,
+) -> Result<(), Problem> {
     let (account, now_ms) = (session.account.clone(), now_ms());
     let who = format!("partner {account}");
     // Another node may have changed the keys a moment ago.

@@ -19,7 +19,7 @@ use crate::page::frame::{Frame, html, notice, see_other, sentence};
 use crate::page::second_factor;
 use crate::page::sign_on::{forward, set};
 use crate::page::target::{FILES, LOGIN, ROOT};
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use crate::request::path::encode;
 use flotilla_file_space::Problem;
 use flotilla_file_space::check_password;
@@ -56,7 +56,7 @@ fn offered(context: &Context) -> Vec<AccountName> {
     context.sign_ons.as_ref().map_or_else(Vec::new, |sign_ons| sign_ons.offered(Side::Partners))
 }
 
-pub(super) fn show(context: &Context, head: Head<'_>) -> HttpResponse {
+pub(super) fn show(context: &Context, head: RequestHead<'_>) -> HttpResponse {
     let query = head.uri.query().unwrap_or_default();
     let query = Query::<LoginQuery>::from_query(query).map(Query::into_inner);
     let LoginQuery { next } = query.unwrap_or_default();
@@ -65,7 +65,7 @@ pub(super) fn show(context: &Context, head: Head<'_>) -> HttpResponse {
 }
 
 /// Redirects to the login page, which then returns to the requested page. A submitted form is not processed.
-pub(super) fn first(head: Head<'_>) -> HttpResponse {
+pub(super) fn first(head: RequestHead<'_>) -> HttpResponse {
     let wanted = head.uri.path();
     if head.method != "GET" {
         return see_other(&format!("{LOGIN}?notice=over"));
@@ -81,14 +81,18 @@ pub(super) fn local(next: &str) -> &str {
 }
 
 /// Prevents login CSRF: another site could log the user in to its own account and receive their uploads.
-pub(super) fn refuse_other_sites(head: Head<'_>) -> Result<(), Problem> {
+pub(super) fn refuse_other_sites(head: RequestHead<'_>) -> Result<(), Problem> {
     if is_from_other_site(head.headers.get(SITE_HEADER).map(|value| value.as_bytes())) {
         return Err(Problem::new(&codes::CROSS_SITE, "start at the login page"));
     }
     Ok(())
 }
 
-pub(super) async fn log_in(context: &Context, head: Head<'_>, payload: Payload) -> Result<HttpResponse, Problem> {
+pub(super) async fn log_in(
+    context: &Context,
+    head: RequestHead<'_>,
+    payload: Payload,
+) -> Result<HttpResponse, Problem> {
     refuse_other_sites(head)?;
     let Login { name, password, next } = read(context, head, payload).await?;
     let credentials = BasicCredentials { name: name.trim().to_owned(), password: Zeroizing::new(password) };
@@ -121,7 +125,7 @@ fn internal(error: impl std::fmt::Display) -> Problem {
 /// Responds with the requested page, or with the page that asks for a one-time code.
 async fn open(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     credentials: &BasicCredentials,
     next: &str,
 ) -> Result<HttpResponse, Problem> {
@@ -140,7 +144,7 @@ async fn open(
 /// the partner was admitted.
 pub(super) async fn open_session(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     account: AccountName,
     state: &State,
 ) -> Result<String, Problem> {
@@ -154,7 +158,7 @@ pub(super) async fn open_session(
 
 async fn store_session(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     account: AccountName,
     state: &State,
 ) -> Result<String, Problem> {
@@ -184,15 +188,15 @@ async fn store_session(
 }
 
 #[derive(Deserialize)]
-struct Nothing {}
+struct EmptyForm {}
 
 pub(super) async fn log_out(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: Session,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
-    let Nothing {} = read_signed(context, head, &session, payload).await?;
+    let EmptyForm {} = read_signed(context, head, &session, payload).await?;
     match commit(context, Command::EndPartnerSession { id: session.cookie.id }, Repeat::Harmless).await {
         Ok(_) | Err(CommitError::Rejected { rejection: Rejection::NoSuchLoginSession { .. }, .. }) => {}
         Err(error) => return Err(error.into()),

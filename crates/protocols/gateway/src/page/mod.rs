@@ -40,13 +40,18 @@ use actix_web::web::Payload;
 
 use crate::access::Session;
 use crate::context::Context;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
 
-pub(crate) use target::Target;
+pub(crate) use target::PageTarget;
 
-pub(crate) async fn answer(context: &Arc<Context>, head: Head<'_>, target: Target, payload: Payload) -> HttpResponse {
+pub(crate) async fn answer(
+    context: &Arc<Context>,
+    head: RequestHead<'_>,
+    target: PageTarget,
+    payload: Payload,
+) -> HttpResponse {
     let answer = dispatch(context, head, target, payload).await;
     let response = answer.unwrap_or_else(|problem| {
         tracing::debug!(method = %head.method, path = head.uri.path(), ?problem, "a page was refused");
@@ -57,35 +62,37 @@ pub(crate) async fn answer(context: &Arc<Context>, head: Head<'_>, target: Targe
 
 async fn dispatch(
     context: &Arc<Context>,
-    head: Head<'_>,
-    target: Target,
+    head: RequestHead<'_>,
+    target: PageTarget,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
     let is_get = matches!(head.method.as_str(), "GET" | "HEAD");
     match (target, is_get) {
-        (Target::Start, true) => return Ok(frame::see_other(target::FILES)),
-        (Target::Asset(asset), true) => return Ok(asset.answer()),
-        (Target::SignOn, _) => return sign_on::answer(context, head, payload).await,
-        (Target::Login, true) => return Ok(login::show(context, head)),
-        (Target::Login, false) if head.method == "POST" => return login::log_in(context, head, payload).await,
-        (Target::Code, true) => return Ok(frame::see_other(target::LOGIN)),
-        (Target::Code, false) if head.method == "POST" => return second_factor::check(context, head, payload).await,
+        (PageTarget::Start, true) => return Ok(frame::see_other(target::FILES)),
+        (PageTarget::Asset(asset), true) => return Ok(asset.answer()),
+        (PageTarget::SignOn, _) => return sign_on::answer(context, head, payload).await,
+        (PageTarget::Login, true) => return Ok(login::show(context, head)),
+        (PageTarget::Login, false) if head.method == "POST" => return login::log_in(context, head, payload).await,
+        (PageTarget::Code, true) => return Ok(frame::see_other(target::LOGIN)),
+        (PageTarget::Code, false) if head.method == "POST" => {
+            return second_factor::check(context, head, payload).await;
+        }
         _ => {}
     }
     let Some(session) = Session::of(context, head).await else { return Ok(login::first(head)) };
     match (target, head.method.as_str()) {
-        (Target::Alive, "GET" | "HEAD") => Ok(HttpResponse::NoContent().finish()),
-        (Target::Files, "GET" | "HEAD") => browse::browse(context, head, session).await,
-        (Target::Password, "GET" | "HEAD") => Ok(password::show(context, &session)),
-        (Target::Password, "POST") => password::change(context, head, session, payload).await,
-        (Target::Keys, "GET" | "HEAD") => Ok(keys::show(head, &session)),
-        (Target::Keys, "POST") => keys::change(context, head, session, payload).await,
-        (Target::Logout, "POST") => login::log_out(context, head, session, payload).await,
-        (Target::Send, "POST") => send::send(context, head, session, payload).await,
-        (Target::Delete, "POST") => change::delete(context, head, session, payload).await,
-        (Target::Rename, "POST") => change::rename(context, head, session, payload).await,
-        (Target::MakeFolder, "POST") => change::make_folder(context, head, session, payload).await,
-        (Target::Archive, "POST") => archive::send(context, head, session, payload).await,
+        (PageTarget::Alive, "GET" | "HEAD") => Ok(HttpResponse::NoContent().finish()),
+        (PageTarget::Files, "GET" | "HEAD") => browse::browse(context, head, session).await,
+        (PageTarget::Password, "GET" | "HEAD") => Ok(password::show(context, &session)),
+        (PageTarget::Password, "POST") => password::change(context, head, session, payload).await,
+        (PageTarget::Keys, "GET" | "HEAD") => Ok(keys::show(head, &session)),
+        (PageTarget::Keys, "POST") => keys::change(context, head, session, payload).await,
+        (PageTarget::Logout, "POST") => login::log_out(context, head, session, payload).await,
+        (PageTarget::Send, "POST") => send::send(context, head, session, payload).await,
+        (PageTarget::Delete, "POST") => change::delete(context, head, session, payload).await,
+        (PageTarget::Rename, "POST") => change::rename(context, head, session, payload).await,
+        (PageTarget::MakeFolder, "POST") => change::make_folder(context, head, session, payload).await,
+        (PageTarget::Archive, "POST") => archive::send(context, head, session, payload).await,
         (_, other) => {
             let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on this page"));
             Err(problem.with(header::ALLOW, "GET, HEAD, POST"))

@@ -14,7 +14,7 @@ use crate::context::{Context, now_ms};
 use crate::page::form::read_signed;
 use crate::page::frame::{Frame, html, sentence};
 use crate::page::login::left;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use flotilla_file_space::Problem;
 use flotilla_file_space::check_password;
 use flotilla_file_space::codes;
@@ -50,7 +50,7 @@ pub(super) fn show(context: &Context, session: &Session) -> HttpResponse {
 /// Changing the password ends all of the account's sessions, including this one, so the login page follows.
 pub(super) async fn change(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: Session,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
@@ -68,7 +68,7 @@ pub(super) async fn change(
     }
 }
 
-async fn set(context: &Context, head: Head<'_>, session: &Session, fields: Passwords) -> Result<(), Problem> {
+async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields: Passwords) -> Result<(), Problem> {
     if fields.password != fields.again {
         return Err(Problem::new(&codes::PASSWORD_UNFIT, "the two new passwords differ"));
     }

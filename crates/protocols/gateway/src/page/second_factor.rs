@@ -18,7 +18,7 @@ use crate::page::form::read;
 use crate::page::frame::{Frame, html, see_other, sentence};
 use crate::page::login::{local, open_session, refuse_other_sites};
 use crate::page::target::LOGIN;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 
 const CONTEXT: &[u8] = b"flotilla v1 partner's half log-in";
 /// Long enough to install an authenticator app.
@@ -26,7 +26,7 @@ const LIFETIME_MS: u64 = 15 * 60_000;
 
 /// A half-completed login. The form carries it sealed, so any node can complete it.
 #[derive(Serialize, Deserialize)]
-struct Half {
+struct PendingLogin {
     account: AccountName,
     /// The account's version when the password was checked.
     version: u64,
@@ -44,7 +44,7 @@ struct CodePage {
     error: Option<String>,
 }
 
-impl Half {
+impl PendingLogin {
     fn seal(&self, context: &Context) -> Option<String> {
         let plain = serde_json::to_vec(self).ok()?;
         let sealed = context.secrets.current().current().derive(Purpose::Cookies).seal(CONTEXT, &plain).ok()?;
@@ -63,21 +63,21 @@ impl Half {
 /// Asks for the code after a correct password.
 pub(super) async fn ask(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     state: &State,
     account: AccountName,
     next: &str,
 ) -> Result<HttpResponse, Problem> {
     let version = state.accounts.get(&account).map_or(0, |row| row.version);
-    let half = Half { account, version, next: local(next).to_owned(), begun_ms: now_ms() };
+    let half = PendingLogin { account, version, next: local(next).to_owned(), begun_ms: now_ms() };
     show(context, head, state, &half, None).await
 }
 
 async fn show(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     state: &State,
-    half: &Half,
+    half: &PendingLogin,
     problem: Option<(StatusCode, String)>,
 ) -> Result<HttpResponse, Problem> {
     let internal = || Problem::new(&codes::INTERNAL, "the login cannot be sealed");
@@ -100,11 +100,11 @@ struct Fields {
     code: String,
 }
 
-pub(super) async fn check(context: &Context, head: Head<'_>, payload: Payload) -> Result<HttpResponse, Problem> {
+pub(super) async fn check(context: &Context, head: RequestHead<'_>, payload: Payload) -> Result<HttpResponse, Problem> {
     refuse_other_sites(head)?;
     let fields: Fields = read(context, head, payload).await?;
     let again = || see_other(&format!("{LOGIN}?notice=over"));
-    let Some(half) = Half::open(context, &fields.half) else { return Ok(again()) };
+    let Some(half) = PendingLogin::open(context, &fields.half) else { return Ok(again()) };
     let state = context.latest_or_refuse().await?;
     let row = state.accounts.get(&half.account).filter(|row| row.version == half.version);
     let changed = "the account changed before the one-time code was entered";

@@ -14,7 +14,7 @@ use crate::page::fields::{Fields, unreadable};
 use crate::page::form::bad;
 use crate::request::body::Body;
 use crate::request::conditions::Conditions;
-use crate::request::head::{Head, text};
+use crate::request::head::{RequestHead, text};
 use flotilla_file_space::Problem;
 use flotilla_file_space::admission::slot;
 use flotilla_file_space::codes;
@@ -27,7 +27,7 @@ const FIELD_BYTES_MAX: usize = 8 << 10;
 
 pub(super) async fn send(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: Session,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
@@ -77,7 +77,7 @@ pub(super) async fn send(
 
 async fn one(
     context: &Context,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     session: &Session,
     path: &str,
     condition: PutCondition,

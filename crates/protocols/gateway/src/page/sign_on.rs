@@ -15,7 +15,7 @@ use crate::page::form::{bad, read};
 use crate::page::frame::{Frame, html, see_other, sentence};
 use crate::page::login::{local, open_session};
 use crate::page::target::SIGN_ON;
-use crate::request::head::{Head, text};
+use crate::request::head::{RequestHead, text};
 use flotilla_file_space::{Problem, codes, shut_out};
 
 /// A page that forwards to another page. Browsers send a new session's cookie only with requests from our own pages, and do not follow a
@@ -33,7 +33,7 @@ pub(super) fn forward(context: &Context, title: &'static str, next: &str) -> Htt
 }
 
 #[derive(Default, Deserialize)]
-struct Wish {
+struct SignOnQuery {
     #[serde(default)]
     next: String,
 }
@@ -43,7 +43,11 @@ struct Logout {
     logout_token: String,
 }
 
-pub(super) async fn answer(context: &Context, head: Head<'_>, payload: Payload) -> Result<HttpResponse, Problem> {
+pub(super) async fn answer(
+    context: &Context,
+    head: RequestHead<'_>,
+    payload: Payload,
+) -> Result<HttpResponse, Problem> {
     let not_found = || Problem::new(&codes::NOT_FOUND, "there is no such provider");
     let sign_ons = context.sign_ons.as_ref().ok_or_else(not_found)?;
     let rest = head.uri.path().strip_prefix(SIGN_ON).unwrap_or_default();
@@ -59,7 +63,7 @@ pub(super) async fn answer(context: &Context, head: Head<'_>, payload: Payload) 
     let name = AccountName::parse(rest).map_err(|_| not_found())?;
     let host = text(head.headers, header::HOST.as_str())?.or_else(|| head.uri.authority().map(ToString::to_string));
     let host = host.ok_or_else(|| Problem::header("host", "the header is missing"))?;
-    let query = actix_web::web::Query::<Wish>::from_query(head.uri.query().unwrap_or_default());
+    let query = actix_web::web::Query::<SignOnQuery>::from_query(head.uri.query().unwrap_or_default());
     let next = query.map(|wish| wish.into_inner().next).unwrap_or_default();
     let redirect_uri = format!("https://{host}{SIGN_ON}callback");
     let departure = sign_ons.begin(Side::Partners, &name, redirect_uri, local(&next)).await.map_err(told)?;
@@ -68,7 +72,7 @@ pub(super) async fn answer(context: &Context, head: Head<'_>, payload: Payload) 
     Ok(answer)
 }
 
-async fn finish(context: &Context, head: Head<'_>, sign_ons: &SignOns) -> Result<HttpResponse, Problem> {
+async fn finish(context: &Context, head: RequestHead<'_>, sign_ons: &SignOns) -> Result<HttpResponse, Problem> {
     let cookies = head.headers.get_all(header::COOKIE).filter_map(|value| value.to_str().ok());
     let arrival = sign_ons.finish(Side::Partners, cookies, head.uri.query().unwrap_or_default()).await;
     let record = |name: Option<&str>, reason: &str| {
@@ -85,7 +89,7 @@ async fn finish(context: &Context, head: Head<'_>, sign_ons: &SignOns) -> Result
 }
 
 /// Checks that the account may log in, and returns the state used for the check.
-async fn admit(context: &Context, head: Head<'_>, account: &AccountName) -> Result<Arc<State>, Problem> {
+async fn admit(context: &Context, head: RequestHead<'_>, account: &AccountName) -> Result<Arc<State>, Problem> {
     let state = context.latest_or_refuse().await?;
     let row = state.accounts.get(account).ok_or_else(flotilla_file_space::refused)?;
     match shut_out(&state, row, head.client()) {

@@ -3,7 +3,7 @@
 use actix_web::http::{Method, header};
 
 use crate::page::assets::{ASSETS, Asset};
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 
 pub(super) const ROOT: &str = "/web/";
 pub(super) const FILES: &str = "/web/files/";
@@ -12,7 +12,7 @@ pub(super) const SIGN_ON: &str = "/web/sso/";
 
 /// The page that a path names.
 #[derive(Clone, Copy)]
-pub(crate) enum Target {
+pub(crate) enum PageTarget {
     /// The server's root URL, opened in a browser.
     Start,
     Asset(&'static Asset),
@@ -35,9 +35,9 @@ pub(crate) enum Target {
     Alive,
 }
 
-impl Target {
+impl PageTarget {
     /// Returns `None` if the request is not for a page.
-    pub(crate) fn parse(head: Head<'_>) -> Option<Self> {
+    pub(crate) fn parse(head: RequestHead<'_>) -> Option<Self> {
         let path = head.uri.path();
         if path == "/" {
             return is_browser(head).then_some(Self::Start);
@@ -64,7 +64,7 @@ impl Target {
 }
 
 /// Whether this is a request for HTML without credentials. Other clients still get the authentication challenge.
-fn is_browser(head: Head<'_>) -> bool {
+fn is_browser(head: RequestHead<'_>) -> bool {
     let accept = head.headers.get(header::ACCEPT).and_then(|value| value.to_str().ok()).unwrap_or_default();
     *head.method == Method::GET && accept.contains("text/html") && !head.headers.contains_key(header::AUTHORIZATION)
 }
@@ -76,13 +76,13 @@ mod tests {
 
     use super::*;
 
-    fn parse(path: &str, accept: &str, with_password: bool) -> Option<Target> {
+    fn parse(path: &str, accept: &str, with_password: bool) -> Option<PageTarget> {
         let mut headers = HeaderMap::new();
         headers.insert(header::ACCEPT, HeaderValue::from_str(accept).unwrap());
         if with_password {
             headers.insert(header::AUTHORIZATION, HeaderValue::from_static("Basic eDp5"));
         }
-        Target::parse(Head {
+        PageTarget::parse(RequestHead {
             method: &Method::GET,
             uri: &path.parse::<Uri>().unwrap(),
             headers: &headers,
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn api_clients_are_not_redirected_to_a_page() {
-        assert!(matches!(parse("/", "text/html,*/*", false), Some(Target::Start)));
+        assert!(matches!(parse("/", "text/html,*/*", false), Some(PageTarget::Start)));
         assert!(parse("/", "*/*", false).is_none() && parse("/", "text/html", true).is_none());
         for path in ["/files/", "/web", "/web/x", "/Web/login", "/events", "/uploads"] {
             assert!(parse(path, "text/html", false).is_none(), "{path}");
@@ -102,8 +102,8 @@ mod tests {
 
     #[test]
     fn each_page_has_exactly_one_url() {
-        assert!(matches!(parse("/web/login", "*/*", false), Some(Target::Login)));
-        assert!(matches!(parse("/web/files/a/b/", "*/*", false), Some(Target::Files)));
-        assert!(matches!(parse(&ASSETS.style.path, "*/*", false), Some(Target::Asset(_))));
+        assert!(matches!(parse("/web/login", "*/*", false), Some(PageTarget::Login)));
+        assert!(matches!(parse("/web/files/a/b/", "*/*", false), Some(PageTarget::Files)));
+        assert!(matches!(parse(&ASSETS.style.path, "*/*", false), Some(PageTarget::Asset(_))));
     }
 }

@@ -20,7 +20,7 @@ pub(crate) struct Conditions {
 
 /// The result when the conditions are not met.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Unmet {
+pub(crate) enum FailedPrecondition {
     /// The client already has the file (304).
     NotModified,
     /// A precondition failed (412).
@@ -46,34 +46,34 @@ impl Conditions {
     }
 
     /// For GET and HEAD of a file that exists.
-    pub(crate) fn check_read(&self, file: &FileRecord) -> Result<(), Unmet> {
+    pub(crate) fn check_read(&self, file: &FileRecord) -> Result<(), FailedPrecondition> {
         let modified_s = file.modified_ms() / 1000;
         match (&self.if_match, self.if_unmodified_since_s) {
-            (Some(tags), _) if !tags.match_strongly(Some(&file.sha256)) => return Err(Unmet::Failed),
-            (None, Some(since_s)) if modified_s > since_s => return Err(Unmet::Failed),
+            (Some(tags), _) if !tags.match_strongly(Some(&file.sha256)) => return Err(FailedPrecondition::Failed),
+            (None, Some(since_s)) if modified_s > since_s => return Err(FailedPrecondition::Failed),
             _ => {}
         }
         match (&self.if_none_match, self.if_modified_since_s) {
-            (Some(tags), _) if tags.match_weakly(Some(&file.sha256)) => Err(Unmet::NotModified),
-            (None, Some(since_s)) if modified_s <= since_s => Err(Unmet::NotModified),
+            (Some(tags), _) if tags.match_weakly(Some(&file.sha256)) => Err(FailedPrecondition::NotModified),
+            (None, Some(since_s)) if modified_s <= since_s => Err(FailedPrecondition::NotModified),
             _ => Ok(()),
         }
     }
 
     /// Checks a change to `file`. Fails if the conditions do not hold now; otherwise returns the condition that the log must check when it
     /// applies the change.
-    pub(crate) fn check_change(&self, file: Option<&FileRecord>) -> Result<PutCondition, Unmet> {
+    pub(crate) fn check_change(&self, file: Option<&FileRecord>) -> Result<PutCondition, FailedPrecondition> {
         let current = file.map(|file| &file.sha256);
         let unchanged = || current.map_or(PutCondition::MustNotExist, |sha256| PutCondition::MustMatch(*sha256));
         let mut condition = PutCondition::Any;
         match (&self.if_match, self.if_unmodified_since_s) {
-            (Some(tags), _) if !tags.match_strongly(current) => return Err(Unmet::Failed),
+            (Some(tags), _) if !tags.match_strongly(current) => return Err(FailedPrecondition::Failed),
             (Some(Tags::Any), _) => condition = PutCondition::MustExist,
             (Some(Tags::List(_)), _) => condition = unchanged(),
             (None, Some(since_s)) => {
                 if let Some(file) = file {
                     if file.modified_ms() / 1000 > since_s {
-                        return Err(Unmet::Failed);
+                        return Err(FailedPrecondition::Failed);
                     }
                     condition = unchanged();
                 }
@@ -82,7 +82,7 @@ impl Conditions {
         }
         if let Some(tags) = &self.if_none_match {
             if tags.match_weakly(current) {
-                return Err(Unmet::Failed);
+                return Err(FailedPrecondition::Failed);
             }
             condition = unchanged();
         }
@@ -150,17 +150,17 @@ mod tests {
             (vec![], Ok(())),
             (vec![("if-match", ours())], Ok(())),
             (vec![("if-match", "*".into())], Ok(())),
-            (vec![("if-match", other.clone())], Err(Unmet::Failed)),
-            (vec![("if-match", format!("W/{}", ours()))], Err(Unmet::Failed)),
-            (vec![("if-none-match", ours())], Err(Unmet::NotModified)),
-            (vec![("if-none-match", format!("W/{}", ours()))], Err(Unmet::NotModified)),
+            (vec![("if-match", other.clone())], Err(FailedPrecondition::Failed)),
+            (vec![("if-match", format!("W/{}", ours()))], Err(FailedPrecondition::Failed)),
+            (vec![("if-none-match", ours())], Err(FailedPrecondition::NotModified)),
+            (vec![("if-none-match", format!("W/{}", ours()))], Err(FailedPrecondition::NotModified)),
             (vec![("if-none-match", other.clone())], Ok(())),
-            (vec![("if-modified-since", same.clone())], Err(Unmet::NotModified)),
-            (vec![("if-modified-since", later.clone())], Err(Unmet::NotModified)),
+            (vec![("if-modified-since", same.clone())], Err(FailedPrecondition::NotModified)),
+            (vec![("if-modified-since", later.clone())], Err(FailedPrecondition::NotModified)),
             (vec![("if-modified-since", earlier.clone())], Ok(())),
             (vec![("if-modified-since", "yesterday".into())], Ok(())),
             (vec![("if-none-match", other.clone()), ("if-modified-since", later.clone())], Ok(())),
-            (vec![("if-unmodified-since", earlier.clone())], Err(Unmet::Failed)),
+            (vec![("if-unmodified-since", earlier.clone())], Err(FailedPrecondition::Failed)),
             (vec![("if-unmodified-since", same.clone())], Ok(())),
             (vec![("if-match", ours()), ("if-unmodified-since", earlier.clone())], Ok(())),
         ] {
@@ -174,7 +174,7 @@ mod tests {
         let (later, earlier) = (http_date(NOW_MS + 9000), http_date(NOW_MS - 9000));
         let other = "\"x\"".to_owned();
         let present = C::MustMatch(file().sha256);
-        let failed = Err(Unmet::Failed);
+        let failed = Err(FailedPrecondition::Failed);
         for (lines, on_present, on_absent) in [
             (vec![], Ok(C::Any), Ok(C::Any)),
             (vec![("if-none-match", "*".into())], failed, Ok(C::MustNotExist)),

@@ -11,7 +11,7 @@ use flotilla_file_space::{Client, Problem};
 use flotilla_model::Protocol;
 
 #[derive(Clone, Copy)]
-pub(crate) struct Head<'a> {
+pub(crate) struct RequestHead<'a> {
     pub(crate) method: &'a Method,
     pub(crate) uri: &'a Uri,
     pub(crate) headers: &'a HeaderMap,
@@ -20,7 +20,7 @@ pub(crate) struct Head<'a> {
     pub(crate) login_slot: Option<&'a PreLoginSlot>,
 }
 
-impl Head<'_> {
+impl RequestHead<'_> {
     /// Stops counting the connection as unauthenticated.
     pub(crate) fn note_login(&self) {
         if let Some(login_slot) = self.login_slot {

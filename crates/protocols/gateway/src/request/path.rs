@@ -43,7 +43,7 @@ const ESCAPED: &AsciiSet = &CONTROLS
 
 /// The file or folder that a path names.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Target {
+pub(crate) enum PathTarget {
     File(FilePath),
     /// A path with a trailing slash. Holds the folder's path without the slash; empty for the root.
     Folder(String),
@@ -70,7 +70,7 @@ impl From<TargetError> for Problem {
     }
 }
 
-impl Target {
+impl PathTarget {
     /// Reads the path of a URL, without its query.
     pub(crate) fn parse(raw: &str) -> Result<Self, TargetError> {
         if raw == ROOT.trim_end_matches('/') {
@@ -92,7 +92,7 @@ impl Target {
     }
 }
 
-impl Target {
+impl PathTarget {
     /// The path without a trailing slash; empty for the root folder.
     pub(crate) fn into_path(self) -> String {
         match self {
@@ -125,8 +125,8 @@ mod tests {
 
     use super::*;
 
-    fn file(path: &str) -> Result<Target, TargetError> {
-        Ok(Target::File(FilePath::parse(path).unwrap()))
+    fn file(path: &str) -> Result<PathTarget, TargetError> {
+        Ok(PathTarget::File(FilePath::parse(path).unwrap()))
     }
 
     #[test]
@@ -139,9 +139,9 @@ mod tests {
             ("/files/a%25b", file("a%b")),
             ("/files/a%252e%252e", file("a%2e%2e")),
             ("/files/.../x", file(".../x")),
-            ("/files", Ok(Target::Folder(String::new()))),
-            ("/files/", Ok(Target::Folder(String::new()))),
-            ("/files/a/b/", Ok(Target::Folder("a/b".into()))),
+            ("/files", Ok(PathTarget::Folder(String::new()))),
+            ("/files/", Ok(PathTarget::Folder(String::new()))),
+            ("/files/a/b/", Ok(PathTarget::Folder("a/b".into()))),
             ("/", Err(TargetError::Elsewhere)),
             ("/filesystem", Err(TargetError::Elsewhere)),
             ("/other/a", Err(TargetError::Elsewhere)),
@@ -173,17 +173,17 @@ mod tests {
             (&format!("/files/{long}"), Err(PathError::ComponentTooLong { length: 256, limit: 255 }.into())),
             (&format!("/files/{deep}"), Err(PathError::TooLong { length: 4097, limit: 4096 }.into())),
         ] {
-            assert_eq!(Target::parse(raw), expected, "{raw}");
+            assert_eq!(PathTarget::parse(raw), expected, "{raw}");
         }
     }
 
     proptest! {
         #[test]
         fn every_path_is_either_safe_or_refused(raw in "/files/([a-z./%\\\\\u{0}]|%2[eEfF]|%[0-9a-f]{2}|ä){0,40}") {
-            if let Ok(target) = Target::parse(&raw) {
+            if let Ok(target) = PathTarget::parse(&raw) {
                 let text = match &target {
-                    Target::File(path) => path.as_str(),
-                    Target::Folder(folder) => folder,
+                    PathTarget::File(path) => path.as_str(),
+                    PathTarget::Folder(folder) => folder,
                 };
                 prop_assert!(!text.starts_with('/') && !text.contains('\\') && !text.contains('\0'));
                 prop_assert!(text.split('/').all(|part| part != "." && part != ".."));
@@ -193,7 +193,7 @@ mod tests {
         #[test]
         fn an_encoded_path_round_trips(text in "[^/\\\\\\p{Cc}]{1,20}(/[^/\\\\\\p{Cc}]{1,20}){0,3}") {
             if let Ok(path) = FilePath::parse(&text) {
-                prop_assert_eq!(Target::parse(&format!("/files/{}", encode(&text))), Ok(Target::File(path)));
+                prop_assert_eq!(PathTarget::parse(&format!("/files/{}", encode(&text))), Ok(PathTarget::File(path)));
             }
         }
     }

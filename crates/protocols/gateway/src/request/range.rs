@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Wanted {
+pub(crate) enum RequestedRange {
     Whole,
     Part(Range<u64>),
     /// The range lies beyond the file.
@@ -11,21 +11,21 @@ pub(crate) enum Wanted {
 }
 
 /// The part of a file of `length` bytes that a `Range` header requests. An unparsable header is ignored.
-pub(crate) fn wanted(header: &str, length: u64) -> Wanted {
-    let Some(spec) = header.trim().strip_prefix("bytes=") else { return Wanted::Whole };
-    let Some((first, last)) = spec.trim().split_once('-') else { return Wanted::Whole };
+pub(crate) fn wanted(header: &str, length: u64) -> RequestedRange {
+    let Some(spec) = header.trim().strip_prefix("bytes=") else { return RequestedRange::Whole };
+    let Some((first, last)) = spec.trim().split_once('-') else { return RequestedRange::Whole };
     match (number(first), number(last)) {
-        (None, Some(0)) if first.is_empty() => Wanted::Nothing,
-        (None, Some(_)) if first.is_empty() && length == 0 => Wanted::Nothing,
+        (None, Some(0)) if first.is_empty() => RequestedRange::Nothing,
+        (None, Some(_)) if first.is_empty() && length == 0 => RequestedRange::Nothing,
         (None, Some(suffix)) if first.is_empty() => part(length.saturating_sub(suffix), length, length),
         (Some(first), None) if last.is_empty() => part(first, length, length),
         (Some(first), Some(last)) if first <= last => part(first, last.saturating_add(1), length),
-        _ => Wanted::Whole,
+        _ => RequestedRange::Whole,
     }
 }
 
-fn part(start: u64, end: u64, length: u64) -> Wanted {
-    if start < length { Wanted::Part(start..end.min(length)) } else { Wanted::Nothing }
+fn part(start: u64, end: u64, length: u64) -> RequestedRange {
+    if start < length { RequestedRange::Part(start..end.min(length)) } else { RequestedRange::Nothing }
 }
 
 /// A number too large for `u64` is past the end of any file.
@@ -41,24 +41,24 @@ mod tests {
     #[test]
     fn range_headers_are_parsed() {
         for (header, length, expected) in [
-            ("bytes=0-4", 10, Wanted::Part(0..5)),
-            ("bytes=5-", 10, Wanted::Part(5..10)),
-            ("bytes=-3", 10, Wanted::Part(7..10)),
-            ("bytes=-30", 10, Wanted::Part(0..10)),
-            ("bytes=9-99", 10, Wanted::Part(9..10)),
-            ("bytes=0-99999999999999999999999", 10, Wanted::Part(0..10)),
-            ("bytes=10-", 10, Wanted::Nothing),
-            ("bytes=99999999999999999999999-", 10, Wanted::Nothing),
-            ("bytes=-0", 10, Wanted::Nothing),
-            ("bytes=0-0", 0, Wanted::Nothing),
-            ("bytes=-5", 0, Wanted::Nothing),
-            ("bytes=5-4", 10, Wanted::Whole),
-            ("bytes=0-1,3-4", 10, Wanted::Whole),
-            ("bytes=-", 10, Wanted::Whole),
-            ("bytes=a-b", 10, Wanted::Whole),
-            ("bytes=+1-2", 10, Wanted::Whole),
-            ("lines=1-2", 10, Wanted::Whole),
-            ("", 10, Wanted::Whole),
+            ("bytes=0-4", 10, RequestedRange::Part(0..5)),
+            ("bytes=5-", 10, RequestedRange::Part(5..10)),
+            ("bytes=-3", 10, RequestedRange::Part(7..10)),
+            ("bytes=-30", 10, RequestedRange::Part(0..10)),
+            ("bytes=9-99", 10, RequestedRange::Part(9..10)),
+            ("bytes=0-99999999999999999999999", 10, RequestedRange::Part(0..10)),
+            ("bytes=10-", 10, RequestedRange::Nothing),
+            ("bytes=99999999999999999999999-", 10, RequestedRange::Nothing),
+            ("bytes=-0", 10, RequestedRange::Nothing),
+            ("bytes=0-0", 0, RequestedRange::Nothing),
+            ("bytes=-5", 0, RequestedRange::Nothing),
+            ("bytes=5-4", 10, RequestedRange::Whole),
+            ("bytes=0-1,3-4", 10, RequestedRange::Whole),
+            ("bytes=-", 10, RequestedRange::Whole),
+            ("bytes=a-b", 10, RequestedRange::Whole),
+            ("bytes=+1-2", 10, RequestedRange::Whole),
+            ("lines=1-2", 10, RequestedRange::Whole),
+            ("", 10, RequestedRange::Whole),
         ] {
             assert_eq!(wanted(header, length), expected, "{header} of {length}");
         }

@@ -50,12 +50,12 @@ impl Checksum {
 }
 
 /// A body that ends with an error if its SHA-1 does not match. SHA-256 is checked by the storage layer.
-pub(super) struct Checked<S> {
+pub(super) struct Sha1Body<S> {
     body: S,
     sha1: Option<(digest::Context, [u8; 20])>,
 }
 
-impl<S> Checked<S> {
+impl<S> Sha1Body<S> {
     pub(super) fn new(body: S, checksum: Option<Checksum>) -> Self {
         let sha1 = match checksum {
             Some(Checksum::Sha1(sha1)) => Some((digest::Context::new(&digest::SHA1_FOR_LEGACY_USE_ONLY), sha1)),
@@ -65,7 +65,7 @@ impl<S> Checked<S> {
     }
 }
 
-impl<S: Stream<Item = Result<Bytes, BodyError>> + Unpin> Stream for Checked<S> {
+impl<S: Stream<Item = Result<Bytes, BodyError>> + Unpin> Stream for Sha1Body<S> {
     type Item = Result<Bytes, BodyError>;
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Self::Item>> {
@@ -116,7 +116,7 @@ mod tests {
         for (text, is_right) in [("hello world", true), ("hello_world", false)] {
             let checksum = parse("sha1 Kq5sNclPz7QV2+lfQIuc6R7oRu0=").unwrap();
             let pieces = stream::iter(text.as_bytes().chunks(4).map(|piece| Ok(Bytes::copy_from_slice(piece))));
-            let last = Checked::new(pieces, checksum).collect::<Vec<_>>().await.pop().unwrap();
+            let last = Sha1Body::new(pieces, checksum).collect::<Vec<_>>().await.pop().unwrap();
             assert_eq!(last.is_ok(), is_right, "{text}");
         }
     }

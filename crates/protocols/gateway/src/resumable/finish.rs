@@ -9,7 +9,7 @@ use flotilla_model::{BlobId, Command, PartialUpload, Rejection, UploadId};
 use crate::context::Context;
 use crate::resumable::requests::find;
 use flotilla_file_space::add;
-use flotilla_file_space::admission::{Copies, SizeLimit};
+use flotilla_file_space::admission::{ReplicaPlan, SizeLimit};
 use flotilla_file_space::codes;
 use flotilla_file_space::commit::{CommitError, Repeat, commit};
 use flotilla_file_space::pressure;
@@ -23,10 +23,10 @@ pub(super) async fn finish(context: &Context, sender: &Sender, caller: &Caller, 
         return Ok(());
     }
     pressure::check_upload(permit.state(), &caller.account)?;
-    let _finishing = Finishing::enter(context, id).ok_or_else(|| {
+    let _finishing = FinishGuard::enter(context, id).ok_or_else(|| {
         Problem::new(&codes::UPLOAD_BUSY, "this node is already assembling the file").retry_after_s(1)
     })?;
-    let whole = Whole { context, sender, permit: &permit, id, upload: &upload };
+    let whole = CompleteUpload { context, sender, permit: &permit, id, upload: &upload };
     let result = match whole.of_one_part().await {
         Ok(true) => Ok(()),
         Ok(false) => whole.of_all_parts().await,
@@ -46,7 +46,7 @@ pub(super) async fn finish(context: &Context, sender: &Sender, caller: &Caller, 
     Ok(())
 }
 
-struct Whole<'a> {
+struct CompleteUpload<'a> {
     context: &'a Context,
     sender: &'a Sender,
     permit: &'a Permit,
@@ -54,7 +54,7 @@ struct Whole<'a> {
     upload: &'a PartialUpload,
 }
 
-impl Whole<'_> {
+impl CompleteUpload<'_> {
     fn incoming(&self, blob: Option<BlobId>) -> Result<IncomingFile, Problem> {
         let PartialUpload { condition, created_ms, .. } = *self.upload;
         let mut incoming = IncomingFile::new(self.permit, self.sender, condition, created_ms, blob)?;
@@ -85,7 +85,7 @@ impl Whole<'_> {
             sha256: self.upload.sha256,
             // The quota is checked when the command is applied, which also releases the parts.
             size_limit: SizeLimit { bytes: self.upload.length, is_quota: false },
-            copies: Copies::plan(self.permit.state(), self.context.node)?,
+            copies: ReplicaPlan::plan(self.permit.state(), self.context.node)?,
         };
         let mut incoming = self.incoming(None)?;
         let contents = self.permit.open_parts(self.upload, self.upload.length)?;
@@ -96,19 +96,19 @@ impl Whole<'_> {
 }
 
 /// Only one task at a time finishes an upload on a node. Two nodes may both do it; the log refuses the second file.
-struct Finishing<'a> {
+struct FinishGuard<'a> {
     context: &'a Context,
     id: UploadId,
 }
 
-impl<'a> Finishing<'a> {
+impl<'a> FinishGuard<'a> {
     fn enter(context: &'a Context, id: UploadId) -> Option<Self> {
         let is_new = context.finishing.lock().insert(id);
         is_new.then_some(Self { context, id })
     }
 }
 
-impl Drop for Finishing<'_> {
+impl Drop for FinishGuard<'_> {
     fn drop(&mut self) {
         self.context.finishing.lock().remove(&self.id);
     }

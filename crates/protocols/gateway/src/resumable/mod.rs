@@ -26,18 +26,18 @@ use actix_web::http::header;
 use actix_web::web::Payload;
 
 use crate::context::Context;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
 
 pub(crate) use active_parts::PartsUnderWay;
-pub(crate) use protocol::Target;
+pub(crate) use protocol::TusTarget;
 
 /// Handles a request for a path below `/uploads`.
 pub(crate) async fn answer(
     context: &Arc<Context>,
-    head: Head<'_>,
-    target: Result<Target, Problem>,
+    head: RequestHead<'_>,
+    target: Result<TusTarget, Problem>,
     payload: Payload,
 ) -> HttpResponse {
     let answer = match target {
@@ -53,8 +53,8 @@ pub(crate) async fn answer(
 
 async fn dispatch(
     context: &Arc<Context>,
-    head: Head<'_>,
-    target: Target,
+    head: RequestHead<'_>,
+    target: TusTarget,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
     let method = protocol::method(head)?;
@@ -63,10 +63,10 @@ async fn dispatch(
     }
     protocol::check_version(head)?;
     match (target, method.as_str()) {
-        (Target::All, "POST") => requests::create(context, head, payload).await,
-        (Target::One(id), "HEAD") => requests::look(context, head, id).await,
-        (Target::One(id), "PATCH") => requests::append(context, head, id, payload).await,
-        (Target::One(id), "DELETE") => requests::cancel(context, head, id).await,
+        (TusTarget::All, "POST") => requests::create(context, head, payload).await,
+        (TusTarget::One(id), "HEAD") => requests::look(context, head, id).await,
+        (TusTarget::One(id), "PATCH") => requests::append(context, head, id, payload).await,
+        (TusTarget::One(id), "DELETE") => requests::cancel(context, head, id).await,
         (_, other) => {
             let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on this path"));
             Err(problem.with(header::ALLOW, target.allow()))

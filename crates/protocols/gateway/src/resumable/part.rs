@@ -21,12 +21,12 @@ use tokio::time::sleep;
 use crate::context::{Context, new_id, now_ms};
 use crate::request::body::Body;
 use crate::resumable::active_parts::PartUnderWay;
-use crate::resumable::checksum::{Checked, Checksum};
+use crate::resumable::checksum::{Checksum, Sha1Body};
 use crate::resumable::finish::finish;
 use flotilla_file_space::BodyError;
 use flotilla_file_space::Problem;
 use flotilla_file_space::add;
-use flotilla_file_space::admission::{Copies, SizeLimit, check_size, slot};
+use flotilla_file_space::admission::{ReplicaPlan, SizeLimit, check_size, slot};
 use flotilla_file_space::codes;
 use flotilla_file_space::storage::Sender;
 use flotilla_file_space::{Direction, Permit};
@@ -89,7 +89,7 @@ impl Part {
         let is_known = self.upload.length != LENGTH_UNKNOWN;
         let size_max = check_size(context, self.permit.state(), None)?;
         let rest = if is_known { self.upload.length - offset } else { size_max.saturating_sub(offset) };
-        let copies = Copies::plan(self.permit.state(), context.node)?;
+        let copies = ReplicaPlan::plan(self.permit.state(), context.node)?;
         let request = UploadRequest {
             blob,
             // The body may end earlier than announced.
@@ -102,8 +102,8 @@ impl Part {
         };
         let config = &context.config;
         let body = Body::new(payload, context.counters.clone(), config.body_timeout, config.body_progress_bytes);
-        let body = Checked::new(body, self.checksum);
-        let (body, broken) = Kept::new(body, self.checksum.is_none(), self.due(under_way).boxed_local());
+        let body = Sha1Body::new(body, self.checksum);
+        let (body, broken) = InterruptibleBody::new(body, self.checksum.is_none(), self.due(under_way).boxed_local());
         let stored = tokio::select! {
             stored = context.files.upload(request, self.permit.metered(Direction::Upload, body)) => stored,
             problem = self.overtaken() => return Err(problem),
@@ -179,34 +179,34 @@ impl Part {
 }
 
 /// Wraps a body so that an interruption or a stop ends it without an error, which keeps the bytes received so far.
-struct Kept<'a, S> {
+struct InterruptibleBody<'a, S> {
     body: S,
     /// Reading stops when this future completes.
     stop: LocalBoxFuture<'a, ()>,
     is_kept: bool,
     received: u64,
-    broken: Broken,
+    broken: InterruptionFlag,
 }
 
 /// Whether the body was stopped, or was interrupted with its bytes kept. Valid once the body has ended.
 #[derive(Clone, Default)]
-struct Broken(Rc<Cell<bool>>);
+struct InterruptionFlag(Rc<Cell<bool>>);
 
-impl Broken {
+impl InterruptionFlag {
     fn is_broken(&self) -> bool {
         self.0.get()
     }
 }
 
-impl<'a, S> Kept<'a, S> {
+impl<'a, S> InterruptibleBody<'a, S> {
     /// Without `is_kept`, the body is stored completely or not at all, because its checksum covers the whole body.
-    fn new(body: S, is_kept: bool, stop: LocalBoxFuture<'a, ()>) -> (Self, Broken) {
-        let broken = Broken::default();
+    fn new(body: S, is_kept: bool, stop: LocalBoxFuture<'a, ()>) -> (Self, InterruptionFlag) {
+        let broken = InterruptionFlag::default();
         (Self { body, stop, is_kept, received: 0, broken: broken.clone() }, broken)
     }
 }
 
-impl<S: Stream<Item = Result<Bytes, BodyError>> + Unpin> Stream for Kept<'_, S> {
+impl<S: Stream<Item = Result<Bytes, BodyError>> + Unpin> Stream for InterruptibleBody<'_, S> {
     type Item = Result<Bytes, BodyError>;
 
     fn poll_next(mut self: Pin<&mut Self>, context: &mut task::Context<'_>) -> Poll<Option<Self::Item>> {
@@ -247,7 +247,7 @@ mod tests {
 
     #[tokio::test]
     async fn bytes_received_before_an_interruption_are_kept() {
-        let (kept, broken) = Kept::new(cut(2), true, future::pending().boxed_local());
+        let (kept, broken) = InterruptibleBody::new(cut(2), true, future::pending().boxed_local());
         let pieces: Vec<_> = kept.collect().await;
         assert!(pieces.len() == 2 && pieces.iter().all(Result::is_ok) && broken.is_broken());
     }
@@ -255,7 +255,7 @@ mod tests {
     #[tokio::test]
     async fn an_interrupted_body_is_discarded_if_empty_or_checksummed() {
         for (count, is_kept) in [(0, true), (2, false)] {
-            let (kept, broken) = Kept::new(cut(count), is_kept, future::pending().boxed_local());
+            let (kept, broken) = InterruptibleBody::new(cut(count), is_kept, future::pending().boxed_local());
             let pieces: Vec<_> = kept.collect().await;
             assert!(pieces.last().is_some_and(Result::is_err) && !broken.is_broken());
         }
@@ -266,7 +266,7 @@ mod tests {
         for (is_kept, count) in [(true, 1), (false, 2)] {
             let endless = cut(1).take(1).chain(stream::pending());
             let (stop, stopped) = tokio::sync::oneshot::channel::<()>();
-            let (mut kept, broken) = Kept::new(endless, is_kept, stopped.map(drop).boxed_local());
+            let (mut kept, broken) = InterruptibleBody::new(endless, is_kept, stopped.map(drop).boxed_local());
             assert!(kept.next().await.is_some_and(|piece| piece.is_ok()));
             assert!(kept.next().now_or_never().is_none(), "it waits for more");
             drop(stop);

@@ -9,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use flotilla_model::{FilePath, LENGTH_UNKNOWN, PartialUpload, UploadId};
 
 use crate::context::Context;
-use crate::request::head::{Head, text};
+use crate::request::head::{RequestHead, text};
 use crate::resumable::checksum::ALGORITHMS;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
@@ -36,12 +36,12 @@ const PATH_KEYS: [&str; 4] = ["path", "relativePath", "filename", "name"];
 const ROOT: &str = "/uploads";
 
 /// The effective method, which may be overridden because some clients can only send POST.
-pub(super) fn method(head: Head<'_>) -> Result<String, Problem> {
+pub(super) fn method(head: RequestHead<'_>) -> Result<String, Problem> {
     let named = text(head.headers, "x-http-method-override")?;
     Ok(named.unwrap_or_else(|| head.method.as_str().to_owned()))
 }
 
-pub(super) fn check_version(head: Head<'_>) -> Result<(), Problem> {
+pub(super) fn check_version(head: RequestHead<'_>) -> Result<(), Problem> {
     match text(head.headers, RESUMABLE)?.as_deref() {
         Some(VERSION) => Ok(()),
         Some(other) => Err(Problem::new(&codes::TUS_VERSION, format!("{other:.20} is not supported"))),
@@ -62,7 +62,7 @@ pub(super) fn options(context: &Context) -> HttpResponse {
 }
 
 /// Parses a header that holds a number of bytes.
-pub(super) fn bytes(head: Head<'_>, name: &'static str) -> Result<Option<u64>, Problem> {
+pub(super) fn bytes(head: RequestHead<'_>, name: &'static str) -> Result<Option<u64>, Problem> {
     let Some(value) = text(head.headers, name)? else { return Ok(None) };
     let is_number = !value.is_empty() && value.bytes().all(|byte| byte.is_ascii_digit());
     let number = value.parse().ok().filter(|_| is_number);
@@ -71,7 +71,7 @@ pub(super) fn bytes(head: Head<'_>, name: &'static str) -> Result<Option<u64>, P
 
 /// The response to a refused request. A temporary problem gets a status that lets clients resume the upload. No common client resumes after
 /// 408, and any error status from `HEAD` except 423 makes clients start over.
-pub(super) fn refusal(head: Head<'_>, problem: Problem) -> HttpResponse {
+pub(super) fn refusal(head: RequestHead<'_>, problem: Problem) -> HttpResponse {
     let is_mismatch = problem.is_of(&codes::DIGEST_MISMATCH);
     let mut response = response(&problem);
     let status = match response.status() {
@@ -100,12 +100,12 @@ pub(super) fn marked(mut response: HttpResponse) -> HttpResponse {
 
 /// The resource that a path names.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Target {
+pub(crate) enum TusTarget {
     All,
     One(UploadId),
 }
 
-impl Target {
+impl TusTarget {
     /// Returns `None` for a path outside `/uploads`.
     pub(crate) fn parse(path: &str) -> Option<Result<Self, Problem>> {
         let rest = path.strip_prefix(ROOT)?;
@@ -136,7 +136,7 @@ pub(crate) fn location(id: UploadId) -> String {
 
 /// The file's path from `Upload-Metadata`, a comma-separated list of keys with Base64 values. If the client gives no name, one is derived
 /// from the upload id.
-pub(super) fn path_of(head: Head<'_>, id: UploadId) -> Result<FilePath, Problem> {
+pub(super) fn path_of(head: RequestHead<'_>, id: UploadId) -> Result<FilePath, Problem> {
     let value = text(head.headers, UPLOAD_METADATA)?.unwrap_or_default();
     let malformed = || Problem::header(UPLOAD_METADATA, "the file name is not Base64-encoded UTF-8");
     for key in PATH_KEYS {
@@ -159,7 +159,7 @@ pub(super) fn nameless(id: UploadId) -> Result<FilePath, Problem> {
 
 /// The role of an upload in concatenation.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(super) enum ConcatenationRole {
     File,
     /// A piece of a larger upload.
     Piece,
@@ -167,9 +167,9 @@ pub(super) enum Purpose {
     Whole(Vec<UploadId>),
 }
 
-impl Purpose {
+impl ConcatenationRole {
     /// `Upload-Concat`: `partial`, or `final;` and the addresses of the pieces.
-    pub(super) fn parse(head: Head<'_>) -> Result<Self, Problem> {
+    pub(super) fn parse(head: RequestHead<'_>) -> Result<Self, Problem> {
         let Some(value) = text(head.headers, UPLOAD_CONCAT)? else { return Ok(Self::File) };
         if value.trim() == "partial" {
             return Ok(Self::Piece);
@@ -227,12 +227,12 @@ mod tests {
 
     #[test]
     fn paths_are_parsed_into_targets() {
-        let parse = |path: &str| Target::parse(path).map(Result::ok);
+        let parse = |path: &str| TusTarget::parse(path).map(Result::ok);
         for all in ["/uploads", "/uploads/"] {
-            assert_eq!(parse(all), Some(Some(Target::All)));
+            assert_eq!(parse(all), Some(Some(TusTarget::All)));
         }
         let id = UploadId(7);
-        assert_eq!(parse(&location(id)), Some(Some(Target::One(id))));
+        assert_eq!(parse(&location(id)), Some(Some(TusTarget::One(id))));
         for none in ["/uploads/7", "/uploads//", "/uploads/0000000000000000000000000a", "/uploads/%37"] {
             assert_eq!(parse(none), Some(None), "{none}");
         }
@@ -241,8 +241,8 @@ mod tests {
         }
     }
 
-    fn head(headers: &HeaderMap) -> Head<'_> {
-        Head {
+    fn head(headers: &HeaderMap) -> RequestHead<'_> {
+        RequestHead {
             method: &Method::POST,
             uri: ALL.get_or_init(|| Uri::from_static("/uploads")),
             headers,
@@ -283,12 +283,12 @@ mod tests {
 
     #[test]
     fn pieces_are_identified_by_their_urls() {
-        let read = |value: &str| Purpose::parse(head(&headers(UPLOAD_CONCAT, value)));
+        let read = |value: &str| ConcatenationRole::parse(head(&headers(UPLOAD_CONCAT, value)));
         let [first, second] = [UploadId(1), UploadId(2)].map(location);
-        assert_eq!(Purpose::parse(head(&HeaderMap::new())).unwrap(), Purpose::File);
-        assert_eq!(read("partial").unwrap(), Purpose::Piece);
+        assert_eq!(ConcatenationRole::parse(head(&HeaderMap::new())).unwrap(), ConcatenationRole::File);
+        assert_eq!(read("partial").unwrap(), ConcatenationRole::Piece);
         let whole = read(&format!("final;https://files.example{first} {second}/")).unwrap();
-        assert_eq!(whole, Purpose::Whole(vec![UploadId(1), UploadId(2)]));
+        assert_eq!(whole, ConcatenationRole::Whole(vec![UploadId(1), UploadId(2)]));
         for value in ["", "final", "final;", "final;/uploads/7", "part"] {
             assert!(read(value).is_err(), "{value}");
         }

@@ -13,14 +13,14 @@ use crate::events::check_media_type;
 use crate::files::permit_upload;
 use crate::request::conditions::Conditions;
 use crate::request::digest;
-use crate::request::head::{Head, text};
+use crate::request::head::{RequestHead, text};
 use crate::request::time::http_date;
 use crate::resumable::checksum::Checksum;
 use crate::resumable::finish::finish;
 use crate::resumable::part::{Part, Progress};
 use crate::resumable::protocol::{
-    MEDIA_TYPE, Purpose, UPLOAD_DEFER_LENGTH, UPLOAD_EXPIRES, UPLOAD_LENGTH, UPLOAD_OFFSET, bytes, describe, location,
-    nameless, path_of,
+    ConcatenationRole, MEDIA_TYPE, UPLOAD_DEFER_LENGTH, UPLOAD_EXPIRES, UPLOAD_LENGTH, UPLOAD_OFFSET, bytes, describe,
+    location, nameless, path_of,
 };
 use flotilla_file_space::admission::{check_size, slot};
 use flotilla_file_space::codes;
@@ -28,7 +28,11 @@ use flotilla_file_space::commit::{Repeat, commit};
 use flotilla_file_space::pressure;
 use flotilla_file_space::{Caller, NewUpload, Operation, Permit, Problem};
 
-pub(super) async fn create(context: &Arc<Context>, head: Head<'_>, payload: Payload) -> Result<HttpResponse, Problem> {
+pub(super) async fn create(
+    context: &Arc<Context>,
+    head: RequestHead<'_>,
+    payload: Payload,
+) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
     let checksum = Checksum::parse(head.headers)?;
     let id = begin(context, head, &caller).await?;
@@ -44,11 +48,13 @@ pub(super) async fn create(context: &Arc<Context>, head: Head<'_>, payload: Payl
     }
 }
 
-async fn begin(context: &Context, head: Head<'_>, caller: &Caller) -> Result<UploadId, Problem> {
+async fn begin(context: &Context, head: RequestHead<'_>, caller: &Caller) -> Result<UploadId, Problem> {
     let (account, state) = (&caller.account, context.state());
-    let purpose = Purpose::parse(head)?;
+    let purpose = ConcatenationRole::parse(head)?;
     let length = match &purpose {
-        Purpose::Whole(pieces) => pieces.iter().filter_map(|id| Some(state.upload(account, *id)?.parts_bytes())).sum(),
+        ConcatenationRole::Whole(pieces) => {
+            pieces.iter().filter_map(|id| Some(state.upload(account, *id)?.parts_bytes())).sum()
+        }
         _ => announced_length(head)?,
     };
     let id = UploadId(new_id());
@@ -58,25 +64,25 @@ async fn begin(context: &Context, head: Head<'_>, caller: &Caller) -> Result<Upl
     let is_known = length != LENGTH_UNKNOWN;
     check_size(context, &state, is_known.then_some(length))?;
     // The pieces already count against the quota.
-    let new_bytes = if is_known && !matches!(purpose, Purpose::Whole(_)) { length } else { 0 };
+    let new_bytes = if is_known && !matches!(purpose, ConcatenationRole::Whole(_)) { length } else { 0 };
     let operation = match purpose {
-        Purpose::Piece if state.allows(account, Right::Write, path.as_str()) => {
+        ConcatenationRole::Piece if state.allows(account, Right::Write, path.as_str()) => {
             Operation::SendPiece { path, length: new_bytes }
         }
-        Purpose::Piece => Operation::SendPiece { path: nameless(id)?, length: new_bytes },
+        ConcatenationRole::Piece => Operation::SendPiece { path: nameless(id)?, length: new_bytes },
         _ => Operation::Write { path, length: new_bytes },
     };
     let (permit, condition) = permit_upload(caller, head, operation, &conditions).await?;
     pressure::check_upload(permit.state(), account)?;
     let upload = NewUpload { id, length, sha256, condition, created_ms: now_ms() };
     match purpose {
-        Purpose::Whole(pieces) => permit.join_uploads(upload, pieces).await?,
+        ConcatenationRole::Whole(pieces) => permit.join_uploads(upload, pieces).await?,
         _ => permit.open_upload(upload).await?,
     }
     Ok(id)
 }
 
-fn announced_length(head: Head<'_>) -> Result<u64, Problem> {
+fn announced_length(head: RequestHead<'_>) -> Result<u64, Problem> {
     match (bytes(head, UPLOAD_LENGTH)?, text(head.headers, UPLOAD_DEFER_LENGTH)?.as_deref()) {
         (Some(length), None) => Ok(length),
         (None, Some("1")) => Ok(LENGTH_UNKNOWN),
@@ -88,7 +94,7 @@ fn announced_length(head: Head<'_>) -> Result<u64, Problem> {
 /// Stores the first part, if the body has one. An empty file is complete without a part.
 async fn first_part(
     context: &Arc<Context>,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     caller: &Caller,
     id: UploadId,
     checksum: Option<Checksum>,
@@ -110,7 +116,7 @@ async fn first_part(
 
 pub(super) async fn append(
     context: &Arc<Context>,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     id: UploadId,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
@@ -140,7 +146,7 @@ pub(super) async fn append(
 }
 
 /// Finishes a fully received upload before responding, because a client that sees the final offset assumes that the file is complete.
-pub(super) async fn look(context: &Arc<Context>, head: Head<'_>, id: UploadId) -> Result<HttpResponse, Problem> {
+pub(super) async fn look(context: &Arc<Context>, head: RequestHead<'_>, id: UploadId) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
     context.parts.end(&caller.account, id).await?;
     let (mut upload, permit) = find(&caller, id).await?;
@@ -164,7 +170,7 @@ pub(super) async fn look(context: &Arc<Context>, head: Head<'_>, id: UploadId) -
     Ok(response.finish())
 }
 
-pub(super) async fn cancel(context: &Context, head: Head<'_>, id: UploadId) -> Result<HttpResponse, Problem> {
+pub(super) async fn cancel(context: &Context, head: RequestHead<'_>, id: UploadId) -> Result<HttpResponse, Problem> {
     let account = authenticate(context, head).await?.account;
     commit(context, Command::CancelUpload { account, id }, Repeat::Never).await?;
     Ok(HttpResponse::NoContent().finish())

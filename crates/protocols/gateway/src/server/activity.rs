@@ -59,16 +59,16 @@ impl Activity {
         self.0.is_left.clone()
     }
 
-    pub(crate) fn begin(&self) -> Busy {
+    pub(crate) fn begin(&self) -> RequestGuard {
         self.0.requests.set(self.0.requests.get() + 1);
-        Busy(self.clone())
+        RequestGuard(self.clone())
     }
 }
 
 /// A request in progress.
-pub(crate) struct Busy(Activity);
+pub(crate) struct RequestGuard(Activity);
 
-impl Drop for Busy {
+impl Drop for RequestGuard {
     fn drop(&mut self) {
         let inner = &self.0.0;
         inner.requests.set(inner.requests.get() - 1);

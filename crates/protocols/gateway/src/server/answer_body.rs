@@ -10,7 +10,7 @@ use bytes::Bytes;
 use tokio::time::Instant;
 
 use crate::metrics::Metrics;
-use crate::server::activity::Busy;
+use crate::server::activity::RequestGuard;
 use flotilla_file_space::add;
 
 /// Marks a response as an open-ended stream.
@@ -18,18 +18,18 @@ use flotilla_file_space::add;
 pub(crate) struct LongLived;
 
 /// Tracks a request from its headers to the last response byte.
-pub(crate) struct Running {
+pub(crate) struct RunningRequest {
     metrics: Arc<Metrics>,
     method: Method,
     status: u16,
     since: Instant,
     is_counted: bool,
     is_timed: bool,
-    _busy: Option<Busy>,
+    _busy: Option<RequestGuard>,
 }
 
-impl Running {
-    pub(crate) fn new(metrics: Arc<Metrics>, method: Method, busy: Option<Busy>) -> Self {
+impl RunningRequest {
+    pub(crate) fn new(metrics: Arc<Metrics>, method: Method, busy: Option<RequestGuard>) -> Self {
         add(&metrics.requests_in_flight, 1);
         // The status recorded if the client disconnects before there is a response.
         let status = 499;
@@ -53,7 +53,7 @@ impl Running {
     }
 }
 
-impl Drop for Running {
+impl Drop for RunningRequest {
     fn drop(&mut self) {
         self.metrics.requests_in_flight.fetch_sub(1, std::sync::atomic::Ordering::Relaxed);
         if self.is_counted {
@@ -65,11 +65,11 @@ impl Drop for Running {
 
 pub(crate) struct AnswerBody {
     inner: BoxBody,
-    running: Running,
+    running: RunningRequest,
 }
 
 impl AnswerBody {
-    pub(crate) fn new(inner: BoxBody, running: Running) -> Self {
+    pub(crate) fn new(inner: BoxBody, running: RunningRequest) -> Self {
         Self { inner, running }
     }
 }

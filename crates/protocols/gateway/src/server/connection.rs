@@ -13,13 +13,13 @@ use tokio::time::{Instant, Sleep, sleep_until};
 use tokio_rustls::server::TlsStream;
 
 use crate::server::activity::Activity;
-use crate::server::connections::Open;
+use crate::server::connections::OpenConnection;
 
 /// The stream below TLS.
-pub(crate) type Plain = BufReader<TcpStream>;
+pub(crate) type RawStream = BufReader<TcpStream>;
 
 pub(crate) struct Connection {
-    stream: TlsStream<Plain>,
+    stream: TlsStream<RawStream>,
     activity: Activity,
     /// The time limit between two requests, including reading the next request's headers.
     idle_limit: Duration,
@@ -28,13 +28,13 @@ pub(crate) struct Connection {
     write_limit: Duration,
     write: Timer,
     write_waits_since: Option<Instant>,
-    _open: Open,
+    _open: OpenConnection,
 }
 
 impl Connection {
     pub(crate) fn new(
-        stream: TlsStream<Plain>,
-        open: Open,
+        stream: TlsStream<RawStream>,
+        open: OpenConnection,
         activity: Activity,
         idle_limit: Duration,
         write_limit: Duration,

@@ -24,7 +24,7 @@ struct Inner {
 }
 
 /// One open connection.
-pub(crate) struct Open(Arc<Inner>);
+pub(crate) struct OpenConnection(Arc<Inner>);
 
 impl Connections {
     pub(crate) fn new(metrics: Arc<Metrics>, limit: usize) -> Self {
@@ -34,13 +34,13 @@ impl Connections {
     }
 
     /// Registers a new connection, unless there are too many or the gateway is stopping.
-    pub(crate) fn open(&self) -> Option<Open> {
+    pub(crate) fn open(&self) -> Option<OpenConnection> {
         let inner = &self.0;
         if inner.draining.is_cancelled() {
             return None;
         }
         let before = inner.metrics.connections_open.fetch_add(1, Ordering::AcqRel);
-        let open = Open(Arc::clone(inner));
+        let open = OpenConnection(Arc::clone(inner));
         if before >= inner.limit {
             add(&inner.metrics.connections_refused, 1);
             return None;
@@ -88,7 +88,7 @@ impl Connections {
     }
 }
 
-impl Drop for Open {
+impl Drop for OpenConnection {
     fn drop(&mut self) {
         self.0.metrics.connections_open.fetch_sub(1, Ordering::AcqRel);
         self.0.one_ended.notify_waiters();

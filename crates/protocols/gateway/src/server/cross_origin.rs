@@ -5,7 +5,7 @@ use actix_web::HttpResponse;
 use actix_web::http::header::{self, HeaderMap, HeaderValue};
 
 use crate::context::Context;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 
 const METHODS: &str =
     "GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS, PROPFIND, PROPPATCH, MKCOL, MOVE, COPY, LOCK, UNLOCK";
@@ -20,7 +20,7 @@ pub(super) struct Origin(HeaderValue);
 
 impl Origin {
     /// The request's origin, if it is allowed.
-    pub(super) fn allowed(context: &Context, head: Head<'_>) -> Option<Self> {
+    pub(super) fn allowed(context: &Context, head: RequestHead<'_>) -> Option<Self> {
         let origin = head.headers.get(header::ORIGIN)?;
         let allowed = context.parameters(&context.state()).gateway_allowed_origins();
         let is_allowed = allowed.split_whitespace().any(|allowed| allowed.as_bytes() == origin.as_bytes());
@@ -28,7 +28,7 @@ impl Origin {
     }
 
     /// The response to a preflight request.
-    pub(super) fn preflight(&self, head: Head<'_>) -> Option<HttpResponse> {
+    pub(super) fn preflight(&self, head: RequestHead<'_>) -> Option<HttpResponse> {
         let is_preflight = head.method == "OPTIONS" && head.headers.contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
         is_preflight.then(|| {
             let mut response = HttpResponse::NoContent();

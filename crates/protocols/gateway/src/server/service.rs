@@ -12,13 +12,13 @@ use tokio_util::sync::CancellationToken;
 use crate::access;
 use crate::context::Context;
 use crate::events;
-use crate::files::{self, ALLOW, Placing};
+use crate::files::{self, ALLOW, MoveOrCopy};
 use crate::page;
 use crate::request::forwarded;
-use crate::request::head::Head;
+use crate::request::head::RequestHead;
 use crate::resumable;
 use crate::server::activity::Activity;
-use crate::server::answer_body::{AnswerBody, LongLived, Running};
+use crate::server::answer_body::{AnswerBody, LongLived, RunningRequest};
 use crate::server::cross_origin::Origin;
 use crate::webdav;
 use flotilla_file_space::Problem;
@@ -31,12 +31,13 @@ pub(crate) async fn serve(
     payload: web::Payload,
 ) -> HttpResponse<AnswerBody> {
     let busy = request.conn_data::<Activity>().map(Activity::begin);
-    let running = Running::new(context.metrics.clone(), request.method().clone(), busy);
+    let running = RunningRequest::new(context.metrics.clone(), request.method().clone(), busy);
     let left = request.conn_data::<Activity>().map(Activity::left).unwrap_or_default();
     let context = context.into_inner();
     let peer = forwarded::client(&context.config.forwarded_for, request.peer_addr(), request.headers());
     let login_slot = request.conn_data::<Activity>().and_then(Activity::login_slot);
-    let head = Head { method: request.method(), uri: request.uri(), headers: request.headers(), peer, login_slot };
+    let head =
+        RequestHead { method: request.method(), uri: request.uri(), headers: request.headers(), peer, login_slot };
     let origin = Origin::allowed(&context, head);
     let mut response = match origin.as_ref().and_then(|origin| origin.preflight(head)) {
         Some(response) => response,
@@ -69,11 +70,11 @@ pub(crate) async fn expected(
     let headers = &request.head().headers;
     let peer = forwarded::client(&context.config.forwarded_for, request.head().peer_addr, headers);
     let login_slot = request.conn_data::<Activity>().and_then(Activity::login_slot);
-    let head = Head { method: request.method(), uri: request.uri(), headers, peer, login_slot };
+    let head = RequestHead { method: request.method(), uri: request.uri(), headers, peer, login_slot };
     if head.method != Method::PUT {
         return Ok(request);
     }
-    let running = Running::new(context.metrics.clone(), Method::PUT, busy);
+    let running = RunningRequest::new(context.metrics.clone(), Method::PUT, busy);
     let checked = match context.refuse_on_standby() {
         Ok(()) => files::check_put(&context, head).await,
         Err(problem) => Err(problem),
@@ -93,19 +94,19 @@ pub(crate) async fn expected(
 
 async fn dispatch(
     context: &Arc<Context>,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     mut payload: web::Payload,
     client_left: CancellationToken,
 ) -> Result<HttpResponse, Problem> {
     let serves = context.refuse_on_standby();
-    if let Some(target) = resumable::Target::parse(head.uri.path()) {
+    if let Some(target) = resumable::TusTarget::parse(head.uri.path()) {
         return Ok(resumable::answer(context, head, serves.and(target), payload).await);
     }
     serves?;
-    if let Some(target) = events::Target::parse(head.uri.path()) {
+    if let Some(target) = events::EventTarget::parse(head.uri.path()) {
         return events::answer(context, head, target?, payload, client_left).await;
     }
-    if let Some(target) = page::Target::parse(head) {
+    if let Some(target) = page::PageTarget::parse(head) {
         return Ok(page::answer(context, head, target, payload).await);
     }
     match head.method.as_str() {
@@ -116,8 +117,8 @@ async fn dispatch(
         "PROPFIND" => webdav::propfind(context, head, &mut payload).await,
         "PROPPATCH" => webdav::proppatch(context, head, &mut payload).await,
         "MKCOL" => files::make_folder(context, head).await,
-        "MOVE" => files::login_slot(context, head, Placing::Move).await,
-        "COPY" => files::login_slot(context, head, Placing::Copy).await,
+        "MOVE" => files::login_slot(context, head, MoveOrCopy::Move).await,
+        "COPY" => files::login_slot(context, head, MoveOrCopy::Copy).await,
         "LOCK" => webdav::lock(context, head, &mut payload).await,
         "UNLOCK" => webdav::unlock(context, head).await,
         other => {
@@ -127,7 +128,7 @@ async fn dispatch(
     }
 }
 
-fn refused(head: Head<'_>, problem: Problem) -> HttpResponse {
+fn refused(head: RequestHead<'_>, problem: Problem) -> HttpResponse {
     tracing::debug!(method = %head.method, path = head.uri.path(), ?problem, "refused a request");
     response(&problem)
 }

@@ -5,8 +5,8 @@ use std::borrow::Cow;
 use flotilla_model::{AccountName, Lock, LockToken, State};
 
 use crate::request::etag::Tag;
-use crate::request::head::{Head, text};
-use crate::request::path::Target;
+use crate::request::head::{RequestHead, text};
+use crate::request::path::PathTarget;
 use flotilla_file_space::{Caller, Operation, Permit, Problem, codes, may_see_digest, spelled};
 
 /// Enough for the tokens and URLs of a folder with many locked files. The size is limited because each list has a copy of its path, and is
@@ -15,12 +15,16 @@ const BYTES_MAX: usize = 32 << 10;
 const CONDITIONS_MAX: usize = 256;
 
 /// The lock tokens that the request supplies. [`permit_change`] refuses an unparsable header.
-pub(crate) fn named_locks(head: Head<'_>) -> Vec<LockToken> {
+pub(crate) fn named_locks(head: RequestHead<'_>) -> Vec<LockToken> {
     IfHeader::parse(head).map(|header| header.tokens().collect()).unwrap_or_default()
 }
 
 /// Authorises a change, and refuses it if the `If` header does not hold. WebDAV reports that failure ahead of a lock conflict.
-pub(crate) async fn permit_change(caller: &Caller, head: Head<'_>, operation: Operation) -> Result<Permit, Problem> {
+pub(crate) async fn permit_change(
+    caller: &Caller,
+    head: RequestHead<'_>,
+    operation: Operation,
+) -> Result<Permit, Problem> {
     let header = IfHeader::parse(head)?;
     if header.lists.is_empty() {
         return caller.permit(operation).await;
@@ -50,10 +54,10 @@ struct List {
 
 struct Condition {
     is_negated: bool,
-    what: What,
+    what: ConditionOperand,
 }
 
-enum What {
+enum ConditionOperand {
     /// `None` if the token was not issued by this server.
     Token(Option<LockToken>),
     Tag(Tag),
@@ -65,7 +69,7 @@ pub(super) struct IfHeader {
 }
 
 impl IfHeader {
-    pub(super) fn parse(head: Head<'_>) -> Result<Self, Problem> {
+    pub(super) fn parse(head: RequestHead<'_>) -> Result<Self, Problem> {
         let Some(value) = text(head.headers, "if")? else { return Ok(Self::default()) };
         let refused = || {
             Problem::header(
@@ -83,8 +87,8 @@ impl IfHeader {
 
     pub(super) fn tokens(&self) -> impl Iterator<Item = LockToken> {
         self.lists.iter().flat_map(|list| &list.conditions).filter_map(|condition| match &condition.what {
-            What::Token(token) => *token,
-            What::Tag(_) => None,
+            ConditionOperand::Token(token) => *token,
+            ConditionOperand::Tag(_) => None,
         })
     }
 
@@ -108,8 +112,8 @@ impl IfHeader {
 impl Condition {
     fn holds(&self, state: &State, account: &AccountName, locks: &[(LockToken, Cow<'_, Lock>)], path: &str) -> bool {
         match &self.what {
-            What::Token(token) => locks.iter().any(|(own, lock)| Some(*own) == *token && lock.covers(path)),
-            What::Tag(tag) => {
+            ConditionOperand::Token(token) => locks.iter().any(|(own, lock)| Some(*own) == *token && lock.covers(path)),
+            ConditionOperand::Tag(tag) => {
                 let file = state.entry(account, path).and_then(|entry| entry.file());
                 file.is_some_and(|file| tag.matches_strongly(&file.sha256)) && may_see_digest(state, account, path)
             }
@@ -149,10 +153,10 @@ fn read_conditions(rest: &str) -> Option<(Vec<Condition>, &str)> {
         }
         let (what, after) = if let Some(token) = rest.strip_prefix('<') {
             let (token, after) = token.split_once('>')?;
-            (What::Token(LockToken::parse(token)), after)
+            (ConditionOperand::Token(LockToken::parse(token)), after)
         } else {
             let (tag, after) = rest.strip_prefix('[')?.split_once(']')?;
-            (What::Tag(Tag::parse(tag)?), after)
+            (ConditionOperand::Tag(Tag::parse(tag)?), after)
         };
         conditions.push(Condition { is_negated, what });
         rest = after.trim_start();
@@ -162,7 +166,7 @@ fn read_conditions(rest: &str) -> Option<(Vec<Condition>, &str)> {
 /// Extracts the path of a file or folder from a URL. A URL on another server matches nothing here.
 fn path_of(address: &str) -> String {
     let path = address.split_once("://").map_or(address, |(_, rest)| rest.find('/').map_or("", |at| &rest[at..]));
-    Target::parse(path).map_or_else(|_| "\0".to_owned(), Target::into_path)
+    PathTarget::parse(path).map_or_else(|_| "\0".to_owned(), PathTarget::into_path)
 }
 
 #[cfg(test)]

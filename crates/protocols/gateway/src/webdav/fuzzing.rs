@@ -8,8 +8,8 @@ use super::body::{contents, names_of, parse};
 use super::condition::IfHeader;
 use super::property::element;
 use super::propfind::{FIRST, LAST};
-use crate::request::head::Head;
-use crate::request::path::{ROOT, Target, encode};
+use crate::request::head::RequestHead;
+use crate::request::path::{PathTarget, ROOT, encode};
 
 const VALUE_BYTES_MAX: usize = 64 << 10;
 
@@ -30,17 +30,18 @@ pub fn read_if_header(lines: &[&[u8]], state: &State, account: &AccountName) -> 
     for line in lines {
         headers.append(header::HeaderName::from_static("if"), HeaderValue::from_bytes(line).ok()?);
     }
-    let head = Head { method: &Method::PUT, uri: &Uri::from_static(ROOT), headers: &headers, peer: None, place: None };
+    let head =
+        RequestHead { method: &Method::PUT, uri: &Uri::from_static(ROOT), headers: &headers, peer: None, place: None };
     let header = IfHeader::parse(head).ok()?;
     Some((header.tokens().collect(), header.holds(state, account, "")))
 }
 
 /// Returns the path that handlers derive from a URL, and the URL that responses use for that path. For tests.
 pub fn read_url_path(raw: &str, state: &State, account: &AccountName) -> Option<(String, String)> {
-    let (path, slash) = match Target::parse(raw).ok()? {
-        Target::File(path) => (path.as_str().to_owned(), ""),
-        Target::Folder(folder) if folder.is_empty() => (folder, ""),
-        Target::Folder(folder) => (folder, "/"),
+    let (path, slash) = match PathTarget::parse(raw).ok()? {
+        PathTarget::File(path) => (path.as_str().to_owned(), ""),
+        PathTarget::Folder(folder) if folder.is_empty() => (folder, ""),
+        PathTarget::Folder(folder) => (folder, "/"),
     };
     let path = flotilla_file_space::spelled(state, account, &path);
     let url = format!("{ROOT}{}{slash}", encode(&path));

@@ -17,8 +17,8 @@ use super::property::{OWNER_BYTES_MAX, active_lock};
 use crate::access::authenticate;
 use crate::context::{Context, new_id, now_ms};
 use crate::files::put_empty;
-use crate::request::head::{Head, text};
-use crate::request::path::Target;
+use crate::request::head::{RequestHead, text};
+use crate::request::path::PathTarget;
 use flotilla_file_space::codes;
 use flotilla_file_space::commit::{Repeat, commit};
 use flotilla_file_space::{Operation, Problem, spelled};
@@ -27,12 +27,12 @@ use flotilla_file_space::{Operation, Problem, spelled};
 const LONGEST_S: u64 = 3600;
 const USUAL_S: u64 = 600;
 
-pub(crate) async fn lock<S>(context: &Arc<Context>, head: Head<'_>, payload: S) -> Result<HttpResponse, Problem>
+pub(crate) async fn lock<S>(context: &Arc<Context>, head: RequestHead<'_>, payload: S) -> Result<HttpResponse, Problem>
 where
     S: Stream<Item = Result<Bytes, PayloadError>> + Unpin,
 {
     let caller = authenticate(context, head).await?;
-    let (account, state, target) = (&caller.account, context.state(), Target::parse(head.uri.path())?);
+    let (account, state, target) = (&caller.account, context.state(), PathTarget::parse(head.uri.path())?);
     let path = &spelled(&state, account, &target.clone().into_path());
     let expires_ms = now_ms() + 1000 * lifetime_s(text(head.headers, "timeout")?.as_deref());
     let body = read(context, payload).await?;
@@ -56,7 +56,7 @@ where
         (LockToken(new_id()), Lock { path, is_deep, is_shared: has("shared"), owner, expires_ms })
     };
     let permit = caller.permit(Operation::Lock { path: lock.path.clone(), is_deep: lock.is_deep }).await?;
-    if let Target::File(path) = target
+    if let PathTarget::File(path) = target
         && !permit.exists()
     {
         // Locking an unused name reserves it with an empty file (RFC 4918, 7.3).
@@ -76,9 +76,9 @@ where
     )))
 }
 
-pub(crate) async fn unlock(context: &Context, head: Head<'_>) -> Result<HttpResponse, Problem> {
+pub(crate) async fn unlock(context: &Context, head: RequestHead<'_>) -> Result<HttpResponse, Problem> {
     let (account, state) = (authenticate(context, head).await?.account, context.state());
-    let path = &spelled(&state, &account, &Target::parse(head.uri.path())?.into_path());
+    let path = &spelled(&state, &account, &PathTarget::parse(head.uri.path())?.into_path());
     let named =
         text(head.headers, "lock-token")?.ok_or_else(|| Problem::header("lock-token", "the header is missing"))?;
     let token =

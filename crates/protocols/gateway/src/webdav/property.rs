@@ -36,7 +36,7 @@ const LOCKS_BYTES_MAX: usize = 16 << 10;
 
 /// Which properties a client wants.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Wanted {
+pub(super) enum RequestedProperties {
     All,
     Names,
     Listed(Vec<Name>),
@@ -112,11 +112,11 @@ impl Resource<'_> {
     }
 
     /// Writes the `response` element for this resource.
-    pub(super) fn write(&self, text: &mut String, wanted: &Wanted) {
+    pub(super) fn write(&self, text: &mut String, wanted: &RequestedProperties) {
         let (mut found, mut missing) = (String::new(), String::new());
         match wanted {
-            Wanted::All | Wanted::Names => {
-                let is_named = *wanted == Wanted::Names;
+            RequestedProperties::All | RequestedProperties::Names => {
+                let is_named = *wanted == RequestedProperties::Names;
                 for name in LIVE.iter().filter(|name| is_named || !ASKED_FOR.contains(name)) {
                     if let Some(value) = self.live(name) {
                         element(&mut found, (DAV, name), if is_named { "" } else { &value });
@@ -126,7 +126,7 @@ impl Resource<'_> {
                     element(&mut found, (namespace, name), if is_named { "" } else { value });
                 }
             }
-            Wanted::Listed(names) => {
+            RequestedProperties::Listed(names) => {
                 for (namespace, name) in names {
                     let note = || self.stored()?.get(&format!("{{{namespace}}}{name}")).cloned();
                     let live = if namespace == DAV { self.live(name) } else { None };

@@ -11,12 +11,12 @@ use flotilla_model::{AccountName, Lock, LockToken, State};
 use futures::Stream;
 
 use super::body::{DAV, names_of, parse, read};
-use super::property::{Quota, Resource, Wanted};
+use super::property::{Quota, RequestedProperties, Resource};
 use crate::access::authenticate;
 use crate::context::Context;
-use crate::files::{ALLOW, Entry, Folder, Listing, ListingFormat, Piece, Remaining};
-use crate::request::head::{Head, text};
-use crate::request::path::{Target, encode};
+use crate::files::{ALLOW, Entry, Folder, Listing, ListingChunk, ListingFormat, Remaining};
+use crate::request::head::{RequestHead, text};
+use crate::request::path::{PathTarget, encode};
 use flotilla_file_space::{Operation, Permit, Problem, codes, may_see_digest};
 
 /// The envelope of a multistatus response (RFC 4918, 14.16).
@@ -36,13 +36,13 @@ pub(crate) fn options(context: &Context) -> HttpResponse {
         .finish()
 }
 
-pub(crate) async fn propfind<S>(context: &Context, head: Head<'_>, payload: S) -> Result<HttpResponse, Problem>
+pub(crate) async fn propfind<S>(context: &Context, head: RequestHead<'_>, payload: S) -> Result<HttpResponse, Problem>
 where
     S: Stream<Item = Result<Bytes, PayloadError>> + Unpin,
 {
     let caller = authenticate(context, head).await?;
     let is_root = head.uri.path() == "/";
-    let target = if is_root { Target::Folder(String::new()) } else { Target::parse(head.uri.path())? };
+    let target = if is_root { PathTarget::Folder(String::new()) } else { PathTarget::parse(head.uri.path())? };
     let with_entries = match text(head.headers, "depth")?.as_deref() {
         Some("0") => false,
         Some("1") => true,
@@ -79,12 +79,12 @@ where
 struct PropertyScope {
     /// The permit for the request's path.
     permit: Permit,
-    wanted: Wanted,
+    wanted: RequestedProperties,
     quota: Quota,
 }
 
 impl ListingFormat for PropertyScope {
-    fn write_entries(&mut self, piece: &mut Piece<'_>) {
+    fn write_entries(&mut self, piece: &mut ListingChunk<'_>) {
         let (locks, folder) = (self.locks(), self.permit.path());
         while let Some(entry) = piece.next_entry() {
             let path = if folder.is_empty() { entry.name.clone() } else { format!("{folder}/{}", entry.name) };
@@ -125,7 +125,7 @@ fn quota(state: &State, account: &AccountName) -> Quota {
 }
 
 /// Clients that are configured with only the server's name start at `/`.
-fn root(wanted: &Wanted, with_entries: bool) -> HttpResponse {
+fn root(wanted: &RequestedProperties, with_entries: bool) -> HttpResponse {
     let mut text = FIRST.to_owned();
     for (href, name) in [("/", ""), ("/files/", "files")].into_iter().take(1 + usize::from(with_entries)) {
         let resource = Resource {
@@ -149,9 +149,9 @@ pub(super) fn answer() -> actix_web::HttpResponseBuilder {
     response
 }
 
-fn wanted(body: &str) -> Result<Wanted, Problem> {
+fn wanted(body: &str) -> Result<RequestedProperties, Problem> {
     if body.trim().is_empty() {
-        return Ok(Wanted::All);
+        return Ok(RequestedProperties::All);
     }
     let document = parse(body, "propfind")?;
     let child = |name| document.root_element().children().find(|node| node.has_tag_name((DAV, name)));
@@ -161,9 +161,9 @@ fn wanted(body: &str) -> Result<Wanted, Problem> {
                 (names_of(listed.children().filter(|node| node.is_element()))?, BTreeSet::new());
             // A repeated name would repeat its value.
             names.retain(|name| seen.insert(name.clone()));
-            Wanted::Listed(names)
+            RequestedProperties::Listed(names)
         }
-        (None, Some(_)) => Wanted::Names,
-        (None, None) => Wanted::All,
+        (None, Some(_)) => RequestedProperties::Names,
+        (None, None) => RequestedProperties::All,
     })
 }

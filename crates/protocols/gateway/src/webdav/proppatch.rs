@@ -11,8 +11,8 @@ use super::property::{LIVE, element, status};
 use super::propfind::{FIRST, LAST, answer};
 use crate::access::authenticate;
 use crate::context::Context;
-use crate::request::head::Head;
-use crate::request::path::{Target, encode};
+use crate::request::head::RequestHead;
+use crate::request::path::{PathTarget, encode};
 use crate::request::time::{TimeError, read_http_date, read_seconds};
 use flotilla_file_space::Operation;
 use flotilla_file_space::Problem;
@@ -23,24 +23,25 @@ const MICROSOFT: &str = "urn:schemas-microsoft-com:";
 const VALUES_BYTES_MAX: usize = 64 << 10;
 
 /// Sets or removes a property.
-type Change = (Name, Option<String>);
+type PropertyUpdate = (Name, Option<String>);
 
-pub(crate) async fn proppatch<S>(context: &Context, head: Head<'_>, payload: S) -> Result<HttpResponse, Problem>
+pub(crate) async fn proppatch<S>(context: &Context, head: RequestHead<'_>, payload: S) -> Result<HttpResponse, Problem>
 where
     S: Stream<Item = Result<Bytes, PayloadError>> + Unpin,
 {
     let caller = authenticate(context, head).await?;
-    let target = Target::parse(head.uri.path())?;
-    let slash = if matches!(target, Target::File(_)) { "" } else { "/" };
+    let target = PathTarget::parse(head.uri.path())?;
+    let slash = if matches!(target, PathTarget::File(_)) { "" } else { "/" };
     let changes = changes(&read(context, payload).await?)?;
     let permit = permit_change(&caller, head, Operation::Annotate(target.into_path())).await?;
     if !permit.exists() {
         permit.entry()?;
     }
-    let (refused, taken): (Vec<&Change>, Vec<&Change>) = changes.iter().partition(|(name, _)| is_protected(name));
+    let (refused, taken): (Vec<&PropertyUpdate>, Vec<&PropertyUpdate>) =
+        changes.iter().partition(|(name, _)| is_protected(name));
     let mut text = FIRST.to_owned();
     text.push_str(&format!("<D:response><D:href>/files/{}{slash}</D:href>", encode(permit.path())));
-    let names = |changes: &[&Change]| {
+    let names = |changes: &[&PropertyUpdate]| {
         let mut text = String::new();
         changes.iter().for_each(|((namespace, name), _)| element(&mut text, (namespace, name), ""));
         text
@@ -63,7 +64,7 @@ where
     Ok(answer().body(text))
 }
 
-fn changes(body: &str) -> Result<Vec<Change>, Problem> {
+fn changes(body: &str) -> Result<Vec<PropertyUpdate>, Problem> {
     let document = parse(body, "propertyupdate")?;
     let mut properties = Vec::new();
     for instruction in document.root_element().children().filter(|node| node.is_element()) {
@@ -96,7 +97,7 @@ fn is_protected((namespace, name): &Name) -> bool {
 }
 
 /// The file's modification time, from any of the properties that different clients use for it.
-fn last_time(changes: &[Change]) -> Result<Option<u64>, Problem> {
+fn last_time(changes: &[PropertyUpdate]) -> Result<Option<u64>, Problem> {
     let mut last = None;
     for ((namespace, name), value) in changes {
         let is_time = matches!(

@@ -12,8 +12,8 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::answers::Answers;
-use crate::attributes::Wanted;
+use crate::answers::ResponseQueue;
+use crate::attributes::RequestedAttributes;
 use crate::wire::Write;
 
 /// The limit on bytes buffered out of order. Clients with 64 requests in flight are ahead by a megabyte or two.
@@ -21,7 +21,7 @@ const AHEAD_BYTES_MAX: usize = 8 << 20;
 
 pub(super) enum Message {
     Write(Write, Option<OwnedSemaphorePermit>),
-    Set(Wanted),
+    Set(RequestedAttributes),
     CopyFrom(FilePath),
     Refuse(Problem),
     Close(u32),
@@ -37,7 +37,7 @@ pub(super) enum End {
 }
 
 /// The first message that determines where the file begins.
-pub(super) enum First {
+pub(super) enum FirstMessage {
     Write(Write),
     Close(u32),
     Gone,
@@ -45,7 +45,7 @@ pub(super) enum First {
 
 pub(super) struct Inbox {
     messages: mpsc::UnboundedReceiver<Message>,
-    pub(super) answers: Answers,
+    pub(super) answers: ResponseQueue,
     stop: CancellationToken,
     live_attributes: Arc<LiveAttributes>,
     counters: Arc<Counters>,
@@ -65,7 +65,7 @@ pub(super) struct Inbox {
 impl Inbox {
     pub(super) fn new(
         messages: mpsc::UnboundedReceiver<Message>,
-        answers: Answers,
+        answers: ResponseQueue,
         stop: CancellationToken,
         live_attributes: Arc<LiveAttributes>,
         counters: Arc<Counters>,
@@ -96,7 +96,7 @@ impl Inbox {
     }
 
     /// Collects the attributes that the client sets until it writes, closes or disconnects.
-    pub(super) async fn first(&mut self) -> Result<First, Problem> {
+    pub(super) async fn first(&mut self) -> Result<FirstMessage, Problem> {
         loop {
             let message = tokio::select! {
                 biased;
@@ -105,10 +105,10 @@ impl Inbox {
             };
             match message {
                 Some(Message::Write(write, _)) if write.length == 0 => self.answers.ok(write.id),
-                Some(Message::Write(write, _)) => return Ok(First::Write(write)),
-                Some(Message::Close(id)) => return Ok(First::Close(id)),
+                Some(Message::Write(write, _)) => return Ok(FirstMessage::Write(write)),
+                Some(Message::Close(id)) => return Ok(FirstMessage::Close(id)),
                 Some(other) => self.set(other)?,
-                None => return Ok(First::Gone),
+                None => return Ok(FirstMessage::Gone),
             }
         }
     }

@@ -21,8 +21,8 @@ use flotilla_model::FilePath;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 
-use crate::answers::Answers;
-use crate::attributes::Wanted;
+use crate::answers::ResponseQueue;
+use crate::attributes::RequestedAttributes;
 use crate::session::Partner;
 use crate::wire::Write;
 use inbox::{Inbox, Message};
@@ -42,7 +42,7 @@ pub(crate) struct Upload {
 }
 
 impl Upload {
-    pub(crate) fn begin(partner: &Partner, answers: &Answers, upload: partner::Upload, mode: Mode) -> Self {
+    pub(crate) fn begin(partner: &Partner, answers: &ResponseQueue, upload: partner::Upload, mode: Mode) -> Self {
         let (messages, receiver) = mpsc::unbounded_channel();
         let (live_attributes, path) = (upload.live_attributes(), upload.permit().path().to_owned());
         let counters = Arc::clone(&partner.shared.partners.counters);
@@ -75,7 +75,7 @@ impl Upload {
         self.send(Message::Write(write, room));
     }
 
-    pub(crate) fn set(&self, wanted: Wanted) {
+    pub(crate) fn set(&self, wanted: RequestedAttributes) {
         if let Some(length) = wanted.length {
             self.live_attributes.length.store(length, Ordering::Relaxed);
         }

@@ -4,7 +4,7 @@ use flotilla_file_space::partner::{Mode, Received, Upload, VisibleEntry};
 use flotilla_file_space::{Problem, codes};
 use futures::stream;
 
-use crate::upload::inbox::{End, First, Inbox};
+use crate::upload::inbox::{End, FirstMessage, Inbox};
 
 pub(super) struct Receiving {
     pub(super) upload: Upload,
@@ -34,7 +34,7 @@ impl Receiving {
 
     async fn receive(&mut self) -> Result<(), Problem> {
         let bytes_before = match self.inbox.first().await? {
-            First::Write(write) => {
+            FirstMessage::Write(write) => {
                 let started = self.upload.start_at(write.offset).await;
                 let bytes_before = started.inspect_err(|problem| self.inbox.answers.problem(write.id, problem))?;
                 // In a new file, bytes that arrive early wait for the preceding ones.
@@ -43,13 +43,13 @@ impl Receiving {
                 self.inbox.accept(write)?;
                 bytes_before
             }
-            First::Close(id) => {
+            FirstMessage::Close(id) => {
                 self.inbox.end = Some(End::Closed(id));
                 let Some(bytes_before) = self.unwritten().await? else { return Ok(()) };
                 bytes_before
             }
-            First::Gone if self.mode.is_truncate => return self.upload.break_off(None).await.map(drop),
-            First::Gone => return Ok(()),
+            FirstMessage::Gone if self.mode.is_truncate => return self.upload.break_off(None).await.map(drop),
+            FirstMessage::Gone => return Ok(()),
         };
         loop {
             let bytes = stream::unfold(&mut self.inbox, |inbox| async { Some((inbox.next().await?, inbox)) });
@@ -61,9 +61,9 @@ impl Receiving {
             }
             self.inbox.end = None;
             match self.inbox.first().await? {
-                First::Write(write) => self.inbox.accept(write)?,
-                First::Close(id) => self.inbox.end = Some(End::Closed(id)),
-                First::Gone => return self.upload.break_off(None).await.map(drop),
+                FirstMessage::Write(write) => self.inbox.accept(write)?,
+                FirstMessage::Close(id) => self.inbox.end = Some(End::Closed(id)),
+                FirstMessage::Gone => return self.upload.break_off(None).await.map(drop),
             }
         }
     }

@@ -11,11 +11,11 @@ use super::{Caller, remote_address};
 use crate::server::Admin;
 
 /// The caller of a modifying request, stored in the request until its response is ready.
-struct Changer(String, AdministratorRole);
+struct ChangeAuthor(String, AdministratorRole);
 
 pub(super) fn note_caller(request: &HttpRequest, caller: &Caller) {
     if !request.method().is_safe() {
-        request.extensions_mut().insert(Changer(caller.name.clone(), caller.role));
+        request.extensions_mut().insert(ChangeAuthor(caller.name.clone(), caller.role));
     }
 }
 
@@ -26,7 +26,7 @@ pub(crate) async fn record_refused_change(
     let response = next.call(request).await?;
     let request = response.request();
     if response.status() == StatusCode::FORBIDDEN
-        && let Some(Changer(name, role)) = request.extensions().get()
+        && let Some(ChangeAuthor(name, role)) = request.extensions().get()
         && let Some(admin) = request.app_data::<web::Data<Admin>>()
     {
         // A rendered console page no longer carries its error.

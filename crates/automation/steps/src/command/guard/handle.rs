@@ -19,9 +19,9 @@ const GRACE_MS: u64 = 100;
 
 /// Starts the guard on first use.
 #[derive(Default)]
-pub struct Guard(Mutex<Option<Running>>);
+pub struct Guard(Mutex<Option<GuardProcess>>);
 
-struct Running {
+struct GuardProcess {
     process: Child,
     /// Never blocks. An order is shorter than the pipe's atomic write size, so it is written completely or not at all.
     orders: ChildStdin,
@@ -34,7 +34,7 @@ pub(crate) struct Limit<'a> {
     pub(crate) fence: &'a Fence,
 }
 
-impl Running {
+impl GuardProcess {
     fn start() -> io::Result<Self> {
         let mut command = Command::new(OWN_PROGRAM);
         // Use a separate process group, so that signals for the node's group do not reach the guard.
@@ -64,30 +64,30 @@ impl Guard {
     }
 }
 
-fn tell(running: &mut Option<Running>, order: Order) -> io::Result<()> {
+fn tell(running: &mut Option<GuardProcess>, order: Order) -> io::Result<()> {
     let running = match running {
         Some(running) => running,
-        None => running.insert(Running::start()?),
+        None => running.insert(GuardProcess::start()?),
     };
     running.tell(order)
 }
 
 /// A program that is guarded until this is dropped.
-pub(crate) struct Guarded<'a> {
+pub(crate) struct GuardedProgram<'a> {
     limit: Limit<'a>,
     group: i32,
 }
 
 impl<'a> Limit<'a> {
     /// Starts guarding `group`, which has just been started.
-    pub(crate) fn begin(self, group: i32) -> Guarded<'a> {
-        let guarded = Guarded { limit: self, group };
+    pub(crate) fn begin(self, group: i32) -> GuardedProgram<'a> {
+        let guarded = GuardedProgram { limit: self, group };
         guarded.tell();
         guarded
     }
 }
 
-impl Guarded<'_> {
+impl GuardedProgram<'_> {
     fn tell(&self) {
         // Read the clock first, so that a process that freezes in between sends an earlier deadline.
         let now_ms = monotonic_ms();
@@ -105,7 +105,7 @@ impl Guarded<'_> {
     }
 }
 
-impl Drop for Guarded<'_> {
+impl Drop for GuardedProgram<'_> {
     fn drop(&mut self) {
         // Never start a guard here, because the runtime may be shutting down.
         if let Some(running) = &*self.limit.guard.0.lock() {

@@ -10,7 +10,7 @@ mod handle;
 mod process;
 
 pub use handle::Guard;
-pub(crate) use handle::{Guarded, Limit};
+pub(crate) use handle::{GuardedProgram, Limit};
 pub use process::guard_commands;
 
 /// The argument that runs the node's executable as the guard.

@@ -17,9 +17,9 @@ const NOTHING_TO_DO: Duration = Duration::from_secs(3600);
 
 /// The guarded process groups and their deadlines.
 #[derive(Debug, Default)]
-struct Guarded(BTreeMap<i32, u64>);
+struct GuardedGroups(BTreeMap<i32, u64>);
 
-impl Guarded {
+impl GuardedGroups {
     fn take(&mut self, order: Order) {
         match order.until_ms {
             0 => self.0.remove(&order.group),
@@ -61,7 +61,7 @@ async fn guard<S>(catch_signals: fn() -> io::Result<S>) -> io::Result<()> {
     let _deaf = catch_signals()?;
     let input = Receiver::from_owned_fd(io::stdin().as_fd().try_clone_to_owned()?)?;
     let mut lines = BufReader::new(input).lines();
-    let mut guarded = Guarded::default();
+    let mut guarded = GuardedGroups::default();
     loop {
         tokio::select! {
             // Read pending orders first: they may extend a deadline that has just passed.
@@ -88,7 +88,7 @@ mod tests {
 
     #[test]
     fn groups_are_killed_at_their_deadline_unless_it_is_extended() {
-        let mut guarded = Guarded::default();
+        let mut guarded = GuardedGroups::default();
         assert_eq!(guarded.next_end(5), NOTHING_TO_DO);
         for (group, until_ms) in [(7, 100), (8, 200), (9, 50), (7, 150), (9, 0)] {
             guarded.take(Order { group, until_ms });

@@ -19,9 +19,9 @@ use flotilla_files::StoredBlob;
 use flotilla_model::{BlobId, FileRecord, PartialUpload, UploadId};
 use tokio_util::sync::CancellationToken;
 
-use super::attempt::{Attempt, drop_rows, row_ids};
-use super::start::{Start, Told};
-use super::under_way::Entry;
+use super::active_uploads::UploadRegistration;
+use super::attempt::{UploadAttempt, drop_rows, row_ids};
+use super::start::{ReportedSize, Start};
 use super::{Attributes, LiveAttributes, Mode, Partner, VisibleEntry, below_the_top};
 use crate::admission::{check_folder_above, over_quota};
 use crate::authority::{Operation, Permit};
@@ -37,18 +37,18 @@ pub struct Upload {
     partner: Arc<Partner>,
     permit: Permit,
     mode: Mode,
-    told: Option<Told>,
+    reported: Option<ReportedSize>,
     /// The entry that the client found under the name.
     former: VisibleEntry,
     /// `None` until it is known where the first byte goes.
     start: Option<Start>,
     /// `None` for an append, which is invisible until it is complete.
-    attempt: Option<Arc<Attempt>>,
+    attempt: Option<Arc<UploadAttempt>>,
     /// The bytes up to the last pause.
     paused: Option<(UploadId, PartialUpload)>,
     /// The id of the next run's blob, and of the row that another node uses to find that blob.
     blob: BlobId,
-    entry: Entry,
+    entry: UploadRegistration,
     started_ms: u64,
 }
 
@@ -80,14 +80,14 @@ impl Partner {
     async fn open_upload(self: &Arc<Self>, path: &str, mode: Mode) -> Result<Upload, Problem> {
         let (partners, write) = (&self.partners, Operation::Write { path: below_the_top(path)?, length: 0 });
         let mut permit = self.authorise(partners.latest_in_time().await?, write.clone())?;
-        let told = self.memory.lock().told_for_upload(permit.path());
-        let may_resume = !mode.is_truncate && (!mode.is_append || mode.offset > 0 || told.is_some());
+        let reported = self.memory.lock().reported_for_upload(permit.path());
+        let may_resume = !mode.is_truncate && (!mode.is_append || mode.offset > 0 || reported.is_some());
         // The client may have lost its old connection without this node noticing yet.
-        if may_resume && partners.under_way.end_others(&permit, self.connection).await {
+        if may_resume && partners.active_uploads.end_others(&permit, self.connection).await {
             permit = self.authorise(partners.latest_in_time().await?, write)?;
         }
         let (state, path) = (permit.state(), permit.target()?);
-        if mode.is_append && !mode.is_truncate && partners.under_way.is_attempted(&permit) {
+        if mode.is_append && !mode.is_truncate && partners.active_uploads.is_attempted(&permit) {
             return Err(Problem::new(&codes::UPLOAD_BUSY, format!("/{path} is being uploaded: try again later")));
         }
         let former = VisibleEntry::in_log(&permit);
@@ -98,13 +98,13 @@ impl Partner {
             return Err(Problem::new(&codes::FOLDER_EXISTS, format!("/{path} exists")));
         }
         check_folder_above(partners, state, &self.account, path)?;
-        let entry = partners.under_way.begin(&permit, self.connection);
+        let entry = partners.active_uploads.begin(&permit, self.connection);
         let (partner, blob, started_ms) = (Arc::clone(self), BlobId(new_id()), now_ms());
         let before = former.attributes().filter(|_| !mode.is_truncate);
         entry.live_attributes().set(before.unwrap_or(Attributes::file(0, started_ms)));
         let (start, attempt, paused) = (None, None, None);
         let mut upload =
-            Upload { partner, permit, mode, told, former, start, attempt, paused, blob, entry, started_ms };
+            Upload { partner, permit, mode, reported, former, start, attempt, paused, blob, entry, started_ms };
         if let Some(length) = mode.length {
             let limit = upload.size_limit(Some(length))?;
             if length > limit.bytes {
@@ -143,10 +143,10 @@ impl Upload {
         if let Some(start) = &self.start {
             return Ok(start.length());
         }
-        let (permit, start) = (&self.permit, Start::decide(self.mode, self.told, &self.former, offset)?);
+        let (permit, start) = (&self.permit, Start::decide(self.mode, self.reported, &self.former, offset)?);
         let attempt = match &start {
-            Start::Replace => Some(Attempt::new(permit)),
-            Start::Resume(part, _) => Some(Attempt::resumed(permit, part)),
+            Start::Replace => Some(UploadAttempt::new(permit)),
+            Start::Resume(part, _) => Some(UploadAttempt::resumed(permit, part)),
             Start::Append(_) if permit.state().is_being_replaced(permit.account(), permit.target()?) => {
                 let detail = "an upload that was to replace this file has not finished: send the whole file";
                 return Err(Problem::new(&codes::PARTIAL_PUT, detail));
@@ -156,7 +156,7 @@ impl Upload {
         self.attempt = attempt.map(Arc::new);
         if let Some(attempt) = &self.attempt {
             if start == Start::Replace {
-                self.partner.memory.lock().take_told(permit.path());
+                self.partner.memory.lock().take_reported(permit.path());
                 // If a newer attempt or file has appeared in the meantime, the old file is unreachable even without a row that hides it.
                 if self.old_file().is_some_and(|file| file.length > 0) {
                     attempt.note(permit, UploadId(self.blob.0)).await?;

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
 use super::{Received, Upload};
-use crate::admission::{Copies, SizeLimit, over_quota, slot_in_turn};
+use crate::admission::{ReplicaPlan, SizeLimit, over_quota, slot_in_turn};
 use crate::authority::BoxError;
 use crate::limits::Direction;
 use crate::partner::attempt::row_ids;
@@ -58,7 +58,7 @@ impl Upload {
 
     pub(super) fn new_file(&self, blob: BlobId) -> Result<(NewFile, IncomingFile), Problem> {
         let partners = &self.partner.partners;
-        let copies = Copies::plan(&partners.state(), partners.node)?;
+        let copies = ReplicaPlan::plan(&partners.state(), partners.node)?;
         let file = NewFile { length: None, sha256: None, size_limit: self.size_limit(None)?, copies };
         let sender = Sender { peer: Some(self.partner.peer), traceparent: None };
         Ok((file, IncomingFile::new(&self.permit, &sender, self.condition(), self.started_ms, Some(blob))?))

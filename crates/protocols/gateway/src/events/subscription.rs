@@ -14,7 +14,7 @@ const ENTRIES_AT_ONCE: usize = 4096;
 
 /// A follower's subscription: its filter and its position.
 #[derive(Clone)]
-pub(crate) struct Wanted {
+pub(crate) struct Subscription {
     pub(crate) account: AccountName,
     pub(crate) kind: Option<KindPattern>,
     /// Only events after this id are sent.
@@ -22,7 +22,7 @@ pub(crate) struct Wanted {
 }
 
 /// The new events, or the first part of them.
-pub(super) struct Piece {
+pub(super) struct JournalChunk {
     pub(super) frames: Vec<u8>,
     /// The number of events in the piece.
     pub(super) count: u64,
@@ -32,16 +32,16 @@ pub(super) struct Piece {
     pub(super) is_at_end: io::Result<bool>,
 }
 
-impl Wanted {
+impl Subscription {
     /// The next piece of the journal.
-    pub(super) async fn next(&self, state: Arc<State>) -> Piece {
+    pub(super) async fn next(&self, state: Arc<State>) -> JournalChunk {
         // Data is evicted from memory in event order.
         if state.journal.after(self.after).next().is_none_or(|entry| entry.data.is_in_memory()) {
             return self.collect(&state);
         }
-        let wanted = self.clone();
-        let collected = tokio::task::spawn_blocking(move || wanted.collect(&state)).await;
-        collected.unwrap_or_else(|error| Piece {
+        let subscription = self.clone();
+        let collected = tokio::task::spawn_blocking(move || subscription.collect(&state)).await;
+        collected.unwrap_or_else(|error| JournalChunk {
             frames: Vec::new(),
             count: 0,
             after: self.after,
@@ -49,8 +49,8 @@ impl Wanted {
         })
     }
 
-    fn collect(&self, state: &State) -> Piece {
-        let mut piece = Piece { frames: Vec::new(), count: 0, after: self.after, is_at_end: Ok(false) };
+    fn collect(&self, state: &State) -> JournalChunk {
+        let mut piece = JournalChunk { frames: Vec::new(), count: 0, after: self.after, is_at_end: Ok(false) };
         let lost = state.journal_lost();
         if lost > piece.after {
             frames::lost(piece.after, lost, &mut piece.frames);
@@ -68,12 +68,12 @@ impl Wanted {
             if is_own(entry) && self.kind.as_ref().is_none_or(is_wanted) {
                 match entry.data.read() {
                     Ok(data) => frames::event(entry, &data, &mut piece.frames),
-                    Err(error) => return Piece { is_at_end: Err(error), ..piece },
+                    Err(error) => return JournalChunk { is_at_end: Err(error), ..piece },
                 }
                 piece.count += 1;
             }
             piece.after = entry.id;
         }
-        Piece { is_at_end: Ok(true), ..piece }
+        JournalChunk { is_at_end: Ok(true), ..piece }
     }
 }

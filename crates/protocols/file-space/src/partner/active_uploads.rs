@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::attempt::Attempt;
+use super::attempt::UploadAttempt;
 use super::{Attributes, VisibleEntry};
 use crate::authority::Permit;
 
@@ -21,10 +21,10 @@ const STORING_TIMEOUT: Duration = Duration::from_secs(10);
 type Key = (AccountName, String);
 
 #[derive(Clone, Default)]
-pub(crate) struct UnderWay(Arc<Mutex<Known>>);
+pub(crate) struct ActiveUploads(Arc<Mutex<UploadTable>>);
 
 #[derive(Default)]
-struct Known {
+struct UploadTable {
     uploads: HashMap<Key, Vec<Receiving>>,
     last: u64,
     last_connection: u64,
@@ -34,7 +34,7 @@ struct Known {
 struct Receiving {
     id: u64,
     connection: u64,
-    attempt: Option<Arc<Attempt>>,
+    attempt: Option<Arc<UploadAttempt>>,
     live_attributes: Arc<LiveAttributes>,
     stop: CancellationToken,
     ended: CancellationToken,
@@ -59,8 +59,8 @@ impl LiveAttributes {
 }
 
 /// Represents an upload from its start until its bytes are stored.
-pub(super) struct Entry {
-    under_way: UnderWay,
+pub(super) struct UploadRegistration {
+    active_uploads: ActiveUploads,
     key: Key,
     receiving: Receiving,
 }
@@ -69,7 +69,7 @@ fn key(permit: &Permit) -> Key {
     (permit.account().clone(), permit.path().to_owned())
 }
 
-impl UnderWay {
+impl ActiveUploads {
     /// Returns a number higher than that of any earlier connection on this node.
     pub(super) fn next_connection(&self) -> u64 {
         let mut known = self.0.lock();
@@ -81,14 +81,14 @@ impl UnderWay {
         self.0.lock().last_connection
     }
 
-    pub(super) fn begin(&self, permit: &Permit, connection: u64) -> Entry {
+    pub(super) fn begin(&self, permit: &Permit, connection: u64) -> UploadRegistration {
         let (key, mut known) = (key(permit), self.0.lock());
         known.last += 1;
         let (id, live_attributes, stop, ended) =
             (known.last, Arc::default(), CancellationToken::new(), CancellationToken::new());
         let receiving = Receiving { id, connection, attempt: None, live_attributes, stop, ended };
         known.uploads.entry(key.clone()).or_default().push(receiving.clone());
-        Entry { under_way: self.clone(), key, receiving }
+        UploadRegistration { active_uploads: self.clone(), key, receiving }
     }
 
     /// The uploads to a name, each with its attempt if that attempt is current.
@@ -139,7 +139,7 @@ impl UnderWay {
     }
 }
 
-impl Entry {
+impl UploadRegistration {
     pub(super) fn live_attributes(&self) -> Arc<LiveAttributes> {
         Arc::clone(&self.receiving.live_attributes)
     }
@@ -149,8 +149,8 @@ impl Entry {
     }
 
     /// Makes the upload visible to other connections, replacing earlier attempts.
-    pub(super) fn claim(&self, attempt: &Arc<Attempt>) {
-        for upload in self.under_way.0.lock().uploads.get_mut(&self.key).into_iter().flatten() {
+    pub(super) fn claim(&self, attempt: &Arc<UploadAttempt>) {
+        for upload in self.active_uploads.0.lock().uploads.get_mut(&self.key).into_iter().flatten() {
             match &upload.attempt {
                 _ if upload.id == self.receiving.id => upload.attempt = Some(Arc::clone(attempt)),
                 Some(other) if other.began_ms <= attempt.began_ms => other.is_overtaken.store(true, Ordering::Relaxed),
@@ -161,7 +161,7 @@ impl Entry {
 
     /// From now on, clients see the state recorded in the log.
     pub(super) fn end(&self) {
-        let mut known = self.under_way.0.lock();
+        let mut known = self.active_uploads.0.lock();
         if let Some(uploads) = known.uploads.get_mut(&self.key) {
             uploads.retain(|upload| upload.id != self.receiving.id);
             if uploads.is_empty() {
@@ -171,7 +171,7 @@ impl Entry {
     }
 }
 
-impl Drop for Entry {
+impl Drop for UploadRegistration {
     fn drop(&mut self) {
         self.end();
         self.receiving.ended.cancel();

@@ -19,15 +19,15 @@ const FILES_MAX: usize = 20_000;
 type Key = (AccountName, String);
 
 #[derive(Default)]
-pub(crate) struct JustStored(Mutex<Files>);
+pub(crate) struct RecentUploads(Mutex<UploadIndex>);
 
 #[derive(Default)]
-struct Files {
-    by_name: BTreeMap<Key, File>,
+struct UploadIndex {
+    by_name: BTreeMap<Key, RecentUpload>,
     by_age: VecDeque<(Instant, Key)>,
 }
 
-struct File {
+struct RecentUpload {
     at: Instant,
     transfer: TransferId,
     attributes: Attributes,
@@ -36,8 +36,8 @@ struct File {
     last_connection: u64,
 }
 
-impl Files {
-    fn add(&mut self, key: Key, file: File) {
+impl UploadIndex {
+    fn add(&mut self, key: Key, file: RecentUpload) {
         while let Some((at, old)) = self.by_age.front()
             && (at.elapsed() >= LASTS || self.by_age.len() >= FILES_MAX)
         {
@@ -55,25 +55,25 @@ impl Partner {
     /// Records that an upload on this connection was stored, or renamed to its final name.
     pub(super) fn stored(&self, path: &FilePath, transfer: TransferId, attributes: Attributes) {
         let mut memory = self.memory.lock();
-        memory.take_told(path.as_str());
+        memory.take_reported(path.as_str());
         memory.last_stored = Some(path.clone());
         drop(memory);
         if self.partners.state().transfers.get(&transfer).is_none_or(|row| row.event.is_none()) {
             return self.forget_stored(path.as_str());
         }
-        let (address, last_connection) = (self.client.address, self.partners.under_way.last_connection());
-        let file = File { at: Instant::now(), transfer, attributes, address, last_connection };
-        self.partners.just_stored.0.lock().add((self.account.clone(), path.to_string()), file);
+        let (address, last_connection) = (self.client.address, self.partners.active_uploads.last_connection());
+        let file = RecentUpload { at: Instant::now(), transfer, attributes, address, last_connection };
+        self.partners.recent_uploads.0.lock().add((self.account.clone(), path.to_string()), file);
     }
 
     /// Forgets a file that the client itself removed or renamed.
     pub(super) fn forget_stored(&self, path: &str) {
-        self.partners.just_stored.0.lock().by_name.remove(&(self.account.clone(), path.to_owned()));
+        self.partners.recent_uploads.0.lock().by_name.remove(&(self.account.clone(), path.to_owned()));
     }
 
     /// The attributes of a file that a route has moved from this path, with its new time if the client sets one.
     pub(super) fn taken(&self, state: &State, path: &str, modified_ms: Option<u64>) -> Option<Attributes> {
-        let mut files = self.partners.just_stored.0.lock();
+        let mut files = self.partners.recent_uploads.0.lock();
         let file = files.by_name.get_mut(&(self.account.clone(), path.to_owned()))?;
         if !self.may_see(state, file) {
             return None;
@@ -85,7 +85,7 @@ impl Partner {
     /// The files that a route has moved out of a folder, by name. Over FTP, rclone verifies an upload with a listing.
     pub(super) fn taken_from(&self, state: &State, folder: &str) -> Vec<(String, Attributes)> {
         let prefix = if folder.is_empty() { String::new() } else { format!("{folder}/") };
-        let files = self.partners.just_stored.0.lock();
+        let files = self.partners.recent_uploads.0.lock();
         let own = files.by_name.range((self.account.clone(), prefix.clone())..);
         let own = own.take_while(|((account, path), _)| *account == self.account && path.starts_with(&prefix));
         let taken = own.filter(|((_, path), file)| {
@@ -96,7 +96,7 @@ impl Partner {
         taken.map(|((_, path), file)| (path[prefix.len()..].to_owned(), file.attributes)).collect()
     }
 
-    fn may_see(&self, state: &State, file: &File) -> bool {
+    fn may_see(&self, state: &State, file: &RecentUpload) -> bool {
         let is_own = file.address == self.client.address && self.connection <= file.last_connection;
         // A refused file must not look stored.
         let is_refused = || state.transfers.get(&file.transfer).is_none_or(|row| state.quarantine.contains(&row.blob));
