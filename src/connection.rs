@@ -25,7 +25,7 @@ use crate::system_user::system_user;
 
 /// How the cluster is reached.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Way {
+pub(crate) enum ConnectionMethod {
     /// `--url` and its related options.
     Urls,
     NodeFile(PathBuf),
@@ -37,7 +37,7 @@ pub(crate) enum Way {
 }
 
 /// The connection settings found in the command's environment: the profile variable and the node files.
-struct Surroundings {
+struct ConnectionEnvironment {
     variable: Option<String>,
     near: Search,
     system: Search,
@@ -45,7 +45,7 @@ struct Surroundings {
 
 /// Which nodes may respond to a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Meant {
+enum NodeSelection {
     /// Any node can respond for the cluster.
     Cluster,
     /// A response from another node would be wrong.
@@ -68,18 +68,18 @@ pub(crate) fn connect(arguments: &ConnectionArguments) -> Result<Client> {
 
 /// Like [`connect`], for a command about the local node. Never falls back to another node.
 pub(crate) fn connect_to_this_node(arguments: &ConnectionArguments) -> Result<Client> {
-    access_for(arguments, Meant::ThisNode)?.client()
+    access_for(arguments, NodeSelection::ThisNode)?.client()
 }
 
 pub(crate) fn access(arguments: &ConnectionArguments) -> Result<Access> {
-    access_for(arguments, Meant::Cluster)
+    access_for(arguments, NodeSelection::Cluster)
 }
 
-fn access_for(arguments: &ConnectionArguments, meant: Meant) -> Result<Access> {
+fn access_for(arguments: &ConnectionArguments, meant: NodeSelection) -> Result<Access> {
     match way(arguments)? {
-        Way::Urls => by_urls(arguments),
-        Way::NodeFile(file) => by_node_file(&file, meant),
-        Way::Profile { name, .. } => by_profile(&name),
+        ConnectionMethod::Urls => by_urls(arguments),
+        ConnectionMethod::NodeFile(file) => by_node_file(&file, meant),
+        ConnectionMethod::Profile { name, .. } => by_profile(&name),
     }
 }
 
@@ -122,18 +122,18 @@ impl Access {
 }
 
 /// Determines how a command with these arguments connects.
-pub(crate) fn way(arguments: &ConnectionArguments) -> Result<Way> {
+pub(crate) fn way(arguments: &ConnectionArguments) -> Result<ConnectionMethod> {
     let default_profile = || match usual_file() {
         Some(file) => Ok(Profiles::load(&file)?.default),
         None => Ok(None),
     };
-    let surroundings = Surroundings {
+    let environment = ConnectionEnvironment {
         variable: std::env::var(NAME_VARIABLE).ok().filter(|name| !name.is_empty()),
         near: node_files::near(),
         system: node_files::of_system(),
     };
-    let closed = surroundings.near.closed.clone().or_else(|| surroundings.system.closed.clone());
-    choose(arguments, surroundings, default_profile)?.ok_or_else(|| match closed {
+    let closed = environment.near.closed.clone().or_else(|| environment.system.closed.clone());
+    choose(arguments, environment, default_profile)?.ok_or_else(|| match closed {
         Some(file) => node_files::closed(&file),
         None => {
             let text = "no node file here, in /etc/flotilla or in /var/lib/flotilla: specify a node file with --config, a node with --url, --ca and --user, --token-file or --client-cert, or a profile with --profile";
@@ -146,26 +146,26 @@ pub(crate) fn way(arguments: &ConnectionArguments) -> Result<Way> {
 /// that a broken profile file does not affect commands that do not use it.
 fn choose(
     arguments: &ConnectionArguments,
-    here: Surroundings,
+    here: ConnectionEnvironment,
     default_profile: impl FnOnce() -> Result<Option<String>>,
-) -> Result<Option<Way>> {
-    let profile = |by: &'static str| move |name: String| Way::Profile { name, by };
+) -> Result<Option<ConnectionMethod>> {
+    let profile = |by: &'static str| move |name: String| ConnectionMethod::Profile { name, by };
     if !arguments.url.is_empty() {
-        return Ok(Some(Way::Urls));
+        return Ok(Some(ConnectionMethod::Urls));
     }
-    let named = arguments.config.clone().map(Way::NodeFile);
+    let named = arguments.config.clone().map(ConnectionMethod::NodeFile);
     let near = named
         .or_else(|| arguments.profile.clone().map(profile("--profile")))
         .or_else(|| here.variable.map(profile(NAME_VARIABLE)))
-        .or_else(|| here.near.file.map(Way::NodeFile));
+        .or_else(|| here.near.file.map(ConnectionMethod::NodeFile));
     if near.is_some() {
         return Ok(near);
     }
     let far = default_profile()?.map(profile("profile use"));
-    Ok(far.or_else(|| here.system.file.map(Way::NodeFile)))
+    Ok(far.or_else(|| here.system.file.map(ConnectionMethod::NodeFile)))
 }
 
-fn by_node_file(file: &Path, meant: Meant) -> Result<Access> {
+fn by_node_file(file: &Path, meant: NodeSelection) -> Result<Access> {
     node_files::require_readable(file)?;
     let config = NodeConfig::load(file).map_err(|error| coded(USAGE, error))?;
     node_files::require_readable(&LocalToken::path(&config.node.data_dir))?;
@@ -177,7 +177,7 @@ fn by_node_file(file: &Path, meant: Meant) -> Result<Access> {
     if let Some((host, address)) = own_address(&config.admin.url, config.admin.listen) {
         endpoints = endpoints.with_address(&host, address);
     }
-    let others = OtherMembers::of_folder(&config.node.data_dir).filter(|_| meant == Meant::Cluster);
+    let others = OtherMembers::of_folder(&config.node.data_dir).filter(|_| meant == NodeSelection::Cluster);
     let login = match others.and_then(|others| Some((MemberLogin::load(&store, others.own).ok()?, others))) {
         Some((elsewhere, others)) => {
             for (host, address) in &others.hosts {
@@ -287,14 +287,14 @@ mod tests {
     use super::*;
 
     /// Sets every source; each test case removes those with higher precedence.
-    fn everything() -> (ConnectionArguments, Surroundings) {
+    fn everything() -> (ConnectionArguments, ConnectionEnvironment) {
         let arguments = ConnectionArguments {
             config: Some("given.toml".into()),
             url: vec!["https://a".to_owned()],
             profile: Some("given".to_owned()),
             ..ConnectionArguments::default()
         };
-        let here = Surroundings {
+        let here = ConnectionEnvironment {
             variable: Some("variable".to_owned()),
             near: Search { file: Some("flotilla.toml".into()), closed: None },
             system: Search { file: Some("/etc/flotilla/flotilla.toml".into()), closed: None },
@@ -318,17 +318,17 @@ mod tests {
 
     #[test]
     fn connection_sources_are_chosen_in_order_of_precedence() {
-        type Change = fn(&mut ConnectionArguments, &mut Surroundings);
+        type Change = fn(&mut ConnectionArguments, &mut ConnectionEnvironment);
         type Default = fn() -> Result<Option<String>>;
-        let profile = |name: &str, by| Some(Way::Profile { name: name.to_owned(), by });
+        let profile = |name: &str, by| Some(ConnectionMethod::Profile { name: name.to_owned(), by });
         let nothing: Change = |_, _| {};
-        let ways: [(Change, Option<Way>); 7] = [
-            (nothing, Some(Way::Urls)),
-            (|arguments, _| arguments.url.clear(), Some(Way::NodeFile("given.toml".into()))),
+        let ways: [(Change, Option<ConnectionMethod>); 7] = [
+            (nothing, Some(ConnectionMethod::Urls)),
+            (|arguments, _| arguments.url.clear(), Some(ConnectionMethod::NodeFile("given.toml".into()))),
             (|arguments, _| arguments.config = None, profile("given", "--profile")),
             (|arguments, _| arguments.profile = None, profile("variable", NAME_VARIABLE)),
-            (|_, here| here.variable = None, Some(Way::NodeFile("flotilla.toml".into()))),
-            (|_, here| here.near.file = None, Some(Way::NodeFile("/etc/flotilla/flotilla.toml".into()))),
+            (|_, here| here.variable = None, Some(ConnectionMethod::NodeFile("flotilla.toml".into()))),
+            (|_, here| here.near.file = None, Some(ConnectionMethod::NodeFile("/etc/flotilla/flotilla.toml".into()))),
             (|_, here| here.system.file = None, None),
         ];
         let (none, damaged): (Default, Default) = (|| Ok(None), || anyhow::bail!("the profiles are damaged"));

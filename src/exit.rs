@@ -25,27 +25,27 @@ pub(crate) const CODES: [(u8, &str); 6] = [
 
 /// An error with an exit code of its own.
 #[derive(Debug)]
-pub(crate) struct Coded {
+pub(crate) struct ExitCodeError {
     pub(crate) code: u8,
     pub(crate) message: String,
 }
 
-impl std::fmt::Display for Coded {
+impl std::fmt::Display for ExitCodeError {
     fn fmt(&self, formatter: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.message.fmt(formatter)
     }
 }
 
-impl std::error::Error for Coded {}
+impl std::error::Error for ExitCodeError {}
 
 /// An error that ends the process with `code`.
 pub(crate) fn coded(code: u8, message: impl ToString) -> anyhow::Error {
-    Coded { code, message: message.to_string() }.into()
+    ExitCodeError { code, message: message.to_string() }.into()
 }
 
 /// The code with which this error would end the process.
 pub(crate) fn code_of(error: &anyhow::Error) -> u8 {
-    error.downcast_ref::<Coded>().map_or(CHECK_FAILED, |coded| coded.code)
+    error.downcast_ref::<ExitCodeError>().map_or(CHECK_FAILED, |coded| coded.code)
 }
 
 /// The table of exit codes for the help text.

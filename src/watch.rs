@@ -37,7 +37,7 @@ pub(crate) async fn show<T: Serialize>(
     let mut signals = Signals::new()?;
     let mut clock = tokio::time::interval(Duration::from_secs(seconds));
     clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut picture = Picture::new(format, seconds);
+    let mut picture = ScreenContents::new(format, seconds);
     loop {
         tokio::select! {
             () = signals.any() => return Ok(()),
@@ -59,7 +59,7 @@ pub(crate) async fn show<T: Serialize>(
 }
 
 /// The output that is currently on the screen.
-struct Picture {
+struct ScreenContents {
     format: Format,
     seconds: u64,
     is_drawn: bool,
@@ -68,7 +68,7 @@ struct Picture {
     answered_by: Option<String>,
 }
 
-impl Picture {
+impl ScreenContents {
     fn new(format: Format, seconds: u64) -> Self {
         let is_drawn = format == Format::Text && std::io::stdout().is_terminal();
         Self { format, seconds, is_drawn, text: String::new(), answered_by: None }

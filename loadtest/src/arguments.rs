@@ -50,18 +50,18 @@ pub(crate) struct StreamArguments {
     #[arg(long, default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=64))]
     pub(crate) connections: u64,
     /// The nodes to publish through.
-    #[arg(long, value_enum, default_value_t = Through::Primary)]
-    pub(crate) through: Through,
+    #[arg(long, value_enum, default_value_t = EntryNode::Primary)]
+    pub(crate) through: EntryNode,
     /// How published events are held in the queue while the publishing rate is measured.
-    #[arg(long, value_enum, default_value_t = Hold::Lane)]
-    pub(crate) hold: Hold,
+    #[arg(long, value_enum, default_value_t = HoldMethod::Lane)]
+    pub(crate) hold: HoldMethod,
     /// GMP workers per node while events are being processed.
     #[arg(long, default_value_t = 16, value_parser = clap::value_parser!(u64).range(4..=1000))]
     pub(crate) threads: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Through {
+pub(crate) enum EntryNode {
     /// The primary's gateway
     Primary,
     /// The gateways of the other nodes
@@ -71,7 +71,7 @@ pub(crate) enum Through {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(crate) enum Hold {
+pub(crate) enum HoldMethod {
     /// The account's lane is paused, and drained after each run
     Lane,
     /// No hold: there is no route for the event kind

@@ -5,11 +5,10 @@
 //! | `run`, `scenario`, `report`, `chaos` | scenarios with faults, their reports, and random rounds |
 //! | `histories` | the model-based test of puts, appends and resumes |
 //! | `figures`, `events`, `growth`, `flames`, `compare` | measurements |
-//! | `bed`, `partner`, `publisher`, `sink` | the cluster under test, and its clients |
+//! | `testbed`, `partner`, `publisher`, `sink` | the cluster under test, and its clients |
 //! | `arguments`, `collector`, `meter`, `statistics`, `terminal` | flags, figures and their output |
 
 mod arguments;
-mod bed;
 mod chaos;
 mod collector;
 mod compare;
@@ -27,6 +26,7 @@ mod scenario;
 mod sink;
 mod statistics;
 mod terminal;
+mod testbed;
 
 use std::process::ExitCode;
 

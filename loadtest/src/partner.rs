@@ -3,7 +3,7 @@
 use anyhow::{Result, ensure};
 use bytes::Bytes;
 
-use crate::bed::{Bed, PASSWORD};
+use crate::testbed::{PASSWORD, Testbed};
 
 #[derive(Clone)]
 pub(crate) struct Partner {
@@ -14,8 +14,8 @@ pub(crate) struct Partner {
 
 impl Partner {
     /// Connects through the node with this index, wrapping around after the last node.
-    pub(crate) fn of(bed: &Bed, index: usize, account: &'static str) -> Result<Self> {
-        Ok(Self { client: bed.client()?, base: bed.node(index).transfer_url(), account })
+    pub(crate) fn of(testbed: &Testbed, index: usize, account: &'static str) -> Result<Self> {
+        Ok(Self { client: testbed.client()?, base: testbed.node(index).transfer_url(), account })
     }
 
     /// Returns when the file is acknowledged.

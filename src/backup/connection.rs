@@ -22,13 +22,13 @@ const SMALL_BYTES: u64 = 1 << 20;
 
 /// A blob to fetch.
 #[derive(Clone, Debug)]
-pub(super) struct Wanted {
+pub(super) struct BlobRequest {
     pub(super) name: ContentName,
     pub(super) length: u64,
     holders: Vec<NodeId>,
 }
 
-impl Wanted {
+impl BlobRequest {
     pub(super) fn of(id: BlobId, row: &BlobRecord) -> Self {
         Self { name: ContentName { id, sha256: row.sha256 }, length: row.length, holders: row.holders.clone() }
     }
@@ -68,7 +68,7 @@ impl Connection {
     /// Passes on each blob exactly once and in full. Returns the blobs that no node has.
     pub(super) fn contents(
         &self,
-        wanted: Vec<Wanted>,
+        wanted: Vec<BlobRequest>,
         mut take: impl FnMut(&ContentName, u64, &mut dyn Read) -> Result<(), ArchiveError>,
     ) -> Result<Vec<BlobId>> {
         let (mut left, mut absent) = (VecDeque::from(wanted), Vec::new());
@@ -100,7 +100,7 @@ impl Connection {
     /// Any error is a connection error unless it is stored in `failure`.
     fn take(
         &self,
-        content: &Wanted,
+        content: &BlobRequest,
         bytes: &mut dyn Read,
         take: &mut impl FnMut(&ContentName, u64, &mut dyn Read) -> Result<(), ArchiveError>,
         failure: &mut Option<ArchiveError>,
@@ -122,7 +122,7 @@ impl Connection {
     }
 
     /// Fetches the rest of a blob, if any node has it.
-    pub(super) fn rest(&self, content: &Wanted, from: u64) -> Result<Option<impl Read + use<>>> {
+    pub(super) fn rest(&self, content: &BlobRequest, from: u64) -> Result<Option<impl Read + use<>>> {
         let mut answer = self.ask(vec![content.starting_at(from)])?;
         // The header of the requested part. If the part is absent, the response holds only the end marker.
         let mut head = [0; 512];

@@ -22,8 +22,8 @@ use flotilla_clock::now_ms;
 use flotilla_files::{MissingFiles, is_nowhere};
 use flotilla_model::{BlobId, State};
 
+use connection::BlobRequest;
 pub(crate) use connection::Connection;
-use connection::Wanted;
 
 /// The number of blobs per request.
 const BATCH: usize = 500;
@@ -33,7 +33,7 @@ const MISSING_PATIENCE: Duration = Duration::from_secs(60);
 const PAUSE: Duration = Duration::from_secs(5);
 
 /// The connection, progress counters and options with which a backup is made.
-pub(crate) struct Rounds {
+pub(crate) struct BackupJob {
     pub(crate) connection: Connection,
     pub(crate) meter: Arc<Meter>,
     /// The total number of bytes to write, as far as currently known.
@@ -43,7 +43,7 @@ pub(crate) struct Rounds {
     pub(crate) allows_missing: bool,
 }
 
-impl Rounds {
+impl BackupJob {
     /// Writes all blobs. Returns a state that references only those blobs, and the files whose contents were left out. This function
     /// blocks.
     pub(crate) fn run<W: Write>(&self, archive: &mut ArchiveWriter<W>) -> Result<(StateFile, End, MissingFiles)> {
@@ -55,7 +55,7 @@ impl Rounds {
             let is_new = |id: &BlobId| before.contains(id) || !former.iter().any(|state| state.blobs.contains(id));
             let mut lost = self.lost_contents(state)?;
             let rows = state.blobs.iter().filter(|(id, _)| is_new(id) && !lost.contains(id));
-            let wanted: Vec<Wanted> = rows.map(|(id, row)| Wanted::of(*id, row)).collect();
+            let wanted: Vec<BlobRequest> = rows.map(|(id, row)| BlobRequest::of(*id, row)).collect();
             let new_bytes: u64 = wanted.iter().map(|content| content.length).sum();
             self.total_bytes.store(self.meter.bytes.load(Ordering::Relaxed) + new_bytes, Ordering::Relaxed);
             for batch in wanted.chunks(BATCH) {
@@ -100,13 +100,13 @@ impl Rounds {
     }
 
     /// Writes a batch and returns the blobs that are unavailable.
-    fn write<W: Write>(&self, archive: &mut ArchiveWriter<W>, batch: &[Wanted]) -> Result<Vec<BlobId>> {
-        let is_needed = |content: &&Wanted| !archive.has(&content.name);
-        let needed: Vec<Wanted> = batch.iter().filter(is_needed).cloned().collect();
+    fn write<W: Write>(&self, archive: &mut ArchiveWriter<W>, batch: &[BlobRequest]) -> Result<Vec<BlobId>> {
+        let is_needed = |content: &&BlobRequest| !archive.has(&content.name);
+        let needed: Vec<BlobRequest> = batch.iter().filter(is_needed).cloned().collect();
         let there: u64 = batch.iter().filter(|content| archive.has(&content.name)).map(|content| content.length).sum();
         self.meter.bytes.fetch_add(there, Ordering::Relaxed);
         self.connection.contents(needed, |name: &ContentName, length, bytes| {
-            archive.content(name, length, &mut Counted { inner: bytes, bytes: &self.meter.bytes })?;
+            archive.content(name, length, &mut ProgressReader { inner: bytes, bytes: &self.meter.bytes })?;
             self.meter.contents.fetch_add(1, Ordering::Relaxed);
             Ok(())
         })
@@ -114,12 +114,12 @@ impl Rounds {
 }
 
 /// Reports progress within a large blob.
-struct Counted<'a> {
+struct ProgressReader<'a> {
     inner: &'a mut dyn Read,
     bytes: &'a AtomicU64,
 }
 
-impl Read for Counted<'_> {
+impl Read for ProgressReader<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.inner.read(buffer)?;
         self.bytes.fetch_add(count as u64, Ordering::Relaxed);

@@ -3,21 +3,21 @@
 use std::io::{self, Read};
 use std::time::{Duration, Instant};
 
-use super::connection::{Connection, Wanted};
+use super::connection::{BlobRequest, Connection};
 
 /// Long enough for the blob's only holder to restart.
 const PATIENCE: Duration = Duration::from_secs(600);
 
 pub(super) struct Resuming<'a> {
     connection: &'a Connection,
-    content: &'a Wanted,
+    content: &'a BlobRequest,
     current: Box<dyn Read + 'a>,
     position: u64,
     advanced: Instant,
 }
 
 impl<'a> Resuming<'a> {
-    pub(super) fn new(connection: &'a Connection, content: &'a Wanted, first: &'a mut dyn Read) -> Self {
+    pub(super) fn new(connection: &'a Connection, content: &'a BlobRequest, first: &'a mut dyn Read) -> Self {
         Self { connection, content, current: Box::new(first), position: 0, advanced: Instant::now() }
     }
 }

@@ -8,7 +8,7 @@ use flotilla_api::{AuthorityView, GenerateAuthority, RenewAuthority};
 use flotilla_pki::{KeyAlgorithm, certificates_to_pem, read_certificates};
 use serde_json::json;
 
-use super::certificate::{Target, read_file};
+use super::certificate::{PkiTarget, read_file};
 use crate::cli::{KeyStoreArguments, Lifetime};
 use crate::exit::{CHECK_FAILED, coded};
 use crate::output::{Format, answer, or_dash, print, table};
@@ -90,18 +90,18 @@ pub(super) async fn run(command: AuthorityCommand, format: Format) -> Result<()>
         C::Generate { key_store, common_name, key, lifetime } => {
             let lifetime_s = lifetime.map(|lifetime| lifetime.0);
             let request = GenerateAuthority { node: None, common_name, algorithm: key, lifetime_s };
-            let view = Target::of(&key_store)?.generate_authority(request).await?;
+            let view = PkiTarget::of(&key_store)?.generate_authority(request).await?;
             answer(format, &view, |view| format!("{}\nSHA-256 {}", view.subject, view.fingerprint))
         }
         C::List { key_store } => {
-            answer(format, &Target::of_all(&key_store)?.authorities().await?, |rows| table_of(rows))
+            answer(format, &PkiTarget::of_all(&key_store)?.authorities().await?, |rows| table_of(rows))
         }
         C::Show { key_store, name } => {
-            let view = chosen_one(&Target::of(&key_store)?, name.as_deref()).await?;
+            let view = chosen_one(&PkiTarget::of(&key_store)?, name.as_deref()).await?;
             answer(format, &view, one)
         }
         C::Export { key_store, name, out, all } => {
-            let target = if all { Target::of_all(&key_store)? } else { Target::of(&key_store)? };
+            let target = if all { PkiTarget::of_all(&key_store)? } else { PkiTarget::of(&key_store)? };
             let rows = chosen(&target, name.as_deref(), all).await?;
             export(&rows, out.as_deref(), format)
         }
@@ -110,33 +110,33 @@ pub(super) async fn run(command: AuthorityCommand, format: Format) -> Result<()>
             let certificates = read_certificates(read_file(&file)?.bytes());
             let pem = certificates.map(|certificates| certificates_to_pem(&certificates));
             let pem = pem.map_err(|error| coded(CHECK_FAILED, format!("{}: {error}", file.display())))?;
-            let rows = Target::of_all(&key_store)?.import_authorities(&pem).await?;
+            let rows = PkiTarget::of_all(&key_store)?.import_authorities(&pem).await?;
             answer(format, &rows, |rows| format!("trusted\n{}", table_of(rows)))
         }
         C::Renew { key_store, key, lifetime } => {
             let lifetime_s = lifetime.map(|lifetime| lifetime.0);
             let request = RenewAuthority { node: None, algorithm: key, lifetime_s };
-            let view = Target::of(&key_store)?.renew_authority(request).await?;
+            let view = PkiTarget::of(&key_store)?.renew_authority(request).await?;
             answer(format, &view, |view| {
                 let (subject, fingerprint) = (&view.subject, &view.fingerprint);
                 format!("{subject}\nSHA-256 {fingerprint}\nthe old one stays trusted until you remove it")
             })
         }
         C::Remove { key_store, name, force } => {
-            Target::of_all(&key_store)?.remove_authority(&name, force).await?;
+            PkiTarget::of_all(&key_store)?.remove_authority(&name, force).await?;
             answer(format, &json!({ "removed": name }), |_| format!("{name} is no longer trusted"))
         }
     }
 }
 
-async fn chosen(target: &Target, name: Option<&str>, everything: bool) -> Result<Vec<AuthorityView>> {
+async fn chosen(target: &PkiTarget, name: Option<&str>, everything: bool) -> Result<Vec<AuthorityView>> {
     if everything {
         return target.authorities().await;
     }
     Ok(vec![chosen_one(target, name).await?])
 }
 
-async fn chosen_one(target: &Target, name: Option<&str>) -> Result<AuthorityView> {
+async fn chosen_one(target: &PkiTarget, name: Option<&str>) -> Result<AuthorityView> {
     let found = match name {
         Some(name) => {
             let plain = name.replace(':', "").to_lowercase();

@@ -18,7 +18,7 @@ use tokio::runtime::Handle;
 use zeroize::Zeroizing;
 
 use super::call;
-use crate::backup::{Connection, Rounds};
+use crate::backup::{BackupJob, Connection};
 use crate::cli::ConnectionArguments;
 use crate::commands::node::LocationArguments;
 use crate::connection::connect;
@@ -72,7 +72,7 @@ pub(crate) struct RestoreArguments {
 }
 
 #[derive(Serialize)]
-struct Made {
+struct BackupSummary {
     /// `None`: standard output.
     #[serde(skip_serializing_if = "Option::is_none")]
     archive: Option<PathBuf>,
@@ -165,7 +165,7 @@ async fn back_up<W: Write + Send + 'static>(
     to: W,
     folder: Option<PathBuf>,
     password: Option<Arc<Password>>,
-) -> Result<(Made, W)> {
+) -> Result<(BackupSummary, W)> {
     let client = connect(&arguments.connection)?;
     let begun = begin(&client).await?;
     let beginning = Beginning {
@@ -177,7 +177,7 @@ async fn back_up<W: Write + Send + 'static>(
     };
     let secrets: Vec<_> = begun.secrets.into_iter().map(Zeroizing::new).collect();
     let (meter, total_bytes) = (Arc::new(Meter::default()), Arc::new(AtomicU64::new(0)));
-    let rounds = Rounds {
+    let rounds = BackupJob {
         connection: Connection { client, runtime: Handle::current(), permission: begun.permission },
         meter: Arc::clone(&meter),
         total_bytes: Arc::clone(&total_bytes),
@@ -188,7 +188,7 @@ async fn back_up<W: Write + Send + 'static>(
     let work = tokio::task::spawn_blocking(move || {
         let mut archive = ArchiveWriter::begin(to, password, folder.as_deref(), &beginning)?;
         let (state, end, files_without_contents) = rounds.run(&mut archive)?;
-        let made = Made {
+        let made = BackupSummary {
             archive: None,
             log_index: end.log_index,
             contents: end.contents,

@@ -105,7 +105,7 @@ pub(super) fn place(arguments: &LocationArguments) -> NodeLocation {
 }
 
 #[derive(Serialize)]
-struct Made {
+struct SetupSummary {
     node: u64,
     cluster_id: String,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -128,7 +128,7 @@ pub(super) async fn init(arguments: &InitArguments, format: Format) -> Result<()
         administrator: arguments.admin.clone(),
     };
     let report = setup::init(&options).await?;
-    let made = Made {
+    let made = SetupSummary {
         node: report.node.0,
         cluster_id: report.cluster_id,
         administrator: Some(report.administrator),
@@ -173,7 +173,7 @@ pub(super) async fn join(arguments: &JoinArguments, format: Format) -> Result<()
     };
     let options = JoinOptions { place: place(&arguments.place), primary: arguments.primary.clone(), permission, role };
     let report = setup::join(&options).await?;
-    let made = Made {
+    let made = SetupSummary {
         node: report.node.0,
         cluster_id: report.cluster_id,
         administrator: None,

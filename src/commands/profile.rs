@@ -12,7 +12,7 @@ use zeroize::Zeroizing;
 
 use super::call;
 use crate::cli::{ConnectionArguments, exit_codes};
-use crate::connection::{Way, access_of, check_nodes, way};
+use crate::connection::{ConnectionMethod, access_of, check_nodes, way};
 use crate::exit::{CHECK_FAILED, USAGE, coded};
 use crate::output::{Format, answer, or_dash, table};
 use crate::profiles::{Profile, Profiles, beside, check_secret_file, required_file, write_private};
@@ -168,11 +168,11 @@ pub(super) async fn run(command: ProfileCommand, format: Format) -> Result<()> {
 /// The profile that a command without options would use here, and what selected it.
 fn in_force() -> Result<(String, Option<&'static str>)> {
     match way(&ConnectionArguments::default())? {
-        Way::Profile { name, by } => Ok((name, Some(by))),
-        Way::NodeFile(file) => {
+        ConnectionMethod::Profile { name, by } => Ok((name, Some(by))),
+        ConnectionMethod::NodeFile(file) => {
             Err(coded(CHECK_FAILED, format!("commands use the node file {} here, not a profile", file.display())))
         }
-        Way::Urls => Err(coded(USAGE, "no profile was specified")),
+        ConnectionMethod::Urls => Err(coded(USAGE, "no profile was specified")),
     }
 }
 

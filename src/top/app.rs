@@ -4,10 +4,10 @@ use std::time::{Duration, Instant};
 
 use flotilla_api::Diagnosis;
 
-use super::keys::Key;
-use super::picture;
-use super::picture::{Alert, Picture, Report};
+use super::keys::KeyAction;
 use super::rates::{History, Rates};
+use super::snapshot;
+use super::snapshot::{Alert, ClusterSnapshot, PollMessage};
 use super::sort::{LaneOrder, NodeOrder};
 
 /// A part of the screen that can have the keyboard focus.
@@ -30,7 +30,7 @@ pub(super) enum Next {
 pub(super) struct App {
     /// The cluster's display name, such as `profile prod`.
     pub(super) name: Option<String>,
-    pub(super) picture: Option<Picture>,
+    pub(super) snapshot: Option<ClusterSnapshot>,
     /// When the latest data arrived, or the start time if none has.
     since: Instant,
     /// Why the last poll failed.
@@ -51,7 +51,7 @@ impl App {
     pub(super) fn new(name: Option<String>, now: Instant) -> Self {
         Self {
             name,
-            picture: None,
+            snapshot: None,
             since: now,
             failure: None,
             diagnosis: None,
@@ -67,16 +67,16 @@ impl App {
     }
 
     /// Applies a report. Reports are ignored while paused.
-    pub(super) fn take(&mut self, report: Report, now: Instant) -> Next {
+    pub(super) fn take(&mut self, report: PollMessage, now: Instant) -> Next {
         if self.is_paused {
             return Next::GoOn;
         }
         match report {
-            Report::Failure(why) => self.failure = Some(why),
-            Report::Diagnosis(found) => self.diagnosis = Some(found),
-            Report::Picture(picture) => {
-                self.rates = self.history.take(&picture, now);
-                self.picture = Some(*picture);
+            PollMessage::Failure(why) => self.failure = Some(why),
+            PollMessage::Diagnosis(found) => self.diagnosis = Some(found),
+            PollMessage::Picture(snapshot) => {
+                self.rates = self.history.take(&snapshot, now);
+                self.snapshot = Some(*snapshot);
                 self.since = now;
                 self.failure = None;
             }
@@ -84,26 +84,26 @@ impl App {
         Next::GoOn
     }
 
-    pub(super) fn press(&mut self, key: Key) -> Next {
+    pub(super) fn press(&mut self, key: KeyAction) -> Next {
         match key {
             // If the help is open, the quit key closes it first.
-            Key::Quit if self.shows_help => self.shows_help = false,
-            Key::Quit => return Next::End,
-            Key::Help => self.shows_help = !self.shows_help,
-            Key::Pause => self.is_paused = !self.is_paused,
-            Key::NextPane => self.pane = self.pane_after(1),
-            Key::PreviousPane => self.pane = self.pane_after(PANES.len() - 1),
-            Key::Up => *self.marked() = self.selected(self.pane).saturating_sub(1),
-            Key::Down => {
+            KeyAction::Quit if self.shows_help => self.shows_help = false,
+            KeyAction::Quit => return Next::End,
+            KeyAction::Help => self.shows_help = !self.shows_help,
+            KeyAction::Pause => self.is_paused = !self.is_paused,
+            KeyAction::NextPane => self.pane = self.pane_after(1),
+            KeyAction::PreviousPane => self.pane = self.pane_after(PANES.len() - 1),
+            KeyAction::Up => *self.marked() = self.selected(self.pane).saturating_sub(1),
+            KeyAction::Down => {
                 let last = self.rows(self.pane).saturating_sub(1);
                 *self.marked() = (self.selected(self.pane) + 1).min(last);
             }
-            Key::Sort => match self.pane {
+            KeyAction::Sort => match self.pane {
                 Pane::Nodes => self.node_order = self.node_order.next(),
                 Pane::Lanes => self.lane_order = self.lane_order.next(),
                 Pane::Alerts => {}
             },
-            Key::Redraw => {}
+            KeyAction::Redraw => {}
         }
         Next::GoOn
     }
@@ -122,16 +122,16 @@ impl App {
     }
 
     fn rows(&self, pane: Pane) -> usize {
-        let Some(picture) = &self.picture else { return 0 };
+        let Some(snapshot) = &self.snapshot else { return 0 };
         match pane {
-            Pane::Nodes => picture.cluster.nodes.len(),
-            Pane::Lanes => picture.lanes.len(),
+            Pane::Nodes => snapshot.cluster.nodes.len(),
+            Pane::Lanes => snapshot.lanes.len(),
             Pane::Alerts => self.alerts().len(),
         }
     }
 
     pub(super) fn alerts(&self) -> Vec<Alert> {
-        self.picture.as_ref().map(|picture| picture::of(picture, self.diagnosis.as_ref())).unwrap_or_default()
+        self.snapshot.as_ref().map(|snapshot| snapshot::of(snapshot, self.diagnosis.as_ref())).unwrap_or_default()
     }
 
     pub(super) fn age(&self, now: Instant) -> Duration {
@@ -145,12 +145,12 @@ fn index(pane: Pane) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use super::super::view::tests::picture;
+    use super::super::view::tests::snapshot;
     use super::*;
 
     fn app() -> App {
         let mut app = App::new(None, Instant::now());
-        app.take(Report::Picture(Box::new(picture())), Instant::now());
+        app.take(PollMessage::Picture(Box::new(snapshot())), Instant::now());
         app
     }
 
@@ -158,45 +158,45 @@ mod tests {
     fn each_key_triggers_its_action() {
         let mut app = app();
         for _ in 0..9 {
-            app.press(Key::Down);
+            app.press(KeyAction::Down);
         }
         assert_eq!(app.selected(Pane::Nodes), 2, "there are three nodes");
-        app.press(Key::Up);
+        app.press(KeyAction::Up);
         assert_eq!(app.selected(Pane::Nodes), 1);
-        app.press(Key::Sort);
+        app.press(KeyAction::Sort);
         assert_eq!((app.node_order, app.lane_order), (NodeOrder::Health, LaneOrder::Depth));
-        app.press(Key::NextPane);
-        app.press(Key::Sort);
+        app.press(KeyAction::NextPane);
+        app.press(KeyAction::Sort);
         assert_eq!((app.pane, app.lane_order), (Pane::Lanes, LaneOrder::Age));
-        app.press(Key::PreviousPane);
-        app.press(Key::PreviousPane);
+        app.press(KeyAction::PreviousPane);
+        app.press(KeyAction::PreviousPane);
         assert_eq!(app.pane, Pane::Alerts);
-        app.press(Key::Help);
-        assert_eq!(app.press(Key::Quit), Next::GoOn, "closes the help");
-        assert_eq!(app.press(Key::Quit), Next::End);
+        app.press(KeyAction::Help);
+        assert_eq!(app.press(KeyAction::Quit), Next::GoOn, "closes the help");
+        assert_eq!(app.press(KeyAction::Quit), Next::End);
     }
 
     #[test]
     fn a_pause_freezes_the_display_and_a_failure_keeps_the_last_data() {
         let mut app = app();
-        app.take(Report::Failure("no answer".to_owned()), Instant::now());
-        assert!(app.failure.is_some() && app.picture.is_some());
-        app.press(Key::Pause);
-        app.take(Report::Picture(Box::new(picture())), Instant::now());
+        app.take(PollMessage::Failure("no answer".to_owned()), Instant::now());
+        assert!(app.failure.is_some() && app.snapshot.is_some());
+        app.press(KeyAction::Pause);
+        app.take(PollMessage::Picture(Box::new(snapshot())), Instant::now());
         assert!(app.failure.is_some(), "news pass by");
-        app.press(Key::Pause);
-        app.take(Report::Picture(Box::new(picture())), Instant::now());
+        app.press(KeyAction::Pause);
+        app.take(PollMessage::Picture(Box::new(snapshot())), Instant::now());
         assert!(app.failure.is_none());
     }
 
     #[test]
     fn the_selection_moves_to_the_last_row_when_its_row_disappears() {
         let mut app = app();
-        app.press(Key::Down);
-        app.press(Key::Down);
-        let mut fewer = picture();
+        app.press(KeyAction::Down);
+        app.press(KeyAction::Down);
+        let mut fewer = snapshot();
         fewer.cluster.nodes.truncate(1);
-        app.take(Report::Picture(Box::new(fewer)), Instant::now());
+        app.take(PollMessage::Picture(Box::new(fewer)), Instant::now());
         assert_eq!(app.selected(Pane::Nodes), 0);
     }
 }

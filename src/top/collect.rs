@@ -12,7 +12,7 @@ use tokio::sync::mpsc::Sender;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
-use super::picture::{Picture, Report};
+use super::snapshot::{ClusterSnapshot, PollMessage};
 use crate::connection::Access;
 
 /// A node that takes longer than this counts as down, and the next one is tried.
@@ -26,7 +26,7 @@ const EXAMINE_PATIENCE: Duration = Duration::from_secs(20);
 const LANES_MAX: usize = 200;
 
 /// Polls until the receiver is dropped.
-pub(super) async fn run(access: Access, every: Duration, reporter: Sender<Report>) {
+pub(super) async fn run(access: Access, every: Duration, reporter: Sender<PollMessage>) {
     let mut collector = Collector { access, client: None, members: BTreeMap::new() };
     let mut clock = tokio::time::interval(every);
     clock.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -37,18 +37,18 @@ pub(super) async fn run(access: Access, every: Duration, reporter: Sender<Report
             _ = clock.tick() => {}
             Some(found) = doctor.join_next() => {
                 let found = found.unwrap_or_else(|error| Err(error.to_string()));
-                if reporter.send(Report::Diagnosis(found)).await.is_err() {
+                if reporter.send(PollMessage::Diagnosis(found)).await.is_err() {
                     return;
                 }
                 continue;
             }
         }
         let report = match collector.round().await {
-            Ok(picture) => Report::Picture(Box::new(picture)),
-            Err(why) => Report::Failure(why),
+            Ok(snapshot) => PollMessage::Picture(Box::new(snapshot)),
+            Err(why) => PollMessage::Failure(why),
         };
         let is_due = examined.is_none_or(|at| at.elapsed() >= EXAMINE_EVERY);
-        if is_due && doctor.is_empty() && matches!(report, Report::Picture(_)) {
+        if is_due && doctor.is_empty() && matches!(report, PollMessage::Picture(_)) {
             examined = Some(Instant::now());
             if let Ok(client) = collector.access.hasty_client(EXAMINE_PATIENCE) {
                 doctor.spawn(async move { client.examine(None).await.map_err(|error| error.to_string()) });
@@ -68,7 +68,7 @@ struct Collector {
 }
 
 impl Collector {
-    async fn round(&mut self) -> Result<Picture, String> {
+    async fn round(&mut self) -> Result<ClusterSnapshot, String> {
         let client = match &self.client {
             Some(client) => client.clone(),
             None => self.access.hasty_client(PATIENCE).map_err(|error| format!("{error:#}"))?,
@@ -95,7 +95,7 @@ impl Collector {
         lanes.extend(still.map_err(said)?.items);
         self.meet(&cluster.nodes);
         let nodes = self.ask_each(&client, cluster.answered_by).await;
-        Ok(Picture {
+        Ok(ClusterSnapshot {
             answered_by: client.url().to_owned(),
             cluster,
             statistics,

@@ -10,7 +10,7 @@ const WAIT_MAX: Duration = Duration::from_millis(100);
 
 /// The action that a key triggers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Key {
+pub(super) enum KeyAction {
     Quit,
     NextPane,
     PreviousPane,
@@ -24,7 +24,7 @@ pub(super) enum Key {
 }
 
 /// Reads keys until the receiver is dropped or the terminal is closed.
-pub(super) fn read(presser: &Sender<Key>) {
+pub(super) fn read(presser: &Sender<KeyAction>) {
     while !presser.is_closed() {
         match event::poll(WAIT_MAX) {
             Ok(false) => {}
@@ -42,27 +42,27 @@ pub(super) fn read(presser: &Sender<Key>) {
     }
 }
 
-fn meaning(event: &Event) -> Option<Key> {
+fn meaning(event: &Event) -> Option<KeyAction> {
     match event {
-        Event::Resize(..) => Some(Key::Redraw),
+        Event::Resize(..) => Some(KeyAction::Redraw),
         Event::Key(key) if key.kind != KeyEventKind::Release => Some(of(key)),
         _ => None,
     }
 }
 
-fn of(key: &KeyEvent) -> Key {
+fn of(key: &KeyEvent) -> KeyAction {
     match key.code {
         // In raw mode Ctrl-C is a key.
-        KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => Key::Quit,
-        KeyCode::Char('q') | KeyCode::Esc => Key::Quit,
-        KeyCode::Tab | KeyCode::Right => Key::NextPane,
-        KeyCode::BackTab | KeyCode::Left => Key::PreviousPane,
-        KeyCode::Up | KeyCode::Char('k') => Key::Up,
-        KeyCode::Down | KeyCode::Char('j') => Key::Down,
-        KeyCode::Char('h' | '?') => Key::Help,
-        KeyCode::Char('p') => Key::Pause,
-        KeyCode::Char('s') => Key::Sort,
-        _ => Key::Redraw,
+        KeyCode::Char('c') if key.modifiers.contains(KeyModifiers::CONTROL) => KeyAction::Quit,
+        KeyCode::Char('q') | KeyCode::Esc => KeyAction::Quit,
+        KeyCode::Tab | KeyCode::Right => KeyAction::NextPane,
+        KeyCode::BackTab | KeyCode::Left => KeyAction::PreviousPane,
+        KeyCode::Up | KeyCode::Char('k') => KeyAction::Up,
+        KeyCode::Down | KeyCode::Char('j') => KeyAction::Down,
+        KeyCode::Char('h' | '?') => KeyAction::Help,
+        KeyCode::Char('p') => KeyAction::Pause,
+        KeyCode::Char('s') => KeyAction::Sort,
+        _ => KeyAction::Redraw,
     }
 }
 
@@ -73,10 +73,10 @@ mod tests {
     #[test]
     fn control_c_quits_and_key_releases_are_ignored() {
         let pressed = |code, modifiers| meaning(&Event::Key(KeyEvent::new(code, modifiers)));
-        assert_eq!(pressed(KeyCode::Char('c'), KeyModifiers::CONTROL), Some(Key::Quit));
-        assert_eq!(pressed(KeyCode::Char('c'), KeyModifiers::NONE), Some(Key::Redraw));
-        assert_eq!(pressed(KeyCode::BackTab, KeyModifiers::SHIFT), Some(Key::PreviousPane));
-        assert_eq!(meaning(&Event::Resize(80, 24)), Some(Key::Redraw));
+        assert_eq!(pressed(KeyCode::Char('c'), KeyModifiers::CONTROL), Some(KeyAction::Quit));
+        assert_eq!(pressed(KeyCode::Char('c'), KeyModifiers::NONE), Some(KeyAction::Redraw));
+        assert_eq!(pressed(KeyCode::BackTab, KeyModifiers::SHIFT), Some(KeyAction::PreviousPane));
+        assert_eq!(meaning(&Event::Resize(80, 24)), Some(KeyAction::Redraw));
         let released = KeyEvent::new_with_kind(KeyCode::Char('q'), KeyModifiers::NONE, KeyEventKind::Release);
         assert_eq!(meaning(&Event::Key(released)), None);
     }

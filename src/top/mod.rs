@@ -5,15 +5,15 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `collect`, `picture`, `rates` | polling the cluster, and the resulting data |
+//! | `collect`, `snapshot`, `rates` | polling the cluster, and the resulting data |
 //! | `app`, `keys`, `sort` | selection, key handling and sorting |
 //! | `view` | drawing |
 
 mod app;
 mod collect;
 mod keys;
-mod picture;
 mod rates;
+mod snapshot;
 mod sort;
 mod view;
 

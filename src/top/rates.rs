@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use flotilla_api::{GatewayStatus, LaneView, NodeId, NodeStatus};
 
-use super::picture::Picture;
+use super::snapshot::ClusterSnapshot;
 
 /// The number of rounds kept, which is more than a terminal is wide.
 const ROUNDS_MAX: usize = 240;
@@ -50,16 +50,17 @@ pub(super) struct History {
     pub(super) depth: VecDeque<u64>,
     pub(super) oldest_ms: VecDeque<u64>,
     pub(super) completed: VecDeque<u64>,
-    before: Option<(Instant, Box<Picture>)>,
+    before: Option<(Instant, Box<ClusterSnapshot>)>,
 }
 
 impl History {
     /// Records a round and returns the rates since the previous one.
-    pub(super) fn take(&mut self, picture: &Picture, at: Instant) -> Rates {
-        let before = self.before.replace((at, Box::new(picture.clone())));
-        let rates = before.map(|(then, before)| rates(&before, picture, (at - then).as_secs_f64())).unwrap_or_default();
-        remember(&mut self.depth, picture.depth());
-        remember(&mut self.oldest_ms, picture.cluster.queue.oldest_ready_age_ms);
+    pub(super) fn take(&mut self, snapshot: &ClusterSnapshot, at: Instant) -> Rates {
+        let before = self.before.replace((at, Box::new(snapshot.clone())));
+        let rates =
+            before.map(|(then, before)| rates(&before, snapshot, (at - then).as_secs_f64())).unwrap_or_default();
+        remember(&mut self.depth, snapshot.depth());
+        remember(&mut self.oldest_ms, snapshot.cluster.queue.oldest_ready_age_ms);
         // A bar can only show whole events per second.
         remember(&mut self.completed, rates.completed.unwrap_or(0.0).round() as u64);
         rates
@@ -73,7 +74,7 @@ fn remember(values: &mut VecDeque<u64>, value: u64) {
     values.push_back(value);
 }
 
-fn rates(before: &Picture, now: &Picture, elapsed_s: f64) -> Rates {
+fn rates(before: &ClusterSnapshot, now: &ClusterSnapshot, elapsed_s: f64) -> Rates {
     if elapsed_s <= 0.0 {
         return Rates::default();
     }
@@ -115,19 +116,20 @@ fn rise(before: u64, now: u64) -> u64 {
 mod tests {
     use std::time::Duration;
 
-    use super::super::view::tests::picture;
+    use super::super::view::tests::snapshot;
     use super::*;
 
     #[test]
     fn rates_cover_the_time_between_rounds_and_survive_a_restart() {
         let mut history = History::default();
         let begin = Instant::now();
-        let mut now = picture();
+        let mut now = snapshot();
         now.statistics.completed_total = 1000;
         assert_eq!(history.take(&now, begin).completed, None, "one round has no rate");
         now.statistics.completed_total = 1100;
         now.nodes.get_mut(&NodeId(1)).unwrap().process.as_mut().unwrap().cpu_ms_total += 500;
-        let gateway = |now: &mut Picture, total| now.nodes.get_mut(&NodeId(1)).unwrap().gateway.bytes_in_total = total;
+        let gateway =
+            |now: &mut ClusterSnapshot, total| now.nodes.get_mut(&NodeId(1)).unwrap().gateway.bytes_in_total = total;
         gateway(&mut now, 5000);
         let rates = history.take(&now, begin + Duration::from_secs(2));
         assert_eq!((rates.completed, rates.processors[&NodeId(1)]), (Some(50.0), 0.25));

@@ -4,8 +4,8 @@ use std::cmp::Reverse;
 
 use flotilla_api::{ClusterNode, LaneView};
 
-use super::picture::Picture;
 use super::rates::Rates;
+use super::snapshot::ClusterSnapshot;
 
 /// The sort order of the nodes.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -50,14 +50,14 @@ impl NodeOrder {
         }
     }
 
-    pub(super) fn apply<'a>(self, picture: &'a Picture, rates: &Rates) -> Vec<&'a ClusterNode> {
-        let mut nodes: Vec<&ClusterNode> = picture.cluster.nodes.iter().collect();
+    pub(super) fn apply<'a>(self, snapshot: &'a ClusterSnapshot, rates: &Rates) -> Vec<&'a ClusterNode> {
+        let mut nodes: Vec<&ClusterNode> = snapshot.cluster.nodes.iter().collect();
         match self {
             Self::Promotion => {}
-            Self::Health => nodes.sort_by_key(|node| picture.health(node)),
+            Self::Health => nodes.sort_by_key(|node| snapshot.health(node)),
             // A node whose lag is unknown counts as the furthest behind.
             Self::Lag => nodes.sort_by_key(|node| Reverse(node.lag_entries.unwrap_or(u64::MAX))),
-            Self::Busy => nodes.sort_by_key(|node| Reverse(picture.workers(node.node).map_or(0, |(busy, _)| busy))),
+            Self::Busy => nodes.sort_by_key(|node| Reverse(snapshot.workers(node.node).map_or(0, |(busy, _)| busy))),
             Self::Traffic => {
                 let bytes =
                     |node: &ClusterNode| rates.nodes.get(&node.node).map_or(0.0, |one| one.bytes_in + one.bytes_out);
@@ -87,8 +87,8 @@ impl LaneOrder {
         }
     }
 
-    pub(super) fn apply<'a>(self, picture: &'a Picture, rates: &Rates) -> Vec<&'a LaneView> {
-        let mut lanes: Vec<&LaneView> = picture.lanes.iter().collect();
+    pub(super) fn apply<'a>(self, snapshot: &'a ClusterSnapshot, rates: &Rates) -> Vec<&'a LaneView> {
+        let mut lanes: Vec<&LaneView> = snapshot.lanes.iter().collect();
         lanes.sort_by(|a, b| a.name.cmp(&b.name));
         match self {
             Self::Depth => lanes.sort_by_key(|lane| Reverse(depth(lane))),

@@ -18,15 +18,15 @@ use crate::load::SteadyLoad;
 const FILE_PASSWORD: &str = "a password of a file";
 
 /// The files of one test: exported certificates, passwords, and a company CA.
-pub(crate) struct Desk {
+pub(crate) struct CertificateFiles {
     folder: TempDir,
 }
 
-impl Desk {
+impl CertificateFiles {
     pub(crate) fn new() -> Result<Self> {
-        let desk = Self { folder: tempfile::tempdir()? };
-        std::fs::write(desk.path("password"), format!("{FILE_PASSWORD}\n"))?;
-        Ok(desk)
+        let files = Self { folder: tempfile::tempdir()? };
+        std::fs::write(files.path("password"), format!("{FILE_PASSWORD}\n"))?;
+        Ok(files)
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
@@ -116,14 +116,14 @@ fn done(output: Output) -> Result<()> {
 
 #[tokio::test]
 async fn a_certificate_is_distributed_as_p12_and_activated_under_load() -> Result<()> {
-    let (scene, desk) = (Scene::start(3).await?, Desk::new()?);
+    let (scene, files) = (Scene::start(3).await?, CertificateFiles::new()?);
     scene.partner("alice", &["checksum"]).await?;
-    let (file, password) = (desk.text("mesh.p12"), desk.text("password"));
+    let (file, password) = (files.text("mesh.p12"), files.text("password"));
     run(&scene, 0, &["cert", "generate", "--alias", "mesh", "--shared", "--key", "rsa-2048"]).await?;
     let export = ["cert", "export", "--alias", "mesh", "--out", &file, "--file-password", &password];
     let told = run(&scene, 0, &export).await?;
     assert!(refused(&scene, 0, &export).await?.contains("cannot create"), "a file that is there is not written over");
-    let shown = desk.openssl("pkcs12 -in mesh.p12 -passin file:password -nokeys")?;
+    let shown = files.openssl("pkcs12 -in mesh.p12 -passin file:password -nokeys")?;
     assert!(shown.contains("BEGIN CERTIFICATE"), "{shown}");
 
     // Two nodes do not have the certificate yet. The error names them, and nothing changes.
@@ -132,8 +132,8 @@ async fn a_certificate_is_distributed_as_p12_and_activated_under_load() -> Resul
     assert!(said.contains("has no certificate mesh"), "{said}");
     assert_eq!(scene.node_status(0).await?.certificate.alias, "flotilla-cluster");
 
-    std::fs::write(desk.path("wrong"), "another password\n")?;
-    let wrong = desk.text("wrong");
+    std::fs::write(files.path("wrong"), "another password\n")?;
+    let wrong = files.text("wrong");
     let import =
         |node, password| ["cert", "import", "--node", node, &file, "--alias", "mesh", "--file-password", password];
     let said = refused(&scene, 0, &import("2", &wrong)).await?;
@@ -169,23 +169,23 @@ async fn a_certificate_is_distributed_as_p12_and_activated_under_load() -> Resul
 
 #[tokio::test]
 async fn certificates_that_would_cut_a_node_off_are_refused() -> Result<()> {
-    let (scene, desk) = (Scene::start(3).await?, Desk::new()?);
-    desk.make_company()?;
+    let (scene, files) = (Scene::start(3).await?, CertificateFiles::new()?);
+    files.make_company()?;
     // The certificate is bound to its node, so no other node may import it.
-    let (bound, password) = (desk.text("bound.p12"), desk.text("password"));
+    let (bound, password) = (files.text("bound.p12"), files.text("password"));
     run(&scene, 0, &["cert", "export", "--alias", "flotilla-cluster", "--out", &bound, "--file-password", &password])
         .await?;
     let import = ["cert", "import", "--node", "2", "--alias", "other", "--file-password", &password, &bound];
     let said = refused(&scene, 0, &import).await?;
     assert!(said.contains("bound to node 1") && said.contains("--shared"), "{said}");
     // A certificate from a CA that the cluster does not trust can be stored, but not used.
-    desk.openssl(
+    files.openssl(
         "req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout leaf.key -out leaf.csr -subj /CN=leaf",
     )?;
-    desk.company_signs("leaf.csr", "leaf.pem")?;
-    let pem = [std::fs::read(desk.path("leaf.key"))?, std::fs::read(desk.path("leaf.pem"))?].concat();
-    std::fs::write(desk.path("both.pem"), pem)?;
-    let both = desk.text("both.pem");
+    files.company_signs("leaf.csr", "leaf.pem")?;
+    let pem = [std::fs::read(files.path("leaf.key"))?, std::fs::read(files.path("leaf.pem"))?].concat();
+    std::fs::write(files.path("both.pem"), pem)?;
+    let both = files.text("both.pem");
     for node in ["1", "2", "3"] {
         run(&scene, 0, &["cert", "import", "--node", node, "--alias", "company", "--no-password", &both]).await?;
     }
@@ -194,7 +194,7 @@ async fn certificates_that_would_cut_a_node_off_are_refused() -> Result<()> {
     let replace = ["cert", "import", "--alias", "flotilla-cluster", "--replace", "--no-password", &both];
     let said = refused(&scene, 0, &replace).await?;
     assert!(said.contains("would be refused by this node's own trust") && said.contains("ca import"), "{said}");
-    let company = desk.text("company.pem");
+    let company = files.text("company.pem");
     run(&scene, 0, &["ca", "import", &company]).await?;
     let serial = certificate(&scene, 2, "company").await?.serial;
     run(&scene, 0, &["cert", "revoke", "--serial", &serial, "--reason", "a try"]).await?;
@@ -202,13 +202,13 @@ async fn certificates_that_would_cut_a_node_off_are_refused() -> Result<()> {
     assert!(said.contains("is revoked") && said.contains("node 1 "), "{said}");
     // Each kind of invalid file has its own error.
     let cases: [(&str, &[u8], &str); 3] = [
-        ("key.pem", &std::fs::read(desk.path("leaf.key"))?, "holds a private key and no certificate"),
-        ("certificate.pem", &std::fs::read(desk.path("leaf.pem"))?, "holds no private key"),
+        ("key.pem", &std::fs::read(files.path("leaf.key"))?, "holds a private key and no certificate"),
+        ("certificate.pem", &std::fs::read(files.path("leaf.pem"))?, "holds no private key"),
         ("junk", b"junk", "neither PKCS#12 (.p12, .pfx) nor PEM"),
     ];
     for (name, bytes, expected) in cases {
-        std::fs::write(desk.path(name), bytes)?;
-        let file = desk.text(name);
+        std::fs::write(files.path(name), bytes)?;
+        let file = files.text(name);
         let said = refused(&scene, 0, &["cert", "import", "--alias", "x", "--no-password", &file]).await?;
         assert!(said.contains(expected), "{said}");
     }
@@ -217,23 +217,23 @@ async fn certificates_that_would_cut_a_node_off_are_refused() -> Result<()> {
 }
 
 /// Gives every node a certificate from an external CA, and switches to it.
-async fn switch_to_company(scene: &Scene, desk: &Desk) -> Result<()> {
-    desk.make_company()?;
-    let company = desk.text("company.pem");
+async fn switch_to_company(scene: &Scene, files: &CertificateFiles) -> Result<()> {
+    files.make_company()?;
+    let company = files.text("company.pem");
     run(scene, 0, &["ca", "import", &company]).await?;
     for node in ["1", "2", "3"] {
         let (request, reply) = (format!("{node}.csr"), format!("{node}.pem"));
         let csr =
-            ["cert", "csr", "--node", node, "--alias", "company", "--out", &desk.text(&request)].map(str::to_owned);
+            ["cert", "csr", "--node", node, "--alias", "company", "--out", &files.text(&request)].map(str::to_owned);
         run(scene, 0, &csr.iter().map(String::as_str).collect::<Vec<_>>()).await?;
-        desk.company_signs(&request, &reply)?;
-        let reply = desk.text(&reply);
+        files.company_signs(&request, &reply)?;
+        let reply = files.text(&reply);
         run(scene, 0, &["cert", "import-reply", "--node", node, "--alias", "company", &reply]).await?;
     }
     run(scene, 0, &["param", "set", "Cluster.Crypto.Alias", "company"]).await?;
     // Clients of a node must now trust the company's CA too.
     let own = scene.cluster.nodes.iter().map(|node| node.dir.join("pki/ca.pem"));
-    let client = https_client(&own.chain([desk.path("company.pem")]).collect::<Vec<_>>())?;
+    let client = https_client(&own.chain([files.path("company.pem")]).collect::<Vec<_>>())?;
     for node in &scene.cluster.nodes {
         wait_until("the node shows the company's certificate", DEADLINE, async || {
             let token = std::fs::read_to_string(node.dir.join("admin.token"))?;
@@ -248,8 +248,8 @@ async fn switch_to_company(scene: &Scene, desk: &Desk) -> Result<()> {
 
 #[tokio::test]
 async fn a_revoked_node_is_cut_off_within_a_second_and_can_be_repaired_locally() -> Result<()> {
-    let (mut scene, desk) = (Scene::start(3).await?, Desk::new()?);
-    switch_to_company(&scene, &desk).await?;
+    let (mut scene, files) = (Scene::start(3).await?, CertificateFiles::new()?);
+    switch_to_company(&scene, &files).await?;
     let victim = certificate(&scene, 3, "company").await?;
     let said = refused(&scene, 0, &["cert", "revoke", "--node", "3", "--alias", "company"]).await?;
     assert!(said.contains("node 3 presents the certificate company") && said.contains("--force"), "{said}");
@@ -278,9 +278,9 @@ async fn a_revoked_node_is_cut_off_within_a_second_and_can_be_repaired_locally()
     // The certificate's CA is external, so an operator has to create a new request in the node's folder.
     scene.cluster.nodes[2].kill()?;
     let dir = scene.cluster.nodes[2].dir.display().to_string();
-    let (request, reply) = (desk.text("again.csr"), desk.text("again.pem"));
+    let (request, reply) = (files.text("again.csr"), files.text("again.pem"));
     done(flotilla(&["cert", "csr", "--dir", &dir, "--alias", "company", "--out", &request])?)?;
-    desk.company_signs("again.csr", "again.pem")?;
+    files.company_signs("again.csr", "again.pem")?;
     done(flotilla(&["cert", "import-reply", "--dir", &dir, "--alias", "company", &reply])?)?;
     scene.cluster.start_node(2)?;
     scene.settled().await?;
@@ -450,15 +450,15 @@ async fn a_short_lived_ca_is_renewed_automatically() -> Result<()> {
 
 #[tokio::test]
 async fn a_node_folder_can_be_prepared_manually() -> Result<()> {
-    let desk = Desk::new()?;
-    let (dir, path) = (desk.text("node"), |name: &str| desk.text(name));
+    let files = CertificateFiles::new()?;
+    let (dir, path) = (files.text("node"), |name: &str| files.text(name));
     let said = |output: Output| String::from_utf8_lossy(&output.stderr).into_owned();
     let unnamed = said(flotilla(&["ca", "generate", "--dir", &dir])?);
     assert!(unnamed.contains("--common-name"), "{unnamed}");
     done(flotilla(&["ca", "generate", "--dir", &dir, "--common-name", "a CA by hand", "--key", "ed25519"])?)?;
     let (pem, file, password) = (path("ca.pem"), path("shared.p12"), path("password"));
     done(flotilla(&["ca", "export", "--dir", &dir, "--out", &pem])?)?;
-    assert!(desk.openssl("x509 -in ca.pem -noout -subject")?.contains("a CA by hand"));
+    assert!(files.openssl("x509 -in ca.pem -noout -subject")?.contains("a CA by hand"));
     let unbound = said(flotilla(&["cert", "generate", "--dir", &dir, "--alias", "mesh"])?);
     assert!(unbound.contains("--shared"), "{unbound}");
     let generate = [

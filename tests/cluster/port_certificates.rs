@@ -10,31 +10,31 @@ use flotilla_pki::{Authority, AuthorityParameters, Fingerprint, IssueParameters,
 use reqwest::StatusCode;
 use reqwest::tls::TlsInfo;
 
-use crate::certificates::{Desk, certificate, refused, run};
+use crate::certificates::{CertificateFiles, certificate, refused, run};
 use crate::common::{DEADLINE, Scene};
 
 const SITE: &str = "files.example.test";
 
 /// Issues a server certificate for these names from the mock public CA. One file holds the key, the certificate and the CA.
-fn issue(desk: &Desk, name: &str, names: &str) -> Result<String> {
-    desk.openssl(&format!(
+fn issue(files: &CertificateFiles, name: &str, names: &str) -> Result<String> {
+    files.openssl(&format!(
         "req -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout {name}.key -out {name}.csr -subj /CN={SITE}"
     ))?;
-    std::fs::write(desk.path("servers"), format!("subjectAltName={names}\nextendedKeyUsage=serverAuth\n"))?;
-    desk.openssl(&format!(
+    std::fs::write(files.path("servers"), format!("subjectAltName={names}\nextendedKeyUsage=serverAuth\n"))?;
+    files.openssl(&format!(
         "x509 -req -in {name}.csr -CA company.pem -CAkey company.key -CAcreateserial -out {name}.pem -days 20 -extfile servers"
     ))?;
     let parts = [format!("{name}.key"), format!("{name}.pem"), "company.pem".to_owned()];
-    let parts = parts.iter().map(|part| std::fs::read(desk.path(part))).collect::<std::io::Result<Vec<_>>>()?;
-    std::fs::write(desk.path(&format!("{name}-all.pem")), parts.concat())?;
-    Ok(desk.text(&format!("{name}-all.pem")))
+    let parts = parts.iter().map(|part| std::fs::read(files.path(part))).collect::<std::io::Result<Vec<_>>>()?;
+    std::fs::write(files.path(&format!("{name}-all.pem")), parts.concat())?;
+    Ok(files.text(&format!("{name}-all.pem")))
 }
 
 /// The certificate seen by a partner that trusts only the mock public CA.
-async fn seen_by_partner(scene: &Scene, desk: &Desk, path: &str) -> Result<(StatusCode, String)> {
+async fn seen_by_partner(scene: &Scene, files: &CertificateFiles, path: &str) -> Result<(StatusCode, String)> {
     let port = scene.cluster.nodes[0].ports.transfer;
     let client = reqwest::Client::builder()
-        .tls_backend_preconfigured(tls_client_config(&[desk.path("company.pem")])?)
+        .tls_backend_preconfigured(tls_client_config(&[files.path("company.pem")])?)
         .tls_info(true)
         .no_proxy()
         .resolve(SITE, SocketAddr::from(([127, 0, 0, 1], port)));
@@ -59,10 +59,10 @@ async fn wait_shown(scene: &Scene, port: &str, alias: &str) -> Result<PortCertif
 
 #[tokio::test]
 async fn a_public_ca_certificate_serves_partners_and_is_renewed_without_a_restart() -> Result<()> {
-    let (scene, desk) = (Scene::start(1).await?, Desk::new()?);
-    desk.make_company()?;
+    let (scene, files) = (Scene::start(1).await?, CertificateFiles::new()?);
+    files.make_company()?;
     let names = format!("DNS:{SITE}");
-    let first = issue(&desk, "first", &names)?;
+    let first = issue(&files, "first", &names)?;
     let taken = run(&scene, 0, &["cert", "import", "--alias", "site", "--no-password", &first]).await?;
     let taken: CertificateView = serde_json::from_value(taken)?;
     assert_eq!(
@@ -71,11 +71,11 @@ async fn a_public_ca_certificate_serves_partners_and_is_renewed_without_a_restar
     );
     let said = refused(&scene, 0, &["param", "set", "Cluster.Crypto.Alias", "site"]).await?;
     assert!(said.contains("is not for clients"), "{said}");
-    ensure!(seen_by_partner(&scene, &desk, "/").await.is_err(), "the partner does not trust the nodes' own CA");
+    ensure!(seen_by_partner(&scene, &files, "/").await.is_err(), "the partner does not trust the nodes' own CA");
 
     run(&scene, 0, &["param", "set", "Gateway.Crypto.Alias", "site"]).await?;
     let on_port = wait_shown(&scene, "partners", "site").await?;
-    assert_eq!(seen_by_partner(&scene, &desk, "/").await?.1, taken.fingerprint);
+    assert_eq!(seen_by_partner(&scene, &files, "/").await?.1, taken.fingerprint);
     assert_eq!(on_port.fingerprint, taken.fingerprint);
     for port in ["cluster", "administration"] {
         assert_eq!(shown(&scene, port).await?.alias, "flotilla-cluster");
@@ -85,11 +85,11 @@ async fn a_public_ca_certificate_serves_partners_and_is_renewed_without_a_restar
     assert!(said.contains("Gateway.Crypto.Alias selects it"), "{said}");
 
     // The new certificate is in use when the command returns, or shortly after.
-    let second = issue(&desk, "second", &names)?;
+    let second = issue(&files, "second", &names)?;
     let next = run(&scene, 0, &["cert", "import", "--alias", "site", "--replace", "--no-password", &second]).await?;
     let next = next["fingerprint"].as_str().context("no fingerprint")?.to_owned();
     wait_until("partners see the new certificate", DEADLINE, async || {
-        Ok((seen_by_partner(&scene, &desk, "/").await?.1 == next).then_some(()))
+        Ok((seen_by_partner(&scene, &files, "/").await?.1 == next).then_some(()))
     })
     .await?;
     run(&scene, 0, &["param", "unset", "Gateway.Crypto.Alias"]).await?;
@@ -98,15 +98,15 @@ async fn a_public_ca_certificate_serves_partners_and_is_renewed_without_a_restar
 
 #[tokio::test]
 async fn the_cli_reaches_its_node_whatever_certificate_the_admin_port_presents() -> Result<()> {
-    let (mut scene, desk) = (Scene::start(1).await?, Desk::new()?);
-    desk.make_company()?;
-    let elsewhere = issue(&desk, "elsewhere", &format!("DNS:{SITE}"))?;
+    let (mut scene, files) = (Scene::start(1).await?, CertificateFiles::new()?);
+    files.make_company()?;
+    let elsewhere = issue(&files, "elsewhere", &format!("DNS:{SITE}"))?;
     run(&scene, 0, &["cert", "import", "--alias", "elsewhere", "--no-password", &elsewhere]).await?;
     let said = refused(&scene, 0, &["param", "set", "Admin.Crypto.Alias", "elsewhere"]).await?;
     assert!(said.contains("which operators use to reach the node"), "{said}");
 
     // This certificate comes from a CA that neither the node nor the cluster trusts.
-    let console = issue(&desk, "console", "DNS:localhost,IP:127.0.0.1")?;
+    let console = issue(&files, "console", "DNS:localhost,IP:127.0.0.1")?;
     run(&scene, 0, &["cert", "import", "--alias", "console", "--no-password", &console]).await?;
     run(&scene, 0, &["param", "set", "Admin.Crypto.Alias", "console"]).await?;
     wait_shown(&scene, "administration", "console").await?;
@@ -145,7 +145,7 @@ async fn the_cli_reaches_its_node_whatever_certificate_the_admin_port_presents()
 }
 
 /// Issues a certificate for all nodes from an external CA. The file includes its key.
-fn issue_for_nodes(desk: &Desk, company: &Authority, name: &str, lifetime: Duration) -> Result<String> {
+fn issue_for_nodes(files: &CertificateFiles, company: &Authority, name: &str, lifetime: Duration) -> Result<String> {
     let parameters = IssueParameters {
         common_name: "all nodes".to_owned(),
         names: vec!["localhost".to_owned(), "127.0.0.1".to_owned()],
@@ -154,8 +154,8 @@ fn issue_for_nodes(desk: &Desk, company: &Authority, name: &str, lifetime: Durat
         algorithm: KeyAlgorithm::default(),
     };
     let issued = company.issue("company".parse()?, &parameters)?;
-    std::fs::write(desk.path(name), issued.to_pem(None)?.as_bytes())?;
-    Ok(desk.text(name))
+    std::fs::write(files.path(name), issued.to_pem(None)?.as_bytes())?;
+    Ok(files.text(name))
 }
 
 /// The certificate that a node presents to other nodes, queried on the node's own host.
@@ -167,13 +167,13 @@ async fn shown_to_nodes(scene: &Scene, index: usize) -> Result<CertificateStatus
 #[tokio::test]
 async fn an_expired_certificate_is_replaced_on_running_nodes() -> Result<()> {
     const LIFETIME: Duration = Duration::from_secs(60);
-    let (scene, desk) = (Scene::start(2).await?, Desk::new()?);
+    let (scene, files) = (Scene::start(2).await?, CertificateFiles::new()?);
     let (common_name, lifetime) = ("company".to_owned(), 60 * LIFETIME);
     let company =
         Authority::generate(&AuthorityParameters { common_name, lifetime, algorithm: KeyAlgorithm::default() })?;
-    std::fs::write(desk.path("company.pem"), company.certificate_pem())?;
-    run(&scene, 0, &["ca", "import", &desk.text("company.pem")]).await?;
-    let short = issue_for_nodes(&desk, &company, "short.pem", LIFETIME)?;
+    std::fs::write(files.path("company.pem"), company.certificate_pem())?;
+    run(&scene, 0, &["ca", "import", &files.text("company.pem")]).await?;
+    let short = issue_for_nodes(&files, &company, "short.pem", LIFETIME)?;
     for node in ["1", "2"] {
         run(&scene, 0, &["cert", "import", "--node", node, "--alias", "company", "--no-password", &short]).await?;
     }
@@ -188,7 +188,7 @@ async fn an_expired_certificate_is_replaced_on_running_nodes() -> Result<()> {
         }
     }
     // The nodes still have a majority, which importing a certificate requires.
-    let long = issue_for_nodes(&desk, &company, "long.pem", 30 * LIFETIME)?;
+    let long = issue_for_nodes(&files, &company, "long.pem", 30 * LIFETIME)?;
     for node in ["1", "2"] {
         let import = ["cert", "import", "--node", node, "--alias", "company", "--replace", "--no-password", &long];
         wait_until("the new certificate is imported", DEADLINE, async || Ok(run(&scene, 0, &import).await.ok()))
@@ -205,8 +205,8 @@ async fn an_expired_certificate_is_replaced_on_running_nodes() -> Result<()> {
 }
 
 /// Creates a certificate on node 1, copies it to node 2, and returns its fingerprint.
-async fn share(scene: &Scene, desk: &Desk, alias: &str, lifetime: &str) -> Result<String> {
-    let file = desk.text(alias);
+async fn share(scene: &Scene, files: &CertificateFiles, alias: &str, lifetime: &str) -> Result<String> {
+    let file = files.text(alias);
     let made = run(scene, 0, &["cert", "generate", "--alias", alias, "--shared", "--lifetime", lifetime]).await?;
     run(scene, 0, &["cert", "export", "--alias", alias, "--format", "pem", "--no-password", "--out", &file]).await?;
     run(scene, 0, &["cert", "import", "--node", "2", "--alias", alias, "--no-password", &file]).await?;
@@ -226,10 +226,10 @@ async fn succeeded(scene: &Scene, alias: &str, former: &str) -> Result<()> {
 
 #[tokio::test]
 async fn a_shared_certificate_stays_shared_after_renewal() -> Result<()> {
-    let (scene, desk) = (Scene::start(2).await?, Desk::new()?);
-    let former = share(&scene, &desk, "by-hand", "30d").await?;
+    let (scene, files) = (Scene::start(2).await?, CertificateFiles::new()?);
+    let former = share(&scene, &files, "by-hand", "30d").await?;
     run(&scene, 0, &["cert", "renew", "--alias", "by-hand"]).await?;
     succeeded(&scene, "by-hand", &former).await?;
-    let former = share(&scene, &desk, "by-itself", "60s").await?;
+    let former = share(&scene, &files, "by-itself", "60s").await?;
     succeeded(&scene, "by-itself", &former).await
 }

@@ -43,11 +43,11 @@ use clap::{Parser, Subcommand};
 #[command(name = "cargo xtask", about = "Development tasks for this repository")]
 struct Arguments {
     #[command(subcommand)]
-    chore: Chore,
+    command: XtaskCommand,
 }
 
 #[derive(Subcommand)]
-enum Chore {
+enum XtaskCommand {
     /// Run everything that must pass: format, lints, dependencies, documentation, demo, all tests
     Test(suite::Options),
     /// Format all code (--check only reports differences)
@@ -111,27 +111,27 @@ enum Chore {
 }
 
 fn main() -> ExitCode {
-    let result = step::enter_repository().and_then(|()| match Arguments::parse().chore {
-        Chore::Test(options) => suite::test(&options),
-        Chore::Fmt { check } => format::format(check),
-        Chore::Lint => format::lint(),
-        Chore::Tidy => tidy::check(),
-        Chore::Scripts => scripts::check(),
-        Chore::Deny => deny::check(),
-        Chore::Audit(options) => audit::check(&options),
-        Chore::Licences => licences::write(),
-        Chore::Docs { check } => docs::docs(check),
-        Chore::ApiTest { long, seed } => api_test::check(long, seed),
-        Chore::Demo => build::build().and_then(|()| demo::check()),
-        Chore::Package(options) => distribution::package(&options),
-        Chore::UpgradeTest(arguments) => upgrade_test::check(&arguments),
-        Chore::Sim(options) => simulation::run(&options),
-        Chore::Fuzz(options) => fuzz::run(&options),
-        Chore::Sizing => bench::sizing(),
-        Chore::Parts { short: false, .. } => parts::measure(parts::Run::Release),
-        Chore::Parts { record: false, .. } => parts::measure(parts::Run::Short),
-        Chore::Parts { .. } => parts::measure(parts::Run::ShortToRecord),
-        Chore::Bench { arguments } => bench::bench(&arguments),
+    let result = step::enter_repository().and_then(|()| match Arguments::parse().command {
+        XtaskCommand::Test(options) => suite::test(&options),
+        XtaskCommand::Fmt { check } => format::format(check),
+        XtaskCommand::Lint => format::lint(),
+        XtaskCommand::Tidy => tidy::check(),
+        XtaskCommand::Scripts => scripts::check(),
+        XtaskCommand::Deny => deny::check(),
+        XtaskCommand::Audit(options) => audit::check(&options),
+        XtaskCommand::Licences => licences::write(),
+        XtaskCommand::Docs { check } => docs::docs(check),
+        XtaskCommand::ApiTest { long, seed } => api_test::check(long, seed),
+        XtaskCommand::Demo => build::build().and_then(|()| demo::check()),
+        XtaskCommand::Package(options) => distribution::package(&options),
+        XtaskCommand::UpgradeTest(arguments) => upgrade_test::check(&arguments),
+        XtaskCommand::Sim(options) => simulation::run(&options),
+        XtaskCommand::Fuzz(options) => fuzz::run(&options),
+        XtaskCommand::Sizing => bench::sizing(),
+        XtaskCommand::Parts { short: false, .. } => parts::measure(parts::Run::Release),
+        XtaskCommand::Parts { record: false, .. } => parts::measure(parts::Run::Short),
+        XtaskCommand::Parts { .. } => parts::measure(parts::Run::ShortToRecord),
+        XtaskCommand::Bench { arguments } => bench::bench(&arguments),
     });
     match result {
         Ok(()) => ExitCode::SUCCESS,

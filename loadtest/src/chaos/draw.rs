@@ -7,7 +7,7 @@ use rand::SeedableRng;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
-use super::faults::{Company, Fault};
+use super::faults::{Fault, FaultCompatibility};
 
 /// Positions of the nodes in a three-node cluster.
 const PLACES: [usize; 3] = [1, 2, 3];
@@ -101,14 +101,14 @@ pub(super) fn plan(seed: u64, number: u32, faults: &[Fault], workload: Workload)
     let mut moments = String::new();
     // Changes that wait for other faults to end come last, because they would delay everything after them.
     let mut sorted = faults.clone();
-    sorted.sort_by_key(|fault| (*fault == Fault::JoinAndLeave, fault.company() == Company::Alone));
+    sorted.sort_by_key(|fault| (*fault == Fault::JoinAndLeave, fault.company() == FaultCompatibility::Alone));
     for (index, fault) in sorted.iter().enumerate() {
         let s = 1.0 + index as f64 * random.random_range(0..=12_u32) as f64 / 10.0;
         moments.push_str(&fault.moments(places[index], s, &mut random));
     }
     let gap = format!("expect = {{ gap_ms = {GAP_MAX_MS} }}");
     // No gap limit for the restore faults: clients have to wait while folders are copied and the cluster has no majority.
-    let gap = if faults.iter().any(|fault| fault.company() == Company::Alone) { String::new() } else { gap };
+    let gap = if faults.iter().any(|fault| fault.company() == FaultCompatibility::Alone) { String::new() } else { gap };
     let names = faults.iter().map(|fault| fault.name()).collect::<Vec<_>>().join(", ");
     let mut scenario = String::new();
     // Writing to a string does not fail.
@@ -127,14 +127,14 @@ fn with_company(first: Fault, faults: &[Fault], random: &mut ChaCha8Rng) -> Vec<
     let count = *[1, 2, 2, 2, 3].choose(random).unwrap_or(&1);
     let mut chosen = vec![first];
     let fits = |fault: &Fault, chosen: &[Fault]| {
-        let has_disk = chosen.iter().any(|other| other.company() == Company::NoOtherDisk);
+        let has_disk = chosen.iter().any(|other| other.company() == FaultCompatibility::NoOtherDisk);
         match fault.company() {
-            Company::Any => !chosen.contains(fault),
-            Company::NoOtherDisk => !has_disk,
-            Company::Alone => false,
+            FaultCompatibility::Any => !chosen.contains(fault),
+            FaultCompatibility::NoOtherDisk => !has_disk,
+            FaultCompatibility::Alone => false,
         }
     };
-    while first.company() != Company::Alone && chosen.len() < count {
+    while first.company() != FaultCompatibility::Alone && chosen.len() < count {
         let others: Vec<Fault> = faults.iter().copied().filter(|fault| fits(fault, &chosen)).collect();
         let Some(next) = others.choose(random) else { break };
         chosen.push(*next);
@@ -163,7 +163,7 @@ mod tests {
             assert!(scenario.loads.len() == LOADS.len() + 1 && scenario.loads.iter().all(|load| load.rate >= RATE_MIN));
             assert_eq!(plan.scenario, super::plan(7, number, faults, workload).scenario);
             assert_ne!(plan.scenario, super::plan(8, number, faults, workload).scenario);
-            let disks = plan.faults.iter().filter(|fault| fault.company() == Company::NoOtherDisk).count();
+            let disks = plan.faults.iter().filter(|fault| fault.company() == FaultCompatibility::NoOtherDisk).count();
             assert!(disks <= 1 && (1..=3).contains(&plan.faults.len()), "{:?}", plan.faults);
             seen.extend(plan.faults);
         }

@@ -7,12 +7,12 @@ use std::path::Path;
 use anyhow::{Context, Result};
 
 use super::draw::Plan;
-use super::{Ground, Round};
+use super::{Round, SharedCluster};
 use crate::report::run::Check;
 
 pub(super) fn keep(
     folder: &Path,
-    ground: &Ground,
+    ground: &SharedCluster,
     plan: &Plan,
     repeat: &str,
     round: &Round,

@@ -59,7 +59,7 @@ pub(crate) enum Fault {
 
 /// Which other faults may occur in the same round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Company {
+pub(super) enum FaultCompatibility {
     Any,
     /// The fault loses a disk. A second disk lost at the same time could hold the only other copy of a file.
     NoOtherDisk,
@@ -72,11 +72,13 @@ impl Fault {
         self.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned())
     }
 
-    pub(super) fn company(self) -> Company {
+    pub(super) fn company(self) -> FaultCompatibility {
         match self {
-            Self::LogShortened | Self::LogFlipped | Self::Replace | Self::JoinAndLeave => Company::NoOtherDisk,
-            Self::RestoreAll | Self::RestoreOne => Company::Alone,
-            _ => Company::Any,
+            Self::LogShortened | Self::LogFlipped | Self::Replace | Self::JoinAndLeave => {
+                FaultCompatibility::NoOtherDisk
+            }
+            Self::RestoreAll | Self::RestoreOne => FaultCompatibility::Alone,
+            _ => FaultCompatibility::Any,
         }
     }
 

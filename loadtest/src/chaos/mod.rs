@@ -9,14 +9,14 @@
 //! | `draw` | generation of the rounds |
 //! | `evidence` | the files saved after a breach |
 //! | `faults` | the faults, and the scenario lines for each |
-//! | `peace` | checks after a round, in addition to those of every scenario |
+//! | `recovery_check` | checks after a round, in addition to those of every scenario |
 //! | `server_logs` | errors in the nodes' logs, and which of them are expected |
 //! | `summary` | the final summary: a line for each fault, and a table of breaches |
 
 mod draw;
 mod evidence;
 mod faults;
-mod peace;
+mod recovery_check;
 mod server_logs;
 mod summary;
 
@@ -29,12 +29,12 @@ use flotilla_local_cluster::NodeNetwork;
 use crate::arguments::Binary;
 use crate::collector::progress;
 use crate::report::run::{Check, Run};
-use crate::run::{ENDED_BY_ITSELF, Running, Site, trial};
+use crate::run::{ENDED_BY_ITSELF, RunCluster, RunningLoad, trial};
 use crate::scenario::Scenario;
 use crate::terminal;
 use draw::{Plan, Workload};
 use faults::Fault;
-use peace::Peace;
+use recovery_check::RecoveryCheck;
 use summary::Summary;
 
 /// Number of rounds that share a cluster, unless one of them finds a breach.
@@ -90,14 +90,14 @@ impl ChaosArguments {
 }
 
 /// A cluster that is shared by consecutive rounds.
-struct Ground {
-    site: Site,
-    peace: Peace,
+struct SharedCluster {
+    site: RunCluster,
+    recovery_check: RecoveryCheck,
     rounds: u32,
     /// Loads of this cluster's earlier rounds. Their acknowledgements must stay valid until the last round.
-    former: Vec<Running>,
+    former: Vec<RunningLoad>,
     /// Loads of the latest round.
-    loads: Vec<Running>,
+    loads: Vec<RunningLoad>,
     folder: tempfile::TempDir,
 }
 
@@ -109,13 +109,13 @@ pub(crate) async fn run(arguments: &ChaosArguments) -> Result<()> {
     let report = arguments.report.clone().unwrap_or_else(|| format!("chaos-{}", arguments.seed).into());
     let faults = faults::choose(&arguments.only, arguments.previous.is_some());
     let mut summary = Summary::default();
-    let mut ground: Option<Ground> = None;
+    let mut ground: Option<SharedCluster> = None;
     for number in arguments.first..arguments.first.saturating_add(arguments.rounds) {
         let plan = draw::plan(arguments.seed, number, &faults, workload);
         progress(format!("round {number}: {}", plan.names()));
         let mut here = match ground.take() {
             Some(ground) => ground,
-            None => Ground::new(&binary, arguments.previous.as_deref()).await?,
+            None => SharedCluster::new(&binary, arguments.previous.as_deref()).await?,
         };
         let round = here.round(&plan).await;
         let breaches = round.breaches();
@@ -153,7 +153,7 @@ fn died(run: &Run) -> Option<Check> {
 struct Round {
     /// An error means that the round could not be completed, which also counts as a breach.
     run: Result<Run>,
-    peace: Vec<Check>,
+    recovery_check: Vec<Check>,
 }
 
 impl Round {
@@ -165,11 +165,11 @@ impl Round {
                 vec![Check { name, passed: false, detail: format!("{error:#}") }]
             }
         };
-        checks.into_iter().chain(self.peace.iter().cloned()).filter(|check| !check.passed).collect()
+        checks.into_iter().chain(self.recovery_check.iter().cloned()).filter(|check| !check.passed).collect()
     }
 }
 
-impl Ground {
+impl SharedCluster {
     /// Startup may fail on a machine that is busy with other work. That is not a finding.
     async fn new(binary: &Path, previous: Option<&Path>) -> Result<Self> {
         for _ in 1..STARTS_MAX {
@@ -186,23 +186,30 @@ impl Ground {
         let folder = tempfile::tempdir()?;
         let network = NodeNetwork::named_namespaces(NODES)?;
         let dir = folder.path().join("cluster");
-        let mut site = Site::start_own(network, previous.unwrap_or(binary), &dir, NODES).await?;
+        let mut site = RunCluster::start_own(network, previous.unwrap_or(binary), &dir, NODES).await?;
         site.binary = Some(binary.to_owned());
         site.set_parameters(&Scenario::parse("settings", &draw::settings())?).await?;
-        Ok(Self { site, peace: Peace::default(), rounds: 0, former: Vec::new(), loads: Vec::new(), folder })
+        Ok(Self {
+            site,
+            recovery_check: RecoveryCheck::default(),
+            rounds: 0,
+            former: Vec::new(),
+            loads: Vec::new(),
+            folder,
+        })
     }
 
     async fn round(&mut self, plan: &Plan) -> Round {
         self.rounds += 1;
         self.former.append(&mut self.loads);
         let run = self.go_through(plan).await;
-        let mut peace = self.peace.checks(&self.site, plan).await;
+        let mut recovery_check = self.recovery_check.checks(&self.site, plan).await;
         if self.rounds == ROUNDS_OF_A_CLUSTER && run.is_ok() {
             for load in &self.former {
-                peace.extend(load.look_again().await);
+                recovery_check.extend(load.look_again().await);
             }
         }
-        Round { run, peace }
+        Round { run, recovery_check }
     }
 
     async fn go_through(&mut self, plan: &Plan) -> Result<Run> {

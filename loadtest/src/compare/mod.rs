@@ -71,7 +71,7 @@ enum Contender {
 }
 
 /// One round of one contender.
-struct Measured {
+struct RoundResult {
     /// Version and settings.
     about: String,
     values: Values,
@@ -99,7 +99,7 @@ pub(crate) async fn run(arguments: &CompareArguments) -> Result<()> {
     }
     let (dir, _temporary) = arguments.cluster.folder()?;
     let binary = arguments.cluster.binary()?;
-    let mut stage = Stage { binary, dir, peers, sources: None, about: BTreeMap::new(), arguments };
+    let mut stage = ComparisonSetup { binary, dir, peers, sources: None, about: BTreeMap::new(), arguments };
     let mut tables = Vec::new();
     for group in arguments.groups() {
         let rounds = stage.rounds(group).await?;
@@ -127,7 +127,7 @@ impl CompareArguments {
 }
 
 /// Programs, files and options shared by all rounds.
-struct Stage<'a> {
+struct ComparisonSetup<'a> {
     binary: PathBuf,
     dir: PathBuf,
     peers: Option<Peers>,
@@ -136,7 +136,7 @@ struct Stage<'a> {
     arguments: &'a CompareArguments,
 }
 
-impl Stage<'_> {
+impl ComparisonSetup<'_> {
     async fn rounds(&mut self, group: Group) -> Result<Rounds> {
         let rivals = self.arguments.rivals().into_iter().filter(|rival| rival.groups().contains(&group));
         let mut order: Vec<Contender> =
@@ -160,7 +160,7 @@ impl Stage<'_> {
     }
 
     /// Retries a rival that fails. A failure of Flotilla aborts the comparison.
-    async fn measure_patiently(&mut self, contender: Contender, group: Group, round: u32) -> Result<Measured> {
+    async fn measure_patiently(&mut self, contender: Contender, group: Group, round: u32) -> Result<RoundResult> {
         let tries = if contender == Contender::Flotilla { 1 } else { RIVAL_TRIES };
         let mut attempt = 1;
         loop {
@@ -177,7 +177,7 @@ impl Stage<'_> {
         }
     }
 
-    async fn measure(&mut self, contender: Contender, group: Group, dir: PathBuf) -> Result<Measured> {
+    async fn measure(&mut self, contender: Contender, group: Group, dir: PathBuf) -> Result<RoundResult> {
         if group.has_files() && self.sources.is_none() {
             self.sources = Some(files::Sources::make(&self.dir.join("sources"))?);
         }
@@ -185,7 +185,7 @@ impl Stage<'_> {
             Contender::Flotilla => {
                 let sources = self.sources.as_ref();
                 let values = ours::measure(&self.binary, &dir, group, self.arguments, sources).await?;
-                Ok(Measured { about: ours::about(&self.binary).await?, values })
+                Ok(RoundResult { about: ours::about(&self.binary).await?, values })
             }
             Contender::Rival(rival @ (Rival::Nginx | Rival::Openssh)) => {
                 files::measure_rival(rival, group, &dir, self.sources.as_ref().context("no files to send")?).await

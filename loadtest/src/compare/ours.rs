@@ -7,10 +7,10 @@ use anyhow::{Context, Result};
 
 use super::contender::Group;
 use super::{CompareArguments, Values, files};
-use crate::bed::Bed;
 use crate::events::{self, Driver, Queue, end_to_end, pace, publish};
 use crate::figures;
 use crate::statistics::percentile_ms;
+use crate::testbed::Testbed;
 
 /// Version and settings.
 pub(super) async fn about(binary: &Path) -> Result<String> {
@@ -27,16 +27,16 @@ pub(super) async fn measure(
     arguments: &CompareArguments,
     sources: Option<&files::Sources>,
 ) -> Result<Values> {
-    let mut bed = Bed::start(binary, dir).await?;
+    let mut testbed = Testbed::start(binary, dir).await?;
     let values = match group {
-        Group::Events => of_events(&bed, arguments).await?,
-        Group::Parameters => of_parameters(&bed, arguments).await?,
-        Group::Failover => of_failover(&mut bed, arguments.kills).await?,
+        Group::Events => of_events(&testbed, arguments).await?,
+        Group::Parameters => of_parameters(&testbed, arguments).await?,
+        Group::Failover => of_failover(&mut testbed, arguments.kills).await?,
         Group::Files | Group::Sftp => {
-            files::measure_ours(&bed, group, dir, sources.context("no files to send")?).await?
+            files::measure_ours(&testbed, group, dir, sources.context("no files to send")?).await?
         }
     };
-    bed.cluster.stop().await?;
+    testbed.cluster.stop().await?;
     // Keep the files until the end: after many deletions, the file system is slow to create files for several minutes.
     if !group.has_files() {
         std::fs::remove_dir_all(dir).with_context(|| format!("cannot remove {}", dir.display()))?;
@@ -44,10 +44,10 @@ pub(super) async fn measure(
     Ok(values)
 }
 
-async fn of_events(bed: &Bed, arguments: &CompareArguments) -> Result<Values> {
+async fn of_events(testbed: &Testbed, arguments: &CompareArguments) -> Result<Values> {
     let (stream, duration) = (&arguments.stream, Duration::from_secs(arguments.run.seconds));
-    events::prepare(bed, stream).await?;
-    let (queue, driver) = (Queue::of(bed)?, Driver::new(bed, stream).await?);
+    events::prepare(testbed, stream).await?;
+    let (queue, driver) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?);
     let mut values = Values::new();
     for window in &stream.windows {
         let run = publish::run(&queue, &driver, stream, *window, duration).await?;
@@ -68,11 +68,11 @@ async fn of_events(bed: &Bed, arguments: &CompareArguments) -> Result<Values> {
     Ok(values)
 }
 
-async fn of_parameters(bed: &Bed, arguments: &CompareArguments) -> Result<Values> {
+async fn of_parameters(testbed: &Testbed, arguments: &CompareArguments) -> Result<Values> {
     let mut values = Values::new();
     for writers in &arguments.stream.windows {
         let duration = Duration::from_secs(arguments.run.seconds);
-        let written = figures::write_parameters(bed, *writers as usize, duration).await?;
+        let written = figures::write_parameters(testbed, *writers as usize, duration).await?;
         for (end, value) in [
             ("per_s", written.rate),
             ("p50_ms", percentile_ms(&written.latencies, 0.5)),
@@ -86,8 +86,8 @@ async fn of_parameters(bed: &Bed, arguments: &CompareArguments) -> Result<Values
     Ok(values)
 }
 
-async fn of_failover(bed: &mut Bed, kills: u32) -> Result<Values> {
-    let mut gaps_ms = figures::kill_primaries(bed, kills).await?;
+async fn of_failover(testbed: &mut Testbed, kills: u32) -> Result<Values> {
+    let mut gaps_ms = figures::kill_primaries(testbed, kills).await?;
     gaps_ms.sort_by(f64::total_cmp);
     let worst = gaps_ms.last().copied().context("no node was killed")?;
     Ok(Values::from([("failover_ms".to_owned(), gaps_ms[gaps_ms.len() / 2]), ("failover_worst_ms".to_owned(), worst)]))

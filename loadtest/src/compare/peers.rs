@@ -8,7 +8,7 @@ use serde::Deserialize;
 use tokio::process::Command;
 
 use super::contender::{Group, Rival};
-use super::{Measured, Values};
+use super::{RoundResult, Values};
 
 pub(super) struct Peers {
     program: PathBuf,
@@ -20,7 +20,7 @@ pub(super) struct Peers {
 }
 
 #[derive(Deserialize)]
-struct Answer {
+struct PeerOutput {
     about: String,
     figures: Values,
 }
@@ -40,7 +40,7 @@ impl Peers {
         Ok(Self { program, programs, windows: windows.to_vec(), seconds, kills })
     }
 
-    pub(super) async fn measure(&self, rival: Rival, group: Group) -> Result<Measured> {
+    pub(super) async fn measure(&self, rival: Rival, group: Group) -> Result<RoundResult> {
         let mut command = Command::new(&self.program);
         let flags: &[&str] = match rival {
             Rival::Nats => &["nats"],
@@ -65,8 +65,8 @@ impl Peers {
         drop(held_open);
         let errors = String::from_utf8_lossy(&output.stderr);
         ensure!(output.status.success(), "{} exited with {}: {}", rival.title(), output.status, errors.trim());
-        let answer: Answer = serde_json::from_slice(&output.stdout).context("the program printed no figures")?;
-        Ok(Measured { about: answer.about, values: answer.figures })
+        let answer: PeerOutput = serde_json::from_slice(&output.stdout).context("the program printed no figures")?;
+        Ok(RoundResult { about: answer.about, values: answer.figures })
     }
 }
 

@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use serde::Serialize;
 
 use super::contender::{Group, Rival};
-use super::subject::Subject;
+use super::subject::ComparedMetric;
 use super::{Contender, Rounds, Values};
 use crate::report::run::Machine;
 use crate::statistics::{Figure, short};
@@ -19,20 +19,20 @@ use crate::terminal;
 pub(super) struct Report {
     machine: Machine,
     rounds: u32,
-    contenders: Vec<About>,
+    contenders: Vec<ContenderInfo>,
     tables: Vec<Table>,
 }
 
 /// Version and settings of a contender.
 #[derive(Serialize)]
-struct About {
+struct ContenderInfo {
     name: &'static str,
     about: String,
 }
 
 impl Report {
     pub(super) fn new(about: BTreeMap<Contender, String>, tables: Vec<Table>, rounds: u32) -> Self {
-        let contenders = about.into_iter().map(|(contender, about)| About { name: contender.title(), about });
+        let contenders = about.into_iter().map(|(contender, about)| ContenderInfo { name: contender.title(), about });
         Self { machine: Machine::here(), rounds, contenders: contenders.collect(), tables }
     }
 
@@ -65,7 +65,7 @@ impl Report {
             let _ = write!(text, "\n## {:?}\n\n{}", table.group, table.markdown());
         }
         text.push_str("\n## Versions and settings\n\n");
-        for About { name, about } in &self.contenders {
+        for ContenderInfo { name, about } in &self.contenders {
             let _ = writeln!(text, "- **{name}**: {about}");
         }
         text
@@ -84,11 +84,11 @@ pub(super) struct Row {
     what: String,
     unit: &'static str,
     flotilla: Figure,
-    rivals: Vec<Against>,
+    rivals: Vec<RivalComparison>,
 }
 
 #[derive(Debug, Serialize)]
-struct Against {
+struct RivalComparison {
     rival: Rival,
     figure: Figure,
     /// Ratio of the medians; above 1, Flotilla is better.
@@ -100,7 +100,7 @@ struct Against {
 }
 
 impl Table {
-    pub(super) fn of(group: Group, subjects: &[Subject], rounds: &Rounds) -> Result<Self> {
+    pub(super) fn of(group: Group, subjects: &[ComparedMetric], rounds: &Rounds) -> Result<Self> {
         Ok(Self { group, rows: subjects.iter().map(|subject| row(rounds, subject)).collect::<Result<_>>()? })
     }
 
@@ -134,7 +134,7 @@ impl Table {
     }
 }
 
-fn row(rounds: &Rounds, subject: &Subject) -> Result<Row> {
+fn row(rounds: &Rounds, subject: &ComparedMetric) -> Result<Row> {
     let figure = |values: &[Values]| {
         let runs = values.iter().map(|round| round.get(&subject.key).copied()).collect::<Option<Vec<f64>>>();
         let runs = runs.with_context(|| format!("a round is missing the figure {}", subject.key))?;
@@ -147,7 +147,7 @@ fn row(rounds: &Rounds, subject: &Subject) -> Result<Row> {
         let Contender::Rival(rival) = *contender else { continue };
         let peer = figure(values)?;
         let each = flotilla.runs.iter().zip(&peer.runs).map(|(ours, theirs)| better(*ours, *theirs)).collect();
-        rivals.push(Against {
+        rivals.push(RivalComparison {
             rival,
             times_better: better(flotilla.median, peer.median),
             rounds: Figure::of("rounds", "", each),
@@ -165,7 +165,7 @@ mod tests {
     use super::*;
     use crate::compare::subject;
 
-    fn values(subjects: &[Subject], rate: f64, cost: f64) -> Values {
+    fn values(subjects: &[ComparedMetric], rate: f64, cost: f64) -> Values {
         subjects.iter().map(|subject| (subject.key.clone(), if subject.is_rate { rate } else { cost })).collect()
     }
 

@@ -4,7 +4,7 @@ use super::contender::{Group, Rival};
 use Rival::{Etcd, EtcdTuned, Nats, NatsSyncAlways, Nginx, Openssh, Rabbitmq};
 
 /// A metric that is measured for all contenders of a group.
-pub(super) struct Subject {
+pub(super) struct ComparedMetric {
     pub(super) what: String,
     /// Key of this metric in each contender's figures.
     pub(super) key: String,
@@ -13,14 +13,14 @@ pub(super) struct Subject {
     pub(super) goals: &'static [(Rival, f64)],
 }
 
-impl Subject {
+impl ComparedMetric {
     pub(super) fn goal(&self, rival: Rival) -> Option<f64> {
         self.goals.iter().find(|(of, _)| *of == rival).map(|(_, goal)| *goal)
     }
 }
 
 /// The metrics of a group, in table order.
-pub(super) fn of(group: Group, windows: &[u64]) -> Vec<Subject> {
+pub(super) fn of(group: Group, windows: &[u64]) -> Vec<ComparedMetric> {
     match group {
         Group::Events => events(windows),
         Group::Parameters => parameters(windows),
@@ -30,17 +30,17 @@ pub(super) fn of(group: Group, windows: &[u64]) -> Vec<Subject> {
     }
 }
 
-fn rate(what: impl Into<String>, key: impl Into<String>, unit: &'static str, goals: Goals) -> Subject {
-    Subject { what: what.into(), key: key.into(), unit, is_rate: true, goals }
+fn rate(what: impl Into<String>, key: impl Into<String>, unit: &'static str, goals: Goals) -> ComparedMetric {
+    ComparedMetric { what: what.into(), key: key.into(), unit, is_rate: true, goals }
 }
 
-fn cost(what: impl Into<String>, key: impl Into<String>, unit: &'static str, goals: Goals) -> Subject {
-    Subject { what: what.into(), key: key.into(), unit, is_rate: false, goals }
+fn cost(what: impl Into<String>, key: impl Into<String>, unit: &'static str, goals: Goals) -> ComparedMetric {
+    ComparedMetric { what: what.into(), key: key.into(), unit, is_rate: false, goals }
 }
 
 type Goals = &'static [(Rival, f64)];
 
-fn events(windows: &[u64]) -> Vec<Subject> {
+fn events(windows: &[u64]) -> Vec<ComparedMetric> {
     let mut all = Vec::new();
     for window in windows {
         let key = |end: &str| format!("write_{window}_{end}");
@@ -67,7 +67,7 @@ fn events(windows: &[u64]) -> Vec<Subject> {
     all
 }
 
-fn parameters(windows: &[u64]) -> Vec<Subject> {
+fn parameters(windows: &[u64]) -> Vec<ComparedMetric> {
     let mut all = Vec::new();
     for window in windows {
         let key = |end: &str| format!("write_{window}_{end}");
@@ -88,7 +88,7 @@ fn parameters(windows: &[u64]) -> Vec<Subject> {
     all
 }
 
-fn failover() -> Vec<Subject> {
+fn failover() -> Vec<ComparedMetric> {
     const AHEAD: Goals = &[(Nats, 1.0), (Rabbitmq, 1.0), (Etcd, 1.0), (EtcdTuned, 1.0)];
     vec![
         cost("time from kill -9 of the leader to the next write", "failover_ms", "ms", AHEAD),
@@ -96,7 +96,7 @@ fn failover() -> Vec<Subject> {
     ]
 }
 
-fn sftp() -> Vec<Subject> {
+fn sftp() -> Vec<ComparedMetric> {
     vec![
         rate("1 GiB upload over SFTP", "upload_mb_per_s", "MB/s", &[(Openssh, 0.8)]),
         cost("… server CPU time", "upload_servers_us_per_mb", "µs/MB", &[(Openssh, 1.0)]),
@@ -111,7 +111,7 @@ fn sftp() -> Vec<Subject> {
     ]
 }
 
-fn files() -> Vec<Subject> {
+fn files() -> Vec<ComparedMetric> {
     vec![
         rate("1 GiB upload, rivals unsynced", "upload_mb_per_s", "MB/s", &[]),
         rate("… rivals synced afterwards", "upload_synced_mb_per_s", "MB/s", &[(Nginx, 0.5)]),

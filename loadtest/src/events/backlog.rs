@@ -7,10 +7,10 @@ use anyhow::{Result, ensure};
 use super::driver::{Driver, Pace};
 use super::{END_TO_END_WINDOW, KIND, Queue, end_to_end, publish};
 use crate::arguments::{RunArguments, StreamArguments};
-use crate::bed::Bed;
 use crate::collector::{Collector, progress};
-use crate::publisher::{EventLines, Until};
+use crate::publisher::{EventLines, StopCondition};
 use crate::statistics::Figure;
+use crate::testbed::Testbed;
 
 /// Due time of the backlog's events: far enough ahead that they wait throughout the measurement.
 const NOT_BEFORE: &str = "2100-01-01T00:00:00Z";
@@ -26,13 +26,13 @@ pub(super) struct Backlog {
 }
 
 pub(super) async fn measure(
-    bed: &mut Bed,
+    testbed: &mut Testbed,
     backlog: Backlog,
     run: &RunArguments,
     stream: &StreamArguments,
     collector: &mut Collector,
 ) -> Result<()> {
-    let (queue, driver) = (Queue::of(bed)?, Driver::new(bed, stream).await?);
+    let (queue, driver) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?);
     collector.add(queue.resident_mib("backlog: resident memory of each node before it")?);
     let empty = rates(&queue, &driver, run, stream).await?;
     let before = queue.statistics().await?.queue.waiting;
@@ -44,8 +44,8 @@ pub(super) async fn measure(
     let full = rates(&queue, &driver, run, stream).await?;
     collector.add(queue.resident_mib("backlog: the same after the rates on top of it")?);
     compare(empty, full, collector);
-    collector.add(Figure::of("backlog: start of each node until it is ready", "s", bed.restart_each().await?));
-    let queue = Queue::of(bed)?;
+    collector.add(Figure::of("backlog: start of each node until it is ready", "s", testbed.restart_each().await?));
+    let queue = Queue::of(testbed)?;
     let after = queue.statistics().await?.queue.waiting;
     ensure!(after == waiting, "{after} events are queued after the restarts instead of {waiting}");
     collector.add(queue.resident_mib("backlog: resident memory of each node after its restart")?);
@@ -86,7 +86,7 @@ async fn fill(queue: &Queue<'_>, driver: &Driver, backlog: Backlog, collector: &
     let (mut done, mut rates) = (0, Vec::new());
     while done < backlog.count {
         let count = PORTION.min(backlog.count - done);
-        let driven = driver.run(&lines, Pace::Window { size: FILL_WINDOW, until: Until::Count(count) }).await?;
+        let driven = driver.run(&lines, Pace::Window { size: FILL_WINDOW, until: StopCondition::Count(count) }).await?;
         done += count;
         rates.push(driven.published.rate());
         let memory = queue.resident_mib("")?;

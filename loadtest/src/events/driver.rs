@@ -9,10 +9,10 @@ use flotilla_local_cluster::tls_client_config;
 use futures::future::try_join_all;
 use tokio::task::JoinSet;
 
-use crate::arguments::{StreamArguments, Through};
-use crate::bed::{ACCOUNT, Bed, PASSWORD};
+use crate::arguments::{EntryNode, StreamArguments};
 use crate::meter::{Meter, Usage};
-use crate::publisher::{Connection, EventLines, Published, Target, Until, closed_loop, on_own_thread, paced};
+use crate::publisher::{Connection, EventLines, Published, StopCondition, Target, closed_loop, on_own_thread, paced};
+use crate::testbed::{ACCOUNT, PASSWORD, Testbed};
 
 /// Uncounted events published on each connection, so that the login is verified and the buffers have grown before the run.
 const WARM_UP: u64 = 64;
@@ -24,7 +24,7 @@ pub(crate) struct Driver {
 }
 
 /// The result of one run.
-pub(crate) struct Driven {
+pub(crate) struct DriverResult {
     /// When the first counted event was issued.
     pub(crate) begun: Instant,
     pub(crate) published: Published,
@@ -36,20 +36,20 @@ pub(crate) struct Driven {
 /// How the counted events are paced.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Pace {
-    Window { size: u64, until: Until },
+    Window { size: u64, until: StopCondition },
     Fixed { period: Duration, count: u64 },
 }
 
 impl Driver {
-    pub(crate) async fn new(bed: &Bed, arguments: &StreamArguments) -> Result<Self> {
-        let (primary, nodes) = (bed.primary().await?, bed.cluster.nodes.len());
+    pub(crate) async fn new(testbed: &Testbed, arguments: &StreamArguments) -> Result<Self> {
+        let (primary, nodes) = (testbed.primary().await?, testbed.cluster.nodes.len());
         let index = |connection: usize| match arguments.through {
-            Through::Primary => primary,
-            Through::Secondary => primary + 1 + connection % (nodes - 1),
-            Through::All => primary + connection,
+            EntryNode::Primary => primary,
+            EntryNode::Secondary => primary + 1 + connection % (nodes - 1),
+            EntryNode::All => primary + connection,
         };
         let target = |connection| {
-            let node = bed.node(index(connection));
+            let node = testbed.node(index(connection));
             anyhow::Ok(Target {
                 address: SocketAddr::from((Ipv4Addr::LOCALHOST, node.ports.transfer)),
                 account: ACCOUNT.to_owned(),
@@ -58,10 +58,10 @@ impl Driver {
             })
         };
         let targets = (0..arguments.connections as usize).map(target).collect::<Result<_>>()?;
-        Ok(Self { targets, processes: bed.process_ids() })
+        Ok(Self { targets, processes: testbed.process_ids() })
     }
 
-    pub(crate) async fn run(&self, lines: &EventLines, pace: Pace) -> Result<Driven> {
+    pub(crate) async fn run(&self, lines: &EventLines, pace: Pace) -> Result<DriverResult> {
         let (lines, processes) = (lines.clone(), self.processes.clone());
         let shares = shares(&self.targets, pace);
         on_own_thread("publisher", async move {
@@ -92,7 +92,7 @@ impl Driver {
             try_join_all(connections.into_iter().map(Connection::close)).await?;
             let published = whole.context("no connection")?;
             let acknowledged = acknowledged + published.lead_in + published.count;
-            Ok(Driven { begun, acknowledged, published, usage })
+            Ok(DriverResult { begun, acknowledged, published, usage })
         })
         .await
     }
@@ -100,7 +100,7 @@ impl Driver {
 
 async fn warm(target: &Target, mut lines: EventLines) -> Result<(Connection, EventLines)> {
     let mut connection = Connection::open(target).await?;
-    closed_loop(&mut connection, &mut lines, WARM_UP, Until::Count(WARM_UP)).await?;
+    closed_loop(&mut connection, &mut lines, WARM_UP, StopCondition::Count(WARM_UP)).await?;
     Ok((connection, lines))
 }
 
@@ -113,8 +113,8 @@ fn shares(targets: &[Target], pace: Pace) -> Vec<(Target, Pace)> {
     let part = |whole: u64, index: u64| whole / connections + u64::from(index < whole % connections);
     let share = |(index, target): (u64, &Target)| {
         let until = match until {
-            Until::Count(count) => Until::Count(part(count, index)),
-            Until::Elapsed(_) => until,
+            StopCondition::Count(count) => StopCondition::Count(part(count, index)),
+            StopCondition::Elapsed(_) => until,
         };
         (target.clone(), Pace::Window { size: part(size, index), until })
     };
@@ -129,7 +129,7 @@ mod tests {
     #[tokio::test]
     async fn a_run_counts_only_events_after_the_warm_up() {
         for (pace, count, lead_in) in [
-            (Pace::Window { size: 64, until: Until::Count(1000) }, 1000, 0),
+            (Pace::Window { size: 64, until: StopCondition::Count(1000) }, 1000, 0),
             (Pace::Fixed { period: Duration::from_millis(1), count: 30 }, 30, 40),
         ] {
             let server = Server::start(Behaviour::Shredded).await.unwrap();
@@ -146,9 +146,9 @@ mod tests {
         let server = Server::start(Behaviour::Shredded).await.unwrap();
         let targets = vec![server.target.clone(); 3];
         let split = |size, count| {
-            let pace = Pace::Window { size, until: Until::Count(count) };
+            let pace = Pace::Window { size, until: StopCondition::Count(count) };
             let of = |pace| match pace {
-                Pace::Window { size, until: Until::Count(count) } => (size, count),
+                Pace::Window { size, until: StopCondition::Count(count) } => (size, count),
                 other => panic!("{other:?}"),
             };
             shares(&targets, pace).into_iter().map(|(_, pace)| of(pace)).collect::<Vec<_>>()

@@ -8,7 +8,7 @@ use super::driver::{Driver, Pace};
 use super::{DRAIN_DEADLINE, END_TO_END_WINDOW, KIND, Queue};
 use crate::arguments::StreamArguments;
 use crate::collector::Collector;
-use crate::publisher::{EventLines, Until};
+use crate::publisher::{EventLines, StopCondition};
 
 pub(crate) struct EndToEnd {
     /// Events completed per second.
@@ -26,7 +26,7 @@ pub(crate) async fn run(
 ) -> Result<EndToEnd> {
     let lines = EventLines::new(KIND, arguments.data_bytes as usize, None);
     let before = queue.statistics().await?;
-    let pace = Pace::Window { size: END_TO_END_WINDOW, until: Until::Elapsed(duration) };
+    let pace = Pace::Window { size: END_TO_END_WINDOW, until: StopCondition::Elapsed(duration) };
     let driven = driver.run(&lines, pace).await?;
     queue.wait_completed(before.completed_total + driven.acknowledged, DRAIN_DEADLINE).await?;
     let elapsed = driven.begun.elapsed();

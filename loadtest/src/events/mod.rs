@@ -22,8 +22,8 @@ pub(crate) use driver::Driver;
 pub(crate) use queue::Queue;
 
 use crate::arguments::{ClusterArguments, RunArguments, StreamArguments};
-use crate::bed::Bed;
 use crate::collector::Collector;
+use crate::testbed::Testbed;
 
 /// An event kind whose route is the cheapest available step.
 const KIND: &str = "load.test";
@@ -83,27 +83,27 @@ pub(crate) async fn run(arguments: &EventsArguments) -> Result<()> {
         ensure!(workers % 3 == 0, "{workers} workers cannot be divided evenly among three nodes");
     }
     let (dir, _temporary) = arguments.cluster.folder()?;
-    let mut bed = Bed::start(&arguments.cluster.binary()?, &dir).await?;
+    let mut testbed = Testbed::start(&arguments.cluster.binary()?, &dir).await?;
     let mut collector = Collector::default();
-    prepare(&bed, &arguments.stream).await?;
+    prepare(&testbed, &arguments.stream).await?;
     let (run, stream) = (&arguments.run, &arguments.stream);
     if arguments.wants(Measurement::Publish) {
-        publish_figures(&bed, run, stream, &mut collector).await?;
+        publish_figures(&testbed, run, stream, &mut collector).await?;
     }
     if arguments.wants(Measurement::EndToEnd) {
-        end_to_end_figures(&bed, run, stream, &mut collector).await?;
+        end_to_end_figures(&testbed, run, stream, &mut collector).await?;
     }
     if arguments.wants(Measurement::Paced) {
-        paced_figures(&bed, run, stream, &mut collector).await?;
+        paced_figures(&testbed, run, stream, &mut collector).await?;
     }
     if arguments.wants(Measurement::Workers) {
-        workers_figures(&bed, arguments, &mut collector).await?;
+        workers_figures(&testbed, arguments, &mut collector).await?;
     }
     if arguments.wants(Measurement::Backlog) {
         let backlog = backlog::Backlog { count: arguments.backlog_events, data_bytes: arguments.backlog_data_bytes };
-        backlog::measure(&mut bed, backlog, run, stream, &mut collector).await?;
+        backlog::measure(&mut testbed, backlog, run, stream, &mut collector).await?;
     }
-    bed.cluster.stop().await?;
+    testbed.cluster.stop().await?;
     if arguments.cluster.json {
         collector.print_json()?;
     }
@@ -112,33 +112,33 @@ pub(crate) async fn run(arguments: &EventsArguments) -> Result<()> {
 
 /// Measures the event figures for a release: the publish rate, the end-to-end rate and the paced latency.
 pub(crate) async fn stream_figures(
-    bed: &Bed,
+    testbed: &Testbed,
     run: &RunArguments,
     stream: &StreamArguments,
     collector: &mut Collector,
 ) -> Result<()> {
-    prepare(bed, stream).await?;
-    publish_figures(bed, run, stream, collector).await?;
-    end_to_end_figures(bed, run, stream, collector).await?;
-    paced_figures(bed, run, stream, collector).await?;
-    Queue::of(bed)?.reset_workers().await
+    prepare(testbed, stream).await?;
+    publish_figures(testbed, run, stream, collector).await?;
+    end_to_end_figures(testbed, run, stream, collector).await?;
+    paced_figures(testbed, run, stream, collector).await?;
+    Queue::of(testbed)?.reset_workers().await
 }
 
 /// Sets up routes and workers, and raises the queue's limits.
-pub(crate) async fn prepare(bed: &Bed, stream: &StreamArguments) -> Result<()> {
-    let queue = Queue::of(bed)?;
+pub(crate) async fn prepare(testbed: &Testbed, stream: &StreamArguments) -> Result<()> {
+    let queue = Queue::of(testbed)?;
     queue.raise_bounds().await?;
     queue.set_route(KIND, CHEAPEST_STEP, &[]).await?;
     queue.set_workers(stream.threads).await
 }
 
 async fn publish_figures(
-    bed: &Bed,
+    testbed: &Testbed,
     run: &RunArguments,
     stream: &StreamArguments,
     collector: &mut Collector,
 ) -> Result<()> {
-    let (queue, driver) = (Queue::of(bed)?, Driver::new(bed, stream).await?);
+    let (queue, driver) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?);
     for window in &stream.windows {
         let mut runs = Vec::new();
         for _ in 0..run.runs {
@@ -150,12 +150,12 @@ async fn publish_figures(
 }
 
 async fn end_to_end_figures(
-    bed: &Bed,
+    testbed: &Testbed,
     run: &RunArguments,
     stream: &StreamArguments,
     collector: &mut Collector,
 ) -> Result<()> {
-    let (queue, driver, mut runs) = (Queue::of(bed)?, Driver::new(bed, stream).await?, Vec::new());
+    let (queue, driver, mut runs) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?, Vec::new());
     for _ in 0..run.runs {
         runs.push(end_to_end::run(&queue, &driver, stream, Duration::from_secs(run.seconds)).await?);
     }
@@ -164,12 +164,12 @@ async fn end_to_end_figures(
 }
 
 async fn paced_figures(
-    bed: &Bed,
+    testbed: &Testbed,
     run: &RunArguments,
     stream: &StreamArguments,
     collector: &mut Collector,
 ) -> Result<()> {
-    let (queue, driver, mut runs) = (Queue::of(bed)?, Driver::new(bed, stream).await?, Vec::new());
+    let (queue, driver, mut runs) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?, Vec::new());
     for _ in 0..run.runs {
         runs.push(pace::run(&queue, &driver, stream, Duration::from_secs(run.seconds)).await?);
     }
@@ -177,11 +177,11 @@ async fn paced_figures(
     Ok(())
 }
 
-async fn workers_figures(bed: &Bed, arguments: &EventsArguments, collector: &mut Collector) -> Result<()> {
-    let (queue, driver) = (Queue::of(bed)?, Driver::new(bed, &arguments.stream).await?);
-    let (processes, duration) = (bed.process_ids(), Duration::from_secs(arguments.run.seconds));
+async fn workers_figures(testbed: &Testbed, arguments: &EventsArguments, collector: &mut Collector) -> Result<()> {
+    let (queue, driver) = (Queue::of(testbed)?, Driver::new(testbed, &arguments.stream).await?);
+    let (processes, duration) = (testbed.process_ids(), Duration::from_secs(arguments.run.seconds));
     for workers in &arguments.workers {
-        queue.set_workers(workers / bed.cluster.nodes.len() as u64).await?;
+        queue.set_workers(workers / testbed.cluster.nodes.len() as u64).await?;
         let mut runs = Vec::new();
         for _ in 0..arguments.run.runs {
             runs.push(workers::run(&queue, &driver, &arguments.stream, *workers, &processes, duration).await?);

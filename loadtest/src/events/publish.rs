@@ -6,9 +6,9 @@ use anyhow::Result;
 
 use super::driver::{Driver, Pace};
 use super::{DRAIN_DEADLINE, KIND, Queue, UNROUTED_KIND};
-use crate::arguments::{Hold, StreamArguments};
+use crate::arguments::{HoldMethod, StreamArguments};
 use crate::collector::Collector;
-use crate::publisher::{EventLines, Until};
+use crate::publisher::{EventLines, StopCondition};
 use crate::statistics::percentile_ms;
 
 pub(crate) struct Publishing {
@@ -31,13 +31,13 @@ pub(crate) async fn run(
     window: u64,
     duration: Duration,
 ) -> Result<Publishing> {
-    let held = arguments.hold == Hold::Lane;
+    let held = arguments.hold == HoldMethod::Lane;
     let lines = EventLines::new(if held { KIND } else { UNROUTED_KIND }, arguments.data_bytes as usize, None);
     let before = queue.statistics().await?;
     if held {
         queue.pause().await?;
     }
-    let driven = driver.run(&lines, Pace::Window { size: window, until: Until::Elapsed(duration) }).await?;
+    let driven = driver.run(&lines, Pace::Window { size: window, until: StopCondition::Elapsed(duration) }).await?;
     let mut drain_rate = None;
     if held {
         let begun = Instant::now();

@@ -9,8 +9,8 @@ use flotilla_api::EventStatistics;
 use flotilla_client::Client;
 use flotilla_local_cluster::{wait_closely, wait_until};
 
-use crate::bed::{ACCOUNT, Bed};
 use crate::statistics::Figure;
+use crate::testbed::{ACCOUNT, Testbed};
 
 const WORKERS: &str = "Cluster.ThreadPools.ThreadPool.GeneralMessageProcessing.maxThreads";
 const EVENTS_MAX: &str = "EventQueue.maxEvents";
@@ -21,33 +21,34 @@ const BYTES_MAX_VALUE: &str = "68719476736";
 const SETTLE_DEADLINE: Duration = Duration::from_secs(30);
 
 pub(crate) struct Queue<'a> {
-    bed: &'a Bed,
+    testbed: &'a Testbed,
     /// One administrator client per node.
     clients: Vec<Client>,
 }
 
 impl<'a> Queue<'a> {
-    pub(crate) fn of(bed: &'a Bed) -> Result<Self> {
-        let clients = (0..bed.cluster.nodes.len()).map(|index| bed.administrator(index)).collect::<Result<_>>()?;
-        Ok(Self { bed, clients })
+    pub(crate) fn of(testbed: &'a Testbed) -> Result<Self> {
+        let clients =
+            (0..testbed.cluster.nodes.len()).map(|index| testbed.administrator(index)).collect::<Result<_>>()?;
+        Ok(Self { testbed, clients })
     }
 
     /// Sets a single-step route for an event kind.
     pub(crate) async fn set_route(&self, kind: &str, step: &str, flags: &[&str]) -> Result<()> {
         let mut words = vec!["route", "set", ACCOUNT, "--kind", kind, "--step", step];
         words.extend_from_slice(flags);
-        self.bed.cluster.command(0, &words).await?;
+        self.testbed.cluster.command(0, &words).await?;
         Ok(())
     }
 
     /// Keeps the account's events in the queue.
     pub(crate) async fn pause(&self) -> Result<()> {
-        self.bed.cluster.command(0, &["queue", "pause", ACCOUNT]).await?;
+        self.testbed.cluster.command(0, &["queue", "pause", ACCOUNT]).await?;
         Ok(())
     }
 
     pub(crate) async fn resume(&self) -> Result<()> {
-        self.bed.cluster.command(0, &["queue", "resume", ACCOUNT]).await?;
+        self.testbed.cluster.command(0, &["queue", "resume", ACCOUNT]).await?;
         Ok(())
     }
 
@@ -103,7 +104,7 @@ impl<'a> Queue<'a> {
 
     /// Resident memory of each node, in the nodes' order.
     pub(crate) fn resident_mib(&self, name: &str) -> Result<Figure> {
-        let nodes = (0..self.clients.len()).map(|index| self.bed.resident_mib(index)).collect::<Result<_>>()?;
+        let nodes = (0..self.clients.len()).map(|index| self.testbed.resident_mib(index)).collect::<Result<_>>()?;
         Ok(Figure::of(name, "MiB", nodes))
     }
 }

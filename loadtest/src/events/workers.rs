@@ -9,7 +9,7 @@ use super::{DRAIN_DEADLINE, Queue, WEBHOOK_KIND};
 use crate::arguments::StreamArguments;
 use crate::collector::Collector;
 use crate::meter::Meter;
-use crate::publisher::{EventLines, Until};
+use crate::publisher::{EventLines, StopCondition};
 use crate::sink::Sink;
 
 const STEP: Duration = Duration::from_millis(50);
@@ -19,7 +19,7 @@ const WARM_UP: Duration = Duration::from_secs(1);
 const RESERVE: Duration = Duration::from_secs(3);
 const PUBLISH_WINDOW: u64 = 512;
 
-pub(crate) struct Working {
+pub(crate) struct WorkerFigures {
     pub(crate) rate: f64,
     /// The rate as a percentage of the ideal rate, at which only the step itself takes time.
     pub(crate) share_percent: f64,
@@ -37,7 +37,7 @@ pub(crate) async fn run(
     workers: u64,
     processes: &[u32],
     duration: Duration,
-) -> Result<Working> {
+) -> Result<WorkerFigures> {
     let sink = Sink::start(STEP)?;
     // The receiver keeps no state, so it can safely be declared idempotent.
     queue.set_route(WEBHOOK_KIND, &format!("webhook={}", sink.url), &["--webhook-idempotent"]).await?;
@@ -46,7 +46,7 @@ pub(crate) async fn run(
     let lines = EventLines::new(WEBHOOK_KIND, arguments.data_bytes as usize, None);
     let before = queue.statistics().await?;
     queue.pause().await?;
-    let driven = driver.run(&lines, Pace::Window { size: PUBLISH_WINDOW, until: Until::Count(count) }).await?;
+    let driven = driver.run(&lines, Pace::Window { size: PUBLISH_WINDOW, until: StopCondition::Count(count) }).await?;
     queue.resume().await?;
 
     tokio::time::sleep(WARM_UP).await;
@@ -61,7 +61,7 @@ pub(crate) async fn run(
     let completed = to.completed_total - from.completed_total;
     let rate = completed as f64 / elapsed.as_secs_f64();
     let answered = seen_later.answered - totals.answered;
-    Ok(Working {
+    Ok(WorkerFigures {
         rate,
         share_percent: rate / ideal * 100.0,
         step_ms: (seen_later.held_us - totals.held_us) as f64 / 1000.0 / answered as f64,
@@ -70,7 +70,7 @@ pub(crate) async fn run(
     })
 }
 
-pub(super) fn collect(collector: &mut Collector, workers: u64, runs: &[Working]) {
+pub(super) fn collect(collector: &mut Collector, workers: u64, runs: &[WorkerFigures]) {
     let name = format!("steps of {} ms by {workers} workers", STEP.as_millis());
     collector.add_of(&name, "/s", runs, |run| run.rate);
     collector.add_of(format!("{name}: share of the ideal"), "%", runs, |run| run.share_percent);

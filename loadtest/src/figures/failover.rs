@@ -7,9 +7,9 @@ use anyhow::{Context, Result, bail};
 use flotilla_local_cluster::NodeNetwork;
 
 use super::FiguresArguments;
-use crate::bed::{Bed, PASSWORD, PLAIN_ACCOUNT};
 use crate::collector::Collector;
 use crate::statistics::Figure;
+use crate::testbed::{PASSWORD, PLAIN_ACCOUNT, Testbed};
 
 /// Interval between writes to each surviving node. The rivals are measured with the same interval.
 pub(super) const PERIOD: Duration = Duration::from_millis(10);
@@ -17,7 +17,7 @@ const DEADLINE: Duration = Duration::from_secs(30);
 
 /// The fault injected into the primary.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Fate {
+enum PrimaryFault {
     Killed,
     /// The primary stops responding, but its connections stay open.
     Frozen,
@@ -26,9 +26,15 @@ enum Fate {
 }
 
 /// Injects each fault into the primary repeatedly, and restores the cluster in between.
-pub(super) async fn measure(bed: &mut Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
-    for (fate, name) in [(Fate::Killed, "kill -9 of the primary"), (Fate::Frozen, "freeze of the primary")] {
-        let gaps_ms = gaps_ms(bed, fate, arguments.kills).await?;
+pub(super) async fn measure(
+    testbed: &mut Testbed,
+    arguments: &FiguresArguments,
+    collector: &mut Collector,
+) -> Result<()> {
+    for (fault, name) in
+        [(PrimaryFault::Killed, "kill -9 of the primary"), (PrimaryFault::Frozen, "freeze of the primary")]
+    {
+        let gaps_ms = gaps_ms(testbed, fault, arguments.kills).await?;
         collector.add(Figure::of(format!("failover: {name} to next write"), "ms", gaps_ms));
     }
     Ok(())
@@ -41,49 +47,49 @@ pub(super) async fn measure_cuts(
     arguments: &FiguresArguments,
     collector: &mut Collector,
 ) -> Result<()> {
-    let mut bed = Bed::start_at(NodeNetwork::namespaces(3)?, binary, dir).await?;
-    let gaps_ms = gaps_ms(&mut bed, Fate::CutOff, arguments.kills).await?;
+    let mut testbed = Testbed::start_at(NodeNetwork::namespaces(3)?, binary, dir).await?;
+    let gaps_ms = gaps_ms(&mut testbed, PrimaryFault::CutOff, arguments.kills).await?;
     collector.add(Figure::of("failover: silent cut of the primary to next write", "ms", gaps_ms));
-    bed.cluster.stop().await
+    testbed.cluster.stop().await
 }
 
 /// Kills the primary `kills` times with `kill -9`. Returns the milliseconds until the next acknowledgement for each kill.
-pub(crate) async fn kill_primaries(bed: &mut Bed, kills: u32) -> Result<Vec<f64>> {
-    gaps_ms(bed, Fate::Killed, kills).await
+pub(crate) async fn kill_primaries(testbed: &mut Testbed, kills: u32) -> Result<Vec<f64>> {
+    gaps_ms(testbed, PrimaryFault::Killed, kills).await
 }
 
-async fn gaps_ms(bed: &mut Bed, fate: Fate, times: u32) -> Result<Vec<f64>> {
+async fn gaps_ms(testbed: &mut Testbed, fault: PrimaryFault, times: u32) -> Result<Vec<f64>> {
     let mut gaps = Vec::new();
     for round in 0..times {
-        gaps.push(gap(bed, fate, round).await?.as_secs_f64() * 1000.0);
+        gaps.push(gap(testbed, fault, round).await?.as_secs_f64() * 1000.0);
     }
     Ok(gaps)
 }
 
-async fn gap(bed: &mut Bed, fate: Fate, round: u32) -> Result<Duration> {
-    let primary = bed.primary().await?;
-    let survivors: Vec<usize> = (0..bed.cluster.nodes.len()).filter(|index| *index != primary).collect();
+async fn gap(testbed: &mut Testbed, fault: PrimaryFault, round: u32) -> Result<Duration> {
+    let primary = testbed.primary().await?;
+    let survivors: Vec<usize> = (0..testbed.cluster.nodes.len()).filter(|index| *index != primary).collect();
     // Connect and log in before the fault.
     let mut clients = Vec::new();
     for index in &survivors {
-        let client = bed.client()?;
-        put(&client, &bed.node(*index).transfer_url(), &format!("warm-{round}-{index}")).await?;
-        clients.push((client, bed.node(*index).transfer_url()));
+        let client = testbed.client()?;
+        put(&client, &testbed.node(*index).transfer_url(), &format!("warm-{round}-{index}")).await?;
+        clients.push((client, testbed.node(*index).transfer_url()));
     }
     let begun = Instant::now();
-    match fate {
-        Fate::Killed => bed.cluster.nodes[primary].kill()?,
-        Fate::Frozen => bed.cluster.nodes[primary].pause()?,
-        Fate::CutOff => bed.cluster.nodes[primary].cut()?,
+    match fault {
+        PrimaryFault::Killed => testbed.cluster.nodes[primary].kill()?,
+        PrimaryFault::Frozen => testbed.cluster.nodes[primary].pause()?,
+        PrimaryFault::CutOff => testbed.cluster.nodes[primary].cut()?,
     }
     let gap = first_write(&clients, round, begun).await;
-    match fate {
-        Fate::Killed => bed.cluster.start_node(primary)?,
-        Fate::Frozen => bed.cluster.nodes[primary].resume()?,
-        Fate::CutOff => bed.cluster.nodes[primary].join()?,
+    match fault {
+        PrimaryFault::Killed => testbed.cluster.start_node(primary)?,
+        PrimaryFault::Frozen => testbed.cluster.nodes[primary].resume()?,
+        PrimaryFault::CutOff => testbed.cluster.nodes[primary].join()?,
     }
-    bed.cluster.wait_ready(primary).await?;
-    bed.settled().await?;
+    testbed.cluster.wait_ready(primary).await?;
+    testbed.settled().await?;
     gap
 }
 

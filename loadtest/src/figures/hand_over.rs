@@ -10,9 +10,9 @@ use tokio::task::JoinSet;
 
 use super::FiguresArguments;
 use super::failover::{PERIOD, put};
-use crate::bed::Bed;
 use crate::collector::Collector;
 use crate::statistics::Figure;
+use crate::testbed::Testbed;
 
 /// How long to write before and after the hand-over, so that there are acknowledgements on both sides of it.
 const AROUND: Duration = Duration::from_millis(500);
@@ -24,10 +24,10 @@ struct WriteOutcomes {
     failed: u64,
 }
 
-pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
+pub(super) async fn measure(testbed: &Testbed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     let (mut gaps_ms, mut failed) = (Vec::new(), Vec::new());
     for round in 0..arguments.kills {
-        let outcomes = hand_over(bed, round).await?;
+        let outcomes = hand_over(testbed, round).await?;
         gaps_ms.push(longest_gap(outcomes.acknowledged).as_secs_f64() * 1000.0);
         failed.push(outcomes.failed as f64);
     }
@@ -36,24 +36,24 @@ pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: 
     Ok(())
 }
 
-async fn hand_over(bed: &Bed, round: u32) -> Result<WriteOutcomes> {
-    let primary = bed.primary().await?;
+async fn hand_over(testbed: &Testbed, round: u32) -> Result<WriteOutcomes> {
+    let primary = testbed.primary().await?;
     let ((stop, stopped), outcomes) = (watch::channel(false), Arc::<Mutex<WriteOutcomes>>::default());
     let mut writers = JoinSet::new();
-    for (index, node) in bed.cluster.nodes.iter().enumerate() {
-        let (client, url) = (bed.client()?, node.transfer_url());
+    for (index, node) in testbed.cluster.nodes.iter().enumerate() {
+        let (client, url) = (testbed.client()?, node.transfer_url());
         // Connect and log in before the hand-over.
         put(&client, &url, &format!("before-{round}-{index}")).await?;
         writers.spawn(write(client, url, format!("hand-over-{round}-{index}"), stopped.clone(), Arc::clone(&outcomes)));
     }
     tokio::time::sleep(AROUND).await;
-    bed.cluster.command(primary, &["primary", "handover"]).await?;
+    testbed.cluster.command(primary, &["primary", "handover"]).await?;
     tokio::time::sleep(AROUND).await;
     stop.send_replace(true);
     while let Some(ended) = writers.join_next().await {
         ended?;
     }
-    bed.settled().await?;
+    testbed.settled().await?;
     Ok(std::mem::take(&mut *outcomes.lock()))
 }
 

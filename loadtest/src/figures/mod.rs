@@ -23,9 +23,9 @@ pub(crate) use parameters::write_parameters;
 pub(crate) use uploads::upload_small_files;
 
 use crate::arguments::{ClusterArguments, RunArguments, StreamArguments};
-use crate::bed::Bed;
 use crate::collector::{Collector, progress};
 use crate::events;
+use crate::testbed::Testbed;
 
 /// Options for measuring the figures.
 #[derive(Debug, clap::Args)]
@@ -67,36 +67,36 @@ async fn cuts(arguments: &FiguresArguments, dir: &Path, collector: &mut Collecto
 pub(crate) async fn run(arguments: &FiguresArguments) -> Result<()> {
     let (dir, _temporary) = arguments.cluster.folder()?;
     let mut collector = Collector::default();
-    let mut bed = Bed::start(&arguments.cluster.binary()?, &dir).await?;
+    let mut testbed = Testbed::start(&arguments.cluster.binary()?, &dir).await?;
     // Measure idle cost first, before any load. Kill nodes last, because that disturbs the other measurements.
     if arguments.wants("idle") {
-        idle::measure(&bed, arguments, &mut collector).await?;
+        idle::measure(&testbed, arguments, &mut collector).await?;
     }
     if arguments.wants("uploads") {
-        uploads::small_files(&bed, arguments, &mut collector).await?;
+        uploads::small_files(&testbed, arguments, &mut collector).await?;
     }
     if arguments.wants("large") {
-        uploads::large_file(&bed, arguments, &mut collector).await?;
+        uploads::large_file(&testbed, arguments, &mut collector).await?;
     }
     if arguments.wants("parameters") {
-        parameters::measure(&bed, arguments, &mut collector).await?;
+        parameters::measure(&testbed, arguments, &mut collector).await?;
     }
     if arguments.wants("events") {
-        events::stream_figures(&bed, &arguments.run, &arguments.stream, &mut collector).await?;
+        events::stream_figures(&testbed, &arguments.run, &arguments.stream, &mut collector).await?;
     }
     if arguments.wants("upload-events") {
-        upload_events::measure(&bed, arguments, &mut collector).await?;
+        upload_events::measure(&testbed, arguments, &mut collector).await?;
     }
     if arguments.wants("hand-over") {
-        hand_over::measure(&bed, arguments, &mut collector).await?;
+        hand_over::measure(&testbed, arguments, &mut collector).await?;
     }
     if arguments.wants("failover") {
-        failover::measure(&mut bed, arguments, &mut collector).await?;
+        failover::measure(&mut testbed, arguments, &mut collector).await?;
     }
     if arguments.wants("start") {
-        idle::start_up(&mut bed, arguments, &mut collector).await?;
+        idle::start_up(&mut testbed, arguments, &mut collector).await?;
     }
-    bed.cluster.stop().await?;
+    testbed.cluster.stop().await?;
     if arguments.wants("cut") {
         cuts(arguments, &dir, &mut collector).await?;
     }

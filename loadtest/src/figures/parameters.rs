@@ -8,10 +8,10 @@ use hdrhistogram::Histogram;
 
 use super::FiguresArguments;
 use super::rest::Rest;
-use crate::bed::Bed;
 use crate::collector::Collector;
 use crate::meter::{Meter, Usage};
 use crate::statistics::{latencies, percentile_ms};
+use crate::testbed::Testbed;
 
 const PATH: &str = "/api/v2.0/configurations/options/EventQueue.internalRetryDelayInterval";
 
@@ -24,11 +24,11 @@ pub(crate) struct Written {
 }
 
 /// Measures the write rate with 1, 64 and 512 writers.
-pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
+pub(super) async fn measure(testbed: &Testbed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
     for writers in [1usize, 64, 512] {
         let mut runs = Vec::new();
         for _ in 0..arguments.run.runs {
-            runs.push(write_parameters(bed, writers, Duration::from_secs(arguments.run.seconds)).await?);
+            runs.push(write_parameters(testbed, writers, Duration::from_secs(arguments.run.seconds)).await?);
         }
         collector.add_of(format!("parameters written, {writers} writers"), "/s", &runs, |run| run.rate);
         collector.add_of("  … p50", "ms", &runs, |run| percentile_ms(&run.latencies, 0.5));
@@ -38,14 +38,14 @@ pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: 
 }
 
 /// Each writer sends its next write as soon as the previous one is acknowledged.
-pub(crate) async fn write_parameters(bed: &Bed, writers: usize, duration: Duration) -> Result<Written> {
+pub(crate) async fn write_parameters(testbed: &Testbed, writers: usize, duration: Duration) -> Result<Written> {
     // Use as many connections as the etcd client does (1, 4 or 8), and share them among the writers in the same way.
     let connections = match writers {
         1 => 1,
         2..=64 => 4,
         _ => 8,
     };
-    let primary = bed.node(bed.primary().await?);
+    let primary = testbed.node(testbed.primary().await?);
     let mut clients = Vec::new();
     for _ in 0..connections {
         clients.push(Rest::connect(primary).await?);
@@ -73,7 +73,7 @@ pub(crate) async fn write_parameters(bed: &Bed, writers: usize, duration: Durati
         }));
     }
     start.wait().await;
-    let (meter, begun) = (Meter::start(bed.process_ids())?, Instant::now());
+    let (meter, begun) = (Meter::start(testbed.process_ids())?, Instant::now());
     let mut all = latencies();
     for task in tasks {
         all.add(task.await??)?;

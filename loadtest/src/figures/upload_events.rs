@@ -7,11 +7,11 @@ use anyhow::Result;
 use bytes::Bytes;
 
 use super::FiguresArguments;
-use crate::bed::{ACCOUNT, Bed};
 use crate::collector::Collector;
 use crate::events::Queue;
 use crate::partner::Partner;
 use crate::statistics::Figure;
+use crate::testbed::{ACCOUNT, Testbed};
 
 const PUBLISHERS: usize = 64;
 /// GMP workers per node.
@@ -19,14 +19,14 @@ const WORKERS: u64 = 32;
 const DRAIN_DEADLINE: Duration = Duration::from_secs(120);
 
 /// Measures events published per second, and events completed per second over the whole run, including the drain.
-pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
-    let queue = Queue::of(bed)?;
+pub(super) async fn measure(testbed: &Testbed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
+    let queue = Queue::of(testbed)?;
     queue.set_workers(WORKERS).await?;
     let (mut published, mut completed) = (Vec::new(), Vec::new());
     for run in 0..arguments.run.runs {
         let before = queue.statistics().await?;
         let begun = Instant::now();
-        let count = publish_for(bed, run, Duration::from_secs(arguments.run.seconds)).await?;
+        let count = publish_for(testbed, run, Duration::from_secs(arguments.run.seconds)).await?;
         published.push(count as f64 / begun.elapsed().as_secs_f64());
         queue.wait_completed(before.completed_total + count, DRAIN_DEADLINE).await?;
         completed.push(count as f64 / begun.elapsed().as_secs_f64());
@@ -37,12 +37,12 @@ pub(super) async fn measure(bed: &Bed, arguments: &FiguresArguments, collector: 
     Ok(())
 }
 
-async fn publish_for(bed: &Bed, run: u32, duration: Duration) -> Result<u64> {
+async fn publish_for(testbed: &Testbed, run: u32, duration: Duration) -> Result<u64> {
     let body = Bytes::from(vec![b'e'; 1024]);
     let start = Arc::new(tokio::sync::Barrier::new(PUBLISHERS + 1));
     let mut tasks = Vec::new();
     for index in 0..PUBLISHERS {
-        let (partner, body, start) = (Partner::of(bed, index, ACCOUNT)?, body.clone(), Arc::clone(&start));
+        let (partner, body, start) = (Partner::of(testbed, index, ACCOUNT)?, body.clone(), Arc::clone(&start));
         tasks.push(tokio::spawn(async move {
             let first = partner.warm_up().await;
             // Wait at the barrier before checking the result. A client that returned early would block the others forever.

@@ -10,10 +10,10 @@ use futures::stream;
 use hdrhistogram::Histogram;
 
 use super::FiguresArguments;
-use crate::bed::{Bed, PASSWORD, PLAIN_ACCOUNT};
 use crate::collector::Collector;
 use crate::partner::Partner;
 use crate::statistics::{Figure, latencies, percentile_ms};
+use crate::testbed::{PASSWORD, PLAIN_ACCOUNT, Testbed};
 
 const SMALL_BYTES: usize = 64 * 1024;
 const CHUNK_BYTES: usize = 1 << 20;
@@ -27,12 +27,16 @@ fn next_name() -> String {
 }
 
 /// Uploads 64 KiB files with 1 and with 32 clients, spread over the nodes, on persistent connections.
-pub(super) async fn small_files(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
+pub(super) async fn small_files(
+    testbed: &Testbed,
+    arguments: &FiguresArguments,
+    collector: &mut Collector,
+) -> Result<()> {
     for clients in [1usize, 32] {
         let (mut rates, mut medians, mut tails) = (Vec::new(), Vec::new(), Vec::new());
         for _ in 0..arguments.run.runs {
             let (rate, histogram) =
-                upload_small_files(bed, clients, Duration::from_secs(arguments.run.seconds)).await?;
+                upload_small_files(testbed, clients, Duration::from_secs(arguments.run.seconds)).await?;
             rates.push(rate);
             medians.push(percentile_ms(&histogram, 0.5));
             tails.push(percentile_ms(&histogram, 0.99));
@@ -45,12 +49,16 @@ pub(super) async fn small_files(bed: &Bed, arguments: &FiguresArguments, collect
 }
 
 /// Returns uploads per second and their latencies.
-pub(crate) async fn upload_small_files(bed: &Bed, clients: usize, duration: Duration) -> Result<(f64, Histogram<u64>)> {
+pub(crate) async fn upload_small_files(
+    testbed: &Testbed,
+    clients: usize,
+    duration: Duration,
+) -> Result<(f64, Histogram<u64>)> {
     let body = Bytes::from((0..SMALL_BYTES).map(|at| (at * 31 % 251) as u8).collect::<Vec<u8>>());
     let mut tasks = Vec::new();
     let start = Arc::new(tokio::sync::Barrier::new(clients + 1));
     for index in 0..clients {
-        let (partner, body, start) = (Partner::of(bed, index, PLAIN_ACCOUNT)?, body.clone(), Arc::clone(&start));
+        let (partner, body, start) = (Partner::of(testbed, index, PLAIN_ACCOUNT)?, body.clone(), Arc::clone(&start));
         tasks.push(tokio::spawn(async move {
             // The first upload opens the connection and is not counted.
             let first = partner.put(&next_name(), body.clone()).await;
@@ -77,13 +85,17 @@ pub(crate) async fn upload_small_files(bed: &Bed, clients: usize, duration: Dura
 }
 
 /// Uploads one large file and downloads it through another node.
-pub(super) async fn large_file(bed: &Bed, arguments: &FiguresArguments, collector: &mut Collector) -> Result<()> {
+pub(super) async fn large_file(
+    testbed: &Testbed,
+    arguments: &FiguresArguments,
+    collector: &mut Collector,
+) -> Result<()> {
     let total = arguments.large_mib << 20;
     let chunk = Bytes::from((0..CHUNK_BYTES).map(|at| (at * 131 % 241) as u8).collect::<Vec<u8>>());
     let (mut up, mut down) = (Vec::new(), Vec::new());
     for run in 0..arguments.run.runs {
-        let client = bed.client()?;
-        let url = format!("{}/files/large-{run}.bin", bed.node(1).transfer_url());
+        let client = testbed.client()?;
+        let url = format!("{}/files/large-{run}.bin", testbed.node(1).transfer_url());
         let chunks = arguments.large_mib;
         let body = stream::iter((0..chunks).map({
             let chunk = chunk.clone();
@@ -96,7 +108,7 @@ pub(super) async fn large_file(bed: &Bed, arguments: &FiguresArguments, collecto
         ensure!(status.is_success(), "the upload was refused: {status} {}", answer.text().await?);
         up.push(total as f64 / 1e6 / begun.elapsed().as_secs_f64());
 
-        let url = format!("{}/files/large-{run}.bin", bed.node(2).transfer_url());
+        let url = format!("{}/files/large-{run}.bin", testbed.node(2).transfer_url());
         let begun = Instant::now();
         let mut answer = client.get(&url).basic_auth(PLAIN_ACCOUNT, Some(PASSWORD)).send().await?.error_for_status()?;
         let mut length = 0;

@@ -12,11 +12,11 @@ use clap::ValueEnum;
 use serde::Serialize;
 
 use crate::arguments::{ClusterArguments, StreamArguments};
-use crate::bed::Bed;
 use crate::collector::progress;
 use crate::events::{self, Driver, Queue, publish};
 use crate::figures;
 use crate::terminal;
+use crate::testbed::Testbed;
 
 /// Time to warm up caches and open connections before sampling starts.
 const WARM_UP: Duration = Duration::from_secs(2);
@@ -53,7 +53,7 @@ enum Load {
 
 /// One flame graph.
 #[derive(Debug, Serialize)]
-struct Drawn {
+struct FlameGraph {
     load: String,
     samples: u64,
     file: PathBuf,
@@ -71,18 +71,18 @@ impl Load {
         }
     }
 
-    async fn drive(self, bed: &Bed, stream: &StreamArguments, duration: Duration) -> Result<()> {
+    async fn drive(self, testbed: &Testbed, stream: &StreamArguments, duration: Duration) -> Result<()> {
         match self {
             Self::Publish => {
-                events::prepare(bed, stream).await?;
-                let (queue, driver) = (Queue::of(bed)?, Driver::new(bed, stream).await?);
+                events::prepare(testbed, stream).await?;
+                let (queue, driver) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?);
                 publish::run(&queue, &driver, stream, window(stream), duration).await?;
             }
             Self::SmallFiles => {
-                figures::upload_small_files(bed, UPLOADERS, duration).await?;
+                figures::upload_small_files(testbed, UPLOADERS, duration).await?;
             }
             Self::Parameters => {
-                figures::write_parameters(bed, WRITERS, duration).await?;
+                figures::write_parameters(testbed, WRITERS, duration).await?;
             }
         }
         Ok(())
@@ -105,7 +105,7 @@ pub(crate) async fn run(arguments: &FlamesArguments) -> Result<()> {
         let file = arguments.out.join(format!("{name}.svg"));
         let samples = draw(*load, arguments, &dir.join(&name), &file).await?;
         progress(format!("{}: {samples} samples", file.display()));
-        pictures.push(Drawn { load: name, samples, file });
+        pictures.push(FlameGraph { load: name, samples, file });
     }
     if arguments.cluster.json {
         terminal::print(&format!("{}\n", serde_json::to_string_pretty(&pictures)?))?;
@@ -117,14 +117,14 @@ pub(crate) async fn run(arguments: &FlamesArguments) -> Result<()> {
 async fn draw(load: Load, arguments: &FlamesArguments, dir: &Path, picture: &Path) -> Result<u64> {
     let title = load.title(&arguments.stream);
     progress(&title);
-    let mut bed = Bed::start(&arguments.cluster.binary()?, dir).await?;
+    let mut testbed = Testbed::start(&arguments.cluster.binary()?, dir).await?;
     let time = Duration::from_secs(arguments.seconds);
     let samples = dir.with_extension("perf");
     let recording = async {
         tokio::time::sleep(WARM_UP).await;
-        perf::record(&bed.process_ids(), time, &samples).await
+        perf::record(&testbed.process_ids(), time, &samples).await
     };
-    tokio::try_join!(load.drive(&bed, &arguments.stream, WARM_UP + time + WARM_UP), recording)?;
-    bed.cluster.stop().await?;
+    tokio::try_join!(load.drive(&testbed, &arguments.stream, WARM_UP + time + WARM_UP), recording)?;
+    testbed.cluster.stop().await?;
     picture::draw(&title, &perf::stacks(&samples).await?, picture)
 }

@@ -9,9 +9,9 @@ use std::time::Duration;
 use anyhow::Result;
 
 use crate::arguments::{ClusterArguments, RunArguments};
-use crate::bed::Bed;
 use crate::collector::{Collector, progress};
 use crate::statistics::Figure;
+use crate::testbed::Testbed;
 
 /// Number of files and accounts in the small cluster.
 const FEW_FILES: u64 = 1000;
@@ -33,29 +33,29 @@ pub(crate) struct GrowthArguments {
 }
 
 /// A cluster and how many files it was given.
-struct Grown {
-    bed: Bed,
+struct PopulatedCluster {
+    testbed: Testbed,
     files: u64,
     uploads: Vec<f64>,
     downloads: Vec<f64>,
 }
 
-impl Grown {
-    async fn make(bed: Bed, files: u64, accounts: u64) -> Result<Self> {
-        accounts::add(&bed, accounts).await?;
-        files::add(&bed, files).await?;
-        Ok(Self { bed, files, uploads: Vec::new(), downloads: Vec::new() })
+impl PopulatedCluster {
+    async fn make(testbed: Testbed, files: u64, accounts: u64) -> Result<Self> {
+        accounts::add(&testbed, accounts).await?;
+        files::add(&testbed, files).await?;
+        Ok(Self { testbed, files, uploads: Vec::new(), downloads: Vec::new() })
     }
 
     async fn measure(&mut self, duration: Duration) -> Result<()> {
-        self.uploads.push(files::upload_for(&self.bed, duration).await?);
-        self.downloads.push(files::download_for(&self.bed, self.files, duration).await?);
+        self.uploads.push(files::upload_for(&self.testbed, duration).await?);
+        self.downloads.push(files::download_for(&self.testbed, self.files, duration).await?);
         Ok(())
     }
 
     fn resident_mib(&self, name: &str) -> Result<Figure> {
-        let nodes = 0..self.bed.cluster.nodes.len();
-        Ok(Figure::of(name, "MiB", nodes.map(|index| self.bed.resident_mib(index)).collect::<Result<_>>()?))
+        let nodes = 0..self.testbed.cluster.nodes.len();
+        Ok(Figure::of(name, "MiB", nodes.map(|index| self.testbed.resident_mib(index)).collect::<Result<_>>()?))
     }
 }
 
@@ -63,9 +63,11 @@ pub(crate) async fn run(arguments: &GrowthArguments) -> Result<()> {
     let (dir, _temporary) = arguments.cluster.folder()?;
     let binary = arguments.cluster.binary()?;
     let mut collector = Collector::default();
-    let mut small = Grown::make(Bed::start(&binary, &dir.join("small")).await?, FEW_FILES, FEW_ACCOUNTS).await?;
+    let mut small =
+        PopulatedCluster::make(Testbed::start(&binary, &dir.join("small")).await?, FEW_FILES, FEW_ACCOUNTS).await?;
     let mut large =
-        Grown::make(Bed::start(&binary, &dir.join("large")).await?, arguments.files, arguments.accounts).await?;
+        PopulatedCluster::make(Testbed::start(&binary, &dir.join("large")).await?, arguments.files, arguments.accounts)
+            .await?;
     let duration = Duration::from_secs(arguments.run.seconds);
     for run in 1..=arguments.run.runs {
         progress(format!("run {run} of {}", arguments.run.runs));
@@ -76,10 +78,10 @@ pub(crate) async fn run(arguments: &GrowthArguments) -> Result<()> {
     compare("downloads of 1 KiB, 32 clients", &small.downloads, &large.downloads, &mut collector);
     collector.add(small.resident_mib("resident memory of each node, few")?);
     collector.add(large.resident_mib("resident memory of each node, many")?);
-    small.bed.cluster.stop().await?;
-    collector.add(Figure::of("start of each node until it is ready, many", "s", large.bed.restart_each().await?));
+    small.testbed.cluster.stop().await?;
+    collector.add(Figure::of("start of each node until it is ready, many", "s", large.testbed.restart_each().await?));
     collector.add(large.resident_mib("resident memory of each node after its restart, many")?);
-    large.bed.cluster.stop().await?;
+    large.testbed.cluster.stop().await?;
     if arguments.cluster.json {
         collector.print_json()?;
     }

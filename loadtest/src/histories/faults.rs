@@ -10,8 +10,8 @@ use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
 use super::partner::Period;
-use crate::run::{Site, Target};
-use crate::scenario::{Moment, Role, TimelineAction, Which};
+use crate::run::{RunCluster, Target};
+use crate::scenario::{NodeSelector, Role, TimedAction, TimelineAction};
 
 const RECOVERY_DEADLINE: Duration = Duration::from_secs(120);
 
@@ -23,7 +23,7 @@ fn draw(seed: u64, number: u64) -> Vec<TimelineAction> {
     kinds[..2].shuffle(&mut random);
     kinds[2..].shuffle(&mut random);
     random.set_stream(number);
-    let (primary, secondary) = (Which::Role(Role::Primary), Which::Role(Role::Secondary));
+    let (primary, secondary) = (NodeSelector::Role(Role::Primary), NodeSelector::Role(Role::Secondary));
     let (first, for_s) = (random.random_range(1..=3_u16), f64::from(random.random_range(10..=30_u32)) / 10.0);
     let pause = |node| TimelineAction::Pause { node, for_s: for_s + 1.0 };
     match kinds[number as usize % kinds.len()] {
@@ -32,14 +32,14 @@ fn draw(seed: u64, number: u64) -> Vec<TimelineAction> {
         2 => vec![TimelineAction::Kill { node: secondary, for_s }],
         3 => vec![pause(primary)],
         // With two nodes frozen, the third has no majority. It must not report existing files as missing.
-        _ => vec![pause(Which::Number(first)), pause(Which::Number(first % 3 + 1))],
+        _ => vec![pause(NodeSelector::Number(first)), pause(NodeSelector::Number(first % 3 + 1))],
     }
 }
 
 /// Causes a failure, waits until the cluster has recovered, and returns what was done.
-pub(super) async fn cause(site: &Site, period: &Period, seed: u64, number: u64) -> Result<String> {
-    let timeline: Vec<Moment> =
-        draw(seed, number).into_iter().map(|action| Moment { s: 0.0, overlaps: true, action }).collect();
+pub(super) async fn cause(site: &RunCluster, period: &Period, seed: u64, number: u64) -> Result<String> {
+    let timeline: Vec<TimedAction> =
+        draw(seed, number).into_iter().map(|action| TimedAction { s: 0.0, overlaps: true, action }).collect();
     period.begin();
     let marks = site.perform(&timeline).await?;
     recovered(&site.target).await?;

@@ -33,7 +33,7 @@ use tokio::sync::watch;
 
 use crate::arguments::Binary;
 use crate::collector::progress;
-use crate::run::Site;
+use crate::run::RunCluster;
 use crate::terminal;
 pub(crate) use history::{History, Verdict};
 pub(crate) use partner::{FilePartner, Period};
@@ -93,8 +93,9 @@ struct Campaign<'a> {
 pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
     let folder = tempfile::tempdir()?;
     progress(format!("starting a cluster of {NODES} nodes"));
-    let site = Site::start_own(NodeNetwork::Loopback, &arguments.binary.path()?, &folder.path().join("cluster"), NODES)
-        .await?;
+    let site =
+        RunCluster::start_own(NodeNetwork::Loopback, &arguments.binary.path()?, &folder.path().join("cluster"), NODES)
+            .await?;
     let (faults, started) = (Arc::new(Period::default()), watch::Sender::new(0));
     let campaign = Campaign { arguments, faults, started, failures: Cell::new(0), tally: RefCell::default() };
     let mut partners = Vec::new();
@@ -117,7 +118,7 @@ pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
     terminal::print("every answer agrees with the reference\n")
 }
 
-fn print_logs(site: &Site) -> Result<()> {
+fn print_logs(site: &RunCluster) -> Result<()> {
     let Some(own) = &site.cluster else { return Ok(()) };
     for number in 1..=NODES {
         let tail = own.node(number, |node| Ok(node.log_tail(LOG_LINES)))?;
@@ -179,7 +180,7 @@ impl Campaign<'_> {
 
     /// Causes node failures while histories remain, and returns the number of failures. Between two failures the cluster stays healthy
     /// until `concurrency` more histories have started.
-    async fn disturb(&self, site: &Site) -> Result<u64> {
+    async fn disturb(&self, site: &RunCluster) -> Result<u64> {
         let HistoriesArguments { count, seed, concurrency, no_faults, .. } = *self.arguments;
         let (mut started, mut caused) = (self.started.subscribe(), 0);
         loop {

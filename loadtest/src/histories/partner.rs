@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use flotilla_api::AccountChange;
 use parking_lot::Mutex;
 
-use super::clients::{Answer, Client, Failure, Way};
+use super::clients::{AccessPath, Client, ClientResult, Failure};
 use super::draw::Choice;
 use crate::run::Target;
 
@@ -46,7 +46,7 @@ impl Period {
 
 pub(super) struct Connection {
     pub(super) client: Client,
-    pub(super) way: Way,
+    pub(super) way: AccessPath,
     /// When the connection was last known to work. A later fault may have closed it.
     pub(super) since: Instant,
     /// Names whose size this connection has queried. The server treats its next append to one of them as a resume.
@@ -74,20 +74,20 @@ impl FilePartner {
     }
 
     /// The chosen node, or the next one if it recently failed to respond.
-    pub(super) fn way(&self, choice: Choice) -> Way {
+    pub(super) fn way(&self, choice: Choice) -> AccessPath {
         let (nodes, silent) = (self.nodes(), self.silent_nodes.lock());
         let in_turn = || nodes.iter().copied().cycle().skip(choice.node).take(nodes.len());
         let answers = |node: &u16| silent.get(node).is_none_or(|at| at.elapsed() > AVOIDED_FOR);
-        Way { protocol: choice.protocol, node: in_turn().find(answers).or(in_turn().next()).unwrap_or(1) }
+        AccessPath { protocol: choice.protocol, node: in_turn().find(answers).or(in_turn().next()).unwrap_or(1) }
     }
 
     /// Waits for a response. During a fault, the client gives up after `patience`.
     pub(super) async fn ask<T>(
         &self,
-        way: Way,
+        way: AccessPath,
         patience: Duration,
-        request: impl Future<Output = Answer<T>>,
-    ) -> Answer<T> {
+        request: impl Future<Output = ClientResult<T>>,
+    ) -> ClientResult<T> {
         let (begun, mut request) = (Instant::now(), std::pin::pin!(request));
         let answer = loop {
             match tokio::time::timeout(patience, &mut request).await {
@@ -103,7 +103,12 @@ impl FilePartner {
     }
 
     /// Returns an idle or new connection that has never queried the size of `unasked`.
-    pub(super) async fn connect(&self, way: Way, unasked: Option<&str>, patience: Duration) -> Answer<Connection> {
+    pub(super) async fn connect(
+        &self,
+        way: AccessPath,
+        unasked: Option<&str>,
+        patience: Duration,
+    ) -> ClientResult<Connection> {
         let fits = |idle: &Connection| idle.way == way && unasked.is_none_or(|name| !idle.asked.contains(name));
         let found = {
             let mut idle = self.idle.lock();
@@ -118,7 +123,7 @@ impl FilePartner {
     }
 
     /// Keeps a connection for the next operation, unless its last request has left it in an unknown state.
-    pub(super) fn release<T>(&self, mut connection: Connection, last: &Answer<T>) {
+    pub(super) fn release<T>(&self, mut connection: Connection, last: &ClientResult<T>) {
         if let Err(Failure::NoAnswer(_)) = last {
             return;
         }

@@ -6,7 +6,7 @@ use std::fmt;
 use anyhow::{Result, ensure};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Counted {
+pub(super) enum TallyKind {
     Histories,
     Puts,
     Appends,
@@ -21,7 +21,7 @@ pub(super) enum Counted {
     UnknownOutcomes,
 }
 
-impl Counted {
+impl TallyKind {
     fn words(self) -> &'static str {
         match self {
             Self::Histories => "histories",
@@ -42,23 +42,23 @@ impl Counted {
 /// With fewer histories, a kind of operation may be missing by chance.
 const JUDGED_FROM: u64 = 40;
 /// Required successes per 100 histories: a fraction of what a correct cluster achieves under faults.
-const MINIMA: [(Counted, u64); 5] = [
-    (Counted::Puts, 50),
-    (Counted::Appends, 30),
-    (Counted::Resumes, 8),
-    (Counted::Renames, 5),
-    (Counted::Deletions, 5),
+const MINIMA: [(TallyKind, u64); 5] = [
+    (TallyKind::Puts, 50),
+    (TallyKind::Appends, 30),
+    (TallyKind::Resumes, 8),
+    (TallyKind::Renames, 5),
+    (TallyKind::Deletions, 5),
 ];
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Tally(BTreeMap<Counted, u64>);
+pub(crate) struct Tally(BTreeMap<TallyKind, u64>);
 
 impl Tally {
-    pub(super) fn count(&mut self, what: Counted) {
+    pub(super) fn count(&mut self, what: TallyKind) {
         *self.0.entry(what).or_default() += 1;
     }
 
-    pub(super) fn of(&self, what: Counted) -> u64 {
+    pub(super) fn of(&self, what: TallyKind) -> u64 {
         self.0.get(&what).copied().unwrap_or(0)
     }
 
@@ -73,7 +73,7 @@ impl Tally {
     }
 
     pub(crate) fn check_minima(&self) -> Result<()> {
-        let histories = self.of(Counted::Histories);
+        let histories = self.of(TallyKind::Histories);
         for (what, percent) in MINIMA {
             let (count, least) = (self.of(what), histories * percent / 100);
             let is_enough = histories < JUDGED_FROM || count >= least;
@@ -96,9 +96,9 @@ mod tests {
 
     #[test]
     fn a_server_that_refuses_every_resume_fails() {
-        let mut tally = Tally(MINIMA.into_iter().chain([(Counted::Histories, 100)]).collect());
+        let mut tally = Tally(MINIMA.into_iter().chain([(TallyKind::Histories, 100)]).collect());
         tally.check_minima().unwrap();
-        tally.0.remove(&Counted::Resumes);
+        tally.0.remove(&TallyKind::Resumes);
         assert!(tally.check_minima().unwrap_err().to_string().starts_with("0 resumes succeeded"));
     }
 }

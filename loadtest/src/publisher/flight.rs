@@ -8,7 +8,7 @@ use hdrhistogram::Histogram;
 
 use crate::statistics::latencies;
 
-pub(crate) struct Flight {
+pub(crate) struct InFlightEvents {
     /// Groups of events that were issued at the same time, oldest first.
     groups: VecDeque<(Instant, u64)>,
     size: u64,
@@ -17,7 +17,7 @@ pub(crate) struct Flight {
     pub(crate) histogram: Histogram<u64>,
 }
 
-impl Flight {
+impl InFlightEvents {
     /// The first `lead_in` events are left out of the histogram.
     pub(crate) fn new(lead_in: u64) -> Self {
         Self { groups: VecDeque::new(), size: 0, lead_in, histogram: latencies() }
@@ -64,7 +64,7 @@ mod tests {
     fn latency_is_measured_from_when_each_event_was_issued() {
         let start = Instant::now();
         let at = |ms| start + Duration::from_millis(ms);
-        let mut flight = Flight::new(1);
+        let mut flight = InFlightEvents::new(1);
         flight.launched(at(0), 3);
         flight.launched(at(10), 2);
         flight.landed(at(20), 2).unwrap();

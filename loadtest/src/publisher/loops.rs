@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use tokio::time::MissedTickBehavior;
 
 use super::connection::Connection;
-use super::flight::Flight;
+use super::flight::InFlightEvents;
 use super::lines::EventLines;
 
 /// The number of uncounted events sent at the start, while earlier activity settles. If counted, they would dominate the 99th percentile.
@@ -20,7 +20,7 @@ const PACED_LEAD_IN: u64 = 40;
 
 /// When to stop issuing events. Events in flight are always awaited.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Until {
+pub(crate) enum StopCondition {
     Elapsed(Duration),
     Count(u64),
 }
@@ -40,15 +40,15 @@ pub(crate) async fn closed_loop(
     connection: &mut Connection,
     lines: &mut EventLines,
     window: u64,
-    until: Until,
+    until: StopCondition,
 ) -> Result<Published> {
     let begun = Instant::now();
-    let (mut now, mut issued, mut flight) = (begun, 0, Flight::new(0));
+    let (mut now, mut issued, mut flight) = (begun, 0, InFlightEvents::new(0));
     loop {
         let wanted = match until {
-            Until::Elapsed(duration) if now - begun < duration => u64::MAX,
-            Until::Elapsed(_) => 0,
-            Until::Count(count) => count - issued,
+            StopCondition::Elapsed(duration) if now - begun < duration => u64::MAX,
+            StopCondition::Elapsed(_) => 0,
+            StopCondition::Count(count) => count - issued,
         };
         let taken = connection.push(lines, wanted.min(window - flight.size()));
         flight.launched(now, taken);
@@ -71,7 +71,7 @@ pub(crate) async fn paced(
     count: u64,
 ) -> Result<Published> {
     let begun = Instant::now();
-    let (mut issued, mut flight) = (0, Flight::new(PACED_LEAD_IN));
+    let (mut issued, mut flight) = (0, InFlightEvents::new(PACED_LEAD_IN));
     let mut clock = tokio::time::interval(period);
     // Catch up immediately after a late tick, to maintain the rate.
     clock.set_missed_tick_behavior(MissedTickBehavior::Burst);

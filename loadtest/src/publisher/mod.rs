@@ -20,4 +20,4 @@ pub(crate) mod tests;
 
 pub(crate) use connection::{Connection, Target};
 pub(crate) use lines::EventLines;
-pub(crate) use loops::{Published, Until, closed_loop, on_own_thread, paced};
+pub(crate) use loops::{Published, StopCondition, closed_loop, on_own_thread, paced};

@@ -7,7 +7,7 @@ use clap::Args;
 
 use crate::arguments::Binary;
 use crate::report::run::Run;
-use crate::scenario::{Kind, LIBRARY, Scenario, Shipped};
+use crate::scenario::{BuiltInScenario, LIBRARY, LoadKind, Scenario};
 use crate::terminal;
 
 #[derive(Debug, Args)]
@@ -72,7 +72,7 @@ impl RunScenarioArguments {
         if self.admin_url.is_some() {
             let is_ours = scenario.timeline.iter().all(|moment| !moment.action.needs_own_cluster());
             ensure!(is_ours, "{} stops nodes, which only works on a cluster that the harness starts", scenario.name);
-            let has_histories = scenario.loads.iter().any(|load| load.kind == Kind::History);
+            let has_histories = scenario.loads.iter().any(|load| load.kind == LoadKind::History);
             ensure!(!has_histories, "history loads only work on a cluster that the harness starts");
         }
         scenario.check()?;
@@ -101,7 +101,7 @@ pub(crate) fn list(print: Option<&str>) -> Result<()> {
             shipped.with_context(|| format!("there is no scenario {name}; omit the name to list all scenarios"))?;
         return terminal::print(shipped.text);
     }
-    let line = |shipped: &Shipped| {
+    let line = |shipped: &BuiltInScenario| {
         let scenario = Scenario::load(shipped.name)?;
         anyhow::Ok(format!("{:<16} {:>5.0} s  {}\n", shipped.name, scenario.duration_s, scenario.description))
     };

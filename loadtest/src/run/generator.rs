@@ -9,7 +9,7 @@ use tokio::task::JoinSet;
 
 use super::client::LoadClient;
 use super::recorder::{End, Recorder};
-use crate::scenario::{Arrivals, Due};
+use crate::scenario::{Arrivals, ScheduledOperation};
 
 /// The limit on operations that are due and waiting for a slot. Further operations are not started.
 const WAITING_MAX: usize = 100_000;
@@ -52,7 +52,7 @@ fn start_clock(
     arrivals: Arrivals,
     begun: Instant,
     stop: watch::Receiver<bool>,
-) -> Result<mpsc::UnboundedReceiver<Due>> {
+) -> Result<mpsc::UnboundedReceiver<ScheduledOperation>> {
     let (sender, receiver) = mpsc::unbounded_channel();
     let tick = move || {
         for due in arrivals {

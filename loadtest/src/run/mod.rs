@@ -40,14 +40,14 @@ use client::{LoadClient, LoadIdentity};
 pub(crate) use own_cluster::OwnCluster;
 use recorder::Recorder;
 pub(crate) use sampler::state_and_memory;
-pub(crate) use site::{Site, settled};
+pub(crate) use site::{RunCluster, settled};
 pub(crate) use target::Target;
 
 use crate::collector;
 use crate::histories::Tally;
 use crate::report::run::{Check, Machine, Mark, NodeRecord, Run, VERSION};
 use crate::report::{files, summary};
-use crate::scenario::{Arrivals, Kind, Scenario};
+use crate::scenario::{Arrivals, LoadKind, Scenario};
 use crate::terminal;
 
 /// How often the harness looks up the primary, for loads that are sent to it.
@@ -57,12 +57,12 @@ const LOOK_FOR_PRIMARY_EACH: Duration = Duration::from_secs(1);
 const CHECK_HEALTH_EACH: Duration = Duration::from_secs(1);
 
 /// A running load.
-pub(crate) struct Running {
+pub(crate) struct RunningLoad {
     client: Arc<LoadClient>,
     recorder: Arc<Recorder>,
 }
 
-impl Running {
+impl RunningLoad {
     /// Checks again that the load's files are unchanged.
     pub(crate) async fn look_again(&self) -> Option<Check> {
         verify::files(&self.client).await
@@ -82,7 +82,7 @@ impl Running {
 }
 
 /// Raw results of the load phase, before verification.
-struct Driven {
+struct RawResults {
     duration: Duration,
     nodes: Vec<NodeRecord>,
     marks: Vec<Mark>,
@@ -94,7 +94,7 @@ struct Driven {
 pub(crate) async fn run(arguments: &RunScenarioArguments) -> Result<()> {
     let scenario = arguments.scenario()?;
     arguments.check_report_folder()?;
-    let mut site = Site::open(arguments, &scenario).await?;
+    let mut site = RunCluster::open(arguments, &scenario).await?;
     let outcome = run_on(&site, &scenario).await;
     // Close the site whether or not the run succeeded.
     let closed = site.close().await;
@@ -115,7 +115,7 @@ fn print_answer(arguments: &RunScenarioArguments, run: &Run, dir: &std::path::Pa
     }
 }
 
-async fn run_on(site: &Site, scenario: &Scenario) -> Result<Run> {
+async fn run_on(site: &RunCluster, scenario: &Scenario) -> Result<Run> {
     let (outcome, loads) = trial(site, scenario).await;
     for load in &loads {
         load.histories().1.iter().for_each(collector::progress);
@@ -129,19 +129,24 @@ async fn run_on(site: &Site, scenario: &Scenario) -> Result<Run> {
 }
 
 /// Runs and verifies a scenario. Returns its loads, so that their acknowledgements can be verified again later.
-pub(crate) async fn trial(site: &Site, scenario: &Scenario) -> (Result<Run>, Vec<Running>) {
+pub(crate) async fn trial(site: &RunCluster, scenario: &Scenario) -> (Result<Run>, Vec<RunningLoad>) {
     let started_at = jiff::Timestamp::now();
     let running = |(index, load): (usize, &crate::scenario::Load)| {
         // The prefix keeps the names distinct from those of other runs on the same cluster.
         let identity = LoadIdentity { index, seed: scenario.seed, run: format!("l{:x}", started_at.as_millisecond()) };
         let client = Arc::new(LoadClient::new(load.clone(), identity, Arc::clone(&site.target)));
-        Running { client, recorder: Arc::new(Recorder::new(Duration::from_secs_f64(scenario.warm_up_s))) }
+        RunningLoad { client, recorder: Arc::new(Recorder::new(Duration::from_secs_f64(scenario.warm_up_s))) }
     };
-    let loads: Vec<Running> = scenario.loads.iter().enumerate().map(running).collect();
+    let loads: Vec<RunningLoad> = scenario.loads.iter().enumerate().map(running).collect();
     (measure(site, scenario, &loads, started_at).await, loads)
 }
 
-async fn measure(site: &Site, scenario: &Scenario, loads: &[Running], started_at: jiff::Timestamp) -> Result<Run> {
+async fn measure(
+    site: &RunCluster,
+    scenario: &Scenario,
+    loads: &[RunningLoad],
+    started_at: jiff::Timestamp,
+) -> Result<Run> {
     let target = Arc::clone(&site.target);
     let mut sinks = Vec::new();
     for load in loads {
@@ -158,7 +163,7 @@ async fn measure(site: &Site, scenario: &Scenario, loads: &[Running], started_at
     checks.extend(loads.iter().flat_map(|load| verify::expectations(&load.client, &load.recorder)));
     let program =
         target.ask(Client::cluster).await?.nodes.first().map_or_else(String::new, |node| node.version.clone());
-    let record = |load: &Running| load.recorder.finish(&load.client.load.name, kind(load.client.load.kind));
+    let record = |load: &RunningLoad| load.recorder.finish(&load.client.load.name, kind(load.client.load.kind));
     Ok(Run {
         version: VERSION,
         scenario: scenario.name.clone(),
@@ -177,22 +182,22 @@ async fn measure(site: &Site, scenario: &Scenario, loads: &[Running], started_at
     })
 }
 
-fn kind(kind: Kind) -> &'static str {
+fn kind(kind: LoadKind) -> &'static str {
     match kind {
-        Kind::Upload => "upload",
-        Kind::Download => "download",
-        Kind::Rename => "rename",
-        Kind::Delete => "delete",
-        Kind::Refusal => "refusal",
-        Kind::Resumable => "resumable",
-        Kind::History => "history",
-        Kind::Event => "event",
-        Kind::Parameter => "parameter",
+        LoadKind::Upload => "upload",
+        LoadKind::Download => "download",
+        LoadKind::Rename => "rename",
+        LoadKind::Delete => "delete",
+        LoadKind::Refusal => "refusal",
+        LoadKind::Resumable => "resumable",
+        LoadKind::History => "history",
+        LoadKind::Event => "event",
+        LoadKind::Parameter => "parameter",
     }
 }
 
 /// The load phase, from the first operation until the last one has finished.
-async fn drive(site: &Site, scenario: &Scenario, loads: &[Running]) -> Result<Driven> {
+async fn drive(site: &RunCluster, scenario: &Scenario, loads: &[RunningLoad]) -> Result<RawResults> {
     collector::progress(format!("{}: {:.0} s", scenario.name, scenario.duration_s));
     let (stop_issuing, issue) = watch::channel(false);
     let (stop_watching, watching) = watch::channel(false);
@@ -253,7 +258,7 @@ async fn drive(site: &Site, scenario: &Scenario, loads: &[Running]) -> Result<Dr
     progress.await?;
     primary.await?;
     balancer.await?;
-    Ok(Driven { duration, nodes, marks, deeds: done })
+    Ok(RawResults { duration, nodes, marks, deeds: done })
 }
 
 async fn look_for_primary(target: Arc<Target>, mut stop: watch::Receiver<bool>) {
@@ -285,7 +290,7 @@ async fn balance(target: Arc<Target>, mut stop: watch::Receiver<bool>) {
 async fn verify_all(
     scenario: &Scenario,
     target: &Target,
-    loads: &[Running],
+    loads: &[RunningLoad],
     before: &EventStatistics,
     deeds: Result<()>,
 ) -> Result<(Option<f64>, Vec<Check>)> {

@@ -10,7 +10,7 @@ use super::client::{EVENT_KIND, LoadClient};
 use super::target::Target;
 use super::webhooks::WebhookReceiver;
 use crate::collector::progress;
-use crate::scenario::{Kind, Work};
+use crate::scenario::{LoadKind, Work};
 use crate::sink::Sink;
 
 /// The number of concurrent requests. Hashing a password keeps a CPU busy.
@@ -22,7 +22,7 @@ const LOG_TEXT: &str = "load";
 /// Creates everything that a load needs, and returns its webhook receiver, if it has one.
 pub(crate) async fn prepare(load: &Arc<LoadClient>) -> Result<Option<Sink>> {
     let target = &load.target;
-    if load.load.kind == Kind::Parameter {
+    if load.load.kind == LoadKind::Parameter {
         return Ok(None);
     }
     let sink = match load.load.work {
@@ -41,7 +41,7 @@ pub(crate) async fn prepare(load: &Arc<LoadClient>) -> Result<Option<Sink>> {
         .buffer_unordered(AT_ONCE)
         .try_collect::<Vec<()>>()
         .await?;
-    if load.load.kind == Kind::Download {
+    if load.load.kind == LoadKind::Download {
         progress(format!("{}: {} files", load.load.name, load.load.files));
         let files = (0..u64::from(load.load.files)).map(|number| load.fill(number));
         stream::iter(files).buffer_unordered(AT_ONCE * 2).try_collect::<Vec<()>>().await?;
@@ -57,7 +57,7 @@ async fn account(target: &Target, load: &LoadClient, number: u64, steps: &[StepC
     if steps.is_empty() {
         return Ok(());
     }
-    let kind = (load.load.kind == Kind::Event).then_some(EVENT_KIND);
+    let kind = (load.load.kind == LoadKind::Event).then_some(EVENT_KIND);
     let route = RouteChange { steps: steps.to_vec(), lane: None, priority: None };
     let set = target.ask(|client| client.put_route(&name, kind, &route, None)).await;
     set.with_context(|| format!("cannot set the route of account {name}"))?;
@@ -66,7 +66,7 @@ async fn account(target: &Target, load: &LoadClient, number: u64, steps: &[StepC
 
 /// Disables the accounts. Their files are kept for inspection.
 pub(crate) async fn clean_up(load: &LoadClient) -> Result<()> {
-    if load.load.kind == Kind::Parameter {
+    if load.load.kind == LoadKind::Parameter {
         return Ok(());
     }
     for number in 0..u64::from(load.load.accounts) {

@@ -34,14 +34,14 @@ struct State {
     totals: Counts,
     histogram: Histogram<u64>,
     /// The current second.
-    open: Second,
+    open: OpenInterval,
     intervals: Vec<Interval>,
     last_acknowledged: Option<Duration>,
     longest_gap: Duration,
     first_trouble: Option<String>,
 }
 
-struct Second {
+struct OpenInterval {
     number: u64,
     acknowledged: u64,
     failed: u64,
@@ -51,7 +51,7 @@ struct Second {
 
 /// A snapshot for the progress line.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Glance {
+pub(crate) struct ProgressSnapshot {
     pub(crate) rate: u64,
     pub(crate) p99_ms: f64,
     pub(crate) failed: u64,
@@ -62,7 +62,7 @@ impl Recorder {
         let state = State {
             totals: Counts::default(),
             histogram: latencies(),
-            open: Second::new(0),
+            open: OpenInterval::new(0),
             intervals: Vec::new(),
             last_acknowledged: None,
             longest_gap: Duration::ZERO,
@@ -112,14 +112,14 @@ impl Recorder {
     }
 
     /// The figures of the last complete second, and the failures so far.
-    pub(crate) fn glance(&self, now: Duration) -> Glance {
+    pub(crate) fn glance(&self, now: Duration) -> ProgressSnapshot {
         let mut state = self.state.lock();
         state.advance(now);
         let Counts { refused, unknown, not_begun, .. } = state.totals;
         let failed = refused + unknown + not_begun;
         let is_last = |interval: &&Interval| interval.at_s as u64 + 1 == now.as_secs();
         let last = state.intervals.last().filter(is_last);
-        last.map_or(Glance { failed, ..Glance::default() }, |last| Glance {
+        last.map_or(ProgressSnapshot { failed, ..Glance::default() }, |last| ProgressSnapshot {
             rate: last.acknowledged,
             p99_ms: last.p99_ms,
             failed,
@@ -174,14 +174,14 @@ impl State {
         if number <= self.open.number {
             return;
         }
-        let second = std::mem::replace(&mut self.open, Second::new(number));
+        let second = std::mem::replace(&mut self.open, OpenInterval::new(number));
         if second.acknowledged + second.failed > 0 {
             self.intervals.push(second.close());
         }
     }
 }
 
-impl Second {
+impl OpenInterval {
     fn new(number: u64) -> Self {
         Self { number, acknowledged: 0, failed: 0, bytes: 0, histogram: latencies() }
     }

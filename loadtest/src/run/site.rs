@@ -17,11 +17,11 @@ use super::sampler::Processes;
 use super::target::Target;
 use crate::collector::progress;
 use crate::report::run::Mark;
-use crate::scenario::{Moment, Scenario, TimelineAction};
+use crate::scenario::{Scenario, TimedAction, TimelineAction};
 
 const SETTLE_DEADLINE: Duration = Duration::from_secs(60);
 
-pub(crate) struct Site {
+pub(crate) struct RunCluster {
     pub(crate) target: Arc<Target>,
     /// Set if the harness started the cluster.
     pub(crate) cluster: Option<OwnCluster>,
@@ -36,7 +36,7 @@ pub(crate) struct Site {
     _folder: Option<tempfile::TempDir>,
 }
 
-impl Site {
+impl RunCluster {
     pub(crate) async fn open(arguments: &RunScenarioArguments, scenario: &Scenario) -> Result<Self> {
         let mut site = match &arguments.admin_url {
             Some(url) => Self::given(arguments, url).await?,
@@ -133,7 +133,7 @@ impl Site {
     }
 
     /// Performs a timeline without a scenario's loads, and returns what was done.
-    pub(crate) async fn perform(&self, timeline: &[Moment]) -> Result<Vec<Mark>> {
+    pub(crate) async fn perform(&self, timeline: &[TimedAction]) -> Result<Vec<Mark>> {
         let programs = (self.binary.clone(), self.previous.clone());
         let action_runner =
             ActionRunner::new(Arc::clone(&self.target), self.cluster.clone(), programs, Vec::new(), Instant::now());

@@ -14,7 +14,7 @@ use flotilla_local_cluster::{https_client, tls_client_config};
 use futures::future::join_all;
 use parking_lot::RwLock;
 
-use crate::scenario::Through;
+use crate::scenario::EntryNodes;
 
 /// Timeout for requests to a node; a frozen node never answers.
 const ASK_TIMEOUT: Duration = Duration::from_secs(5);
@@ -31,14 +31,14 @@ pub(crate) struct FilePorts {
 }
 
 /// The addresses and clients for reaching one node.
-pub(crate) struct Entrance {
+pub(crate) struct NodeEndpoint {
     /// Numbered from 1, in the order in which the nodes joined.
     pub(crate) number: u16,
     pub(crate) gateway: String,
     /// Known only for nodes that the harness has started.
     pub(crate) file_ports: Option<FilePorts>,
     pub(crate) administrator: Client,
-    /// True until the node leaves or a newer `Entrance` replaces this one.
+    /// True until the node leaves or a newer `NodeEndpoint` replaces this one.
     is_open: AtomicBool,
     /// The result of the load balancer's health check.
     is_ready: AtomicBool,
@@ -46,7 +46,7 @@ pub(crate) struct Entrance {
     is_taken_out: AtomicBool,
 }
 
-impl Entrance {
+impl NodeEndpoint {
     async fn check_health(&self) {
         let answer = tokio::time::timeout(HEALTH_TIMEOUT, self.administrator.ready()).await;
         self.is_ready.store(matches!(answer, Ok(Ok(ready)) if ready.is_ready), Ordering::Relaxed);
@@ -55,7 +55,7 @@ impl Entrance {
 
 pub(crate) struct Target {
     /// Append-only, so that requests in flight keep their entrance when nodes join and leave.
-    entrances: Box<[OnceLock<Entrance>]>,
+    entrances: Box<[OnceLock<NodeEndpoint>]>,
     count: AtomicUsize,
     /// The client for partner requests. All loads share it, so that they all trust the cluster's current CAs.
     http: RwLock<reqwest::Client>,
@@ -106,7 +106,7 @@ impl Target {
         administrator: Client,
     ) -> Result<()> {
         let [is_open, is_ready, is_taken_out] = [true, true, false].map(AtomicBool::new);
-        let entrance = Entrance { number, gateway, file_ports, administrator, is_open, is_ready, is_taken_out };
+        let entrance = NodeEndpoint { number, gateway, file_ports, administrator, is_open, is_ready, is_taken_out };
         let place = self.entrances.get(self.count.fetch_add(1, Ordering::Relaxed));
         let place = place.context("too many node joins or certificate changes in one run")?;
         let former = self.entrances().into_iter().find(|entrance| entrance.number == number);
@@ -126,7 +126,7 @@ impl Target {
     }
 
     /// The nodes, in the order in which they joined.
-    pub(crate) fn entrances(&self) -> Vec<&Entrance> {
+    pub(crate) fn entrances(&self) -> Vec<&NodeEndpoint> {
         let places = &self.entrances[..self.count.load(Ordering::Relaxed).min(ENTRANCES_MAX)];
         let open = places.iter().filter_map(OnceLock::get).filter(|entrance| entrance.is_open.load(Ordering::Relaxed));
         let mut open: Vec<_> = open.collect();
@@ -134,7 +134,7 @@ impl Target {
         open
     }
 
-    pub(crate) fn entrance(&self, number: u16) -> Result<&Entrance> {
+    pub(crate) fn entrance(&self, number: u16) -> Result<&NodeEndpoint> {
         let found = self.entrances().into_iter().find(|entrance| entrance.number == number);
         found.with_context(|| format!("node {number} is not a member"))
     }
@@ -181,26 +181,26 @@ impl Target {
 
     /// Asks each node whether it should get traffic.
     pub(crate) async fn check_health(&self) {
-        join_all(self.entrances().into_iter().map(Entrance::check_health)).await;
+        join_all(self.entrances().into_iter().map(NodeEndpoint::check_health)).await;
     }
 
     /// The gateway for attempt `attempt` of operation `number`.
-    pub(crate) fn gateway(&self, through: Through, number: u64, attempt: u64) -> &str {
+    pub(crate) fn gateway(&self, through: EntryNodes, number: u64, attempt: u64) -> &str {
         let mut entrances = self.entrances();
-        let gets_traffic = |entrance: &&Entrance| {
+        let gets_traffic = |entrance: &&NodeEndpoint| {
             entrance.is_ready.load(Ordering::Relaxed) && !entrance.is_taken_out.load(Ordering::Relaxed)
         };
-        if through == Through::Balanced && entrances.iter().any(gets_traffic) {
+        if through == EntryNodes::Balanced && entrances.iter().any(gets_traffic) {
             entrances.retain(gets_traffic);
         }
         let nodes = entrances.len();
         let primary = self.primary.load(Ordering::Relaxed);
         let primary = entrances.iter().position(|entrance| entrance.number == primary).unwrap_or(0);
         let first = match through {
-            Through::All | Through::Balanced => number as usize,
-            Through::Primary => primary,
-            Through::Secondaries if nodes == 1 => 0,
-            Through::Secondaries => primary + 1 + number as usize % (nodes - 1),
+            EntryNodes::All | EntryNodes::Balanced => number as usize,
+            EntryNodes::Primary => primary,
+            EntryNodes::Secondaries if nodes == 1 => 0,
+            EntryNodes::Secondaries => primary + 1 + number as usize % (nodes - 1),
         };
         &entrances[(first + attempt as usize) % nodes].gateway
     }
@@ -235,15 +235,15 @@ mod tests {
         let target = target(&["a", "b", "c"]);
         target.primary.store(2, Ordering::Relaxed);
         let tries = |through, number| [0, 1, 2].map(|attempt| target.gateway(through, number, attempt));
-        assert_eq!(tries(Through::All, 5), ["c", "a", "b"]);
-        assert_eq!(tries(Through::Primary, 5), ["b", "c", "a"]);
-        assert_eq!([0, 1, 2].map(|number| target.gateway(Through::Secondaries, number, 0)), ["c", "a", "c"]);
+        assert_eq!(tries(EntryNodes::All, 5), ["c", "a", "b"]);
+        assert_eq!(tries(EntryNodes::Primary, 5), ["b", "c", "a"]);
+        assert_eq!([0, 1, 2].map(|number| target.gateway(EntryNodes::Secondaries, number, 0)), ["c", "a", "c"]);
     }
 
     #[test]
     fn the_load_balancer_skips_nodes_that_are_not_ready_or_taken_out() {
         let target = target(&["a", "b", "c"]);
-        let chosen = || [0, 1, 2].map(|number| target.gateway(Through::Balanced, number, 0));
+        let chosen = || [0, 1, 2].map(|number| target.gateway(EntryNodes::Balanced, number, 0));
         assert_eq!(chosen(), ["a", "b", "c"]);
         target.take_out(1, true);
         assert_eq!(chosen(), ["b", "c", "b"]);
@@ -257,10 +257,10 @@ mod tests {
     fn a_node_that_has_left_gets_no_more_requests() {
         let target = target(&["a", "b", "c"]);
         target.close(2);
-        assert_eq!([0, 1, 2].map(|number| target.gateway(Through::All, number, 0)), ["a", "c", "a"]);
+        assert_eq!([0, 1, 2].map(|number| target.gateway(EntryNodes::All, number, 0)), ["a", "c", "a"]);
         assert!(target.entrance(2).is_err());
         let again = target.entrance(3).unwrap().administrator.clone();
         target.open(3, "d".to_owned(), None, again).unwrap();
-        assert_eq!([0, 1].map(|number| target.gateway(Through::All, number, 0)), ["a", "d"]);
+        assert_eq!([0, 1].map(|number| target.gateway(EntryNodes::All, number, 0)), ["a", "d"]);
     }
 }

@@ -14,7 +14,7 @@ use super::recorder::Recorder;
 use super::target::Target;
 use crate::collector::progress;
 use crate::report::run::Check;
-use crate::scenario::Kind;
+use crate::scenario::LoadKind;
 
 const AT_ONCE: usize = 16;
 /// A node that has just restarted may not have all copies yet, and reports that.
@@ -46,15 +46,15 @@ pub(crate) async fn drained(target: &Target, patience: Duration) -> Result<Resul
 }
 
 /// The guarantee to verify for the files of this kind of load.
-fn promise_of(kind: Kind) -> Option<&'static str> {
+fn promise_of(kind: LoadKind) -> Option<&'static str> {
     match kind {
-        Kind::Upload => Some("every acknowledged file is there"),
-        Kind::Rename => Some("every renamed file exists only under its new name"),
-        Kind::Delete => Some("no deleted file has reappeared"),
-        Kind::Refusal => Some("no refused file was stored"),
-        Kind::Resumable => Some("every acknowledged part of an upload is kept"),
-        Kind::History => Some("no file is lost, mixed or hidden on any node or protocol"),
-        Kind::Download | Kind::Event | Kind::Parameter => None,
+        LoadKind::Upload => Some("every acknowledged file is there"),
+        LoadKind::Rename => Some("every renamed file exists only under its new name"),
+        LoadKind::Delete => Some("no deleted file has reappeared"),
+        LoadKind::Refusal => Some("no refused file was stored"),
+        LoadKind::Resumable => Some("every acknowledged part of an upload is kept"),
+        LoadKind::History => Some("no file is lost, mixed or hidden on any node or protocol"),
+        LoadKind::Download | LoadKind::Event | LoadKind::Parameter => None,
     }
 }
 
@@ -98,8 +98,10 @@ async fn read_back(load: &LoadClient, number: u64, until: Instant) -> Result<(),
 /// Checks that no response during the load contradicted an earlier acknowledgement.
 pub(crate) fn contradictions(load: &LoadClient) -> Option<Check> {
     let promise = match load.load.kind {
-        Kind::Download => "every download matches what was stored",
-        Kind::Rename | Kind::Delete | Kind::Refusal | Kind::History => "no response contradicts an earlier one",
+        LoadKind::Download => "every download matches what was stored",
+        LoadKind::Rename | LoadKind::Delete | LoadKind::Refusal | LoadKind::History => {
+            "no response contradicts an earlier one"
+        }
         _ => return None,
     };
     let wrong = &load.ledger.lock().contradictions;
@@ -109,7 +111,7 @@ pub(crate) fn contradictions(load: &LoadClient) -> Option<Check> {
 
 /// Checks that enough puts, appends and resumes succeeded.
 pub(crate) fn histories(load: &LoadClient) -> Option<Check> {
-    if load.load.kind != Kind::History {
+    if load.load.kind != LoadKind::History {
         return None;
     }
     let tally = &load.histories.lock().tally;
@@ -120,7 +122,7 @@ pub(crate) fn histories(load: &LoadClient) -> Option<Check> {
 
 /// Checks that each acknowledged event has a unique id.
 pub(crate) fn event_ids(load: &LoadClient) -> Option<Check> {
-    if load.load.kind != Kind::Event {
+    if load.load.kind != LoadKind::Event {
         return None;
     }
     let ledger = load.ledger.lock();
@@ -136,8 +138,8 @@ pub(crate) fn completed(loads: &[Arc<LoadClient>], before: &EventStatistics, aft
     for load in loads {
         let ledger = load.ledger.lock();
         let acknowledged = match load.load.kind {
-            Kind::Event => ledger.events.len(),
-            Kind::Upload if load.load.work.is_some() => ledger.files.len(),
+            LoadKind::Event => ledger.events.len(),
+            LoadKind::Upload if load.load.work.is_some() => ledger.files.len(),
             // The other loads create no events.
             _ => continue,
         };

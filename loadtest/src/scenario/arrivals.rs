@@ -12,7 +12,7 @@ const SLICE_S: f64 = 0.01;
 
 /// One operation.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Due {
+pub(crate) struct ScheduledOperation {
     /// Counted from 0.
     pub(crate) number: u64,
     /// Relative to the start of the run.
@@ -74,14 +74,14 @@ impl Arrivals {
 }
 
 impl Iterator for Arrivals {
-    type Item = Due;
+    type Item = ScheduledOperation;
 
-    fn next(&mut self) -> Option<Due> {
+    fn next(&mut self) -> Option<ScheduledOperation> {
         let is_enough = self.load.count_max.is_some_and(|most| self.number >= most);
         if is_enough || self.next_s >= self.until_s {
             return None;
         }
-        let due = Due { number: self.number, at: Duration::from_secs_f64(self.next_s) };
+        let due = ScheduledOperation { number: self.number, at: Duration::from_secs_f64(self.next_s) };
         self.number += 1;
         self.advance();
         Some(due)
@@ -99,14 +99,14 @@ mod tests {
     }
 
     fn counts(lines: &str) -> Vec<usize> {
-        let all: Vec<Due> = Arrivals::new(&load(lines), 100.0, 7).collect();
+        let all: Vec<ScheduledOperation> = Arrivals::new(&load(lines), 100.0, 7).collect();
         assert!(all.is_sorted_by_key(|due| due.at) && all.iter().enumerate().all(|(at, due)| due.number == at as u64));
         (0..10).map(|tenth| all.iter().filter(|due| due.at.as_secs() / 10 == tenth).count()).collect()
     }
 
     #[test]
     fn even_arrivals_are_equally_spaced() {
-        let all: Vec<Due> =
+        let all: Vec<ScheduledOperation> =
             Arrivals::new(&load("rate = 4\narrivals = 'even'\nfrom_s = 1\nuntil_s = 2"), 100.0, 7).collect();
         let times: Vec<u128> = all.iter().map(|due| due.at.as_millis()).collect();
         assert_eq!(times, [1250, 1500, 1750]);

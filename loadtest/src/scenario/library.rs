@@ -1,19 +1,19 @@
 //! The built-in scenarios, embedded from `loadtest/scenarios/`.
 
 /// A built-in scenario.
-pub(crate) struct Shipped {
+pub(crate) struct BuiltInScenario {
     pub(crate) name: &'static str,
     pub(crate) text: &'static str,
 }
 
 macro_rules! shipped {
     ($($name:literal),* $(,)?) => {
-        &[$(Shipped { name: $name, text: include_str!(concat!("../../scenarios/", $name, ".toml")) }),*]
+        &[$(BuiltInScenario { name: $name, text: include_str!(concat!("../../scenarios/", $name, ".toml")) }),*]
     };
 }
 
 /// Shortest first.
-pub(crate) const LIBRARY: &[Shipped] = shipped![
+pub(crate) const LIBRARY: &[BuiltInScenario] = shipped![
     "smoke",
     "steady",
     "small-files",

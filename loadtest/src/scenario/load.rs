@@ -13,7 +13,7 @@ const ACCOUNTS_MAX: u32 = 100_000;
 #[serde(deny_unknown_fields)]
 pub(crate) struct Load {
     pub(crate) name: String,
-    pub(crate) kind: Kind,
+    pub(crate) kind: LoadKind,
     /// Operations per second.
     pub(crate) rate: f64,
     /// The final rate, if the rate rises or falls linearly.
@@ -33,7 +33,7 @@ pub(crate) struct Load {
     #[serde(default = "one_account")]
     pub(crate) accounts: u32,
     #[serde(default)]
-    pub(crate) through: Through,
+    pub(crate) through: EntryNodes,
     /// Size of a file's contents or an event's data.
     #[serde(default)]
     pub(crate) size: Size,
@@ -51,7 +51,7 @@ pub(crate) struct Load {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Kind {
+pub(crate) enum LoadKind {
     Upload,
     Download,
     /// A file is stored and then renamed.
@@ -90,7 +90,7 @@ pub(crate) struct Burst {
 /// The nodes that clients try first. If a node does not respond, the client moves on to the next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Through {
+pub(crate) enum EntryNodes {
     #[default]
     All,
     Primary,
@@ -154,22 +154,24 @@ impl Load {
         ensure!((1..=ACCOUNTS_MAX).contains(&self.accounts), "accounts must be in the range 1 to {ACCOUNTS_MAX}");
         self.size.check()?;
         match self.kind {
-            Kind::Event => {
+            LoadKind::Event => {
                 ensure!(self.size.largest() <= 60_000, "an event's data must be at most 60000 bytes");
                 ensure!(self.work.is_none_or(|work| work != Work::Checksum), "an event has no file to checksum");
             }
-            Kind::Download => ensure!((1..=100_000).contains(&self.files), "files must be in the range 1 to 100000"),
-            Kind::Parameter => ensure!(self.work.is_none(), "a parameter load cannot have work"),
-            Kind::Rename | Kind::Delete | Kind::Refusal | Kind::Resumable | Kind::History => {
+            LoadKind::Download => {
+                ensure!((1..=100_000).contains(&self.files), "files must be in the range 1 to 100000")
+            }
+            LoadKind::Parameter => ensure!(self.work.is_none(), "a parameter load cannot have work"),
+            LoadKind::Rename | LoadKind::Delete | LoadKind::Refusal | LoadKind::Resumable | LoadKind::History => {
                 ensure!(self.work.is_none(), "only uploads, downloads and events can have work");
             }
-            Kind::Upload => {}
+            LoadKind::Upload => {}
         }
         if let Some(Work::Webhooks(webhooks)) = self.work {
-            ensure!(self.kind == Kind::Event, "only events can have recorded webhooks");
+            ensure!(self.kind == LoadKind::Event, "only events can have recorded webhooks");
             webhooks.check()?;
         }
-        ensure!(self.ordering_keys == 0 || self.kind == Kind::Event, "only events have ordering keys");
+        ensure!(self.ordering_keys == 0 || self.kind == LoadKind::Event, "only events have ordering keys");
         Ok(())
     }
 }

@@ -20,11 +20,11 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 
-pub(crate) use arrivals::{Arrivals, Due};
-pub(crate) use library::{LIBRARY, Shipped};
-pub(crate) use load::{ArrivalKind, Kind, Load, Through};
+pub(crate) use arrivals::{Arrivals, ScheduledOperation};
+pub(crate) use library::{BuiltInScenario, LIBRARY};
+pub(crate) use load::{ArrivalKind, EntryNodes, Load, LoadKind};
 pub(crate) use size::Size;
-pub(crate) use timeline::{Damage, Moment, Role, Silent, TimelineAction, Which};
+pub(crate) use timeline::{Damage, NodeSelector, Role, SilentNameServers, TimedAction, TimelineAction};
 pub(crate) use work::{Webhooks, Work};
 
 /// The maximum size of a cluster that the harness starts.
@@ -61,7 +61,7 @@ pub(crate) struct Scenario {
     pub(crate) loads: Vec<Load>,
     /// The actions performed on the cluster during the run.
     #[serde(default, rename = "at")]
-    pub(crate) timeline: Vec<Moment>,
+    pub(crate) timeline: Vec<TimedAction>,
 }
 
 /// The cluster that the harness starts for a scenario.
@@ -130,7 +130,7 @@ impl Scenario {
             TimelineAction::Set { parameter, .. } => Some(parameter.as_str()),
             _ => None,
         });
-        let written = self.loads.iter().filter(|load| load.kind == Kind::Parameter).map(|_| PARAMETER);
+        let written = self.loads.iter().filter(|load| load.kind == LoadKind::Parameter).map(|_| PARAMETER);
         self.cluster.parameters.keys().map(String::as_str).chain(set).chain(written).collect()
     }
 
@@ -191,7 +191,7 @@ mod tests {
         let scenario = Scenario::parse("small", SMALL).unwrap();
         let load = &scenario.loads[0];
         assert_eq!((scenario.name.as_str(), scenario.seed, scenario.cluster.nodes), ("small", 1, 3));
-        assert_eq!((load.accounts, load.through, load.arrivals), (1, Through::All, ArrivalKind::Poisson));
+        assert_eq!((load.accounts, load.through, load.arrivals), (1, EntryNodes::All, ArrivalKind::Poisson));
         assert_eq!(load.until_s(scenario.duration_s), 10.0);
     }
 

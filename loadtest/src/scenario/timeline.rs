@@ -6,7 +6,7 @@ use serde::Deserialize;
 
 /// An action and its scheduled time.
 #[derive(Clone, Debug, Deserialize)]
-pub(crate) struct Moment {
+pub(crate) struct TimedAction {
     pub(crate) s: f64,
     /// The action starts even if earlier actions have not finished.
     #[serde(default)]
@@ -19,29 +19,29 @@ pub(crate) struct Moment {
 #[serde(tag = "do", rename_all = "kebab-case", deny_unknown_fields)]
 pub(crate) enum TimelineAction {
     /// Kills the node with `kill -9`, and restarts it after `for_s` seconds.
-    Kill { node: Which, for_s: f64 },
+    Kill { node: NodeSelector, for_s: f64 },
     /// Freezes the node with `SIGSTOP`. It stops responding, and its connections stay open.
-    Pause { node: Which, for_s: f64 },
+    Pause { node: NodeSelector, for_s: f64 },
     /// Silently disconnects the node: no connection is reset. This puts each node in a network namespace, which needs root.
-    Cut { node: Which, for_s: f64 },
+    Cut { node: NodeSelector, for_s: f64 },
     /// Drops packets between the node and the other nodes, in one or both directions. Traffic with partners, administrators and webhook
     /// receivers is not affected.
-    Block { node: Which, packets: Packets, for_s: f64 },
+    Block { node: NodeSelector, packets: Packets, for_s: f64 },
     /// Drops a percentage of the packets to and from the node.
-    LosePackets { node: Which, percent: u8, for_s: f64 },
+    LosePackets { node: NodeSelector, percent: u8, for_s: f64 },
     /// Restarts the node with its clock shifted by `by_s` seconds (negative is behind), and later with the correct clock.
-    ShiftClock { node: Which, by_s: i64, for_s: f64 },
+    ShiftClock { node: NodeSelector, by_s: i64, for_s: f64 },
     /// Name servers accept queries but do not answer. With this action, the nodes reach each other by name.
-    SilenceDns { servers: Silent, for_s: f64 },
+    SilenceDns { servers: SilentNameServers, for_s: f64 },
     /// Damages the newest file of the node's log while the node is down. The node must permanently refuse to start, and is replaced by a
     /// new one.
-    DamageLog { node: Which, damage: Damage },
+    DamageLog { node: NodeSelector, damage: Damage },
     /// Stops each node in turn gracefully, copies its folder, and restarts it.
     BackUp {},
     /// Restores one node, or all nodes at the same time, from their copies.
-    Restore { node: Option<Which> },
+    Restore { node: Option<NodeSelector> },
     /// Stops the node gracefully and restarts it.
-    Restart { node: Which },
+    Restart { node: NodeSelector },
     /// Restarts each node in turn gracefully, secondaries first.
     Roll {},
     /// A rolling restart that switches each node from the `--previous` binary to the program under test.
@@ -53,17 +53,17 @@ pub(crate) enum TimelineAction {
     /// A new node joins.
     Join {},
     /// The node leaves gracefully, as with `flotilla servers remove --wait`.
-    Leave { node: Which },
+    Leave { node: NodeSelector },
     /// The node and its disk are lost. The node is removed and a new one joins.
-    Replace { node: Which },
+    Replace { node: NodeSelector },
     /// The primary hands its role to the next node.
     HandOver {},
     /// The cluster gets a new secret.
     RotateSecret {},
     /// The node generates a new internal CA.
-    RenewAuthority { node: Which },
+    RenewAuthority { node: NodeSelector },
     /// The node gets a new certificate from its CA.
-    RenewCertificate { node: Which },
+    RenewCertificate { node: NodeSelector },
     /// Sets a parameter.
     Set { parameter: String, value: String },
     /// Holds the events of all loads in the queue.
@@ -75,7 +75,7 @@ pub(crate) enum TimelineAction {
 /// Selects a node by its 1-based position in the cluster, or by its role at that moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(untagged)]
-pub(crate) enum Which {
+pub(crate) enum NodeSelector {
     Number(u16),
     Role(Role),
 }
@@ -90,7 +90,7 @@ pub(crate) enum Role {
 /// Name servers that do not answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum Silent {
+pub(crate) enum SilentNameServers {
     /// Only each node's first name server is silent; the second one answers.
     First,
     All,
@@ -140,7 +140,7 @@ impl TimelineAction {
         }
     }
 
-    fn node(&self) -> Option<Which> {
+    fn node(&self) -> Option<NodeSelector> {
         match self {
             Self::Kill { node, .. }
             | Self::Pause { node, .. }
@@ -178,7 +178,7 @@ impl TimelineAction {
     }
 }
 
-impl Which {
+impl NodeSelector {
     fn check(self, nodes: u16) -> Result<()> {
         match self {
             Self::Number(number) => ensure!((1..=nodes).contains(&number), "there is no node {number}"),
@@ -195,15 +195,15 @@ mod tests {
 
     #[test]
     fn each_action_is_parsed_as_its_own_kind() {
-        let read = |text: &str| toml::from_str::<Moment>(text).map(|moment| moment.action);
-        let node = Which::Role(Role::Primary);
+        let read = |text: &str| toml::from_str::<TimedAction>(text).map(|moment| moment.action);
+        let node = NodeSelector::Role(Role::Primary);
         assert_eq!(
             read("s = 1\ndo = 'kill'\nnode = 'primary'\nfor_s = 2").unwrap(),
             TimelineAction::Kill { node, for_s: 2.0 }
         );
         assert_eq!(
             read("s = 1\ndo = 'restart'\nnode = 2").unwrap(),
-            TimelineAction::Restart { node: Which::Number(2) }
+            TimelineAction::Restart { node: NodeSelector::Number(2) }
         );
         assert_eq!(
             read("s = 1\ndo = 'cut'\nnode = 'primary'\nfor_s = 2").unwrap(),
@@ -230,11 +230,11 @@ mod tests {
 
     #[test]
     fn impossible_actions_are_rejected() {
-        let node = Which::Number(1);
+        let node = NodeSelector::Number(1);
         for (action, nodes) in [
             (TimelineAction::LosePackets { node, percent: 0, for_s: 1.0 }, 3),
             (TimelineAction::LosePackets { node, percent: 5, for_s: -1.0 }, 3),
-            (TimelineAction::Restore { node: Some(Which::Number(4)) }, 3),
+            (TimelineAction::Restore { node: Some(NodeSelector::Number(4)) }, 3),
             (TimelineAction::Leave { node }, 1),
             (TimelineAction::Replace { node }, 2),
         ] {

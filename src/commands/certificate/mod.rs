@@ -22,7 +22,7 @@ use crate::exit::{USAGE, coded};
 use crate::output::{Format, answer};
 
 pub(super) use files::read_file;
-pub(super) use target::Target;
+pub(super) use target::PkiTarget;
 
 pub(super) async fn run(command: CertificateCommand, format: Format) -> Result<()> {
     use CertificateCommand as C;
@@ -39,24 +39,26 @@ pub(super) async fn run(command: CertificateCommand, format: Format) -> Result<(
                 lifetime_s: lifetime.map(|lifetime| lifetime.0),
                 replace,
             };
-            show("was issued", &Target::of(&key_store)?.generate(request).await?, format)
+            show("was issued", &PkiTarget::of(&key_store)?.generate(request).await?, format)
         }
-        C::List { key_store } => answer(format, &Target::of(&key_store)?.list().await?, |rows| views::table_of(rows)),
+        C::List { key_store } => {
+            answer(format, &PkiTarget::of(&key_store)?.list().await?, |rows| views::table_of(rows))
+        }
         C::Show { key_store, alias } => {
-            answer(format, &Target::of(&key_store)?.show(&alias.alias).await?, views::with_chain)
+            answer(format, &PkiTarget::of(&key_store)?.show(&alias.alias).await?, views::with_chain)
         }
         C::Export { key_store, alias, out, format: form, password, no_password } => {
             let export = export_of(form, &password, no_password)?;
-            export_to(&Target::of(&key_store)?, &alias.alias, export, &out, format).await
+            export_to(&PkiTarget::of(&key_store)?, &alias.alias, export, &out, format).await
         }
         C::Import { key_store, file, alias, password, no_password, replace } => {
             let contents = read_file(&file)?;
             let password = import_password((&file, contents.bytes()), &password, no_password)?;
             let request = ImportCertificate { alias, node: None, file: contents, password, replace };
-            show("was imported", &Target::of(&key_store)?.import(request).await?, format)
+            show("was imported", &PkiTarget::of(&key_store)?.import(request).await?, format)
         }
         C::Renew { key_store, alias } => {
-            show("was renewed", &Target::of(&key_store)?.renew(&alias.alias).await?, format)
+            show("was renewed", &PkiTarget::of(&key_store)?.renew(&alias.alias).await?, format)
         }
         C::Revoke { key_store, serial, alias, reason, force } => {
             let request = RevokeCertificate { serial, alias, reason, force, node: None };
@@ -67,11 +69,11 @@ pub(super) async fn run(command: CertificateCommand, format: Format) -> Result<(
             answer(format, &rows, |rows| views::revocations(rows))
         }
         C::Delete { key_store, alias } => {
-            Target::of(&key_store)?.delete(&alias.alias).await?;
+            PkiTarget::of(&key_store)?.delete(&alias.alias).await?;
             answer(format, &json!({ "deleted": alias.alias }), |_| format!("{} deleted", alias.alias))
         }
         C::Csr { key_store, alias, cancel: true, .. } => {
-            Target::of(&key_store)?.delete_request(&alias.alias).await?;
+            PkiTarget::of(&key_store)?.delete_request(&alias.alias).await?;
             let given_up = |_: &_| format!("the request for {} was cancelled", alias.alias);
             answer(format, &json!({ "cancelled": alias.alias }), given_up)
         }
@@ -79,14 +81,14 @@ pub(super) async fn run(command: CertificateCommand, format: Format) -> Result<(
             let SubjectArguments { common_name, san, key } = subject;
             let request =
                 RequestCertificate { alias: alias.alias, node: None, common_name, names: san, algorithm: key };
-            request_to(&Target::of(&key_store)?, request, out.as_deref(), format).await
+            request_to(&PkiTarget::of(&key_store)?, request, out.as_deref(), format).await
         }
         C::Requests { key_store } => {
-            answer(format, &Target::of(&key_store)?.requests().await?, |rows| views::requests(rows))
+            answer(format, &PkiTarget::of(&key_store)?.requests().await?, |rows| views::requests(rows))
         }
         C::ImportReply { key_store, alias, file } => {
             let reply = ImportReply { alias: alias.alias, node: None, file: read_file(&file)? };
-            show("was taken", &Target::of(&key_store)?.import_reply(reply).await?, format)
+            show("was taken", &PkiTarget::of(&key_store)?.import_reply(reply).await?, format)
         }
     }
 }
@@ -95,7 +97,13 @@ fn show(what: &str, view: &CertificateView, format: Format) -> Result<()> {
     answer(format, view, |view| format!("{} {what}\n{}", view.alias, views::one(view)))
 }
 
-async fn export_to(target: &Target, alias: &str, export: ExportCertificate, out: &Path, format: Format) -> Result<()> {
+async fn export_to(
+    target: &PkiTarget,
+    alias: &str,
+    export: ExportCertificate,
+    out: &Path,
+    format: Format,
+) -> Result<()> {
     let exported = target.export(alias, export).await?;
     files::write_new(out, exported.file.bytes())?;
     // Write the key only to the file, because printed output ends up in logs.
@@ -136,7 +144,7 @@ fn import_password(
     files::password(password).map(Some)
 }
 
-async fn request_to(target: &Target, request: RequestCertificate, out: Option<&Path>, format: Format) -> Result<()> {
+async fn request_to(target: &PkiTarget, request: RequestCertificate, out: Option<&Path>, format: Format) -> Result<()> {
     let view = target.request(request).await?;
     if let Some(warning) = &view.warning {
         warn(warning);
@@ -153,7 +161,7 @@ fn warn(text: &str) {
 }
 
 async fn revoke(key_store: &KeyStoreArguments, mut request: RevokeCertificate, format: Format) -> Result<()> {
-    let Target::Cluster(client, node) = Target::of(key_store)? else {
+    let PkiTarget::Cluster(client, node) = PkiTarget::of(key_store)? else {
         return Err(coded(USAGE, "revocations are in the log of the cluster, not in a node's folder"));
     };
     if request.alias.is_some() {

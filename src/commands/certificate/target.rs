@@ -14,7 +14,7 @@ use crate::commands::call;
 use crate::connection::{connect, connect_to_this_node};
 use crate::exit::{CHECK_FAILED, coded};
 
-pub(in crate::commands) enum Target {
+pub(in crate::commands) enum PkiTarget {
     Folder(FolderPki),
     /// The cluster, and the selected node, if any.
     Cluster(Client, Option<NodeId>),
@@ -57,7 +57,7 @@ async fn node_of(client: &Client, node: Option<NodeId>) -> Result<NodeId> {
     }
 }
 
-impl Target {
+impl PkiTarget {
     pub(in crate::commands) fn of(key_store: &KeyStoreArguments) -> Result<Self> {
         match &key_store.dir {
             Some(dir) => Ok(Self::Folder(FolderPki::open(dir).map_err(|error| coded(CHECK_FAILED, error))?)),

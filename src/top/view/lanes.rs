@@ -9,7 +9,7 @@ use ratatui::widgets::{Cell, Table, TableState};
 use super::columns::{self, Column, filled, fitting, fixed, header, widths};
 use super::{age, doubtful, framed, marked, rate};
 use crate::top::app::{App, Pane};
-use crate::top::picture::Picture;
+use crate::top::snapshot::ClusterSnapshot;
 use crate::top::sort::depth;
 
 /// The columns, most important first: a narrow terminal drops those on the right.
@@ -22,11 +22,12 @@ const COLUMNS: &[Column] = &[
     fixed("dead", 6),
 ];
 
-pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, picture: &Picture) {
+pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, snapshot: &ClusterSnapshot) {
     let columns = fitting(COLUMNS, area.width);
     let rows =
-        app.lane_order.apply(picture, &app.rates).into_iter().map(|lane| columns::row(cells(lane, app), columns));
-    let title = format!("lanes: {} of {}, by {}", picture.lanes.len(), picture.statistics.lanes, app.lane_order.name());
+        app.lane_order.apply(snapshot, &app.rates).into_iter().map(|lane| columns::row(cells(lane, app), columns));
+    let title =
+        format!("lanes: {} of {}, by {}", snapshot.lanes.len(), snapshot.statistics.lanes, app.lane_order.name());
     let table = Table::new(rows, widths(columns))
         .header(header(columns))
         .block(framed(title, app, Some(Pane::Lanes)))

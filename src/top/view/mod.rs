@@ -43,7 +43,7 @@ pub(super) fn draw(frame: &mut Frame<'_>, app: &App, now: Instant) {
         frame.render_widget(Paragraph::new(text).wrap(ratatui::widgets::Wrap { trim: true }), area);
         return;
     }
-    let nodes = app.picture.as_ref().map_or(0, |picture| picture.cluster.nodes.len());
+    let nodes = app.snapshot.as_ref().map_or(0, |snapshot| snapshot.cluster.nodes.len());
     let spare = area.height - HEADING_LINES - QUEUE_LINES - PANE_LINES_MIN - KEYS_LINES;
     let nodes_lines = u16::try_from(nodes).unwrap_or(u16::MAX).saturating_add(3).clamp(PANE_LINES_MIN, spare);
     let [head, upper, middle, lower, keys] = Layout::vertical([
@@ -56,10 +56,10 @@ pub(super) fn draw(frame: &mut Frame<'_>, app: &App, now: Instant) {
     .areas(area);
     heading(frame, head, app, now);
     let [left, right] = Layout::horizontal([Constraint::Percentage(50), Constraint::Percentage(50)]).areas(lower);
-    if let Some(picture) = &app.picture {
-        nodes::draw(frame, upper, app, picture);
-        queue::draw(frame, middle, app, picture);
-        lanes::draw(frame, left, app, picture);
+    if let Some(snapshot) = &app.snapshot {
+        nodes::draw(frame, upper, app, snapshot);
+        queue::draw(frame, middle, app, snapshot);
+        lanes::draw(frame, left, app, snapshot);
         alerts::draw(frame, right, app);
     }
     let text = "q quit  tab ←→ pane  ↑↓ row  s sort  p pause  h help";
@@ -74,8 +74,8 @@ fn heading(frame: &mut Frame<'_>, area: Rect, app: &App, now: Instant) {
     if let Some(name) = &app.name {
         first.push(Span::raw(format!("{name}  ")));
     }
-    if let Some(picture) = &app.picture {
-        let cluster = &picture.cluster;
+    if let Some(snapshot) = &app.snapshot {
+        let cluster = &snapshot.cluster;
         let primary = cluster.primary.map_or_else(|| "no primary".to_owned(), |node| format!("primary {node}"));
         first.push(Span::raw(format!(
             "cluster {}  {}  {primary}  term {}  log {}",
@@ -89,11 +89,11 @@ fn heading(frame: &mut Frame<'_>, area: Rect, app: &App, now: Instant) {
 fn freshness(app: &App, now: Instant) -> Line<'static> {
     let age_s = app.age(now).as_secs();
     let paused = if app.is_paused { "PAUSED  " } else { "" };
-    match (&app.failure, &app.picture) {
+    match (&app.failure, &app.snapshot) {
         (Some(why), Some(_)) => Line::styled(format!("{paused}NO ANSWER for {age_s} s: {why}"), bad()),
         (Some(why), None) => Line::styled(format!("{paused}NO ANSWER: {why}"), bad()),
-        (None, Some(picture)) => {
-            Line::styled(format!("{paused}as {} sees it, {age_s} s ago", picture.answered_by), Style::new())
+        (None, Some(snapshot)) => {
+            Line::styled(format!("{paused}as {} sees it, {age_s} s ago", snapshot.answered_by), Style::new())
         }
         (None, None) => Line::raw("asking…"),
     }

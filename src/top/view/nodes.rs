@@ -10,7 +10,7 @@ use super::columns::{self, Column, filled, fitting, fixed, header, widths};
 use super::{bad, doubtful, framed, marked};
 use crate::output::{bytes, or_dash};
 use crate::top::app::{App, Pane};
-use crate::top::picture::{Health, Picture};
+use crate::top::snapshot::{ClusterSnapshot, Health};
 
 /// The columns, most important first: a narrow terminal drops those on the right.
 const COLUMNS: &[Column] = &[
@@ -28,13 +28,13 @@ const COLUMNS: &[Column] = &[
     fixed("disk free", 9),
 ];
 
-pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, picture: &Picture) {
+pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, snapshot: &ClusterSnapshot) {
     let columns = fitting(COLUMNS, area.width);
     let rows = app
         .node_order
-        .apply(picture, &app.rates)
+        .apply(snapshot, &app.rates)
         .into_iter()
-        .map(|node| columns::row(cells(node, app, picture), columns));
+        .map(|node| columns::row(cells(node, app, snapshot), columns));
     let title = format!("nodes, by {}", app.node_order.name());
     let table = Table::new(rows, widths(columns))
         .header(header(columns))
@@ -44,8 +44,8 @@ pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, picture: &Pictu
     frame.render_stateful_widget(table, area, &mut TableState::new().with_selected(selected));
 }
 
-fn cells(node: &ClusterNode, app: &App, picture: &Picture) -> Vec<Cell<'static>> {
-    let health = picture.health(node);
+fn cells(node: &ClusterNode, app: &App, snapshot: &ClusterSnapshot) -> Vec<Cell<'static>> {
+    let health = snapshot.health(node);
     let style = match health {
         Health::Down | Health::NotHeard => bad(),
         Health::Stopping | Health::NoWork | Health::Draining => doubtful(),
@@ -55,10 +55,10 @@ fn cells(node: &ClusterNode, app: &App, picture: &Picture) -> Vec<Cell<'static>>
     let role =
         if node.role == NodeRole::Primary { role.style(Style::new().add_modifier(Modifier::BOLD)) } else { role };
     let trip = node.link.as_ref().and_then(|link| link.round_trip_us).map(|us| format!("{:.2} ms", us as f64 / 1000.0));
-    let workers = picture.workers(node.node).map(|(busy, most)| format!("{busy}/{most}"));
+    let workers = snapshot.workers(node.node).map(|(busy, most)| format!("{busy}/{most}"));
     let traffic =
         app.rates.nodes.get(&node.node).map(|one| format!("{:.1}/{:.1}", one.bytes_in / 1e6, one.bytes_out / 1e6));
-    let status = picture.nodes.get(&node.node);
+    let status = snapshot.nodes.get(&node.node);
     let processors = app.rates.processors.get(&node.node).map(|busy| format!("{:.0} %", busy * 100.0));
     let memory = status.and_then(|status| status.process).map(|process| bytes(process.resident_bytes));
     let transfers = status.map(|status| format!("{}/{}", status.gateway.uploads, status.gateway.downloads));

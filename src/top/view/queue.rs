@@ -11,27 +11,27 @@ use ratatui::widgets::{Paragraph, Sparkline};
 use super::{age, bad, doubtful, framed, rate};
 use crate::output::bytes;
 use crate::top::app::App;
-use crate::top::picture::Picture;
+use crate::top::snapshot::ClusterSnapshot;
 
 /// Wide enough for the title and a minute of data.
 const CURVE_COLUMNS_MIN: u16 = 17;
 /// Wide enough for the whole history plus the borders.
 const CURVE_COLUMNS_MAX: u16 = 242;
 
-pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, picture: &Picture) {
+pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, snapshot: &ClusterSnapshot) {
     let curve_columns = (area.width / 4).clamp(CURVE_COLUMNS_MIN, CURVE_COLUMNS_MAX);
     let [numbers, depth, oldest] =
         Layout::horizontal([Constraint::Fill(1), Constraint::Length(curve_columns), Constraint::Length(curve_columns)])
             .areas(area);
     let block = framed("queue".to_owned(), app, None);
-    frame.render_widget(Paragraph::new(lines(app, picture)).block(block), numbers);
-    let now = &picture.cluster.queue;
-    curve(frame, depth, app, format!("depth {}", picture.depth()), &app.history.depth);
+    frame.render_widget(Paragraph::new(lines(app, snapshot)).block(block), numbers);
+    let now = &snapshot.cluster.queue;
+    curve(frame, depth, app, format!("depth {}", snapshot.depth()), &app.history.depth);
     curve(frame, oldest, app, format!("oldest {}", age(now.oldest_ready_age_ms)), &app.history.oldest_ms);
 }
 
-fn lines(app: &App, picture: &Picture) -> Vec<Line<'static>> {
-    let (queue, room, rates) = (&picture.cluster.queue, &picture.cluster.room, &app.rates);
+fn lines(app: &App, snapshot: &ClusterSnapshot) -> Vec<Line<'static>> {
+    let (queue, room, rates) = (&snapshot.cluster.queue, &snapshot.cluster.room, &app.rates);
     let decided = format!("{} dead  {} outcome unknown  room {}", queue.dead, queue.outcome_unknown, room.level);
     let style = match (room.level.as_str(), queue.dead + queue.outcome_unknown) {
         ("full", _) => bad(),

@@ -12,12 +12,12 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
 use super::super::app::App;
-use super::super::keys::Key;
-use super::super::picture::{Picture, Report};
+use super::super::keys::KeyAction;
+use super::super::snapshot::{ClusterSnapshot, PollMessage};
 use super::draw;
 
 /// Three nodes and a lane with events. The first node is the primary, responds, and reports its own status.
-pub(in crate::top) fn picture() -> Picture {
+pub(in crate::top) fn snapshot() -> ClusterSnapshot {
     let queue = QueueStatus { ready: 7, waiting: 2, leased: 3, oldest_ready_age_ms: 1500, ..QueueStatus::default() };
     let cluster = ClusterStatus {
         id: "01".to_owned(),
@@ -39,7 +39,7 @@ pub(in crate::top) fn picture() -> Picture {
         transfers: 1,
         refused_certificates: Vec::new(),
     };
-    Picture {
+    ClusterSnapshot {
         answered_by: "https://ft1:8444".to_owned(),
         cluster,
         statistics: EventStatistics { queue: queue.clone(), lanes: 5, ..EventStatistics::default() },
@@ -145,9 +145,9 @@ fn status(queue: QueueStatus) -> NodeStatus {
     }
 }
 
-fn app(picture: Picture) -> App {
+fn app(snapshot: ClusterSnapshot) -> App {
     let mut app = App::new(Some("profile prod".to_owned()), Instant::now());
-    app.take(Report::Picture(Box::new(picture)), Instant::now());
+    app.take(PollMessage::Picture(Box::new(snapshot)), Instant::now());
     app
 }
 
@@ -168,7 +168,7 @@ fn line(screen: &str, part: &str) -> String {
 
 #[test]
 fn a_healthy_cluster_is_rendered() {
-    let screen = screen(&app(picture()), 120, 30);
+    let screen = screen(&app(snapshot()), 120, 30);
     let head = line(&screen, "flotilla top");
     for part in ["profile prod", "cluster harbour", "primary 1", "term 4", "log 1234"] {
         assert!(head.contains(part), "{head}");
@@ -188,12 +188,12 @@ fn a_healthy_cluster_is_rendered() {
 
 #[test]
 fn problems_are_shown_first() {
-    let mut picture = picture();
-    picture.cluster.nodes[2].is_up = false;
-    picture.cluster.nodes[2].role = NodeRole::Down;
-    picture.cluster.queue.dead = 4;
-    picture.nodes.get_mut(&NodeId(1)).unwrap().consensus.quorum_heard_ms_ago = Some(60_000);
-    let mut app = app(picture);
+    let mut snapshot = snapshot();
+    snapshot.cluster.nodes[2].is_up = false;
+    snapshot.cluster.nodes[2].role = NodeRole::Down;
+    snapshot.cluster.queue.dead = 4;
+    snapshot.nodes.get_mut(&NodeId(1)).unwrap().consensus.quorum_heard_ms_ago = Some(60_000);
+    let mut app = app(snapshot);
     let finding = |level, detail: &str| Finding {
         node: NodeId(2),
         check: "clock".to_owned(),
@@ -203,8 +203,8 @@ fn problems_are_shown_first() {
     };
     let items = vec![finding(FindingLevel::Ok, "all is well"), finding(FindingLevel::Failed, "9 s ahead\u{1b}[2J")];
     let found = Diagnosis { failed: 1, warnings: 0, items };
-    app.take(Report::Diagnosis(Ok(found)), Instant::now());
-    app.press(Key::Sort);
+    app.take(PollMessage::Diagnosis(Ok(found)), Instant::now());
+    app.press(KeyAction::Sort);
     let screen = screen(&app, 140, 30);
     assert!(line(&screen, "nodes, by health").contains("nodes"), "{screen}");
     let (down, good) = (screen.find("ft3  ").unwrap(), screen.find("ft1  ").unwrap());
@@ -219,19 +219,19 @@ fn problems_are_shown_first() {
 
 #[test]
 fn without_a_response_the_last_data_is_shown_with_its_age() {
-    let mut app = app(picture());
-    app.take(Report::Failure("https://ft1:8444 cannot be reached".to_owned()), Instant::now());
+    let mut app = app(snapshot());
+    app.take(PollMessage::Failure("https://ft1:8444 cannot be reached".to_owned()), Instant::now());
     let screen = screen(&app, 120, 30);
     line(&screen, "NO ANSWER for 5 s: https://ft1:8444 cannot be reached");
     line(&screen, "alice");
     let mut never = App::new(None, Instant::now());
-    never.take(Report::Failure("refused".to_owned()), Instant::now());
+    never.take(PollMessage::Failure("refused".to_owned()), Instant::now());
     line(&super::tests::screen(&never, 120, 30), "NO ANSWER: refused");
 }
 
 #[test]
 fn every_size_renders_and_a_small_terminal_shows_a_notice() {
-    let mut app = app(picture());
+    let mut app = app(snapshot());
     for shows_help in [false, true] {
         for (width, height) in [(1, 1), (59, 40), (200, 17), (60, 18), (80, 24), (300, 100)] {
             let screen = screen(&app, width, height);
@@ -239,6 +239,6 @@ fn every_size_renders_and_a_small_terminal_shows_a_notice() {
             assert_eq!(is_told, width < 60 || height < 18, "{width}x{height}:\n{screen}");
         }
         assert!(!shows_help || screen(&app, 80, 24).contains("shift-tab"));
-        app.press(Key::Help);
+        app.press(KeyAction::Help);
     }
 }

@@ -5,7 +5,7 @@ use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 
-use super::desk::{ACCOUNT, Desk};
+use super::partner_folder::{ACCOUNT, PartnerFolder};
 use crate::common::DEADLINE;
 
 const MIB: usize = 1 << 20;
@@ -13,15 +13,15 @@ const CLIENTS: usize = 4;
 
 #[tokio::test]
 async fn uploads_of_a_killed_node_are_resumed_on_another() -> Result<()> {
-    let mut desk = Desk::start(3).await?;
-    let content = desk.file("large.bin", 40 * MIB)?;
+    let mut workdir = PartnerFolder::start(3).await?;
+    let content = workdir.file("large.bin", 40 * MIB)?;
     // The quota has no room for a part in addition to the last complete file.
     let quota = (CLIENTS * content.len()).to_string();
-    desk.scene.run(&format!("account set {ACCOUNT} --quota-bytes {quota}")).await?;
+    workdir.scene.run(&format!("account set {ACCOUNT} --quota-bytes {quota}")).await?;
     let mut clients = Vec::new();
     for number in 0..CLIENTS {
-        let arguments = desk.sftp_arguments(0, &["-l", "6000"]);
-        let mut child = desk.command("sftp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).spawn()?;
+        let arguments = workdir.sftp_arguments(0, &["-l", "6000"]);
+        let mut child = workdir.command("sftp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).spawn()?;
         let mut input = child.stdin.take().context("no standard input")?;
         input.write_all(format!("put large.bin {number}.bin\n").as_bytes()).await?;
         clients.push((child, input));
@@ -29,49 +29,50 @@ async fn uploads_of_a_killed_node_are_resumed_on_another() -> Result<()> {
     for number in 0..CLIENTS {
         wait_until("the upload is under way, and other nodes know it", DEADLINE, async || {
             let name = format!("{number}.bin");
-            let is_known = desk.size_of(1, &name).await?.is_some();
-            Ok((is_known && desk.size_of(0, &name).await? > Some(4 * MIB as u64)).then_some(()))
+            let is_known = workdir.size_of(1, &name).await?.is_some();
+            Ok((is_known && workdir.size_of(0, &name).await? > Some(4 * MIB as u64)).then_some(()))
         })
         .await?;
     }
-    desk.scene.cluster.nodes[0].kill()?;
+    workdir.scene.cluster.nodes[0].kill()?;
     for (mut child, input) in clients {
         drop(input);
         assert!(!child.wait().await?.success(), "no receipt for half a file");
     }
     for number in 0..CLIENTS {
         let (name, index) = (format!("{number}.bin"), 1 + number % 2);
-        assert_eq!(desk.scene.get(index, ACCOUNT, &name).await?.0, StatusCode::NOT_FOUND);
-        let kept = desk.size_of(index, &name).await?;
+        assert_eq!(workdir.scene.get(index, ACCOUNT, &name).await?.0, StatusCode::NOT_FOUND);
+        let kept = workdir.size_of(index, &name).await?;
         assert!(kept > Some(MIB as u64), "{kept:?} bytes of {name} are left");
-        desk.sftp(index, &format!("reput large.bin {name}\n")).await?;
-        assert_eq!(desk.scene.get(3 - index, ACCOUNT, &name).await?, (StatusCode::OK, content.clone()));
+        workdir.sftp(index, &format!("reput large.bin {name}\n")).await?;
+        assert_eq!(workdir.scene.get(3 - index, ACCOUNT, &name).await?, (StatusCode::OK, content.clone()));
     }
     Ok(())
 }
 
 #[tokio::test]
 async fn without_a_majority_no_file_looks_complete() -> Result<()> {
-    let mut desk = Desk::start(3).await?;
-    desk.file("large.bin", 3 * MIB)?;
-    let mut child = desk.script_command(&Desk::python_program("python"), "partner.py", &["no_majority"]).spawn()?;
+    let mut workdir = PartnerFolder::start(3).await?;
+    workdir.file("large.bin", 3 * MIB)?;
+    let mut child =
+        workdir.script_command(&PartnerFolder::python_program("python"), "partner.py", &["no_majority"]).spawn()?;
     let mut lines = BufReader::new(child.stdout.take().context("no output")?).lines();
     ensure!(lines.next_line().await?.as_deref() == Some("open"), "the client did not open its file");
     for index in [1, 2] {
-        desk.scene.cluster.nodes[index].kill()?;
+        workdir.scene.cluster.nodes[index].kill()?;
     }
     child.stdin.take().context("no input")?.write_all(b"\n").await?;
     let output = tokio::time::timeout(DEADLINE, child.wait_with_output()).await.context("CLOSE gets no answer")??;
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     for index in [1, 2] {
-        desk.scene.cluster.start_node(index)?;
-        desk.scene.cluster.wait_ready(index).await?;
+        workdir.scene.cluster.start_node(index)?;
+        workdir.scene.cluster.wait_ready(index).await?;
     }
     let (status, _) = wait_until("the cluster answers again", DEADLINE, async || {
-        let answer = desk.scene.get(1, ACCOUNT, "lost.bin").await?;
+        let answer = workdir.scene.get(1, ACCOUNT, "lost.bin").await?;
         Ok((answer.0 != StatusCode::SERVICE_UNAVAILABLE).then_some(answer))
     })
     .await?;
-    assert_eq!((status, desk.transfers_of("lost.bin").await?.len()), (StatusCode::NOT_FOUND, 0));
+    assert_eq!((status, workdir.transfers_of("lost.bin").await?.len()), (StatusCode::NOT_FOUND, 0));
     Ok(())
 }

@@ -5,12 +5,12 @@ use flotilla_local_cluster::wait_until;
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::process::Child;
 
-use super::desk::{ACCOUNT, Desk};
+use super::partner_folder::{ACCOUNT, PartnerFolder};
 use crate::common::DEADLINE;
 
-fn start(desk: &Desk, scenario: &str) -> Result<Child> {
-    let ftps = desk.scene.cluster.nodes[0].ftps_address();
-    Ok(desk.script_command(&Desk::python_program("python"), "habits.py", &[scenario, &ftps]).spawn()?)
+fn start(workdir: &PartnerFolder, scenario: &str) -> Result<Child> {
+    let ftps = workdir.scene.cluster.nodes[0].ftps_address();
+    Ok(workdir.script_command(&PartnerFolder::python_program("python"), "habits.py", &[scenario, &ftps]).spawn()?)
 }
 
 /// Sends the line that a scenario is waiting for, and waits for the scenario to finish.
@@ -22,47 +22,47 @@ async fn finish(mut child: Child) -> Result<()> {
     Ok(())
 }
 
-async fn kept_bytes(desk: &Desk) -> Result<Vec<u64>> {
-    let uploads = desk.scene.cluster.command(0, &["account", "upload", "list", ACCOUNT]).await?;
+async fn kept_bytes(workdir: &PartnerFolder) -> Result<Vec<u64>> {
+    let uploads = workdir.scene.cluster.command(0, &["account", "upload", "list", ACCOUNT]).await?;
     let uploads = uploads.as_array().or(uploads["items"].as_array()).context("no list")?;
     Ok(uploads.iter().filter_map(|upload| upload["received_bytes"].as_u64()).collect())
 }
 
 #[tokio::test]
 async fn a_sender_can_stat_and_set_the_time_of_a_file_that_a_route_has_taken() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    desk.scene.run(&format!("route set {ACCOUNT} --step delete")).await?;
-    finish(start(&desk, "taken")?).await
+    let workdir = PartnerFolder::start(1).await?;
+    workdir.scene.run(&format!("route set {ACCOUNT} --step delete")).await?;
+    finish(start(&workdir, "taken")?).await
 }
 
 #[tokio::test]
 async fn only_a_genuine_resume_completes_a_partial_upload() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    finish(start(&desk, "broken")?).await
+    let workdir = PartnerFolder::start(1).await?;
+    finish(start(&workdir, "broken")?).await
 }
 
 #[tokio::test]
 async fn uploads_and_appends_continue_after_a_long_pause() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    let child = start(&desk, "paused")?;
+    let workdir = PartnerFolder::start(1).await?;
+    let child = start(&workdir, "paused")?;
     wait_until("the bytes before the pause are stored", 2 * DEADLINE, async || {
-        Ok((kept_bytes(&desk).await?.iter().sum::<u64>() == 1999 + 2999).then_some(()))
+        Ok((kept_bytes(&workdir).await?.iter().sum::<u64>() == 1999 + 2999).then_some(()))
     })
     .await?;
     finish(child).await?;
-    assert_eq!(kept_bytes(&desk).await?, [0; 0]);
+    assert_eq!(kept_bytes(&workdir).await?, [0; 0]);
     Ok(())
 }
 
 #[tokio::test]
 async fn an_upload_does_not_outlive_its_share() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    desk.scene.partner("owner", &["checksum"]).await?;
-    desk.scene.run("group set members --share shared=owner/pub=all").await?;
-    desk.scene.run(&format!("account set {ACCOUNT} --group members")).await?;
-    let mut child = start(&desk, "unshared")?;
+    let workdir = PartnerFolder::start(1).await?;
+    workdir.scene.partner("owner", &["checksum"]).await?;
+    workdir.scene.run("group set members --share shared=owner/pub=all").await?;
+    workdir.scene.run(&format!("account set {ACCOUNT} --group members")).await?;
+    let mut child = start(&workdir, "unshared")?;
     let line = BufReader::new(child.stdout.take().context("no output")?).lines().next_line().await?;
     ensure!(line.as_deref() == Some("begun"), "the client did not begin its upload");
-    desk.scene.run("group set members --share none").await?;
+    workdir.scene.run("group set members --share none").await?;
     finish(child).await
 }

@@ -10,7 +10,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use totp_rs::Totp;
 
-use super::desk::{ACCOUNT, Desk};
+use super::partner_folder::{ACCOUNT, PartnerFolder};
 use crate::common::DEADLINE;
 
 /// The name, failure and key of a login. An empty string means none.
@@ -21,9 +21,9 @@ fn row(name: &str, failure: &str, key: &str) -> Row {
 }
 
 /// Waits until the log has as many logins as expected, and compares them in any order.
-async fn expect(desk: &Desk, mut expected: Vec<Row>) -> Result<()> {
+async fn expect(workdir: &PartnerFolder, mut expected: Vec<Row>) -> Result<()> {
     let mut rows = wait_until("the logins are recorded", DEADLINE, async || {
-        let listed = desk.scene.cluster.command(0, &["activity", "list", "--kind", "login"]).await?;
+        let listed = workdir.scene.cluster.command(0, &["activity", "list", "--kind", "login"]).await?;
         let page: Page<ActivityView> = serde_json::from_value(listed)?;
         let short = |row: ActivityView| [row.account, row.failure.unwrap_or_default(), row.target.unwrap_or_default()];
         let rows: Vec<Row> = page.items.into_iter().map(short).collect();
@@ -36,43 +36,44 @@ async fn expect(desk: &Desk, mut expected: Vec<Row>) -> Result<()> {
     Ok(())
 }
 
-async fn fingerprint(desk: &Desk, key: &str) -> Result<String> {
-    let line = desk.succeed("ssh-keygen", &["-l", "-f", key]).await?;
+async fn fingerprint(workdir: &PartnerFolder, key: &str) -> Result<String> {
+    let line = workdir.succeed("ssh-keygen", &["-l", "-f", key]).await?;
     Ok(line.split(' ').nth(1).context("no fingerprint")?.to_owned())
 }
 
-async fn new_key(desk: &Desk, key: &str) -> Result<String> {
-    desk.succeed("ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-f", key]).await?;
-    fingerprint(desk, key).await
+async fn new_key(workdir: &PartnerFolder, key: &str) -> Result<String> {
+    workdir.succeed("ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-f", key]).await?;
+    fingerprint(workdir, key).await
 }
 
 /// Whether a client with these keys and no password can log in.
-async fn enters(desk: &Desk, name: &str, keys: &[&str]) -> Result<bool> {
-    let (port, target) = (desk.port(0), format!("{name}@127.0.0.1"));
+async fn enters(workdir: &PartnerFolder, name: &str, keys: &[&str]) -> Result<bool> {
+    let (port, target) = (workdir.port(0), format!("{name}@127.0.0.1"));
     let mut arguments = vec!["-oUserKnownHostsFile=known_hosts", "-oIdentitiesOnly=yes", "-P", &port, "-b", "-"];
     arguments.extend(keys.iter().flat_map(|key| ["-i", *key]));
     arguments.push(&target);
-    Ok(desk.run("sftp", &arguments, "").await?.is_success)
+    Ok(workdir.run("sftp", &arguments, "").await?.is_success)
 }
 
 #[tokio::test]
 async fn refused_keys_are_recorded_only_if_the_login_fails() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
-    let right = fingerprint(&desk, "key").await?;
-    let (first, second, third) = (new_key(&desk, "a").await?, new_key(&desk, "b").await?, new_key(&desk, "c").await?);
-    assert!(enters(&desk, ACCOUNT, &["a", "b", "c", "key"]).await?);
-    assert!(!enters(&desk, ACCOUNT, &["a", "b"]).await?);
-    assert!(!enters(&desk, "nobody", &["key"]).await?);
-    assert!(!enters(&desk, ACCOUNT, &["none"]).await?);
-    command(&["account", "key", "add", ACCOUNT, &desk.path("a.pub").display().to_string(), "--from", "192.0.2.7"])
+    let workdir = PartnerFolder::start(1).await?;
+    let command = async |arguments: &[&str]| workdir.scene.cluster.command(0, arguments).await;
+    let right = fingerprint(&workdir, "key").await?;
+    let (first, second, third) =
+        (new_key(&workdir, "a").await?, new_key(&workdir, "b").await?, new_key(&workdir, "c").await?);
+    assert!(enters(&workdir, ACCOUNT, &["a", "b", "c", "key"]).await?);
+    assert!(!enters(&workdir, ACCOUNT, &["a", "b"]).await?);
+    assert!(!enters(&workdir, "nobody", &["key"]).await?);
+    assert!(!enters(&workdir, ACCOUNT, &["none"]).await?);
+    command(&["account", "key", "add", ACCOUNT, &workdir.path("a.pub").display().to_string(), "--from", "192.0.2.7"])
         .await?;
-    assert!(!enters(&desk, ACCOUNT, &["a"]).await?);
-    new_key(&desk, "ca").await?;
-    let authority = std::fs::read_to_string(desk.path("ca.pub"))?;
+    assert!(!enters(&workdir, ACCOUNT, &["a"]).await?);
+    new_key(&workdir, "ca").await?;
+    let authority = std::fs::read_to_string(workdir.path("ca.pub"))?;
     command(&["param", "set", "Sftp.certificateAuthorities", authority.trim()]).await?;
-    desk.succeed("ssh-keygen", &["-q", "-s", "ca", "-I", "x", "-n", "somebody", "c.pub"]).await?;
-    assert!(!enters(&desk, ACCOUNT, &["c"]).await?);
+    workdir.succeed("ssh-keygen", &["-q", "-s", "ca", "-I", "x", "-n", "somebody", "c.pub"]).await?;
+    assert!(!enters(&workdir, ACCOUNT, &["c"]).await?);
     let expected = vec![
         row(ACCOUNT, "", &right),
         row(ACCOUNT, "the account does not have this key", &first),
@@ -82,29 +83,31 @@ async fn refused_keys_are_recorded_only_if_the_login_fails() -> Result<()> {
         row(ACCOUNT, "the key may not be used from this address", &first),
         row(ACCOUNT, "the certificate does not name the account as a principal", &third),
     ];
-    expect(&desk, expected).await
+    expect(&workdir, expected).await
 }
 
 #[tokio::test]
 async fn logins_blocked_by_a_policy_are_recorded_as_refusals() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
-    let key = fingerprint(&desk, "key").await?;
+    let workdir = PartnerFolder::start(1).await?;
+    let command = async |arguments: &[&str]| workdir.scene.cluster.command(0, arguments).await;
+    let key = fingerprint(&workdir, "key").await?;
     command(&["account", "set", ACCOUNT, "--sessions", "1"]).await?;
-    let by_password = desk.sftp_arguments(0, &["-oPreferredAuthentications=password"]);
-    let mut staying = desk.command("sftp", &[]).args(by_password).stderr(Stdio::null()).spawn()?;
+    let by_password = workdir.sftp_arguments(0, &["-oPreferredAuthentications=password"]);
+    let mut staying = workdir.command("sftp", &[]).args(by_password).stderr(Stdio::null()).spawn()?;
     staying.stdin.as_mut().context("no standard input")?.write_all(b"pwd\n").await?;
     // The client prints the command after its login.
     staying.stdout.as_mut().context("no standard output")?.read_u8().await?;
-    assert!(!enters(&desk, ACCOUNT, &["key"]).await?);
+    assert!(!enters(&workdir, ACCOUNT, &["key"]).await?);
 
     let enrolled = command(&["account", "second-factor", "enrol", ACCOUNT]).await?;
     let totp = Totp::from_url(enrolled["uri"].as_str().context("no otpauth URI")?)?;
     command(&["account", "second-factor", "confirm", ACCOUNT, &totp.generate(machine_ms() / 1000).to_string()]).await?;
-    assert!(!enters(&desk, ACCOUNT, &["key"]).await?);
-    assert!(!desk.sftp_with(0, &["-oNumberOfPasswordPrompts=1", "-oPasswordAuthentication=no"], "").await?.is_success);
+    assert!(!enters(&workdir, ACCOUNT, &["key"]).await?);
+    assert!(
+        !workdir.sftp_with(0, &["-oNumberOfPasswordPrompts=1", "-oPasswordAuthentication=no"], "").await?.is_success
+    );
 
-    let mut plain = TcpStream::connect(desk.scene.cluster.nodes[0].ftps_address()).await?;
+    let mut plain = TcpStream::connect(workdir.scene.cluster.nodes[0].ftps_address()).await?;
     plain.write_all(format!("USER {ACCOUNT}\r\nUSER a b\r\nQUIT\r\n").as_bytes()).await?;
     plain.read_to_end(&mut Vec::new()).await?;
     let expected = vec![
@@ -115,5 +118,5 @@ async fn logins_blocked_by_a_policy_are_recorded_as_refusals() -> Result<()> {
         row(ACCOUNT, "the account may not log in without TLS", ""),
         row("\"a b\"", "the name is not valid", ""),
     ];
-    expect(&desk, expected).await
+    expect(&workdir, expected).await
 }

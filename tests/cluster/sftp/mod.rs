@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `desk` | a partner's working folder, key and known hosts, and the client programs |
+//! | `partner_folder` | a partner's working folder, key and known hosts, and the client programs |
 //! | `openssh` | `sftp` and `scp`: files, resumed uploads, logins, refusals |
 //! | `logins` | the record of refused keys, certificates, codes and plain FTP |
 //! | `programs` | rclone, curl, lftp, psftp, sshfs |
@@ -14,12 +14,12 @@
 //! | `port` | algorithms, host keys of another server, the PROXY protocol, many idle clients |
 //! | `clients` | the scripts that use the libraries |
 
-mod desk;
 mod failures;
 mod habits;
 mod libraries;
 mod logins;
 mod openssh;
+mod partner_folder;
 mod port;
 mod programs;
 mod rights;

@@ -5,56 +5,56 @@ use flotilla_clock::machine_ms;
 use reqwest::StatusCode;
 use totp_rs::Totp;
 
-use super::desk::{ACCOUNT, Desk};
+use super::partner_folder::{ACCOUNT, PartnerFolder};
 
 const MIB: usize = 1 << 20;
 
 #[tokio::test]
 async fn files_transfer_both_ways_and_an_interrupted_upload_resumes_on_another_node() -> Result<()> {
-    let desk = Desk::start(3).await?;
-    let large = desk.file("large.bin", 100 * MIB)?;
-    desk.sftp(0, "mkdir in\nput large.bin in/large.bin\n").await?;
-    desk.sftp(1, "get in/large.bin back.bin\n").await?;
-    assert_eq!(std::fs::read(desk.path("back.bin"))?, large);
-    let transfers = desk.transfers_of("in/large.bin").await?;
+    let workdir = PartnerFolder::start(3).await?;
+    let large = workdir.file("large.bin", 100 * MIB)?;
+    workdir.sftp(0, "mkdir in\nput large.bin in/large.bin\n").await?;
+    workdir.sftp(1, "get in/large.bin back.bin\n").await?;
+    assert_eq!(std::fs::read(workdir.path("back.bin"))?, large);
+    let transfers = workdir.transfers_of("in/large.bin").await?;
     assert_eq!(transfers.len(), 1);
     assert_eq!(transfers[0].replicas.len(), 2, "the receipt comes when two nodes have the file");
 
     // Overwrite a larger file with a smaller one, the way `scp` writes it.
-    let small = desk.file("small.bin", 1000)?;
-    let mut arguments = desk.options();
-    let (port, target) = (desk.port(2), format!("{ACCOUNT}@127.0.0.1:in/large.bin"));
+    let small = workdir.file("small.bin", 1000)?;
+    let mut arguments = workdir.options();
+    let (port, target) = (workdir.port(2), format!("{ACCOUNT}@127.0.0.1:in/large.bin"));
     arguments.extend(["-P", &port, "small.bin", &target].map(str::to_owned));
-    desk.succeed("scp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).await?;
-    assert_eq!(desk.scene.get(0, ACCOUNT, "in/large.bin").await?, (StatusCode::OK, small));
+    workdir.succeed("scp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+    assert_eq!(workdir.scene.get(0, ACCOUNT, "in/large.bin").await?, (StatusCode::OK, small));
 
     // The client is killed during the upload. Nothing is published, and another node accepts the rest.
-    let arguments = desk.sftp_arguments(0, &["-l", "80000"]);
-    let mut child = desk.command("sftp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).spawn()?;
+    let arguments = workdir.sftp_arguments(0, &["-l", "80000"]);
+    let mut child = workdir.command("sftp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).spawn()?;
     let mut input = child.stdin.take().context("no standard input")?;
     tokio::io::AsyncWriteExt::write_all(&mut input, b"put large.bin again.bin\n").await?;
-    desk.arriving(0, "again.bin").await?;
+    workdir.arriving(0, "again.bin").await?;
     child.kill().await?;
-    assert_eq!(desk.scene.get(1, ACCOUNT, "again.bin").await?.0, StatusCode::NOT_FOUND);
-    assert_eq!(desk.transfers_of("again.bin").await?.len(), 0);
-    desk.arriving(1, "again.bin").await?;
-    desk.sftp(1, "reput large.bin again.bin\n").await?;
-    assert_eq!(desk.scene.get(2, ACCOUNT, "again.bin").await?, (StatusCode::OK, large));
-    assert_eq!(desk.transfers_of("again.bin").await?.len(), 1);
-    desk.scene.converged().await
+    assert_eq!(workdir.scene.get(1, ACCOUNT, "again.bin").await?.0, StatusCode::NOT_FOUND);
+    assert_eq!(workdir.transfers_of("again.bin").await?.len(), 0);
+    workdir.arriving(1, "again.bin").await?;
+    workdir.sftp(1, "reput large.bin again.bin\n").await?;
+    assert_eq!(workdir.scene.get(2, ACCOUNT, "again.bin").await?, (StatusCode::OK, large));
+    assert_eq!(workdir.transfers_of("again.bin").await?.len(), 1);
+    workdir.scene.converged().await
 }
 
 #[tokio::test]
 async fn contents_are_intact_for_any_request_size_and_number_in_flight() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    let content = desk.file("data", 50_001)?;
+    let workdir = PartnerFolder::start(1).await?;
+    let content = workdir.file("data", 50_001)?;
     for size in ["5", "1000", "32000", "64000"] {
         for count in ["1", "2", "10"] {
             let name = format!("{size}-{count}");
             let commands = format!("put data {name}\nget {name} back\nrm {name}\n");
-            let ended = desk.sftp_with(0, &["-B", size, "-R", count], &commands).await?;
+            let ended = workdir.sftp_with(0, &["-B", size, "-R", count], &commands).await?;
             assert!(ended.is_success, "{name}: {}", ended.text);
-            assert!(std::fs::read(desk.path("back"))? == content, "{name}: other bytes");
+            assert!(std::fs::read(workdir.path("back"))? == content, "{name}: other bytes");
         }
     }
     Ok(())
@@ -62,9 +62,9 @@ async fn contents_are_intact_for_any_request_size_and_number_in_flight() -> Resu
 
 #[tokio::test]
 async fn partners_can_use_each_key_based_login_method() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
-    let lists = async |further: &[&str]| desk.sftp_with(0, further, "ls\n").await;
+    let workdir = PartnerFolder::start(1).await?;
+    let command = async |arguments: &[&str]| workdir.scene.cluster.command(0, arguments).await;
+    let lists = async |further: &[&str]| workdir.sftp_with(0, further, "ls\n").await;
     let no_keys = ["-o", "PubkeyAuthentication=no"];
     assert!(lists(&no_keys).await?.is_success, "the password is enough");
 
@@ -75,8 +75,8 @@ async fn partners_can_use_each_key_based_login_method() -> Result<()> {
     command(&["account", "second-factor", "confirm", ACCOUNT, &code_at(0)]).await?;
     assert!(!lists(&[]).await?.is_success, "the answer to the question is a password, not a code");
     let with_code = async |code: &str| {
-        let arguments = desk.sftp_arguments(0, &[]);
-        let mut sftp = desk.command("sftp", &arguments.iter().map(String::as_str).collect::<Vec<_>>());
+        let arguments = workdir.sftp_arguments(0, &[]);
+        let mut sftp = workdir.command("sftp", &arguments.iter().map(String::as_str).collect::<Vec<_>>());
         sftp.env("ANSWER", code).stdin(std::process::Stdio::null());
         anyhow::Ok(sftp.output().await?.status.success())
     };
@@ -88,44 +88,44 @@ async fn partners_can_use_each_key_based_login_method() -> Result<()> {
 
     // The key works only from its allowed network. A certificate from a trusted CA works without a registered key.
     let no_passwords = ["-o", "PreferredAuthentications=publickey"];
-    let key = desk.path("key.pub").display().to_string();
+    let key = workdir.path("key.pub").display().to_string();
     command(&["account", "key", "add", ACCOUNT, &key, "--from", "192.0.2.0/24"]).await?;
     assert!(!lists(&no_passwords).await?.is_success, "the key is accepted from its network only");
-    command(&["account", "key", "remove", ACCOUNT, &fingerprint(&desk).await?]).await?;
+    command(&["account", "key", "remove", ACCOUNT, &fingerprint(&workdir).await?]).await?;
     assert!(!lists(&no_passwords).await?.is_success);
-    desk.succeed("ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-f", "ca"]).await?;
-    desk.succeed("ssh-keygen", &["-q", "-s", "ca", "-I", "x", "-n", ACCOUNT, "-V", "-1h:+1h", "key.pub"]).await?;
+    workdir.succeed("ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-f", "ca"]).await?;
+    workdir.succeed("ssh-keygen", &["-q", "-s", "ca", "-I", "x", "-n", ACCOUNT, "-V", "-1h:+1h", "key.pub"]).await?;
     assert!(!lists(&no_passwords).await?.is_success);
-    let ca = std::fs::read_to_string(desk.path("ca.pub"))?;
+    let ca = std::fs::read_to_string(workdir.path("ca.pub"))?;
     command(&["param", "set", "Sftp.certificateAuthorities", ca.trim()]).await?;
     assert!(lists(&no_passwords).await?.is_success);
-    desk.succeed("ssh-keygen", &["-q", "-s", "ca", "-I", "x", "-n", "somebody", "-V", "-1h:+1h", "key.pub"]).await?;
+    workdir.succeed("ssh-keygen", &["-q", "-s", "ca", "-I", "x", "-n", "somebody", "-V", "-1h:+1h", "key.pub"]).await?;
     assert!(!lists(&no_passwords).await?.is_success, "a certificate for another name");
     Ok(())
 }
 
-async fn fingerprint(desk: &Desk) -> Result<String> {
-    let line = desk.succeed("ssh-keygen", &["-l", "-f", "key.pub"]).await?;
+async fn fingerprint(workdir: &PartnerFolder) -> Result<String> {
+    let line = workdir.succeed("ssh-keygen", &["-l", "-f", "key.pub"]).await?;
     Ok(line.split(' ').nth(1).context("no fingerprint")?.to_owned())
 }
 
 #[tokio::test]
 async fn the_server_offers_nothing_but_file_transfer() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    let (options, port, target) = (desk.options(), desk.port(0), format!("{ACCOUNT}@127.0.0.1"));
+    let workdir = PartnerFolder::start(1).await?;
+    let (options, port, target) = (workdir.options(), workdir.port(0), format!("{ACCOUNT}@127.0.0.1"));
     let ssh = async |further: &[&str]| {
         let mut arguments: Vec<&str> = options.iter().map(String::as_str).collect();
         arguments.extend(["-p", &port]);
         arguments.extend(further);
-        desk.run("ssh", &arguments, "").await
+        workdir.run("ssh", &arguments, "").await
     };
     assert!(!ssh(&[&target, "id"]).await?.is_success);
     assert!(!ssh(&["-tt", &target]).await?.is_success);
-    let own = desk.scene.cluster.nodes[0].admin_url();
+    let own = workdir.scene.cluster.nodes[0].admin_url();
     let address = own.trim_start_matches("https://");
     let forwarded = ssh(&["-W", address, &target]).await?;
     assert!(!forwarded.is_success && forwarded.text.contains("open failed"), "{}", forwarded.text);
     // File transfer still works after all these refusals.
-    desk.sftp(0, "ls\n").await?;
+    workdir.sftp(0, "ls\n").await?;
     Ok(())
 }

@@ -7,14 +7,14 @@ use flotilla_local_cluster::wait_until;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use super::desk::{ACCOUNT, Desk};
+use super::partner_folder::{ACCOUNT, PartnerFolder};
 use crate::balancers::{HAPROXY, free_port, started};
 use crate::common::DEADLINE;
 
 /// The algorithms that the audit tool flags.
-async fn objections(desk: &Desk) -> Result<Vec<String>> {
-    let (auditor, port) = (Desk::python_program("ssh-audit"), desk.port(0));
-    let text = desk.run(&auditor, &["--json", "--skip-rate-test", "-p", &port, "127.0.0.1"], "").await?.text;
+async fn objections(workdir: &PartnerFolder) -> Result<Vec<String>> {
+    let (auditor, port) = (PartnerFolder::python_program("ssh-audit"), workdir.port(0));
+    let text = workdir.run(&auditor, &["--json", "--skip-rate-test", "-p", &port, "127.0.0.1"], "").await?.text;
     let report: Value = serde_json::from_str(&text).with_context(|| format!("no report: {text}"))?;
     let kinds = ["kex", "key", "enc", "mac"].into_iter().flat_map(|kind| report[kind].as_array().into_iter().flatten());
     let (mut failed, mut seen) = (Vec::new(), 0);
@@ -31,12 +31,12 @@ async fn objections(desk: &Desk) -> Result<Vec<String>> {
 
 #[tokio::test]
 async fn an_audit_flags_only_the_nist_curves_which_can_be_disabled() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    let usual = objections(&desk).await?;
+    let workdir = PartnerFolder::start(1).await?;
+    let usual = objections(&workdir).await?;
     assert!(!usual.is_empty() && usual.iter().all(|name| name.contains("nistp")), "{usual:?}");
-    desk.scene.cluster.command(0, &["param", "set", "Sftp.nistCurves", "false"]).await?;
-    assert_eq!(objections(&desk).await?, Vec::<String>::new());
-    desk.sftp(0, "ls\n").await?;
+    workdir.scene.cluster.command(0, &["param", "set", "Sftp.nistCurves", "false"]).await?;
+    assert_eq!(objections(&workdir).await?, Vec::<String>::new());
+    workdir.sftp(0, "ls\n").await?;
     Ok(())
 }
 
@@ -47,15 +47,15 @@ async fn only_the_legacy_port_offers_weak_algorithms_and_only_until_its_last_day
         [("LISTEN", format!("127.0.0.1:{port}")), ("UNTIL", last_day.to_owned())]
             .map(|(key, value)| (format!("FLOTILLA_SFTP__LEGACY_{key}"), value))
     };
-    let mut desk = Desk::start_with(1, &settings("2999-12-31")).await?;
+    let mut workdir = PartnerFolder::start_with(1, &settings("2999-12-31")).await?;
     for name in ["host", "old"] {
-        desk.succeed("ssh-keygen", &["-q", "-t", "rsa", "-b", "2048", "-N", "", "-f", name]).await?;
+        workdir.succeed("ssh-keygen", &["-q", "-t", "rsa", "-b", "2048", "-N", "", "-f", name]).await?;
     }
-    let (host, old) = (desk.path("host").display().to_string(), desk.path("old.pub").display().to_string());
-    desk.scene.cluster.command(0, &["host-key", "import", &host]).await?;
-    desk.scene.cluster.command(0, &["account", "key", "add", ACCOUNT, &old]).await?;
-    desk.learn_hosts().await?;
-    let (usual, sent) = (desk.port(0), desk.file("sent.bin", 300_000)?);
+    let (host, old) = (workdir.path("host").display().to_string(), workdir.path("old.pub").display().to_string());
+    workdir.scene.cluster.command(0, &["host-key", "import", &host]).await?;
+    workdir.scene.cluster.command(0, &["account", "key", "add", ACCOUNT, &old]).await?;
+    workdir.learn_hosts().await?;
+    let (usual, sent) = (workdir.port(0), workdir.file("sent.bin", 300_000)?);
     for weak in [
         "-oKexAlgorithms=diffie-hellman-group14-sha256",
         "-oKexAlgorithms=diffie-hellman-group-exchange-sha256",
@@ -67,17 +67,17 @@ async fn only_the_legacy_port_offers_weak_algorithms_and_only_until_its_last_day
         let (alias, commands) =
             (format!("-oHostKeyAlias=[127.0.0.1]:{usual}"), "put sent.bin\nget sent.bin back.bin\n");
         let further: Vec<&str> = weak.split(' ').chain([alias.as_str()]).collect();
-        assert!(!desk.sftp_with(0, &further, commands).await?.is_success, "{weak} works on the usual port");
-        let arguments = desk.sftp_arguments(0, &further);
+        assert!(!workdir.sftp_with(0, &further, commands).await?.is_success, "{weak} works on the usual port");
+        let arguments = workdir.sftp_arguments(0, &further);
         let arguments: Vec<&str> =
             arguments.iter().map(|one| if *one == usual { port.as_str() } else { one }).collect();
-        let ended = desk.run("sftp", &arguments, commands).await?;
+        let ended = workdir.run("sftp", &arguments, commands).await?;
         assert!(ended.is_success, "{weak}: {}", ended.text);
-        assert!(std::fs::read(desk.path("back.bin"))? == sent, "{weak}");
+        assert!(std::fs::read(workdir.path("back.bin"))? == sent, "{weak}");
     }
-    desk.scene.cluster.stop().await?;
-    let desk = Desk::start_with(1, &settings("2020-12-31")).await?;
-    desk.sftp(0, "ls\n").await?;
+    workdir.scene.cluster.stop().await?;
+    let workdir = PartnerFolder::start_with(1, &settings("2020-12-31")).await?;
+    workdir.sftp(0, "ls\n").await?;
     assert!(std::net::TcpStream::connect(format!("127.0.0.1:{port}")).is_err(), "open after its last day");
     Ok(())
 }
@@ -91,17 +91,17 @@ const ROUND_TRIP_SECONDS_MAX: u64 = 10;
 async fn idle_sessions_use_little_memory_and_block_no_other_clients() -> Result<()> {
     let sessions = std::env::var("IDLE_SESSIONS").map_or(Ok(IDLE_SESSIONS), |text| text.parse())?;
     let limit = ("FLOTILLA_LIMITS__GATEWAY_CONNECTIONS_MAX".to_owned(), (sessions + 100).to_string());
-    let desk = Desk::start_with(1, &[limit]).await?;
-    let sent = desk.file("sent.bin", 1 << 20)?;
-    desk.sftp(0, "put sent.bin\nget sent.bin back.bin\n").await?;
+    let workdir = PartnerFolder::start_with(1, &[limit]).await?;
+    let sent = workdir.file("sent.bin", 1 << 20)?;
+    workdir.sftp(0, "put sent.bin\nget sent.bin back.bin\n").await?;
     let resident_bytes = || -> Result<usize> {
-        let id = desk.scene.cluster.nodes[0].process_id().context("the node does not run")?;
+        let id = workdir.scene.cluster.nodes[0].process_id().context("the node does not run")?;
         let status = std::fs::read_to_string(format!("/proc/{id}/status"))?;
         let line = status.lines().find(|line| line.starts_with("VmRSS:")).context("no VmRSS")?;
         Ok(line.split_whitespace().nth(1).context("no VmRSS")?.parse::<usize>()? << 10)
     };
     let before = resident_bytes()?;
-    let mut command = desk.script_command(&Desk::python_program("python"), "partner.py", &["idle"]);
+    let mut command = workdir.script_command(&PartnerFolder::python_program("python"), "partner.py", &["idle"]);
     let mut child = command.env("SESSIONS", sessions.to_string()).spawn()?;
     let mut lines = BufReader::new(child.stdout.take().context("no output")?).lines();
     let opened = lines.next_line().await?;
@@ -112,48 +112,49 @@ async fn idle_sessions_use_little_memory_and_block_no_other_clients() -> Result<
     println!("{sessions} idle sessions, {} KiB each", each >> 10);
     assert!(each < SESSION_BYTES_MAX, "{each} bytes for each session");
     let begun = Instant::now();
-    desk.sftp(0, "put sent.bin again.bin\nget again.bin back.bin\n").await?;
+    workdir.sftp(0, "put sent.bin again.bin\nget again.bin back.bin\n").await?;
     assert!(begun.elapsed().as_secs() < ROUND_TRIP_SECONDS_MAX, "{:?}", begun.elapsed());
-    assert_eq!(std::fs::read(desk.path("back.bin"))?, sent);
+    assert_eq!(std::fs::read(workdir.path("back.bin"))?, sent);
     child.kill().await?;
     Ok(())
 }
 
 #[tokio::test]
 async fn partners_migrated_from_another_server_notice_no_change() -> Result<()> {
-    let desk = Desk::start(3).await?;
-    desk.succeed("ssh-keygen", &["-q", "-t", "rsa", "-b", "3072", "-m", "PEM", "-N", "", "-f", "former"]).await?;
-    let public = std::fs::read_to_string(desk.path("former.pub"))?;
+    let workdir = PartnerFolder::start(3).await?;
+    workdir.succeed("ssh-keygen", &["-q", "-t", "rsa", "-b", "3072", "-m", "PEM", "-N", "", "-f", "former"]).await?;
+    let public = std::fs::read_to_string(workdir.path("former.pub"))?;
     // Partners have trusted only this key for years.
-    std::fs::write(desk.path("known_hosts"), format!("[127.0.0.1]:{} {public}", desk.port(2)))?;
-    assert!(!desk.sftp_with(2, &[], "ls\n").await?.is_success);
-    let former = desk.path("former").display().to_string();
-    desk.scene.cluster.command(0, &["host-key", "import", &former]).await?;
-    desk.scene.converged().await?;
-    desk.sftp(2, "ls\n").await?;
+    std::fs::write(workdir.path("known_hosts"), format!("[127.0.0.1]:{} {public}", workdir.port(2)))?;
+    assert!(!workdir.sftp_with(2, &[], "ls\n").await?.is_success);
+    let former = workdir.path("former").display().to_string();
+    workdir.scene.cluster.command(0, &["host-key", "import", &former]).await?;
+    workdir.scene.converged().await?;
+    workdir.sftp(2, "ls\n").await?;
     Ok(())
 }
 
 #[tokio::test]
 async fn a_load_balancer_passes_the_sftp_client_address() -> Result<()> {
     let variables = [("FLOTILLA_SFTP__PROXY_PROTOCOL".to_owned(), HAPROXY.to_owned())];
-    let desk = Desk::start_with(1, &variables).await?;
-    let (port, node) = (free_port()?, desk.port(0));
-    let config = desk.path("haproxy.cfg");
+    let workdir = PartnerFolder::start_with(1, &variables).await?;
+    let (port, node) = (free_port()?, workdir.port(0));
+    let config = workdir.path("haproxy.cfg");
     let text = format!(
         "defaults\n mode tcp\n timeout connect 5s\n timeout client 1m\n timeout server 1m\n\
          listen partners\n bind 127.0.0.1:{port}\n server n1 127.0.0.1:{node} send-proxy-v2 source {HAPROXY}\n"
     );
     std::fs::write(&config, text)?;
     let _balancer = started("/usr/sbin/haproxy", &["-db", "-f"], &config, port).await?;
-    let known = std::fs::read_to_string(desk.path("known_hosts"))?;
-    std::fs::write(desk.path("known_hosts"), known.replace(&format!(":{node} "), &format!(":{port} ")))?;
-    std::fs::write(desk.path("x"), "x")?;
-    let mut arguments = desk.options();
+    let known = std::fs::read_to_string(workdir.path("known_hosts"))?;
+    std::fs::write(workdir.path("known_hosts"), known.replace(&format!(":{node} "), &format!(":{port} ")))?;
+    std::fs::write(workdir.path("x"), "x")?;
+    let mut arguments = workdir.options();
     let (port, target) = (port.to_string(), format!("{ACCOUNT}@127.0.0.1:x"));
     arguments.extend(["-P", &port, "x", &target].map(str::to_owned));
-    desk.succeed("scp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).await?;
-    let row = wait_until("the transfer is listed", DEADLINE, async || Ok(desk.transfers_of("x").await?.pop())).await?;
+    workdir.succeed("scp", &arguments.iter().map(String::as_str).collect::<Vec<_>>()).await?;
+    let row =
+        wait_until("the transfer is listed", DEADLINE, async || Ok(workdir.transfers_of("x").await?.pop())).await?;
     assert_eq!(row.remote.split(':').next(), Some("127.0.0.1"), "{row:?}");
     Ok(())
 }

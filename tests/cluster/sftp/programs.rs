@@ -3,91 +3,91 @@
 use anyhow::{Result, ensure};
 use reqwest::StatusCode;
 
-use super::desk::{ACCOUNT, Desk};
+use super::partner_folder::{ACCOUNT, PartnerFolder};
 use crate::common::PASSWORD;
 
 const KIB: usize = 1 << 10;
 
 #[tokio::test]
 async fn rclone_copies_a_tree_through_two_nodes() -> Result<()> {
-    let desk = Desk::start(3).await?;
-    std::fs::create_dir_all(desk.path("tree/one/two"))?;
+    let workdir = PartnerFolder::start(3).await?;
+    std::fs::create_dir_all(workdir.path("tree/one/two"))?;
     for number in 0..40 {
-        desk.file(&format!("tree/one/{number}.bin"), number * KIB)?;
-        desk.file(&format!("tree/one/two/{number}.bin"), number * 10 * KIB + 1)?;
+        workdir.file(&format!("tree/one/{number}.bin"), number * KIB)?;
+        workdir.file(&format!("tree/one/two/{number}.bin"), number * 10 * KIB + 1)?;
     }
-    let key = desk.path("key").display().to_string();
+    let key = workdir.path("key").display().to_string();
     let remote = |index: usize| {
-        format!(":sftp,host=127.0.0.1,user={ACCOUNT},key_file={key},shell_type=unix,port={}:tree", desk.port(index))
+        format!(":sftp,host=127.0.0.1,user={ACCOUNT},key_file={key},shell_type=unix,port={}:tree", workdir.port(index))
     };
     let (first, second) = (remote(0), remote(1));
-    desk.succeed("rclone", &["copy", "tree", &first, "--transfers", "8"]).await?;
-    desk.succeed("rclone", &["check", "tree", &second, "--download"]).await?;
-    std::fs::remove_dir_all(desk.path("tree/one/two"))?;
-    desk.succeed("rclone", &["sync", "tree", &second]).await?;
-    let left = desk.succeed("rclone", &["lsf", "-R", "--files-only", "--quiet", &first]).await?;
+    workdir.succeed("rclone", &["copy", "tree", &first, "--transfers", "8"]).await?;
+    workdir.succeed("rclone", &["check", "tree", &second, "--download"]).await?;
+    std::fs::remove_dir_all(workdir.path("tree/one/two"))?;
+    workdir.succeed("rclone", &["sync", "tree", &second]).await?;
+    let left = workdir.succeed("rclone", &["lsf", "-R", "--files-only", "--quiet", &first]).await?;
     assert_eq!(left.lines().count(), 40, "{left}");
     Ok(())
 }
 
 #[tokio::test]
 async fn curl_appends_and_lftp_resumes() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    std::fs::write(desk.path("one"), "one\n")?;
-    std::fs::write(desk.path("two"), "two\n")?;
-    let url = |path: &str| format!("sftp://127.0.0.1:{}/{path}", desk.port(0));
+    let workdir = PartnerFolder::start(1).await?;
+    std::fs::write(workdir.path("one"), "one\n")?;
+    std::fs::write(workdir.path("two"), "two\n")?;
+    let url = |path: &str| format!("sftp://127.0.0.1:{}/{path}", workdir.port(0));
     let user = format!("{ACCOUNT}:{PASSWORD}");
     let curl = async |further: &[&str]| {
         let mut arguments = vec!["-sS", "--insecure", "--user", &user];
         arguments.extend(further);
-        desk.succeed("curl", &arguments).await
+        workdir.succeed("curl", &arguments).await
     };
     curl(&["-T", "one", "--ftp-create-dirs", &url("new/deep/both.txt")]).await?;
     curl(&["-a", "-T", "two", &url("new/deep/both.txt")]).await?;
     assert_eq!(curl(&[&url("new/deep/both.txt")]).await?, "one\ntwo\n");
     assert!(curl(&[&url("new/")]).await?.contains("deep"));
 
-    let whole = desk.file("whole.bin", 300 * KIB)?;
-    std::fs::write(desk.path("half.bin"), &whole[..100 * KIB])?;
+    let whole = workdir.file("whole.bin", 300 * KIB)?;
+    std::fs::write(workdir.path("half.bin"), &whole[..100 * KIB])?;
     let connect = "ssh -a -x -o StrictHostKeyChecking=yes -o UserKnownHostsFile=known_hosts -i key";
     let script = format!(
         "set net:max-retries 1; set cmd:fail-exit yes; set sftp:connect-program '{connect}'; \
          open -u {ACCOUNT},{PASSWORD} sftp://127.0.0.1:{}; \
          mkdir box; put half.bin -o box/x.bin; put -c whole.bin -o box/x.bin; get box/x.bin -o back.bin; \
          mput -O box one two; mrm box/o* box/t*; ls box",
-        desk.port(0)
+        workdir.port(0)
     );
-    let mut lftp = desk.command("lftp", &["-c", &script]);
+    let mut lftp = workdir.command("lftp", &["-c", &script]);
     lftp.env_remove("SSH_ASKPASS").env_remove("SSH_ASKPASS_REQUIRE").stdin(std::process::Stdio::null());
     let output = lftp.output().await?;
     let text = String::from_utf8_lossy(&output.stdout);
     ensure!(output.status.success(), "{text} {}", String::from_utf8_lossy(&output.stderr));
     assert!(text.contains("x.bin") && !text.contains("one"), "{text}");
-    assert_eq!(std::fs::read(desk.path("back.bin"))?, whole);
+    assert_eq!(std::fs::read(workdir.path("back.bin"))?, whole);
     Ok(())
 }
 
 #[tokio::test]
 async fn psftp_sends_small_pieces() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    let sent = desk.file("sent.bin", 3_000 * KIB)?;
-    let keys = desk.succeed("ssh-keygen", &["-l", "-f", "known_hosts"]).await?;
+    let workdir = PartnerFolder::start(1).await?;
+    let sent = workdir.file("sent.bin", 3_000 * KIB)?;
+    let keys = workdir.succeed("ssh-keygen", &["-l", "-f", "known_hosts"]).await?;
     let fingerprints: Vec<&str> = keys.lines().filter_map(|line| line.split(' ').nth(1)).collect();
-    std::fs::write(desk.path("batch"), "put sent.bin\nget sent.bin back.bin\nren sent.bin new.bin\nls\nquit\n")?;
-    let (port, target) = (desk.port(0), format!("{ACCOUNT}@127.0.0.1"));
+    std::fs::write(workdir.path("batch"), "put sent.bin\nget sent.bin back.bin\nren sent.bin new.bin\nls\nquit\n")?;
+    let (port, target) = (workdir.port(0), format!("{ACCOUNT}@127.0.0.1"));
     let mut arguments = vec!["-batch", "-P", &port, "-pw", PASSWORD];
     fingerprints.iter().for_each(|fingerprint| arguments.extend(["-hostkey", fingerprint]));
     arguments.extend(["-b", "batch", &target]);
-    let text = desk.succeed("psftp", &arguments).await?;
+    let text = workdir.succeed("psftp", &arguments).await?;
     assert!(text.contains("new.bin"), "{text}");
-    assert_eq!(std::fs::read(desk.path("back.bin"))?, sent);
+    assert_eq!(std::fs::read(workdir.path("back.bin"))?, sent);
     Ok(())
 }
 
 #[tokio::test]
 async fn a_folder_can_be_mounted() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    let content = desk.file("content.bin", 500 * KIB)?;
+    let workdir = PartnerFolder::start(1).await?;
+    let content = workdir.file("content.bin", 500 * KIB)?;
     // The folder is unmounted afterwards, even if a line fails.
     let script = format!(
         "set -e
@@ -107,11 +107,11 @@ async fn a_folder_can_be_mounted() -> Result<()> {
          mkdir mount/gone
          rmdir mount/gone
          ls mount",
-        desk.port(0)
+        workdir.port(0)
     );
-    let seen = desk.succeed("sh", &["-c", &script]).await?;
+    let seen = workdir.succeed("sh", &["-c", &script]).await?;
     assert_eq!(seen.split_whitespace().collect::<Vec<_>>(), ["copy.bin", "folder"], "{seen}");
-    assert_eq!(desk.scene.get(0, ACCOUNT, "copy.bin").await?, (StatusCode::OK, content));
-    assert_eq!(desk.scene.get(0, ACCOUNT, "folder/first.txt").await?, (StatusCode::OK, b"one\n".to_vec()));
+    assert_eq!(workdir.scene.get(0, ACCOUNT, "copy.bin").await?, (StatusCode::OK, content));
+    assert_eq!(workdir.scene.get(0, ACCOUNT, "folder/first.txt").await?, (StatusCode::OK, b"one\n".to_vec()));
     Ok(())
 }

@@ -5,28 +5,31 @@ use flotilla_api::{ActivityView, Page};
 use flotilla_local_cluster::wait_until;
 use reqwest::{Method, StatusCode};
 
-use super::desk::{ACCOUNT, Desk};
+use super::partner_folder::{ACCOUNT, PartnerFolder};
 use crate::browser::Browser;
 use crate::common::{DEADLINE, PASSWORD};
 
 const LOCK: &str = r#"<D:lockinfo xmlns:D="DAV:"><D:lockscope><D:exclusive/></D:lockscope><D:locktype><D:write/></D:locktype></D:lockinfo>"#;
 
 /// A partner who may upload to one folder, download from another one, and do nothing else.
-async fn limited() -> Result<Desk> {
-    let desk = Desk::start(1).await?;
-    desk.file("file", 100)?;
-    desk.sftp(0, "mkdir in\nmkdir out\nput file out/prices\nput file top\n").await?;
+async fn limited() -> Result<PartnerFolder> {
+    let workdir = PartnerFolder::start(1).await?;
+    workdir.file("file", 100)?;
+    workdir.sftp(0, "mkdir in\nmkdir out\nput file out/prices\nput file top\n").await?;
     let rights = ["--rights", "/=none", "--rights", "in=upload-only", "--rights", "/out/=download-only"];
-    desk.scene.cluster.command(0, &[&["account", "set", ACCOUNT], &rights[..]].concat()).await?;
-    Ok(desk)
+    workdir.scene.cluster.command(0, &[&["account", "set", ACCOUNT], &rights[..]].concat()).await?;
+    Ok(workdir)
 }
 
 #[tokio::test]
 async fn folder_rights_are_enforced_over_https() -> Result<()> {
-    let desk = limited().await?;
+    let workdir = limited().await?;
     let http = async |method: &str, path: &str, headers: &[(&str, &str)]| -> Result<u16> {
-        let request =
-            desk.scene.cluster.client().request(Method::from_bytes(method.as_bytes())?, desk.scene.file_url(0, path));
+        let request = workdir
+            .scene
+            .cluster
+            .client()
+            .request(Method::from_bytes(method.as_bytes())?, workdir.scene.file_url(0, path));
         let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
         let request = match method {
             "PUT" => request.body("new"),
@@ -35,7 +38,7 @@ async fn folder_rights_are_enforced_over_https() -> Result<()> {
         };
         Ok(request.basic_auth(ACCOUNT, Some(PASSWORD)).send().await?.status().as_u16())
     };
-    let to = |path: &str| desk.scene.file_url(0, path);
+    let to = |path: &str| workdir.scene.file_url(0, path);
     let tus = [("tus-resumable", "1.0.0"), ("upload-length", "3"), ("upload-metadata", "filename b3V0L3g=")];
     for (method, path, headers, expected) in [
         ("PUT", "in/a", &[][..], 201),
@@ -66,21 +69,21 @@ async fn folder_rights_are_enforced_over_https() -> Result<()> {
     ] {
         assert_eq!(http(method, path, headers).await?, expected, "{method} {path} {headers:?}");
     }
-    let uploads = desk.scene.file_url(0, "").replace("/files/", "/uploads/");
+    let uploads = workdir.scene.file_url(0, "").replace("/files/", "/uploads/");
     let request = tus
         .iter()
-        .fold(desk.scene.cluster.client().post(uploads), |request, (name, value)| request.header(*name, *value));
+        .fold(workdir.scene.cluster.client().post(uploads), |request, (name, value)| request.header(*name, *value));
     assert_eq!(request.basic_auth(ACCOUNT, Some(PASSWORD)).send().await?.status(), StatusCode::FORBIDDEN);
 
-    desk.scene.cluster.command(0, &["account", "set", ACCOUNT, "--rights", "all"]).await?;
+    workdir.scene.cluster.command(0, &["account", "set", ACCOUNT, "--rights", "all"]).await?;
     assert_eq!((http("GET", "", &[]).await?, http("DELETE", "in/", &[]).await?), (200, 204));
     Ok(())
 }
 
 #[tokio::test]
 async fn folder_rights_are_enforced_over_sftp() -> Result<()> {
-    let desk = limited().await?;
-    desk.sftp(0, "mkdir in/new\n").await?;
+    let workdir = limited().await?;
+    workdir.sftp(0, "mkdir in/new\n").await?;
     for (commands, is_allowed) in [
         ("put file in/d", true),
         ("put -p file in/d", true),
@@ -97,7 +100,7 @@ async fn folder_rights_are_enforced_over_sftp() -> Result<()> {
         ("mkdir out/new", false),
         ("put file further", false),
     ] {
-        let ended = desk.sftp_with(0, &[], &format!("{commands}\n")).await?;
+        let ended = workdir.sftp_with(0, &[], &format!("{commands}\n")).await?;
         assert_eq!(ended.is_success, is_allowed, "{commands}: {}", ended.text);
     }
     Ok(())
@@ -105,8 +108,8 @@ async fn folder_rights_are_enforced_over_sftp() -> Result<()> {
 
 #[tokio::test]
 async fn logins_are_limited_by_expiry_and_source_network() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
+    let workdir = PartnerFolder::start(1).await?;
+    let command = async |arguments: &[&str]| workdir.scene.cluster.command(0, arguments).await;
     let set = async |arguments: &[&str]| command(&[&["account", "set", ACCOUNT], arguments].concat()).await;
     let by_key = ["-o", "PreferredAuthentications=publickey"];
     // Prompt only once, because failed password attempts are limited.
@@ -114,9 +117,9 @@ async fn logins_are_limited_by_expiry_and_source_network() -> Result<()> {
     // Over SFTP by key and by password, and over HTTPS.
     let enters = async || -> Result<[bool; 3]> {
         Ok([
-            desk.sftp_with(0, &by_key, "ls\n").await?.is_success,
-            desk.sftp_with(0, &by_password, "ls\n").await?.is_success,
-            desk.scene.get(0, ACCOUNT, "").await?.0 == StatusCode::OK,
+            workdir.sftp_with(0, &by_key, "ls\n").await?.is_success,
+            workdir.sftp_with(0, &by_password, "ls\n").await?.is_success,
+            workdir.scene.get(0, ACCOUNT, "").await?.0 == StatusCode::OK,
         ])
     };
     for (arguments, expected) in [
@@ -155,9 +158,9 @@ async fn logins_are_limited_by_expiry_and_source_network() -> Result<()> {
 
 #[tokio::test]
 async fn the_partners_page_offers_only_what_is_allowed() -> Result<()> {
-    let desk = limited().await?;
+    let workdir = limited().await?;
     let browser = Browser::start().await?;
-    let page = desk.scene.cluster.nodes[0].transfer_url();
+    let page = workdir.scene.cluster.nodes[0].transfer_url();
     browser.open(&format!("{page}/web/login")).await?;
     browser.fill("[name=name]", ACCOUNT).await?;
     browser.fill("[name=password]", PASSWORD).await?;

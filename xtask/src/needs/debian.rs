@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::Command;
 use std::sync::{Mutex, PoisonError};
 
-use super::{Lack, report_failure, rights};
+use super::{MissingPart, report_failure, rights};
 use crate::step::{run_quietly, works};
 
 /// The reason for each package that apt failed to install, so that a later step does not try again. The lock also keeps threads from
@@ -96,7 +96,7 @@ fn apt(arguments: &[&str]) -> Command {
 }
 
 /// Describes packages whose probes still fail after [`install`].
-pub(super) fn lack(missing: &[Package<'_>]) -> Lack {
+pub(super) fn lack(missing: &[Package<'_>]) -> MissingPart {
     let subjects: Vec<&str> = missing.iter().map(|package| package.probe.subject()).collect();
     let mut cause = format!("{} {} missing", subjects.join(", "), if subjects.len() == 1 { "is" } else { "are" });
     let failures = FAILURES.lock().unwrap_or_else(PoisonError::into_inner);
@@ -105,7 +105,7 @@ pub(super) fn lack(missing: &[Package<'_>]) -> Lack {
     }
     let names: BTreeSet<&str> = missing.iter().map(|package| package.name).collect();
     let debian_packages = names.iter().map(|name| (*name).to_owned()).collect();
-    Lack { cause, remedy: install_command(names), debian_packages }
+    MissingPart { cause, remedy: install_command(names), debian_packages }
 }
 
 /// The command for a user who is not root.

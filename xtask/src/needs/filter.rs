@@ -14,7 +14,7 @@ pub(super) struct Tests {
 }
 
 /// The names of all tests, by package.
-pub(crate) type Existing = BTreeMap<String, Vec<String>>;
+pub(crate) type TestNames = BTreeMap<String, Vec<String>>;
 
 impl Tests {
     pub(super) const fn of(package: &'static str, names: &'static [&'static str]) -> Self {
@@ -38,7 +38,7 @@ impl Tests {
     }
 
     /// The names that select no test, each prefixed with its package.
-    pub(super) fn stale_names(&self, existing: &Existing) -> Vec<String> {
+    pub(super) fn stale_names(&self, existing: &TestNames) -> Vec<String> {
         let tests = existing.get(self.package).map_or(&[][..], Vec::as_slice);
         let is_chosen = |test: &&String| !self.exceptions.iter().any(|name| selects(name, test));
         let names = self.names.iter().filter(|name| !tests.iter().filter(is_chosen).any(|test| selects(name, test)));
@@ -66,7 +66,7 @@ fn any_of(names: &[&str]) -> String {
 }
 
 /// Reads the output of `cargo nextest list --message-format json`.
-pub(super) fn parse_list(json: &[u8]) -> serde_json::Result<Existing> {
+pub(super) fn parse_list(json: &[u8]) -> serde_json::Result<TestNames> {
     #[derive(Deserialize)]
     #[serde(rename_all = "kebab-case")]
     struct List {
@@ -78,7 +78,7 @@ pub(super) fn parse_list(json: &[u8]) -> serde_json::Result<Existing> {
         package_name: String,
         testcases: BTreeMap<String, IgnoredAny>,
     }
-    let mut existing = Existing::new();
+    let mut existing = TestNames::new();
     for suite in serde_json::from_slice::<List>(json)?.rust_suites.into_values() {
         existing.entry(suite.package_name).or_default().extend(suite.testcases.into_keys());
     }
@@ -101,7 +101,7 @@ mod tests {
 
     #[test]
     fn a_name_is_stale_if_it_selects_no_test_of_its_package() {
-        let existing = Existing::from([("p".to_owned(), vec!["m::a".to_owned(), "long_name".to_owned()])]);
+        let existing = TestNames::from([("p".to_owned(), vec!["m::a".to_owned(), "long_name".to_owned()])]);
         for (tests, stale) in [
             (Tests::of("p", &["m::", "m::a", "long_name"]), &[][..]),
             (Tests::of("p", &["long", "n::", "m::a"]), &["p long", "p n::"]),

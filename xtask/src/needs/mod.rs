@@ -23,7 +23,7 @@ use anyhow::{Context, Result, ensure};
 use crate::left_out::LeftOut;
 use crate::step::{describe, output_of};
 use debian::{Package, Probe};
-use filter::{Existing, Tests};
+use filter::{TestNames, Tests};
 use rights::Right;
 use tools::{Installer, Tools};
 
@@ -40,7 +40,7 @@ pub(crate) enum Scope<'a> {
 
 /// A need that this machine does not meet.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Unmet {
+pub(crate) struct UnmetNeed {
     pub(crate) left_out: LeftOut,
     /// A filterset of the tests that cannot run. `None` if the need belongs to another step, which then fails with the same `left_out`.
     pub(crate) tests: Option<String>,
@@ -49,7 +49,7 @@ pub(crate) struct Unmet {
     affected: Vec<Tests>,
 }
 
-impl Unmet {
+impl UnmetNeed {
     /// Whether this need keeps a test from running.
     pub(crate) fn leaves_out(&self, package: &str, test: &str) -> bool {
         self.affected.iter().any(|tests| tests.package == package && tests.contains(test))
@@ -70,27 +70,27 @@ enum Source<'a> {
     Right(Right),
 }
 
-/// The part of an [`Unmet`] that depends on the need's source.
+/// The part of an [`UnmetNeed`] that depends on the need's source.
 #[derive(Debug)]
-struct Lack {
+struct MissingPart {
     cause: String,
     remedy: String,
     debian_packages: Vec<String>,
 }
 
 /// Installs what `scope` needs, as far as this user's privileges allow, and returns the unmet needs.
-pub(crate) fn supply(scope: Scope<'_>) -> Vec<Unmet> {
+pub(crate) fn supply(scope: Scope<'_>) -> Vec<UnmetNeed> {
     supply_all(&table::NEEDS.iter().filter(|need| need.is_in(scope)).collect::<Vec<_>>())
 }
 
 /// One command that installs the missing Debian packages for all these needs, if there are any.
-pub(crate) fn install_command(unmet: &[Unmet]) -> Option<String> {
+pub(crate) fn install_command(unmet: &[UnmetNeed]) -> Option<String> {
     let packages: BTreeSet<&str> = unmet.iter().flat_map(|need| &need.debian_packages).map(String::as_str).collect();
     (!packages.is_empty()).then(|| debian::install_command(packages))
 }
 
 /// Runs `cargo nextest list`, which compiles the tests if necessary. Cargo's messages go to the terminal.
-pub(crate) fn list_tests(mut list: Command) -> Result<Existing> {
+pub(crate) fn list_tests(mut list: Command) -> Result<TestNames> {
     let json = output_of(list.args(["--message-format", "json"]))?;
     filter::parse_list(&json).with_context(|| format!("unexpected output from {}", describe(&list)))
 }
@@ -148,7 +148,7 @@ fn require(need: &Need<'_>) -> Result<()> {
 }
 
 /// Debian packages are installed first, in one call, because pip, npm and the privilege probes depend on some of them.
-fn supply_all(needs: &[&Need<'_>]) -> Vec<Unmet> {
+fn supply_all(needs: &[&Need<'_>]) -> Vec<UnmetNeed> {
     debian::install(needs.iter().flat_map(|need| need.missing_packages()).map(|package| package.name).collect());
     needs.iter().filter_map(|need| need.complete().err().map(|lack| need.unmet(lack))).collect()
 }
@@ -175,7 +175,7 @@ impl<'a> Need<'a> {
     }
 
     /// Completes the installation after apt has run.
-    fn complete(&self) -> Result<(), Lack> {
+    fn complete(&self) -> Result<(), MissingPart> {
         let missing = self.missing_packages();
         if !missing.is_empty() {
             return Err(debian::lack(&missing));
@@ -187,10 +187,10 @@ impl<'a> Need<'a> {
         }
     }
 
-    fn unmet(&self, Lack { cause, remedy, debian_packages }: Lack) -> Unmet {
+    fn unmet(&self, MissingPart { cause, remedy, debian_packages }: MissingPart) -> UnmetNeed {
         let tests = filter::filterset(self.tests);
         let checks = format!("the {} with {}", if tests.is_some() { "tests" } else { "checks" }, self.name);
-        Unmet { left_out: LeftOut { checks, cause, remedy }, tests, debian_packages, affected: self.tests.to_vec() }
+        UnmetNeed { left_out: LeftOut { checks, cause, remedy }, tests, debian_packages, affected: self.tests.to_vec() }
     }
 }
 
@@ -214,7 +214,7 @@ mod tests {
     }
 
     /// The result for a need with these programs, each from a package of the same name. Nothing is installed.
-    fn unmet(programs: &[&str], tests: &[Tests]) -> Option<Unmet> {
+    fn unmet(programs: &[&str], tests: &[Tests]) -> Option<UnmetNeed> {
         let packages: Vec<_> = programs.iter().map(|name| Package { name, probe: Probe::Program(name) }).collect();
         let need = Need { name: "X", source: Source::Debian(&packages), tests };
         need.complete().err().map(|lack| need.unmet(lack))

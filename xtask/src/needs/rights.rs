@@ -4,7 +4,7 @@
 use std::fs::File;
 use std::process::Command;
 
-use super::Lack;
+use super::MissingPart;
 use super::debian::Probe;
 use crate::left_out::repeat_as_root;
 use crate::step::works;
@@ -21,7 +21,7 @@ pub(super) enum Right {
 }
 
 impl Right {
-    pub(super) fn check(self) -> Result<(), Lack> {
+    pub(super) fn check(self) -> Result<(), MissingPart> {
         let as_root = repeat_as_root();
         let (is_granted, cause, remedy) = match self {
             Self::Networks => {
@@ -40,7 +40,7 @@ impl Right {
         if is_granted {
             return Ok(());
         }
-        Err(Lack { cause: cause.to_owned(), remedy: remedy.to_owned(), debian_packages: Vec::new() })
+        Err(MissingPart { cause: cause.to_owned(), remedy: remedy.to_owned(), debian_packages: Vec::new() })
     }
 }
 

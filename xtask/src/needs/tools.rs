@@ -7,7 +7,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use super::debian::{Package, Probe};
-use super::{Lack, report_failure};
+use super::{MissingPart, report_failure};
 use crate::step::run_quietly;
 
 #[derive(Clone, Copy)]
@@ -45,11 +45,11 @@ impl Tools<'_> {
     }
 
     /// Installs the packages unless they are already installed. The installer itself must be present.
-    pub(super) fn install(&self) -> Result<(), Lack> {
+    pub(super) fn install(&self) -> Result<(), MissingPart> {
         if self.are_installed() {
             return Ok(());
         }
-        self.run_installer().map_err(|error| Lack {
+        self.run_installer().map_err(|error| MissingPart {
             cause: format!("the installation into {} failed ({})", self.folder, report_failure(&error)),
             remedy: self.steps().iter().map(|(_, command)| shell_line(command)).collect::<Vec<_>>().join(" && "),
             debian_packages: Vec::new(),

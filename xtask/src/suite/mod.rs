@@ -12,7 +12,7 @@ use clap::Args;
 
 use crate::build::{self, checked_cargo};
 use crate::cargo_tools::{DENY, NEXTEST};
-use crate::needs::{self, Scope, Unmet};
+use crate::needs::{self, Scope, UnmetNeed};
 use crate::step::run;
 use crate::{demo, deny, distribution, docs, format, parts, scripts, tidy};
 use record::Record;
@@ -78,7 +78,7 @@ fn workspace(record: &mut Record, is_quick: bool) -> Result<()> {
 }
 
 /// Returns the test needs that remain unmet, and the time taken.
-fn install(is_quick: bool) -> (Vec<Unmet>, Duration) {
+fn install(is_quick: bool) -> (Vec<UnmetNeed>, Duration) {
     let started = Instant::now();
     let unmet = needs::supply(if is_quick { Scope::Quick } else { Scope::All });
     // The step that needs a tool asks for it again, and reports a failure.

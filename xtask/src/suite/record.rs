@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail};
 
 use crate::left_out::LeftOut;
-use crate::needs::{self, Unmet};
+use crate::needs::{self, UnmetNeed};
 
 pub(super) struct Record {
     started: Instant,
@@ -38,7 +38,7 @@ impl Record {
         self.times.push((name, time));
     }
 
-    pub(super) fn add_unmet(&mut self, unmet: &[Unmet]) {
+    pub(super) fn add_unmet(&mut self, unmet: &[UnmetNeed]) {
         unmet.iter().for_each(|need| self.add_left_out(need.left_out.clone()));
         self.install_all = needs::install_command(unmet);
     }

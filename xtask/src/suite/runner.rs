@@ -7,7 +7,7 @@ use anyhow::Result;
 
 use crate::build::with_clippy;
 use crate::cargo_tools::NEXTEST;
-use crate::needs::Unmet;
+use crate::needs::UnmetNeed;
 use crate::step::{like_cargo, run_last};
 
 pub(super) struct Runner {
@@ -28,7 +28,7 @@ impl Runner {
     }
 
     /// Runs the tests of a filterset whose names contain `name`, except those with an unmet need.
-    pub(super) fn run(&self, wanted: &str, name: Option<&str>, unmet: &[Unmet]) -> Result<()> {
+    pub(super) fn run(&self, wanted: &str, name: Option<&str>, unmet: &[UnmetNeed]) -> Result<()> {
         let mut command = self.command("run");
         // Tests with real nodes spend much of their time waiting.
         let threads = std::thread::available_parallelism()?.get() + 2;

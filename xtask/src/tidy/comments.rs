@@ -1,7 +1,7 @@
 //! Finds comments that begin with a pronoun or a relative clause instead of the noun that they are about.
 
-use super::source::Kind;
-use super::{File, Finding};
+use super::source::TokenKind;
+use super::{Finding, SourceFile};
 
 /// Words that are always pronouns, or that begin a clause in place of a noun.
 const PRONOUNS: &[&str] = &[
@@ -14,13 +14,13 @@ const AFTER_PRONOUN: &[&str] =
     &["that", "who", "which", "whose", "is", "are", "has", "have", "can", "may", "must", "s"];
 
 /// Consecutive lines count as one comment.
-pub(super) fn without_noun(files: &[File<'_>]) -> Vec<Finding> {
+pub(super) fn without_noun(files: &[SourceFile<'_>]) -> Vec<Finding> {
     let mut found = Vec::new();
     for file in files {
         let mut code_line = 0;
         let mut above = None;
         for token in &file.tokens {
-            if token.kind != Kind::Comment {
+            if token.kind != TokenKind::Comment {
                 code_line = token.line;
                 continue;
             }
@@ -59,7 +59,7 @@ mod unit_tests {
     fn comments_begin_with_their_noun() {
         let source = "//! Who asks.\n//! It is known.\n\n/// One line.\nfn a() {} // it\n/// One's place.\n/// Of two.\nstruct A;
             // `it` is code.\n// What is\n/// What was\nstruct B; // they\nstruct C; // those nodes\n// Those that wait\n// It's";
-        let found = without_noun(&[File::new("a.rs", source)]);
+        let found = without_noun(&[SourceFile::new("a.rs", source)]);
         let lines: Vec<_> = found.iter().map(|finding| finding.line).collect();
         assert_eq!(lines, [1, 5, 6, 11, 12, 14]);
     }

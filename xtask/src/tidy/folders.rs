@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{File, Finding};
+use super::{Finding, SourceFile};
 
 const FILES_MAX: usize = 6;
 
 /// Files that a table need not list, because their names are self-explanatory.
 const UNNAMED: &[&str] = &["mod", "lib", "main", "tests", "error"];
 
-pub(super) fn without_table(files: &[File<'_>]) -> Vec<Finding> {
-    let by_path: BTreeMap<&str, &File<'_>> = files.iter().map(|file| (file.path.as_str(), file)).collect();
+pub(super) fn without_table(files: &[SourceFile<'_>]) -> Vec<Finding> {
+    let by_path: BTreeMap<&str, &SourceFile<'_>> = files.iter().map(|file| (file.path.as_str(), file)).collect();
     let mut folders: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for path in by_path.keys() {
         let (folder, name) = path.rsplit_once('/').unwrap_or(("", path));
@@ -51,9 +51,10 @@ mod unit_tests {
 
     #[test]
     fn the_table_must_list_each_file() {
-        let files = |head: &'static str| -> Vec<File<'static>> {
-            let others = ["b", "c", "d", "e", "error", "tests"].map(|name| File::new(&format!("a/{name}.rs"), ""));
-            [File::new("a/mod.rs", head)].into_iter().chain(others).collect()
+        let files = |head: &'static str| -> Vec<SourceFile<'static>> {
+            let others =
+                ["b", "c", "d", "e", "error", "tests"].map(|name| SourceFile::new(&format!("a/{name}.rs"), ""));
+            [SourceFile::new("a/mod.rs", head)].into_iter().chain(others).collect()
         };
         let whole =
             "//! | file | subject |\n//! |---|---|\n//! | `b`, `c` | letters |\n//! | `d`, `e` | others |\nmod b;";

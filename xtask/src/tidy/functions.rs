@@ -3,8 +3,8 @@
 
 use std::collections::HashSet;
 
-use super::source::{Kind, Token, after_item};
-use super::{File, Finding};
+use super::source::{Token, TokenKind, after_item};
+use super::{Finding, SourceFile};
 
 const LINES_MAX: usize = 70;
 
@@ -16,7 +16,7 @@ const FOR_OTHERS_TESTS: &str = "For tests";
 /// The marker in the comment of a function that consists of an exhaustive match.
 const ONE_MATCH: &str = "One match";
 
-pub(super) fn too_long(files: &[File<'_>]) -> Vec<Finding> {
+pub(super) fn too_long(files: &[SourceFile<'_>]) -> Vec<Finding> {
     let mut found = Vec::new();
     for file in files {
         for (at, name) in named(&file.tokens) {
@@ -32,7 +32,7 @@ pub(super) fn too_long(files: &[File<'_>]) -> Vec<Finding> {
 }
 
 /// Functions are compared by name. This misses an unused function that shares its name with a used one, but gives no false positives.
-pub(super) fn only_tested(files: &[File<'_>], templates: &[&str]) -> Vec<Finding> {
+pub(super) fn only_tested(files: &[SourceFile<'_>], templates: &[&str]) -> Vec<Finding> {
     let programs = || files.iter().filter(|file| !file.is_test);
     let used: HashSet<&str> = programs().flat_map(uses).chain(templates.iter().flat_map(|text| calls(text))).collect();
     let mut found = Vec::new();
@@ -49,7 +49,7 @@ pub(super) fn only_tested(files: &[File<'_>], templates: &[&str]) -> Vec<Finding
 
 /// Each `fn` with its name.
 fn named<'a, 'b>(tokens: &'b [Token<'a>]) -> impl Iterator<Item = (usize, &'b Token<'a>)> {
-    let is_function = |pair: &[Token<'_>]| pair[0].is("fn") && pair[1].kind == Kind::Word;
+    let is_function = |pair: &[Token<'_>]| pair[0].is("fn") && pair[1].kind == TokenKind::Word;
     tokens.windows(2).enumerate().filter(move |(_, pair)| is_function(pair)).map(|(at, pair)| (at, &pair[1]))
 }
 
@@ -62,7 +62,7 @@ fn is_public(before: &[Token<'_>]) -> bool {
 /// Whether the comment above contains the mark.
 fn is_marked(before: &[Token<'_>], mark: &str) -> bool {
     let above = before.iter().rev().take_while(|token| !token.is("}") && !token.is(";") && !token.is("{"));
-    above.filter(|token| token.kind == Kind::Comment).any(|comment| comment.text.contains(mark))
+    above.filter(|token| token.kind == TokenKind::Comment).any(|comment| comment.text.contains(mark))
 }
 
 /// The words in a template that precede an opening parenthesis.
@@ -72,11 +72,11 @@ fn calls(template: &str) -> impl Iterator<Item = &str> {
 }
 
 /// The words in a file's code, except function names where they are defined, imported or exported.
-fn uses<'a>(file: &File<'a>) -> HashSet<&'a str> {
+fn uses<'a>(file: &SourceFile<'a>) -> HashSet<&'a str> {
     let mut used = HashSet::new();
     let mut is_import = false;
     let mut previous: Option<&Token<'_>> = None;
-    for (at, token) in file.tokens.iter().enumerate().filter(|(_, token)| token.kind != Kind::Comment) {
+    for (at, token) in file.tokens.iter().enumerate().filter(|(_, token)| token.kind != TokenKind::Comment) {
         if token.is("use") {
             is_import = true;
         } else if token.is(";") {
@@ -89,9 +89,9 @@ fn uses<'a>(file: &File<'a>) -> HashSet<&'a str> {
             continue;
         }
         match token.kind {
-            Kind::Word => drop(used.insert(token.text)),
+            TokenKind::Word => drop(used.insert(token.text)),
             // Attributes name functions in strings: `serde(default = "…")`.
-            Kind::Text => {
+            TokenKind::Text => {
                 used.extend(token.text.split(|character: char| !character.is_alphanumeric() && character != '_'))
             }
             _ => {}
@@ -104,14 +104,14 @@ fn uses<'a>(file: &File<'a>) -> HashSet<&'a str> {
 mod unit_tests {
     use super::*;
 
-    fn file(path: &str, source: &'static str) -> File<'static> {
-        File::new(path, source)
+    fn file(path: &str, source: &'static str) -> SourceFile<'static> {
+        SourceFile::new(path, source)
     }
 
     #[test]
     fn long_functions_are_reported() {
         let long = |lines: usize| format!("trait A {{ fn a(); }}\n/// Text.\nfn b() {{{}}}", "\n".repeat(lines - 1));
-        let found = |lines| too_long(&[File::new("a.rs", long(lines).leak())]);
+        let found = |lines| too_long(&[SourceFile::new("a.rs", long(lines).leak())]);
         assert!(found(LINES_MAX).is_empty());
         assert_eq!(found(LINES_MAX + 1)[0].line, 3);
         assert!(too_long(&[file("a.rs", long(LINES_MAX + 1).replace("Text", ONE_MATCH).leak())]).is_empty());
@@ -130,7 +130,7 @@ mod unit_tests {
         );
         let program = file("src/main.rs", "use a::{called, renamed as other}; fn main() { called(); } // tested()");
         let test =
-            File { is_test: true, ..file("tests/a.rs", "fn test() { tested(); exported(); } pub fn scene() {}") };
+            SourceFile { is_test: true, ..file("tests/a.rs", "fn test() { tested(); exported(); } pub fn scene() {}") };
         let local = file("crates/local-cluster/src/lib.rs", "pub fn cluster() {}");
         let found = only_tested(&[library, program, test, local], &["<p>tested {{ row.shown() }}</p>"]);
         let names: Vec<_> = found.iter().map(|finding| finding.text.split('`').nth(1).unwrap()).collect();

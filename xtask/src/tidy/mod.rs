@@ -24,7 +24,7 @@ use anyhow::{Context, Result, bail};
 
 use source::Token;
 
-struct File<'a> {
+struct SourceFile<'a> {
     path: String,
     source: &'a str,
     tokens: Vec<Token<'a>>,
@@ -33,7 +33,7 @@ struct File<'a> {
     is_test: bool,
 }
 
-impl<'a> File<'a> {
+impl<'a> SourceFile<'a> {
     fn new(path: &str, source: &'a str) -> Self {
         let tokens = source::tokens(source);
         let tests = source::tests(&tokens);
@@ -60,7 +60,7 @@ pub(crate) fn check() -> Result<()> {
     collect(Path::new("."), &mut sources)?;
     let (code, templates): (Vec<_>, Vec<_>) = sources.iter().partition(|(path, _)| path.ends_with(".rs"));
     let templates: Vec<&str> = templates.iter().map(|(_, source)| source.as_str()).collect();
-    let mut files: Vec<File<'_>> = code.iter().map(|(path, source)| File::new(path, source)).collect();
+    let mut files: Vec<SourceFile<'_>> = code.iter().map(|(path, source)| SourceFile::new(path, source)).collect();
     mark_test_modules(&mut files);
     let findings = [
         comments::without_noun(&files),
@@ -80,7 +80,7 @@ pub(crate) fn check() -> Result<()> {
 }
 
 /// Marks files declared by `#[cfg(test)] mod name;`, and the files below them, as tests.
-fn mark_test_modules(files: &mut [File<'_>]) {
+fn mark_test_modules(files: &mut [SourceFile<'_>]) {
     let mut modules = Vec::new();
     for file in files.iter() {
         let (folder, name) = file.path.rsplit_once('/').unwrap_or(("", &file.path));

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum TokenKind {
     /// An identifier, a keyword or a number.
     Word,
     Symbol,
@@ -14,14 +14,14 @@ pub(super) enum Kind {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Token<'a> {
-    pub(super) kind: Kind,
+    pub(super) kind: TokenKind,
     pub(super) text: &'a str,
     pub(super) line: usize,
 }
 
 impl Token<'_> {
     pub(super) fn is(&self, text: &str) -> bool {
-        matches!(self.kind, Kind::Word | Kind::Symbol) && self.text == text
+        matches!(self.kind, TokenKind::Word | TokenKind::Symbol) && self.text == text
     }
 }
 
@@ -33,17 +33,17 @@ pub(super) fn tokens(source: &str) -> Vec<Token<'_>> {
         let (kind, length) = if first.is_whitespace() {
             (None, rest.len() - rest.trim_start().len())
         } else if rest.starts_with("//") {
-            (Some(Kind::Comment), rest.find('\n').unwrap_or(rest.len()))
+            (Some(TokenKind::Comment), rest.find('\n').unwrap_or(rest.len()))
         } else if rest.starts_with("/*") {
-            (Some(Kind::Comment), block_comment(rest))
+            (Some(TokenKind::Comment), block_comment(rest))
         } else if matches!(first, '"' | '\'' | 'b' | 'c' | 'r')
             && let Some(length) = string(rest).or_else(|| quoted(rest))
         {
-            (Some(Kind::Text), length)
+            (Some(TokenKind::Text), length)
         } else if is_of_word(first) {
-            (Some(Kind::Word), rest.find(|character| !is_of_word(character)).unwrap_or(rest.len()))
+            (Some(TokenKind::Word), rest.find(|character| !is_of_word(character)).unwrap_or(rest.len()))
         } else {
-            (Some(Kind::Symbol), first.len_utf8())
+            (Some(TokenKind::Symbol), first.len_utf8())
         };
         let text = &rest[..length];
         if let Some(kind) = kind {
@@ -124,7 +124,7 @@ fn escaped(text: &str, end: u8) -> usize {
 /// The index after the bracket that closes the one at `open`.
 pub(super) fn after_bracket(tokens: &[Token<'_>], open: usize) -> usize {
     let mut depth = 0_usize;
-    for (at, token) in tokens.iter().enumerate().skip(open).filter(|(_, token)| token.kind == Kind::Symbol) {
+    for (at, token) in tokens.iter().enumerate().skip(open).filter(|(_, token)| token.kind == TokenKind::Symbol) {
         match token.text {
             "(" | "[" | "{" => depth += 1,
             ")" | "]" | "}" => depth = depth.saturating_sub(1),
@@ -179,10 +179,13 @@ mod unit_tests {
         let source = r##"fn a<'a>(b: &'a str) { let _ = ('{', '\'', b'"', "\"}", r#"" }"#, b"x", br"\"); } // "end
             /* /* } */ " */ r#type"##;
         let found: Vec<_> =
-            tokens(source).iter().filter(|token| token.kind == Kind::Word).map(|token| token.text).collect();
+            tokens(source).iter().filter(|token| token.kind == TokenKind::Word).map(|token| token.text).collect();
         assert_eq!(found, ["fn", "a", "b", "str", "let", "_", "r", "type"]);
-        let comments: Vec<_> =
-            tokens(source).into_iter().filter(|token| token.kind == Kind::Comment).map(|token| token.line).collect();
+        let comments: Vec<_> = tokens(source)
+            .into_iter()
+            .filter(|token| token.kind == TokenKind::Comment)
+            .map(|token| token.line)
+            .collect();
         assert_eq!(comments, [1, 2]);
         let braces = tokens(source).iter().filter(|token| token.is("{") || token.is("}")).count();
         assert_eq!(braces, 2);

@@ -3,12 +3,12 @@
 //! | file | subject |
 //! |---|---|
 //! | `deciding`, `fencing` | the pure core; the fence's timeouts in a seeded simulation |
-//! | `bench` | a pool with real actors, an in-memory log and fake steps |
+//! | `fixture` | a pool with real actors, an in-memory log and fake steps |
 //! | `running`, `mishaps`, `resizing`, `speed` | that pool at work, with failing steps, with a changing size, under load |
 
-mod bench;
 mod deciding;
 mod fencing;
+mod fixture;
 mod mishaps;
 mod resizing;
 mod running;

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use tokio::process::Command;
 
 use super::{FileServer, Processes, Upload};
-use crate::bed::{Bed, PASSWORD, PLAIN_ACCOUNT};
+use crate::testbed::{PASSWORD, PLAIN_ACCOUNT, Testbed};
 
 /// How curl reaches a server.
 pub(super) struct Curl {
@@ -53,14 +53,14 @@ pub(super) struct Flotilla {
 }
 
 impl Flotilla {
-    pub(super) fn of(bed: &Bed, dir: &Path) -> Result<Self> {
-        let nodes = bed.cluster.nodes.iter().enumerate().map(|(index, node)| {
+    pub(super) fn of(testbed: &Testbed, dir: &Path) -> Result<Self> {
+        let nodes = testbed.cluster.nodes.iter().enumerate().map(|(index, node)| {
             let options = format!("cacert = {:?}\nuser = \"{PLAIN_ACCOUNT}:{PASSWORD}\"\n", node.authority_file());
             let dir = dir.join(format!("client-{index}"));
             fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
             Ok((format!("{}/files/load", node.transfer_url()), Curl::new(&dir, options)))
         });
-        Ok(Self { nodes: nodes.collect::<Result<_>>()?, process_ids: bed.process_ids() })
+        Ok(Self { nodes: nodes.collect::<Result<_>>()?, process_ids: testbed.process_ids() })
     }
 }
 

@@ -20,11 +20,11 @@ use anyhow::{Context, Result, ensure};
 use tokio::process::Command;
 
 use super::contender::{Group, Rival};
-use super::{Measured, Values};
-use crate::bed::Bed;
+use super::{RoundResult, Values};
+use crate::testbed::Testbed;
 use processes::Processes;
-use sftp::Manner;
-use sources::Small;
+use sftp::ClientSettings;
+use sources::SmallFileSize;
 pub(super) use sources::Sources;
 
 /// A server that files are sent to.
@@ -48,24 +48,24 @@ struct Upload {
 const BIG: &str = "big";
 const SMALL_CLIENTS: [usize; 2] = [1, 8];
 
-pub(super) async fn measure_ours(bed: &Bed, group: Group, dir: &Path, sources: &Sources) -> Result<Values> {
+pub(super) async fn measure_ours(testbed: &Testbed, group: Group, dir: &Path, sources: &Sources) -> Result<Values> {
     match group {
-        Group::Sftp => measure(&sftp::Flotilla::of(bed, dir).await?, sources).await,
-        _ => measure(&curl::Flotilla::of(bed, dir)?, sources).await,
+        Group::Sftp => measure(&sftp::Flotilla::of(testbed, dir).await?, sources).await,
+        _ => measure(&curl::Flotilla::of(testbed, dir)?, sources).await,
     }
 }
 
-pub(super) async fn measure_rival(rival: Rival, group: Group, dir: &Path, sources: &Sources) -> Result<Measured> {
+pub(super) async fn measure_rival(rival: Rival, group: Group, dir: &Path, sources: &Sources) -> Result<RoundResult> {
     std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     match rival {
         Rival::Nginx => {
             let server = nginx::Nginx::start(dir).await?;
-            Ok(Measured { about: nginx::about()?, values: measure(&server, sources).await? })
+            Ok(RoundResult { about: nginx::about()?, values: measure(&server, sources).await? })
         }
         Rival::Openssh => {
-            let manner = if group == Group::Sftp { Manner::Synced } else { Manner::Defaults };
+            let manner = if group == Group::Sftp { ClientSettings::Synced } else { ClientSettings::Defaults };
             let server = openssh::OpenSsh::start(dir, manner).await?;
-            Ok(Measured { about: openssh::about(manner)?, values: measure(&server, sources).await? })
+            Ok(RoundResult { about: openssh::about(manner)?, values: measure(&server, sources).await? })
         }
         _ => anyhow::bail!("{} does not accept files", rival.title()),
     }
@@ -96,7 +96,8 @@ async fn measure(server: &impl FileServer, sources: &Sources) -> Result<Values> 
     let spent_s = processes.settled_cpu_s().await? - before_s;
     values.insert("download_servers_us_per_mb".to_owned(), spent_s * 1e6 / megabytes);
 
-    for (kind, clients) in Small::ALL.into_iter().flat_map(|kind| SMALL_CLIENTS.map(|clients| (kind, clients))) {
+    for (kind, clients) in SmallFileSize::ALL.into_iter().flat_map(|kind| SMALL_CLIENTS.map(|clients| (kind, clients)))
+    {
         rustix::fs::sync();
         let mut commands = Vec::new();
         for (client, files) in sources.small_shared_by(kind, clients).into_iter().enumerate() {

@@ -9,7 +9,7 @@ use flotilla_local_cluster::free_base_port;
 use tokio::process::Command;
 
 use super::processes::Daemon;
-use super::sftp::{Manner, Sftp, make_key};
+use super::sftp::{ClientSettings, Sftp, make_key};
 use super::{FileServer, Processes, Upload};
 
 pub(super) struct OpenSsh {
@@ -17,18 +17,18 @@ pub(super) struct OpenSsh {
     client: Sftp,
 }
 
-pub(super) fn about(manner: Manner) -> Result<String> {
+pub(super) fn about(manner: ClientSettings) -> Result<String> {
     let output = StdCommand::new("ssh").arg("-V").output().context("cannot run ssh")?;
     let version = String::from_utf8_lossy(&output.stderr).trim().to_owned();
     let settings = match manner {
-        Manner::Defaults => "default cipher, public keys, one copy, nothing synced",
-        Manner::Synced => "AES-GCM, public keys, one copy, synced",
+        ClientSettings::Defaults => "default cipher, public keys, one copy, nothing synced",
+        ClientSettings::Synced => "AES-GCM, public keys, one copy, synced",
     };
     Ok(format!("{version}; internal-sftp, {settings}"))
 }
 
 impl OpenSsh {
-    pub(super) async fn start(dir: &Path, manner: Manner) -> Result<Self> {
+    pub(super) async fn start(dir: &Path, manner: ClientSettings) -> Result<Self> {
         let port = free_base_port(1)?;
         fs::create_dir_all(dir.join("files"))?;
         for key in ["host", "user"] {

@@ -10,11 +10,11 @@ use serde_json::Value;
 use tokio::process::Command;
 
 use super::{FileServer, Processes, Upload};
-use crate::bed::{Bed, PLAIN_ACCOUNT};
+use crate::testbed::{PLAIN_ACCOUNT, Testbed};
 
 /// The client's settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Manner {
+pub(super) enum ClientSettings {
     /// The client's default cipher, and no sync on the server.
     Defaults,
     /// AES-GCM, and a sync before each file counts as sent.
@@ -26,16 +26,16 @@ pub(super) struct Sftp {
     dir: PathBuf,
     /// The remote folder with a trailing slash, or an empty string.
     folder: String,
-    manner: Manner,
+    manner: ClientSettings,
 }
 
 impl Sftp {
     /// Creates a client that keeps its files in `dir`, including the key `user` and `known_hosts`.
-    pub(super) fn new(dir: &Path, port: &str, user: &str, folder: String, manner: Manner) -> Result<Self> {
+    pub(super) fn new(dir: &Path, port: &str, user: &str, folder: String, manner: ClientSettings) -> Result<Self> {
         let at = dir.display();
         let cipher = match manner {
-            Manner::Defaults => "",
-            Manner::Synced => "  Ciphers aes128-gcm@openssh.com\n",
+            ClientSettings::Defaults => "",
+            ClientSettings::Synced => "  Ciphers aes128-gcm@openssh.com\n",
         };
         fs::write(
             dir.join("ssh_config"),
@@ -48,7 +48,7 @@ impl Sftp {
     }
 
     pub(super) fn upload(&self, client: usize, files: &[Upload]) -> Result<Command> {
-        let put = if self.manner == Manner::Synced { "put -f" } else { "put" };
+        let put = if self.manner == ClientSettings::Synced { "put -f" } else { "put" };
         let mut batch = String::new();
         for Upload { source, name } in files {
             // Writing to a string does not fail.
@@ -84,24 +84,24 @@ pub(super) struct Flotilla {
 }
 
 impl Flotilla {
-    pub(super) async fn of(bed: &Bed, dir: &Path) -> Result<Self> {
-        let hosts = bed.cluster.command(0, &["host-key", "list"]).await?;
+    pub(super) async fn of(testbed: &Testbed, dir: &Path) -> Result<Self> {
+        let hosts = testbed.cluster.command(0, &["host-key", "list"]).await?;
         let hosts: Vec<&str> =
             hosts.as_array().into_iter().flatten().filter_map(|key| key["public_key"].as_str()).collect();
         let mut nodes = Vec::new();
-        for (index, node) in bed.cluster.nodes.iter().enumerate() {
+        for (index, node) in testbed.cluster.nodes.iter().enumerate() {
             let dir = dir.join(format!("sftp-client-{index}"));
             fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
             make_key(&dir.join("user"))?;
             let key = dir.join("user.pub").display().to_string();
-            let _: Value = bed.cluster.command(0, &["account", "key", "add", PLAIN_ACCOUNT, &key]).await?;
+            let _: Value = testbed.cluster.command(0, &["account", "key", "add", PLAIN_ACCOUNT, &key]).await?;
             let address = node.sftp_address();
             let port = address.rsplit(':').next().context("no port")?;
             let lines = hosts.iter().map(|key| format!("[127.0.0.1]:{port} {key}\n"));
             fs::write(dir.join("known_hosts"), lines.collect::<String>())?;
-            nodes.push(Sftp::new(&dir, port, PLAIN_ACCOUNT, String::new(), Manner::Synced)?);
+            nodes.push(Sftp::new(&dir, port, PLAIN_ACCOUNT, String::new(), ClientSettings::Synced)?);
         }
-        Ok(Self { nodes, process_ids: bed.process_ids() })
+        Ok(Self { nodes, process_ids: testbed.process_ids() })
     }
 }
 

@@ -14,12 +14,12 @@ const CHUNK_BYTES: usize = 1 << 20;
 
 /// Two sizes of small files: one typical of business documents, the other typical of server benchmarks.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Small {
+pub(super) enum SmallFileSize {
     Document,
     Image,
 }
 
-impl Small {
+impl SmallFileSize {
     pub(super) const ALL: [Self; 2] = [Self::Document, Self::Image];
 
     pub(super) fn name(self) -> &'static str {
@@ -59,7 +59,7 @@ impl Sources {
             big.write_all(&chunk)?;
         }
         big.flush()?;
-        for kind in Small::ALL {
+        for kind in SmallFileSize::ALL {
             for number in 0..small_count {
                 random.fill_bytes(&mut chunk[..kind.bytes()]);
                 fs::write(sources.small(kind, number), &chunk[..kind.bytes()])?;
@@ -86,7 +86,7 @@ impl Sources {
     }
 
     /// Divides the small files and their names among `clients` clients.
-    pub(super) fn small_shared_by(&self, kind: Small, clients: usize) -> Vec<Vec<(PathBuf, String)>> {
+    pub(super) fn small_shared_by(&self, kind: SmallFileSize, clients: usize) -> Vec<Vec<(PathBuf, String)>> {
         let mut shares = vec![Vec::new(); clients];
         for number in 0..self.small_count {
             shares[number % clients].push((self.small(kind, number), format!("{}-{number}", kind.name())));
@@ -94,7 +94,7 @@ impl Sources {
         shares
     }
 
-    fn small(&self, kind: Small, number: usize) -> PathBuf {
+    fn small(&self, kind: SmallFileSize, number: usize) -> PathBuf {
         self.dir.join(format!("{}-{number}", kind.name()))
     }
 
@@ -116,7 +116,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let sources = Sources::of_size(dir.path(), 2 << 20, 10).unwrap();
         assert_eq!(fs::metadata(sources.big()).unwrap().len(), 2 << 20);
-        for kind in Small::ALL {
+        for kind in SmallFileSize::ALL {
             let shares = sources.small_shared_by(kind, 4).concat();
             let mut names: Vec<String> = shares.into_iter().map(|(_, name)| name).collect();
             names.sort();

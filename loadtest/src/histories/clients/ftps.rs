@@ -10,7 +10,7 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-use super::{Answer, Failure, Opening, no_answer};
+use super::{ClientResult, Failure, OpenMode, no_answer};
 
 pub(in crate::histories) struct FtpsClient {
     data: DataConnection,
@@ -26,14 +26,14 @@ enum DataConnection {
     Secured(Box<TlsStream<TcpStream>>),
 }
 
-async fn dial(address: SocketAddr) -> Answer<TcpStream> {
+async fn dial(address: SocketAddr) -> ClientResult<TcpStream> {
     let socket = TcpStream::connect(address).await.map_err(no_answer)?;
     socket.set_nodelay(true).map_err(no_answer)?;
     Ok(socket)
 }
 
 /// Returns the last line of a positive reply.
-async fn reply(control: &mut (impl AsyncBufRead + Unpin)) -> Answer<String> {
+async fn reply(control: &mut (impl AsyncBufRead + Unpin)) -> ClientResult<String> {
     loop {
         let mut line = String::new();
         if control.read_line(&mut line).await.map_err(no_answer)? == 0 {
@@ -57,7 +57,7 @@ impl FtpsClient {
         address: SocketAddr,
         tls: Arc<ClientConfig>,
         (account, password): (&str, &str),
-    ) -> Answer<Self> {
+    ) -> ClientResult<Self> {
         let mut plain = BufReader::new(dial(address).await?);
         reply(&mut plain).await?;
         plain.write_all(b"AUTH TLS\r\n").await.map_err(no_answer)?;
@@ -71,14 +71,14 @@ impl FtpsClient {
         Ok(client)
     }
 
-    async fn call(&mut self, command: &str) -> Answer<String> {
+    async fn call(&mut self, command: &str) -> ClientResult<String> {
         self.control.write_all(format!("{command}\r\n").as_bytes()).await.map_err(no_answer)?;
         self.control.flush().await.map_err(no_answer)?;
         reply(&mut self.control).await
     }
 
     /// Opens a data connection and sends the commands of a transfer.
-    async fn begin(&mut self, commands: &[String]) -> Answer<()> {
+    async fn begin(&mut self, commands: &[String]) -> ClientResult<()> {
         let passive = self.call("EPSV").await?;
         let port = passive.split('|').nth(3).and_then(|port| port.parse().ok());
         let port = port.ok_or_else(|| no_answer(format!("no port in {passive:?}")))?;
@@ -98,7 +98,7 @@ impl FtpsClient {
         }
     }
 
-    pub(super) async fn size(&mut self, name: &str) -> Answer<u64> {
+    pub(super) async fn size(&mut self, name: &str) -> ClientResult<u64> {
         match self.call(&format!("SIZE {name}")).await {
             Ok(line) => line[4..].parse().map_err(no_answer),
             // Clients treat any 550 here as a missing file, whatever its text.
@@ -107,7 +107,7 @@ impl FtpsClient {
         }
     }
 
-    pub(super) async fn download(&mut self, name: &str) -> Answer<Vec<u8>> {
+    pub(super) async fn download(&mut self, name: &str) -> ClientResult<Vec<u8>> {
         self.begin(&[format!("RETR {name}")]).await?;
         let mut contents = Vec::new();
         let read = async {
@@ -119,16 +119,16 @@ impl FtpsClient {
         read.map(|_| contents).map_err(no_answer)
     }
 
-    pub(super) async fn open(&mut self, name: &str, opening: Opening) -> Answer<()> {
+    pub(super) async fn open(&mut self, name: &str, opening: OpenMode) -> ClientResult<()> {
         let commands = match opening {
-            Opening::Truncate | Opening::At(0) => vec![format!("STOR {name}")],
-            Opening::Append(_) => vec![format!("APPE {name}")],
-            Opening::At(offset) => vec![format!("REST {offset}"), format!("STOR {name}")],
+            OpenMode::Truncate | OpenMode::At(0) => vec![format!("STOR {name}")],
+            OpenMode::Append(_) => vec![format!("APPE {name}")],
+            OpenMode::At(offset) => vec![format!("REST {offset}"), format!("STOR {name}")],
         };
         self.begin(&commands).await
     }
 
-    pub(super) async fn send(&mut self, bytes: Bytes) -> Answer<()> {
+    pub(super) async fn send(&mut self, bytes: Bytes) -> ClientResult<()> {
         let sent = async {
             let mut data = self.take_data().await?;
             data.write_all(&bytes).await?;
@@ -143,7 +143,7 @@ impl FtpsClient {
         Ok(())
     }
 
-    pub(super) async fn finish(&mut self) -> Answer<()> {
+    pub(super) async fn finish(&mut self) -> ClientResult<()> {
         if let Ok(mut data) = self.take_data().await {
             // Only the reply matters: a node that refuses the upload closes the data connection first.
             let _ = data.shutdown().await;
@@ -152,12 +152,12 @@ impl FtpsClient {
         reply(&mut self.control).await.map(drop)
     }
 
-    pub(super) async fn rename(&mut self, from: &str, to: &str) -> Answer<()> {
+    pub(super) async fn rename(&mut self, from: &str, to: &str) -> ClientResult<()> {
         self.call(&format!("RNFR {from}")).await?;
         self.call(&format!("RNTO {to}")).await.map(drop)
     }
 
-    pub(super) async fn delete(&mut self, name: &str) -> Answer<()> {
+    pub(super) async fn delete(&mut self, name: &str) -> ClientResult<()> {
         self.call(&format!("DELE {name}")).await.map(drop)
     }
 }

@@ -5,7 +5,7 @@ use futures::channel::mpsc::{UnboundedSender, unbounded};
 use reqwest::{Body, Method, RequestBuilder, StatusCode};
 use tokio::task::JoinHandle;
 
-use super::{Answer, Failure, no_answer};
+use super::{ClientResult, Failure, no_answer};
 
 pub(in crate::histories) struct HttpsClient {
     http: reqwest::Client,
@@ -19,7 +19,7 @@ struct Put {
     /// Bounded by the length of the upload.
     body: UnboundedSender<std::io::Result<Bytes>>,
     /// The task ends when the response arrives or this value is dropped.
-    request: JoinHandle<Answer<Bytes>>,
+    request: JoinHandle<ClientResult<Bytes>>,
 }
 
 impl Drop for Put {
@@ -28,7 +28,7 @@ impl Drop for Put {
     }
 }
 
-async fn answer(request: RequestBuilder) -> Answer<Bytes> {
+async fn answer(request: RequestBuilder) -> ClientResult<Bytes> {
     let lost = |error: reqwest::Error| no_answer(format!("{:#}", anyhow::Error::from(error.without_url())));
     let response = request.send().await.map_err(lost)?;
     let (status, body) = (response.status(), response.bytes().await.map_err(lost)?);
@@ -61,11 +61,11 @@ impl HttpsClient {
         request.basic_auth(&self.account, Some(&self.password))
     }
 
-    pub(super) async fn size(&mut self, name: &str) -> Answer<u64> {
+    pub(super) async fn size(&mut self, name: &str) -> ClientResult<u64> {
         self.download(name).await.map(|contents| contents.len() as u64)
     }
 
-    pub(super) async fn download(&mut self, name: &str) -> Answer<Vec<u8>> {
+    pub(super) async fn download(&mut self, name: &str) -> ClientResult<Vec<u8>> {
         answer(self.request(Method::GET, name)).await.map(Vec::from)
     }
 
@@ -75,25 +75,25 @@ impl HttpsClient {
         self.put = Some(Put { body, request: tokio::spawn(answer(request.body(Body::wrap_stream(chunks)))) });
     }
 
-    pub(super) async fn send(&mut self, bytes: Bytes) -> Answer<()> {
+    pub(super) async fn send(&mut self, bytes: Bytes) -> ClientResult<()> {
         let put = self.put.as_ref().ok_or_else(|| no_answer("no upload is open"))?;
         // If the request has ended already, `finish` reports why.
         let _ = put.body.unbounded_send(Ok(bytes));
         Ok(())
     }
 
-    pub(super) async fn finish(&mut self) -> Answer<()> {
+    pub(super) async fn finish(&mut self) -> ClientResult<()> {
         let mut put = self.put.take().ok_or_else(|| no_answer("no upload is open"))?;
         put.body.close_channel();
         (&mut put.request).await.map_err(no_answer)?.map(drop)
     }
 
-    pub(super) async fn rename(&mut self, from: &str, to: &str) -> Answer<()> {
+    pub(super) async fn rename(&mut self, from: &str, to: &str) -> ClientResult<()> {
         let method = Method::from_bytes(b"MOVE").map_err(no_answer)?;
         answer(self.request(method, from).header("destination", format!("/files/{to}"))).await.map(drop)
     }
 
-    pub(super) async fn delete(&mut self, name: &str) -> Answer<()> {
+    pub(super) async fn delete(&mut self, name: &str) -> ClientResult<()> {
         answer(self.request(Method::DELETE, name)).await.map(drop)
     }
 }

@@ -28,12 +28,12 @@ impl Protocol {
 
 /// A protocol and a node number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Way {
+pub(super) struct AccessPath {
     pub(super) protocol: Protocol,
     pub(super) node: u16,
 }
 
-impl fmt::Display for Way {
+impl fmt::Display for AccessPath {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{} node {}", format!("{:?}", self.protocol).to_uppercase(), self.node)
     }
@@ -65,11 +65,11 @@ fn no_answer(error: impl fmt::Display) -> Failure {
     Failure::NoAnswer(error.to_string())
 }
 
-pub(super) type Answer<T> = Result<T, Failure>;
+pub(super) type ClientResult<T> = Result<T, Failure>;
 
 /// How an upload begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Opening {
+pub(super) enum OpenMode {
     /// `STOR`, OPEN with the truncate flag, or `PUT`.
     Truncate,
     /// `APPE`, or OPEN with the append flag and writes from this offset.
@@ -96,7 +96,7 @@ macro_rules! forward {
 }
 
 impl Client {
-    pub(super) async fn log_in(target: &Target, way: Way, account: &str) -> Answer<Self> {
+    pub(super) async fn log_in(target: &Target, way: AccessPath, account: &str) -> ClientResult<Self> {
         let entrance = target.entrance(way.node).map_err(no_answer)?;
         let ports = entrance.file_ports.ok_or_else(|| no_answer("the SFTP and FTPS ports are unknown"))?;
         let login = (account, target.password.as_str());
@@ -107,20 +107,20 @@ impl Client {
         })
     }
 
-    pub(super) async fn size(&mut self, name: &str) -> Answer<u64> {
+    pub(super) async fn size(&mut self, name: &str) -> ClientResult<u64> {
         forward!(self.size(name))
     }
 
-    pub(super) async fn download(&mut self, name: &str) -> Answer<Vec<u8>> {
+    pub(super) async fn download(&mut self, name: &str) -> ClientResult<Vec<u8>> {
         forward!(self.download(name))
     }
 
     /// Begins an upload of `length` bytes. Only HTTPS announces the length, and HTTPS can only overwrite.
-    pub(super) async fn open(&mut self, name: &str, opening: Opening, length: usize) -> Answer<()> {
+    pub(super) async fn open(&mut self, name: &str, opening: OpenMode, length: usize) -> ClientResult<()> {
         match self {
             Self::Sftp(client) => client.open(name, opening).await,
             Self::Ftps(client) => client.open(name, opening).await,
-            Self::Https(client) if opening == Opening::Truncate => {
+            Self::Https(client) if opening == OpenMode::Truncate => {
                 client.open(name, length);
                 Ok(())
             }
@@ -129,21 +129,21 @@ impl Client {
     }
 
     /// A failure ends the upload, which must then not become a file.
-    pub(super) async fn send(&mut self, bytes: Bytes) -> Answer<()> {
+    pub(super) async fn send(&mut self, bytes: Bytes) -> ClientResult<()> {
         forward!(self.send(bytes))
     }
 
     /// Ends the upload and waits for the acknowledgement.
-    pub(super) async fn finish(&mut self) -> Answer<()> {
+    pub(super) async fn finish(&mut self) -> ClientResult<()> {
         forward!(self.finish())
     }
 
     /// Replaces any file that already has the new name.
-    pub(super) async fn rename(&mut self, from: &str, to: &str) -> Answer<()> {
+    pub(super) async fn rename(&mut self, from: &str, to: &str) -> ClientResult<()> {
         forward!(self.rename(from, to))
     }
 
-    pub(super) async fn delete(&mut self, name: &str) -> Answer<()> {
+    pub(super) async fn delete(&mut self, name: &str) -> ClientResult<()> {
         forward!(self.delete(name))
     }
 }

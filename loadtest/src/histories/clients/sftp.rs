@@ -12,7 +12,7 @@ use russh::{ChannelStream, kex};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use super::{Answer, Failure, Opening, no_answer};
+use super::{ClientResult, Failure, OpenMode, no_answer};
 
 const INIT: u8 = 1;
 const OPEN: u8 = 3;
@@ -72,7 +72,7 @@ fn string(bytes: impl AsRef<[u8]>) -> Vec<u8> {
 }
 
 impl SftpClient {
-    pub(super) async fn log_in(address: SocketAddr, (account, password): (&str, &str)) -> Answer<Self> {
+    pub(super) async fn log_in(address: SocketAddr, (account, password): (&str, &str)) -> ClientResult<Self> {
         let socket = TcpStream::connect(address).await.map_err(no_answer)?;
         socket.set_nodelay(true).map_err(no_answer)?;
         let breaker = Breaker(socket.as_fd().try_clone_to_owned().map_err(no_answer)?.into());
@@ -92,7 +92,7 @@ impl SftpClient {
         Ok(client)
     }
 
-    async fn exchange(&mut self, packet: &[u8]) -> Answer<Bytes> {
+    async fn exchange(&mut self, packet: &[u8]) -> ClientResult<Bytes> {
         self.stream.write_all(&string(packet)).await.map_err(no_answer)?;
         let length = self.stream.read_u32().await.map_err(no_answer)?;
         if length > PACKET_BYTES_MAX {
@@ -104,7 +104,7 @@ impl SftpClient {
     }
 
     /// Returns the fields of the response. The statuses "OK" and "end of file" have no fields.
-    async fn call(&mut self, kind: u8, fields: &[&[u8]]) -> Answer<Bytes> {
+    async fn call(&mut self, kind: u8, fields: &[&[u8]]) -> ClientResult<Bytes> {
         self.request_id += 1;
         let packet = [&[kind][..], &self.request_id.to_be_bytes(), &fields.concat()].concat();
         let mut answer = self.exchange(&packet).await?;
@@ -127,13 +127,13 @@ impl SftpClient {
         }
     }
 
-    pub(super) async fn size(&mut self, name: &str) -> Answer<u64> {
+    pub(super) async fn size(&mut self, name: &str) -> ClientResult<u64> {
         let mut attributes = self.call(STAT, &[&string(name)]).await?;
         let _flags = attributes.try_get_u32().map_err(no_answer)?;
         attributes.try_get_u64().map_err(no_answer)
     }
 
-    pub(super) async fn download(&mut self, name: &str) -> Answer<Vec<u8>> {
+    pub(super) async fn download(&mut self, name: &str) -> ClientResult<Vec<u8>> {
         let handle = self.call(OPEN, &[&string(name), &FLAG_READ.to_be_bytes(), &NO_ATTRIBUTES]).await?;
         let mut contents = Vec::new();
         let read = loop {
@@ -147,11 +147,11 @@ impl SftpClient {
         read.and(closed).map(|_| contents)
     }
 
-    pub(super) async fn open(&mut self, name: &str, opening: Opening) -> Answer<()> {
+    pub(super) async fn open(&mut self, name: &str, opening: OpenMode) -> ClientResult<()> {
         let (flag, offset) = match opening {
-            Opening::Truncate => (FLAG_TRUNCATE, 0),
-            Opening::Append(offset) => (FLAG_APPEND, offset),
-            Opening::At(offset) => (0, offset),
+            OpenMode::Truncate => (FLAG_TRUNCATE, 0),
+            OpenMode::Append(offset) => (FLAG_APPEND, offset),
+            OpenMode::At(offset) => (0, offset),
         };
         let flags = FLAG_WRITE | FLAG_CREATE | flag;
         self.handle = self.call(OPEN, &[&string(name), &flags.to_be_bytes(), &NO_ATTRIBUTES]).await?;
@@ -159,7 +159,7 @@ impl SftpClient {
         Ok(())
     }
 
-    pub(super) async fn send(&mut self, bytes: Bytes) -> Answer<()> {
+    pub(super) async fn send(&mut self, bytes: Bytes) -> ClientResult<()> {
         let handle = self.handle.clone();
         for chunk in bytes.chunks(REQUEST_BYTES) {
             let offset = self.offset.to_be_bytes();
@@ -173,16 +173,16 @@ impl SftpClient {
         Ok(())
     }
 
-    pub(super) async fn finish(&mut self) -> Answer<()> {
+    pub(super) async fn finish(&mut self) -> ClientResult<()> {
         let handle = std::mem::take(&mut self.handle);
         self.call(CLOSE, &[&handle]).await.map(drop)
     }
 
-    pub(super) async fn rename(&mut self, from: &str, to: &str) -> Answer<()> {
+    pub(super) async fn rename(&mut self, from: &str, to: &str) -> ClientResult<()> {
         self.call(EXTENDED, &[&string("posix-rename@openssh.com"), &string(from), &string(to)]).await.map(drop)
     }
 
-    pub(super) async fn delete(&mut self, name: &str) -> Answer<()> {
+    pub(super) async fn delete(&mut self, name: &str) -> ClientResult<()> {
         self.call(REMOVE, &[&string(name)]).await.map(drop)
     }
 }

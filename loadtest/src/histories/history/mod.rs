@@ -9,11 +9,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail, ensure};
 
-use super::clients::{Answer, Failure, Protocol, Way};
+use super::clients::{AccessPath, ClientResult, Failure, Protocol};
 use super::draw::{self, Choice, Step};
 use super::partner::{Connection, FilePartner};
 use super::reference::{Change, Name, Reference, Source, TransferId};
-use super::tally::{Counted, Tally};
+use super::tally::{Tally, TallyKind};
 pub(crate) use reads::Verdict;
 use uploads::Upload;
 
@@ -65,10 +65,10 @@ impl History {
     /// Performs the generated steps until a response violates a guarantee. A history may change the quota only if it has the account to
     /// itself.
     pub(crate) async fn play(&mut self, seed: u64, has_quota: bool) -> Result<()> {
-        self.tally.count(Counted::Histories);
+        self.tally.count(TallyKind::Histories);
         let mut played = Ok(());
         for step in draw::steps(seed, self.number, has_quota) {
-            if played.is_ok() && self.tally.of(Counted::UnknownOutcomes) < UNKNOWN_OUTCOMES_MAX {
+            if played.is_ok() && self.tally.of(TallyKind::UnknownOutcomes) < UNKNOWN_OUTCOMES_MAX {
                 played = self.perform(step).await;
             }
         }
@@ -119,10 +119,10 @@ impl History {
         let (change, counted, text, answer) = if is_rename {
             let answer = partner.ask(way, self.patience, client.rename(&path, &other)).await;
             let text = format!("rename {} to {}", NAMES[name], NAMES[1 - name]);
-            (Change::Rename { from: name, sees_parts }, Counted::Renames, text, answer)
+            (Change::Rename { from: name, sees_parts }, TallyKind::Renames, text, answer)
         } else {
             let answer = partner.ask(way, self.patience, client.delete(&path)).await;
-            (Change::Delete { name, sees_parts }, Counted::Deletions, format!("delete {}", NAMES[name]), answer)
+            (Change::Delete { name, sees_parts }, TallyKind::Deletions, format!("delete {}", NAMES[name]), answer)
         };
         self.partner.release(connection, &answer);
         self.note_answer(way, &text, &answer);
@@ -142,7 +142,7 @@ impl History {
     }
 
     /// Returns `None` if a fault prevented the login.
-    async fn connect(&mut self, way: Way, unasked: Option<&str>) -> Result<Option<Connection>> {
+    async fn connect(&mut self, way: AccessPath, unasked: Option<&str>) -> Result<Option<Connection>> {
         let since = Instant::now();
         match self.partner.connect(way, unasked, self.patience).await {
             Ok(connection) => Ok(Some(connection)),
@@ -160,7 +160,7 @@ impl History {
 
     fn unknown(&mut self, change: Change) {
         self.reference.unknown(change);
-        self.tally.count(Counted::UnknownOutcomes);
+        self.tally.count(TallyKind::UnknownOutcomes);
     }
 
     fn is_quota_tight(&self, since: Instant) -> bool {
@@ -170,8 +170,8 @@ impl History {
     /// Checks that a failure has a valid cause: the quota, a conflict with another writer, or a fault.
     fn justify(&mut self, failure: &Failure, since: Instant, has_conflict: bool) -> Result<()> {
         match failure {
-            Failure::Quota(_) if self.is_quota_tight(since) => self.tally.count(Counted::QuotaRefusals),
-            _ if has_conflict => self.tally.count(Counted::Conflicts),
+            Failure::Quota(_) if self.is_quota_tight(since) => self.tally.count(TallyKind::QuotaRefusals),
+            _ if has_conflict => self.tally.count(TallyKind::Conflicts),
             _ if self.partner.faults.touches(since) => {}
             _ => bail!("an operation failed without a fault or a conflict"),
         }
@@ -187,7 +187,7 @@ impl History {
         self.story.push(format!("{:>7.3} s {fault} {text}", self.begun.elapsed().as_secs_f64()));
     }
 
-    fn note_answer(&mut self, way: Way, request: &str, answer: &Answer<()>) {
+    fn note_answer(&mut self, way: AccessPath, request: &str, answer: &ClientResult<()>) {
         let answer = answer.as_ref().map_or_else(Failure::to_string, |()| "ok".to_owned());
         self.note(format!("{way}: {request}: {answer}"));
     }

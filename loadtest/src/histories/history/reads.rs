@@ -6,11 +6,11 @@ use anyhow::{Result, ensure};
 
 use super::{History, NAMES};
 use crate::histories::RETRY_PAUSE;
-use crate::histories::clients::{Answer, Failure, Protocol, Way};
+use crate::histories::clients::{AccessPath, ClientResult, Failure, Protocol};
 use crate::histories::draw::Choice;
 use crate::histories::partner::Connection;
 use crate::histories::reference::{Name, describe};
-use crate::histories::tally::Counted;
+use crate::histories::tally::TallyKind;
 
 /// HTTPS may serve an older version until the node has applied the change. That takes milliseconds on an idle machine.
 const STALE_TOLERATED: Duration = Duration::from_secs(10);
@@ -45,7 +45,7 @@ impl History {
         let begun = Instant::now();
         loop {
             for node in self.partner.nodes() {
-                if self.read(name, Way { protocol, node }).await? == Verdict::Confirmed {
+                if self.read(name, AccessPath { protocol, node }).await? == Verdict::Confirmed {
                     return Ok(());
                 }
             }
@@ -59,7 +59,7 @@ impl History {
         for node in self.partner.nodes() {
             for protocol in Protocol::ALL {
                 for name in 0..NAMES.len() {
-                    let verdict = self.read(name, Way { protocol, node }).await?;
+                    let verdict = self.read(name, AccessPath { protocol, node }).await?;
                     if verdict != Verdict::Confirmed {
                         return Ok(verdict);
                     }
@@ -78,14 +78,14 @@ impl History {
         self.story.last().map_or("", |line| line.trim())
     }
 
-    async fn read(&mut self, name: Name, way: Way) -> Result<Verdict> {
+    async fn read(&mut self, name: Name, way: AccessPath) -> Result<Verdict> {
         let Some(connection) = self.connect(way, None).await? else { return Ok(Verdict::Open) };
         let verdict = match way.protocol {
             Protocol::Https => self.read_file(connection, name).await?,
             Protocol::Sftp | Protocol::Ftps => self.read_file_or_part(connection, name).await?,
         };
         if verdict == Verdict::Confirmed {
-            self.tally.count(Counted::Reads);
+            self.tally.count(TallyKind::Reads);
         }
         Ok(verdict)
     }
@@ -109,7 +109,7 @@ impl History {
         }
     }
 
-    async fn download(&mut self, connection: &mut Connection, name: Name) -> Answer<Vec<u8>> {
+    async fn download(&mut self, connection: &mut Connection, name: Name) -> ClientResult<Vec<u8>> {
         let (way, path) = (connection.way, self.path(name));
         let answer = self.partner.ask(way, self.patience, connection.client.download(&path)).await;
         let text = match &answer {

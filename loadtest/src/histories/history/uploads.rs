@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, ensure};
 
 use super::{History, NAMES};
-use crate::histories::clients::{Failure, Opening, Protocol};
+use crate::histories::clients::{Failure, OpenMode, Protocol};
 use crate::histories::draw::{Action, UploadPlan};
 use crate::histories::partner::Connection;
 use crate::histories::reference::{Change, Name, Piece, TransferId};
-use crate::histories::tally::Counted;
+use crate::histories::tally::TallyKind;
 
 /// A server may end an open upload that has been idle for this long.
 const SILENCE_TOLERATED: Duration = Duration::from_secs(15);
@@ -28,7 +28,7 @@ pub(super) struct Upload {
     connection: Connection,
     name: Name,
     purpose: Purpose,
-    opening: Opening,
+    opening: OpenMode,
     /// All bytes of this upload.
     piece: Piece,
     /// The offset in the source up to which bytes have been sent.
@@ -47,9 +47,9 @@ impl History {
         // Overwriting the start of a longer file would leave its tail in place, which the server refuses.
         let can_cover = way.protocol == Protocol::Sftp && self.reference.longest_file(name) <= source.length;
         let (purpose, opening) = match plan.action {
-            Action::Append => (Purpose::Append, Opening::Append(0)),
-            Action::PutInPlace if can_cover => (Purpose::Overwrite, Opening::At(0)),
-            _ => (Purpose::Overwrite, Opening::Truncate),
+            Action::Append => (Purpose::Append, OpenMode::Append(0)),
+            Action::PutInPlace if can_cover => (Purpose::Overwrite, OpenMode::At(0)),
+            _ => (Purpose::Overwrite, OpenMode::Truncate),
         };
         let (piece, prepared) = (source.from(0), Instant::now());
         let upload = Upload { connection, name, purpose, opening, piece, sent_to: 0, prepared };
@@ -76,7 +76,7 @@ impl History {
             self.reference.abandon(id);
         } else {
             let is_flagged = plan.has_append_flag || offset == 0;
-            upload.opening = if is_flagged { Opening::Append(offset as u64) } else { Opening::At(offset as u64) };
+            upload.opening = if is_flagged { OpenMode::Append(offset as u64) } else { OpenMode::At(offset as u64) };
             upload.purpose = if size == Some(0) { Purpose::Restart } else { Purpose::Continue };
             upload.piece = source.from(if is_resume { offset } else { 0 });
             upload.sent_to = upload.piece.from;
@@ -91,7 +91,7 @@ impl History {
         let (way, path, client) = (upload.connection.way, self.path(name), &mut upload.connection.client);
         let overwrites = matches!(purpose, Purpose::Overwrite | Purpose::Restart);
         // Without truncation, the server cannot tell that this is an overwrite until the first write.
-        let first = Piece { to: piece.from + usize::from(overwrites && opening != Opening::Truncate), ..piece };
+        let first = Piece { to: piece.from + usize::from(overwrites && opening != OpenMode::Truncate), ..piece };
         let request = async {
             client.open(&path, opening, piece.to - piece.from).await?;
             if first.to > first.from { client.send(first.bytes()).await } else { Ok(()) }
@@ -171,9 +171,9 @@ impl History {
         match answer {
             Ok(()) => {
                 let counted = match upload.purpose {
-                    Purpose::Overwrite | Purpose::Restart => Counted::Puts,
-                    Purpose::Continue if self.reference.is_resume(id) => Counted::Resumes,
-                    Purpose::Continue | Purpose::Append => Counted::Appends,
+                    Purpose::Overwrite | Purpose::Restart => TallyKind::Puts,
+                    Purpose::Continue if self.reference.is_resume(id) => TallyKind::Resumes,
+                    Purpose::Continue | Purpose::Append => TallyKind::Appends,
                 };
                 ensure!(
                     self.reference.acknowledged(commit),
@@ -209,7 +209,7 @@ impl History {
     pub(super) fn break_off(&mut self, id: TransferId) -> Option<Name> {
         let upload = self.uploads.remove(&id)?;
         self.reference.abandon(id);
-        self.tally.count(Counted::Breaks);
+        self.tally.count(TallyKind::Breaks);
         self.note(format!("{}: #{id} break the connection", upload.connection.way));
         Some(upload.name)
     }

@@ -7,9 +7,9 @@ use std::time::Duration;
 use anyhow::Result;
 use server::{Behaviour, Server};
 
-use super::{Connection, EventLines, Published, Target, Until, closed_loop, on_own_thread, paced};
+use super::{Connection, EventLines, Published, StopCondition, Target, closed_loop, on_own_thread, paced};
 
-async fn publish(target: Target, window: u64, until: Until) -> Result<Published> {
+async fn publish(target: Target, window: u64, until: StopCondition) -> Result<Published> {
     on_own_thread("publisher", async move {
         let mut connection = Connection::open(&target).await?;
         let published =
@@ -26,7 +26,7 @@ async fn publish(target: Target, window: u64, until: Until) -> Result<Published>
 async fn a_window_is_kept_full() {
     for (window, total) in [(1, 50), (64, 1000), (512, 3000), (16_384, 20_000)] {
         let server = Server::start(Behaviour::Groups { size: window, total }).await.unwrap();
-        let published = publish(server.target.clone(), window, Until::Count(total)).await.unwrap();
+        let published = publish(server.target.clone(), window, StopCondition::Count(total)).await.unwrap();
         assert_eq!(published.count, total);
         assert_eq!(published.histogram.len(), total);
         assert_eq!(server.finish().await.unwrap(), total);
@@ -36,7 +36,8 @@ async fn a_window_is_kept_full() {
 #[tokio::test]
 async fn a_run_ends_in_time_with_every_event_acknowledged() {
     let server = Server::start(Behaviour::Shredded).await.unwrap();
-    let published = publish(server.target.clone(), 64, Until::Elapsed(Duration::from_millis(200))).await.unwrap();
+    let published =
+        publish(server.target.clone(), 64, StopCondition::Elapsed(Duration::from_millis(200))).await.unwrap();
     assert!(published.count > 0 && published.rate() > 0.0);
     assert!(published.elapsed >= Duration::from_millis(200));
     assert_eq!(server.finish().await.unwrap(), published.count);
@@ -72,7 +73,7 @@ async fn every_kind_of_refusal_ends_the_run() {
         (Behaviour::Cut(40), "cannot "),
     ] {
         let server = Server::start(behaviour).await.unwrap();
-        let result = publish(server.target.clone(), 16, Until::Count(100)).await;
+        let result = publish(server.target.clone(), 16, StopCondition::Count(100)).await;
         let error = format!("{:#}", result.err().unwrap());
         assert!(error.contains(said), "{behaviour:?}: {error}");
     }

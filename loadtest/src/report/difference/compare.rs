@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::super::run::{Latency, LoadRecord, Machine, NodeRecord, Run};
 use super::super::units::duration;
-use super::figure::{Better, Figure};
+use super::figure::{BetterDirection, Figure};
 
 #[derive(Debug, Serialize)]
 pub(super) struct Difference {
@@ -71,15 +71,15 @@ fn side(run: &Run, other: &Run) -> Side {
 
 fn load_figures((before_run, before): (&Run, &LoadRecord), (after_run, after): (&Run, &LoadRecord)) -> Subject {
     let latency = |name, of: fn(&Latency) -> f64| {
-        Figure::of(name, "ms", Better::Lower, before.latency.as_ref().map(of), after.latency.as_ref().map(of))
+        Figure::of(name, "ms", BetterDirection::Lower, before.latency.as_ref().map(of), after.latency.as_ref().map(of))
     };
     let number = |name, of: fn(&LoadRecord) -> u64| {
-        Figure::of(name, "", Better::Lower, Some(of(before) as f64), Some(of(after) as f64))
+        Figure::of(name, "", BetterDirection::Lower, Some(of(before) as f64), Some(of(after) as f64))
     };
     let rate = Figure::of(
         "rate",
         "/s",
-        Better::Higher,
+        BetterDirection::Higher,
         before_run.per_second(before.totals.acknowledged),
         after_run.per_second(after.totals.acknowledged),
     );
@@ -88,7 +88,7 @@ fn load_figures((before_run, before): (&Run, &LoadRecord), (after_run, after): (
         latency("p50", |latency| latency.p50_ms),
         latency("p99", |latency| latency.p99_ms),
         latency("max", |latency| latency.max_ms),
-        Figure::of("gap", "ms", Better::Lower, Some(before.longest_gap_ms), Some(after.longest_gap_ms)),
+        Figure::of("gap", "ms", BetterDirection::Lower, Some(before.longest_gap_ms), Some(after.longest_gap_ms)),
         number("failures", |load| load.totals.failed()),
         number("not begun", |load| load.totals.not_begun),
     ];
@@ -99,8 +99,8 @@ fn node_figures((before_run, before): (&Run, &NodeRecord), (after_run, after): (
     let cpu = (before.mean_cpu_percent(before_run), after.mean_cpu_percent(after_run));
     let memory = (before.peak_resident_mib(), after.peak_resident_mib());
     let figures = vec![
-        Figure::of("mean CPU", "%", Better::Lower, cpu.0, cpu.1),
-        Figure::of("peak memory", "MiB", Better::Lower, memory.0, memory.1),
+        Figure::of("mean CPU", "%", BetterDirection::Lower, cpu.0, cpu.1),
+        Figure::of("peak memory", "MiB", BetterDirection::Lower, memory.0, memory.1),
     ];
     Subject { name: after.name.clone(), figures }
 }

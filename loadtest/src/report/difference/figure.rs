@@ -7,7 +7,7 @@ const SAME_WITHIN: f64 = 0.05;
 
 /// Which direction is better.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Better {
+pub(super) enum BetterDirection {
     Higher,
     Lower,
 }
@@ -48,7 +48,7 @@ impl Figure {
     pub(super) fn of(
         name: &'static str,
         unit: &'static str,
-        better: Better,
+        better: BetterDirection,
         before: Option<f64>,
         after: Option<f64>,
     ) -> Self {
@@ -64,14 +64,14 @@ impl Figure {
     }
 }
 
-fn verdict(better: Better, before: f64, after: f64) -> Verdict {
+fn verdict(better: BetterDirection, before: f64, after: f64) -> Verdict {
     // Add a small tolerance, so that 105 is within 5 % of 100 despite floating-point error.
     if (after - before).abs() <= before.abs() * (SAME_WITHIN + 1e-9) {
         return Verdict::Same;
     }
     let is_better = match better {
-        Better::Higher => after > before,
-        Better::Lower => after < before,
+        BetterDirection::Higher => after > before,
+        BetterDirection::Lower => after < before,
     };
     if is_better { Verdict::Better } else { Verdict::Worse }
 }
@@ -83,15 +83,15 @@ mod tests {
     #[test]
     fn a_change_of_up_to_five_percent_counts_as_the_same() {
         let cases = [
-            (Better::Higher, 100.0, 105.0, Verdict::Same),
-            (Better::Higher, 100.0, 95.0, Verdict::Same),
-            (Better::Higher, 100.0, 105.1, Verdict::Better),
-            (Better::Higher, 100.0, 94.9, Verdict::Worse),
-            (Better::Lower, 10.0, 20.0, Verdict::Worse),
-            (Better::Lower, 10.0, 5.0, Verdict::Better),
-            (Better::Lower, 0.0, 0.0, Verdict::Same),
-            (Better::Lower, 0.0, 3.0, Verdict::Worse),
-            (Better::Lower, 3.0, 0.0, Verdict::Better),
+            (BetterDirection::Higher, 100.0, 105.0, Verdict::Same),
+            (BetterDirection::Higher, 100.0, 95.0, Verdict::Same),
+            (BetterDirection::Higher, 100.0, 105.1, Verdict::Better),
+            (BetterDirection::Higher, 100.0, 94.9, Verdict::Worse),
+            (BetterDirection::Lower, 10.0, 20.0, Verdict::Worse),
+            (BetterDirection::Lower, 10.0, 5.0, Verdict::Better),
+            (BetterDirection::Lower, 0.0, 0.0, Verdict::Same),
+            (BetterDirection::Lower, 0.0, 3.0, Verdict::Worse),
+            (BetterDirection::Lower, 3.0, 0.0, Verdict::Better),
         ];
         for (better, before, after, expected) in cases {
             let figure = Figure::of("figure", "", better, Some(before), Some(after));
@@ -103,7 +103,7 @@ mod tests {
     #[test]
     fn a_missing_figure_is_neither_better_nor_worse() {
         for (before, after) in [(None, Some(1.0)), (Some(1.0), None), (Some(f64::NAN), Some(1.0))] {
-            let figure = Figure::of("figure", "", Better::Lower, before, after);
+            let figure = Figure::of("figure", "", BetterDirection::Lower, before, after);
             assert_eq!((figure.ratio, figure.verdict), (None, Verdict::Unknown));
         }
     }

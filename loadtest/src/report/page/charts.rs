@@ -1,7 +1,9 @@
 //! Selects the data for each chart on the page. [`super::chart`] draws them.
 
 use super::super::run::{Interval, LoadRecord, NodeRecord, Quantile, Run, Sample};
-use super::chart::{Across, Backdrop, Chart, Layout, Line, Point, Reduction, Unit, Up, figures, series_class};
+use super::chart::{
+    Backdrop, Chart, HorizontalAxis, Layout, Line, Point, Reduction, Unit, VerticalAxis, figures, series_class,
+};
 use super::{Section, text};
 
 /// A load whose peak is below this fraction of another load's peak would look flat next to it, so it gets its own chart.
@@ -38,8 +40,8 @@ fn throughput_chart<'a>(run: &Run, backdrop: &'a Backdrop, index: usize, group: 
         id: format!("throughput-{index}"),
         title: title(run, group, groups),
         note: "operations acknowledged per second",
-        across: Across::Time { span_s: backdrop.span_s },
-        up: Up { unit: Unit::PerSecond, is_logarithmic: false },
+        across: HorizontalAxis::Time { span_s: backdrop.span_s },
+        up: VerticalAxis { unit: Unit::PerSecond, is_logarithmic: false },
         lines: group.iter().map(line).collect(),
         band: None,
         backdrop: Some(backdrop),
@@ -102,8 +104,8 @@ fn latency_chart<'a>(backdrop: &'a Backdrop, index: usize, load: &LoadRecord) ->
         id: format!("latency-{index}"),
         title: text(&load.name).to_string(),
         note: "latency, logarithmic",
-        across: Across::Time { span_s: backdrop.span_s },
-        up: Up { unit: Unit::Milliseconds, is_logarithmic: true },
+        across: HorizontalAxis::Time { span_s: backdrop.span_s },
+        up: VerticalAxis { unit: Unit::Milliseconds, is_logarithmic: true },
         lines: vec![
             line("max", Reduction::Maximum, |interval| interval.max_ms),
             line("p99", Reduction::Maximum, |interval| interval.p99_ms),
@@ -148,8 +150,8 @@ pub(super) fn failures(run: &Run, backdrop: &Backdrop) -> Option<Section> {
         id: "failures".to_owned(),
         title: "Refused or unknown".to_owned(),
         note: "operations a second",
-        across: Across::Time { span_s: backdrop.span_s },
-        up: Up { unit: Unit::PerSecond, is_logarithmic: false },
+        across: HorizontalAxis::Time { span_s: backdrop.span_s },
+        up: VerticalAxis { unit: Unit::PerSecond, is_logarithmic: false },
         lines,
         band: None,
         backdrop: Some(backdrop),
@@ -174,8 +176,8 @@ pub(super) fn distribution(run: &Run) -> Option<Section> {
         id: "distribution".to_owned(),
         title: "Percentiles".to_owned(),
         note: "latency by percentile, logarithmic",
-        across: Across::Nines { to },
-        up: Up { unit: Unit::Milliseconds, is_logarithmic: true },
+        across: HorizontalAxis::Nines { to },
+        up: VerticalAxis { unit: Unit::Milliseconds, is_logarithmic: true },
         lines,
         band: None,
         backdrop: None,
@@ -258,8 +260,8 @@ pub(super) fn nodes(run: &Run, backdrop: &Backdrop) -> Option<Section> {
         id: subject.id.to_owned(),
         title: subject.title.to_owned(),
         note: subject.note,
-        across: Across::Time { span_s: backdrop.span_s },
-        up: Up { unit: subject.unit, is_logarithmic: false },
+        across: HorizontalAxis::Time { span_s: backdrop.span_s },
+        up: VerticalAxis { unit: subject.unit, is_logarithmic: false },
         lines: run.nodes.iter().enumerate().map(|(index, node)| node_line(&subject, index, node)).collect(),
         band: None,
         backdrop: Some(backdrop),

@@ -8,11 +8,11 @@ use anyhow::{Context, Result, ensure};
 use flotilla_local_cluster::LocalNode;
 
 use super::processes::STOP_DEADLINE;
-use super::{ActionRunner, Held};
+use super::{ActionRunner, LockedNode};
 use crate::run::client::LedgerMark;
 use crate::run::own_cluster::stays_ended;
 use crate::run::webhooks::WebhookReceiver;
-use crate::scenario::Which;
+use crate::scenario::NodeSelector;
 
 /// The only file in a node's folder that belongs to the harness.
 const LOG: &str = "node.log";
@@ -42,7 +42,7 @@ impl ActionRunner {
         Ok(())
     }
 
-    pub(super) async fn restore(&self, which: Option<Which>) -> Result<()> {
+    pub(super) async fn restore(&self, which: Option<NodeSelector>) -> Result<()> {
         match which {
             Some(node) => self.restore_one(node).await,
             None => self.restore_all().await,
@@ -51,7 +51,7 @@ impl ActionRunner {
 
     /// Restores one node while the cluster, which is ahead of the copy, keeps running. The node must detect this and either catch up, or
     /// refuse to start and be replaced.
-    async fn restore_one(&self, which: Which) -> Result<()> {
+    async fn restore_one(&self, which: NodeSelector) -> Result<()> {
         let held = self.hold(which).await?;
         let mark = self.marks.note(format!("{} is restored from an old copy", held.name));
         self.own()?.node(held.number, LocalNode::kill)?;
@@ -72,7 +72,7 @@ impl ActionRunner {
         let copies = self.copies.lock().take().context("there are no copies: run 'back-up' first")?;
         let mut held = Vec::new();
         for number in &copies.nodes {
-            held.push(Held { number: *number, name: String::new(), _turn: self.turn(*number).await });
+            held.push(LockedNode { number: *number, name: String::new(), _turn: self.turn(*number).await });
         }
         let members: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
         ensure!(members == copies.nodes, "the members have changed since the copies were taken");

@@ -11,7 +11,7 @@ use flotilla_local_cluster::{LocalNode, wait_until};
 
 use super::ActionRunner;
 use crate::run::own_cluster::stays_ended;
-use crate::scenario::{Damage, Which};
+use crate::scenario::{Damage, NodeSelector};
 
 /// Time for a node to read its log and reject it.
 const REFUSAL_DEADLINE: Duration = Duration::from_secs(30);
@@ -20,7 +20,7 @@ const SEGMENT: &str = "log-";
 const DIGITS: usize = 16;
 
 impl ActionRunner {
-    pub(super) async fn damage_log(&self, which: Which, damage: Damage) -> Result<()> {
+    pub(super) async fn damage_log(&self, which: NodeSelector, damage: Damage) -> Result<()> {
         let held = self.hold(which).await?;
         let what = match damage {
             Damage::Shorten => "is truncated",

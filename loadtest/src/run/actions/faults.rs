@@ -7,13 +7,13 @@ use anyhow::{Context, Result};
 use flotilla_local_cluster::{LocalNode, NameServers, Packets};
 
 use super::processes::STOP_DEADLINE;
-use super::{ActionRunner, Held, last};
-use crate::scenario::{Silent, Which};
+use super::{ActionRunner, LockedNode, last};
+use crate::scenario::{NodeSelector, SilentNameServers};
 
 const DAY_S: i64 = 86_400;
 
 impl ActionRunner {
-    pub(super) async fn kill(&self, which: Which, for_s: f64) -> Result<()> {
+    pub(super) async fn kill(&self, which: NodeSelector, for_s: f64) -> Result<()> {
         let held = self.hold(which).await?;
         let mark = self.marks.note(format!("kill -9 {}", held.name));
         self.own()?.node(held.number, LocalNode::kill)?;
@@ -23,21 +23,21 @@ impl ActionRunner {
         Ok(())
     }
 
-    pub(super) async fn pause(&self, which: Which, for_s: f64) -> Result<()> {
+    pub(super) async fn pause(&self, which: NodeSelector, for_s: f64) -> Result<()> {
         let held = self.hold(which).await?;
         let text = format!("freeze {}", held.name);
         let (begin, end) = (|node: &mut LocalNode| node.pause(), |node: &mut LocalNode| node.resume());
         self.interrupt(&held, text, for_s, begin, end).await
     }
 
-    pub(super) async fn cut(&self, which: Which, for_s: f64) -> Result<()> {
+    pub(super) async fn cut(&self, which: NodeSelector, for_s: f64) -> Result<()> {
         let held = self.hold(which).await?;
         let text = format!("cut off {}", held.name);
         let (begin, end) = (|node: &mut LocalNode| node.cut(), |node: &mut LocalNode| node.join());
         self.interrupt(&held, text, for_s, begin, end).await
     }
 
-    pub(super) async fn lose_packets(&self, which: Which, percent: u8, for_s: f64) -> Result<()> {
+    pub(super) async fn lose_packets(&self, which: NodeSelector, percent: u8, for_s: f64) -> Result<()> {
         let held = self.hold(which).await?;
         let text = format!("{percent} % packet loss on {}", held.name);
         let begin = move |node: &mut LocalNode| node.lose_packets(percent);
@@ -47,7 +47,7 @@ impl ActionRunner {
     /// Injects a fault that may delay requests to webhook receivers.
     async fn interrupt(
         &self,
-        held: &Held,
+        held: &LockedNode,
         text: String,
         for_s: f64,
         begin: impl FnOnce(&mut LocalNode) -> Result<()>,
@@ -66,7 +66,7 @@ impl ActionRunner {
         Ok(())
     }
 
-    pub(super) async fn block(&self, which: Which, packets: Packets, for_s: f64) -> Result<()> {
+    pub(super) async fn block(&self, which: NodeSelector, packets: Packets, for_s: f64) -> Result<()> {
         let held = self.hold(which).await?;
         let what = match packets {
             Packets::Incoming => "receives nothing from other nodes",
@@ -82,7 +82,7 @@ impl ActionRunner {
         Ok(())
     }
 
-    pub(super) async fn shift_clock(&self, which: Which, by_s: i64, for_s: f64) -> Result<()> {
+    pub(super) async fn shift_clock(&self, which: NodeSelector, by_s: i64, for_s: f64) -> Result<()> {
         let environment = false_clock(by_s)?;
         let held = self.hold(which).await?;
         let direction = if by_s < 0 { "late" } else { "ahead" };
@@ -101,10 +101,10 @@ impl ActionRunner {
         Ok(())
     }
 
-    pub(super) async fn silence_dns(&self, servers: Silent, for_s: f64) -> Result<()> {
+    pub(super) async fn silence_dns(&self, servers: SilentNameServers, for_s: f64) -> Result<()> {
         let (text, silent) = match servers {
-            Silent::First => ("the first name server is silent", NameServers::FirstSilent),
-            Silent::All => ("no name server answers", NameServers::Silent),
+            SilentNameServers::First => ("the first name server is silent", NameServers::FirstSilent),
+            SilentNameServers::All => ("no name server answers", NameServers::Silent),
         };
         let mark = self.marks.note(text.to_owned());
         let tell = |servers| {

@@ -8,7 +8,7 @@ use flotilla_client::Client;
 use flotilla_local_cluster::{LocalNode, wait_until};
 
 use super::{ActionRunner, ORDER_DEADLINE};
-use crate::scenario::Which;
+use crate::scenario::NodeSelector;
 
 /// Time for a removed node's process to exit.
 const GONE_DEADLINE: Duration = Duration::from_secs(30);
@@ -50,7 +50,7 @@ impl ActionRunner {
         Ok(places[rand::random_range(0..places.len())])
     }
 
-    pub(super) async fn leave(&self, which: Which) -> Result<()> {
+    pub(super) async fn leave(&self, which: NodeSelector) -> Result<()> {
         let held = self.hold(which).await?;
         let (own, number) = (self.own()?, held.number);
         let id = self.id_of(number).await?;
@@ -73,7 +73,7 @@ impl ActionRunner {
         Ok(())
     }
 
-    pub(super) async fn replace(&self, which: Which) -> Result<()> {
+    pub(super) async fn replace(&self, which: NodeSelector) -> Result<()> {
         let held = self.hold(which).await?;
         let mark = self.marks.note(format!("{} is lost with its disk", held.name));
         self.own()?.node(held.number, LocalNode::kill)?;

@@ -36,7 +36,7 @@ use tokio::sync::{OwnedMutexGuard, watch};
 use super::client::LoadClient;
 use super::own_cluster::OwnCluster;
 use super::target::Target;
-use crate::scenario::{Moment, Role, TimelineAction, Which};
+use crate::scenario::{NodeSelector, Role, TimedAction, TimelineAction};
 use copies::Copies;
 use marks::Marks;
 pub(crate) use processes::ENDED_BY_ITSELF;
@@ -63,7 +63,7 @@ pub(crate) struct ActionRunner {
 }
 
 /// A node that is locked by one action.
-struct Held {
+struct LockedNode {
     number: u16,
     name: String,
     _turn: OwnedMutexGuard<()>,
@@ -93,7 +93,7 @@ impl ActionRunner {
     /// Runs the timeline and returns the actions with their times. No further action starts after one has failed.
     pub(crate) async fn run(
         &self,
-        timeline: &[Moment],
+        timeline: &[TimedAction],
         mut stop: watch::Receiver<bool>,
     ) -> (Vec<crate::report::run::Mark>, Result<()>) {
         let mut under_way = FuturesUnordered::new();
@@ -123,7 +123,7 @@ impl ActionRunner {
     /// Waits until an action is due, while driving those in progress.
     async fn due<F: Future<Output = Result<()>>>(
         &self,
-        moment: &Moment,
+        moment: &TimedAction,
         stop: &mut watch::Receiver<bool>,
         under_way: &mut FuturesUnordered<F>,
     ) -> Result<()> {
@@ -142,7 +142,7 @@ impl ActionRunner {
         Ok(())
     }
 
-    async fn carry_out(&self, moment: &Moment) -> Result<()> {
+    async fn carry_out(&self, moment: &TimedAction) -> Result<()> {
         self.act(&moment.action).await.with_context(|| format!("at {} s", moment.s))
     }
 
@@ -181,20 +181,20 @@ impl ActionRunner {
     }
 
     /// Number and name of a node.
-    async fn find(&self, which: Which) -> Result<(u16, String)> {
+    async fn find(&self, which: NodeSelector) -> Result<(u16, String)> {
         let primary = async || {
             let ask = async || self.target.find_primary().await.map(Some);
             wait_until("there is a primary", ORDER_DEADLINE, ask).await
         };
         let numbers: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
         let (number, primary) = match which {
-            Which::Number(position) => {
+            NodeSelector::Number(position) => {
                 // There are fewer nodes while another action is replacing one.
                 let number = numbers.get(usize::from(position) - 1).or(numbers.last()).context("no node is left")?;
                 // The primary is looked up only to describe the node.
                 (*number, self.target.find_primary().await.ok())
             }
-            Which::Role(role) => {
+            NodeSelector::Role(role) => {
                 let primary = primary().await?;
                 let position = numbers.iter().position(|number| *number == primary).context("the primary has left")?;
                 let step = usize::from(role == Role::Secondary);
@@ -206,13 +206,13 @@ impl ActionRunner {
     }
 
     /// Locks a node, waiting until no other action holds it.
-    async fn hold(&self, which: Which) -> Result<Held> {
+    async fn hold(&self, which: NodeSelector) -> Result<LockedNode> {
         loop {
             let (number, name) = self.find(which).await?;
             let turn = self.turn(number).await;
             // The node may have left in the meantime; then look up the node that has taken its place.
             if self.target.entrance(number).is_ok() {
-                return Ok(Held { number, name, _turn: turn });
+                return Ok(LockedNode { number, name, _turn: turn });
             }
         }
     }

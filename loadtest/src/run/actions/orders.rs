@@ -8,7 +8,7 @@ use flotilla_client::Client;
 use flotilla_local_cluster::wait_until;
 
 use super::{ActionRunner, ORDER_DEADLINE};
-use crate::scenario::Which;
+use crate::scenario::NodeSelector;
 
 /// The alias of the certificate that nodes generate themselves and present by default.
 const ALIAS: &str = "flotilla-cluster";
@@ -66,7 +66,7 @@ impl ActionRunner {
         Ok(())
     }
 
-    pub(super) async fn renew_authority(&self, which: Which) -> Result<()> {
+    pub(super) async fn renew_authority(&self, which: NodeSelector) -> Result<()> {
         let held = self.hold(which).await?;
         let node = self.id_of(held.number).await?;
         let mark = self.marks.note(format!("{} gets a new CA", held.name));
@@ -80,7 +80,7 @@ impl ActionRunner {
         Ok(())
     }
 
-    pub(super) async fn renew_certificate(&self, which: Which) -> Result<()> {
+    pub(super) async fn renew_certificate(&self, which: NodeSelector) -> Result<()> {
         let held = self.hold(which).await?;
         let node = self.id_of(held.number).await?;
         let mark = self.marks.note(format!("{} gets a new certificate", held.name));

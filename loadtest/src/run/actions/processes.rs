@@ -8,7 +8,7 @@ use flotilla_client::Client;
 use flotilla_local_cluster::wait_until;
 
 use super::ActionRunner;
-use crate::scenario::Which;
+use crate::scenario::NodeSelector;
 
 pub(super) const STOP_DEADLINE: Duration = Duration::from_secs(60);
 /// Time for a restarted node to rejoin the cluster.
@@ -20,7 +20,7 @@ pub(crate) const ENDED_BY_ITSELF: &str = "ended by itself";
 const ENDS_MAX: u32 = 5;
 
 impl ActionRunner {
-    pub(super) async fn restart(&self, which: Which) -> Result<()> {
+    pub(super) async fn restart(&self, which: NodeSelector) -> Result<()> {
         let held = self.hold(which).await?;
         self.restart_node(held.number, &held.name).await
     }
@@ -35,7 +35,7 @@ impl ActionRunner {
 
     /// Restarts the nodes one after another, the primary last. If `binary` is given, each node runs it from then on.
     pub(super) async fn roll(&self, binary: Option<&Path>) -> Result<()> {
-        let (primary, _) = self.find(Which::Role(crate::scenario::Role::Primary)).await?;
+        let (primary, _) = self.find(NodeSelector::Role(crate::scenario::Role::Primary)).await?;
         let mut numbers: Vec<u16> = self.target.entrances().iter().map(|entrance| entrance.number).collect();
         let position = numbers.iter().position(|number| *number == primary).unwrap_or(0);
         numbers.rotate_left(position + 1);

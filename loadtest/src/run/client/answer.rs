@@ -7,7 +7,7 @@ use super::ledger::Receipt;
 use crate::run::contents::Contents;
 
 /// The result of one attempt.
-pub(super) enum Try {
+pub(super) enum AttemptOutcome {
     Done {
         bytes: u64,
         receipt: Receipt,
@@ -28,17 +28,17 @@ pub(super) async fn compare(mut answer: Response, contents: Contents) -> reqwest
 }
 
 /// Classifies a response by its HTTP status.
-pub(super) async fn judge(answer: Response, bytes: u64, receipt: Receipt) -> Try {
+pub(super) async fn judge(answer: Response, bytes: u64, receipt: Receipt) -> AttemptOutcome {
     let status = answer.status();
     let text: Bytes = match answer.bytes().await {
         Ok(text) => text,
         Err(error) => return again(&error),
     };
     if status.is_success() {
-        return Try::Done { bytes, receipt };
+        return AttemptOutcome::Done { bytes, receipt };
     }
     let text = format!("{status} {}", String::from_utf8_lossy(&text).trim());
-    if is_for_now(status) { Try::Again(text) } else { Try::Refused(text) }
+    if is_for_now(status) { AttemptOutcome::Again(text) } else { AttemptOutcome::Refused(text) }
 }
 
 /// A node that was frozen returns 408 for requests that were queued during the freeze. That says nothing about earlier attempts on other
@@ -47,8 +47,8 @@ fn is_for_now(status: StatusCode) -> bool {
     status.is_server_error() || matches!(status.as_u16(), 408 | 409 | 423 | 429)
 }
 
-pub(super) fn again(error: &reqwest::Error) -> Try {
-    Try::Again(cause(error))
+pub(super) fn again(error: &reqwest::Error) -> AttemptOutcome {
+    AttemptOutcome::Again(cause(error))
 }
 
 /// reqwest's own message only names the URL. The reason is in the error's source.

@@ -3,7 +3,7 @@
 use flotilla_client::ClientError;
 use serde::Deserialize;
 
-use super::answer::{Try, again, judge};
+use super::answer::{AttemptOutcome, again, judge};
 use super::ledger::Receipt;
 use super::{LoadClient, SILENCE};
 use crate::run::contents;
@@ -31,7 +31,7 @@ impl LoadClient {
         }
     }
 
-    pub(super) async fn publish(&self, gateway: &str, number: u64) -> Try {
+    pub(super) async fn publish(&self, gateway: &str, number: u64) -> AttemptOutcome {
         let size = self.load.size.draw(&mut contents::random_of(self.identity.seed, self.identity.index, number));
         let request = self.request(reqwest::Method::POST, format!("{gateway}/events"), number);
         let request = request.header("content-type", "application/json").timeout(SILENCE);
@@ -43,20 +43,22 @@ impl LoadClient {
             return judge(answer, 0, Receipt::None).await;
         }
         match answer.json::<Published>().await {
-            Ok(Published { id }) => Try::Done { bytes: size, receipt: Receipt::Event(id) },
+            Ok(Published { id }) => AttemptOutcome::Done { bytes: size, receipt: Receipt::Event(id) },
             Err(error) => again(&error),
         }
     }
 
-    pub(super) async fn set_parameter(&self, number: u64, attempt: u64) -> Try {
+    pub(super) async fn set_parameter(&self, number: u64, attempt: u64) -> AttemptOutcome {
         let entrances = self.target.entrances();
         let client = &entrances[(number + attempt) as usize % entrances.len()].administrator;
         let value = (number % PARAMETER_VALUES).to_string();
         match tokio::time::timeout(SILENCE, client.set_parameter(PARAMETER, Some(&value), None)).await {
-            Ok(Ok(_)) => Try::Done { bytes: value.len() as u64, receipt: Receipt::None },
-            Ok(Err(error @ ClientError::Refused { .. })) if !error.is_retryable() => Try::Refused(error.to_string()),
-            Ok(Err(error)) => Try::Again(error.to_string()),
-            Err(_) => Try::Again(format!("{} is not responding", client.url())),
+            Ok(Ok(_)) => AttemptOutcome::Done { bytes: value.len() as u64, receipt: Receipt::None },
+            Ok(Err(error @ ClientError::Refused { .. })) if !error.is_retryable() => {
+                AttemptOutcome::Refused(error.to_string())
+            }
+            Ok(Err(error)) => AttemptOutcome::Again(error.to_string()),
+            Err(_) => AttemptOutcome::Again(format!("{} is not responding", client.url())),
         }
     }
 }

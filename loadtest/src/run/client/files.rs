@@ -3,11 +3,11 @@
 use futures::stream;
 use reqwest::{Method, StatusCode};
 
-use super::answer::{Try, again, cause, compare, judge};
+use super::answer::{AttemptOutcome, again, cause, compare, judge};
 use super::ledger::Receipt;
 use super::{LoadClient, SILENCE};
 use crate::run::contents::Contents;
-use crate::scenario::Kind;
+use crate::scenario::LoadKind;
 
 /// An all-zero checksum, which matches no file that a load sends.
 const WRONG_DIGEST: &str = "sha-256=:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=:";
@@ -24,7 +24,7 @@ impl LoadClient {
 
     /// Names an operation in a report.
     pub(crate) fn label(&self, number: u64) -> String {
-        if self.load.kind == Kind::History { format!("history {number}") } else { self.file_url("", number) }
+        if self.load.kind == LoadKind::History { format!("history {number}") } else { self.file_url("", number) }
     }
 
     /// The URL of a file after it was renamed.
@@ -33,7 +33,7 @@ impl LoadClient {
     }
 
     /// Uploads only if the file does not exist, so that a retry after a lost response stores nothing twice.
-    pub(super) async fn upload(&self, gateway: &str, number: u64, attempt: u64) -> Try {
+    pub(super) async fn upload(&self, gateway: &str, number: u64, attempt: u64) -> AttemptOutcome {
         let contents = self.contents(number);
         let request = self.request(Method::PUT, self.file_url(gateway, number), number);
         let request = request.header("content-length", contents.length).header("if-none-match", "*");
@@ -43,13 +43,13 @@ impl LoadClient {
         };
         let was_stored = attempt > 0 && answer.status() == StatusCode::PRECONDITION_FAILED;
         if was_stored {
-            return Try::Done { bytes: contents.length, receipt: Receipt::File };
+            return AttemptOutcome::Done { bytes: contents.length, receipt: Receipt::File };
         }
         judge(answer, contents.length, Receipt::File).await
     }
 
     /// Sends contents that do not match the declared checksum. Succeeds if the upload is refused.
-    pub(super) async fn upload_damaged(&self, gateway: &str, number: u64) -> Try {
+    pub(super) async fn upload_damaged(&self, gateway: &str, number: u64) -> AttemptOutcome {
         let contents = self.contents(number);
         let request = self.request(Method::PUT, self.file_url(gateway, number), number);
         let request = request.header("content-length", contents.length).header("repr-digest", WRONG_DIGEST);
@@ -58,7 +58,7 @@ impl LoadClient {
             Err(error) => return again(&error),
         };
         match answer.status() {
-            StatusCode::BAD_REQUEST => Try::Done { bytes: 0, receipt: Receipt::File },
+            StatusCode::BAD_REQUEST => AttemptOutcome::Done { bytes: 0, receipt: Receipt::File },
             status if status.is_success() => {
                 self.contradicted(number, "it was accepted with the checksum of another file")
             }
@@ -66,37 +66,37 @@ impl LoadClient {
         }
     }
 
-    pub(super) async fn rename(&self, gateway: &str, number: u64, attempt: u64) -> Try {
+    pub(super) async fn rename(&self, gateway: &str, number: u64, attempt: u64) -> AttemptOutcome {
         let Ok(method) = Method::from_bytes(b"MOVE") else {
-            return Try::Refused("MOVE is not a valid method".to_owned());
+            return AttemptOutcome::Refused("MOVE is not a valid method".to_owned());
         };
         let request = self.request(method, self.file_url(gateway, number), number);
         let request = request.header("destination", self.renamed_url("", number)).timeout(SILENCE);
         self.change(request, number, attempt).await
     }
 
-    pub(super) async fn delete(&self, gateway: &str, number: u64, attempt: u64) -> Try {
+    pub(super) async fn delete(&self, gateway: &str, number: u64, attempt: u64) -> AttemptOutcome {
         let request = self.request(Method::DELETE, self.file_url(gateway, number), number).timeout(SILENCE);
         self.change(request, number, attempt).await
     }
 
     /// Renames or deletes an acknowledged file. If a retry finds the file gone, an earlier try succeeded and its response was lost.
-    async fn change(&self, request: reqwest::RequestBuilder, number: u64, attempt: u64) -> Try {
+    async fn change(&self, request: reqwest::RequestBuilder, number: u64, attempt: u64) -> AttemptOutcome {
         match request.send().await {
             Ok(answer) if answer.status() != StatusCode::NOT_FOUND => judge(answer, 0, Receipt::File).await,
-            Ok(_) if attempt > 0 => Try::Done { bytes: 0, receipt: Receipt::File },
+            Ok(_) if attempt > 0 => AttemptOutcome::Done { bytes: 0, receipt: Receipt::File },
             Ok(_) => self.contradicted(number, "it was acknowledged but is missing"),
             Err(error) => again(&error),
         }
     }
 
-    fn contradicted(&self, number: u64, what: &str) -> Try {
+    fn contradicted(&self, number: u64, what: &str) -> AttemptOutcome {
         let text = format!("{}: {what}", self.file_url("", number));
         self.ledger.lock().contradictions.push(text.clone());
-        Try::Refused(text)
+        AttemptOutcome::Refused(text)
     }
 
-    pub(super) async fn download(&self, gateway: &str, number: u64) -> Try {
+    pub(super) async fn download(&self, gateway: &str, number: u64) -> AttemptOutcome {
         // Pick one of the files that were uploaded beforehand.
         let file = number % u64::from(self.load.files);
         let contents = self.contents(file);
@@ -107,7 +107,7 @@ impl LoadClient {
             Err(error) => return again(&error),
         };
         match compare(answer, contents).await {
-            Ok(Ok(())) => Try::Done { bytes: contents.length, receipt: Receipt::None },
+            Ok(Ok(())) => AttemptOutcome::Done { bytes: contents.length, receipt: Receipt::None },
             Ok(Err(difference)) => self.contradicted(file, &format!("as served by {gateway}: {difference}")),
             Err(error) => again(&error),
         }
@@ -120,13 +120,13 @@ impl LoadClient {
         let gateway = self.target.gateway(self.load.through, number, attempt + 1);
         let url = self.file_url(gateway, number);
         match self.load.kind {
-            Kind::History => self.verify_history(number).await,
-            Kind::Delete | Kind::Refusal => self.is_absent(url, number).await,
-            Kind::Rename => match self.is_whole(self.renamed_url(gateway, number), number).await? {
+            LoadKind::History => self.verify_history(number).await,
+            LoadKind::Delete | LoadKind::Refusal => self.is_absent(url, number).await,
+            LoadKind::Rename => match self.is_whole(self.renamed_url(gateway, number), number).await? {
                 Ok(()) => self.is_absent(url, number).await,
                 wrong => Ok(wrong),
             },
-            Kind::Resumable => match self.end_upload(gateway, number).await? {
+            LoadKind::Resumable => match self.end_upload(gateway, number).await? {
                 Ok(()) => self.is_whole(url, number).await,
                 wrong => Ok(wrong),
             },

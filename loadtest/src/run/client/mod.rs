@@ -22,7 +22,7 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use parking_lot::Mutex;
 
-use answer::Try;
+use answer::AttemptOutcome;
 pub(crate) use events::EVENT_KIND;
 use histories::Histories;
 pub(crate) use ledger::{Ledger, LedgerMark};
@@ -31,7 +31,7 @@ use super::contents::Contents;
 use super::recorder::End;
 use super::target::Target;
 use super::webhooks::WebhookReceiver;
-use crate::scenario::{Kind, Load};
+use crate::scenario::{Load, LoadKind};
 
 /// How long an operation is retried before its outcome counts as unknown.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -104,10 +104,10 @@ impl LoadClient {
 
     /// Performs operation `number`. Returns its outcome and the number of retries.
     pub(crate) async fn perform(&self, number: u64) -> (End, u64) {
-        if self.load.kind == Kind::History {
+        if self.load.kind == LoadKind::History {
             return (self.play_history(number).await, 0);
         }
-        if !matches!(self.load.kind, Kind::Rename | Kind::Delete) {
+        if !matches!(self.load.kind, LoadKind::Rename | LoadKind::Delete) {
             return self.try_from(0, number, Part::Only).await;
         }
         let (end, first) = self.try_from(0, number, Part::First).await;
@@ -123,9 +123,14 @@ impl LoadClient {
     /// operation twice or would reveal nothing about the earlier attempts. After one failed retry, all the rest stay unknown too.
     pub(crate) async fn settle(&self) {
         let can_settle = |since: Instant| match self.load.kind {
-            Kind::Upload | Kind::Refusal => true,
-            Kind::Event => since.elapsed() < KEYS_LAST,
-            Kind::Download | Kind::Parameter | Kind::Rename | Kind::Delete | Kind::Resumable | Kind::History => false,
+            LoadKind::Upload | LoadKind::Refusal => true,
+            LoadKind::Event => since.elapsed() < KEYS_LAST,
+            LoadKind::Download
+            | LoadKind::Parameter
+            | LoadKind::Rename
+            | LoadKind::Delete
+            | LoadKind::Resumable
+            | LoadKind::History => false,
         };
         let doubtful = std::mem::take(&mut self.ledger.lock().doubtful);
         let mut is_in_vain = false;
@@ -151,14 +156,14 @@ impl LoadClient {
         let mut pause = PAUSE;
         for attempt in first.. {
             let why = match self.attempt(number, attempt, part).await {
-                Try::Done { bytes, receipt } => {
+                AttemptOutcome::Done { bytes, receipt } => {
                     if matches!(part, Part::Only | Part::Second) {
                         self.ledger.lock().acknowledge(number, begun, receipt);
                     }
                     return (End::Acknowledged { bytes }, attempt);
                 }
-                Try::Refused(why) => return (End::Refused(why), attempt),
-                Try::Again(why) => why,
+                AttemptOutcome::Refused(why) => return (End::Refused(why), attempt),
+                AttemptOutcome::Again(why) => why,
             };
             if Instant::now() + pause >= until {
                 self.ledger.lock().doubtful.push((number, Instant::now()));
@@ -173,20 +178,20 @@ impl LoadClient {
         unreachable!("the loop returns when the deadline passes");
     }
 
-    async fn attempt(&self, number: u64, attempt: u64, part: Part) -> Try {
+    async fn attempt(&self, number: u64, attempt: u64, part: Part) -> AttemptOutcome {
         let gateway = self.target.gateway(self.load.through, number, attempt);
         match (self.load.kind, part) {
-            (Kind::Upload, _) | (Kind::Rename | Kind::Delete, Part::First) => {
+            (LoadKind::Upload, _) | (LoadKind::Rename | LoadKind::Delete, Part::First) => {
                 self.upload(gateway, number, attempt).await
             }
-            (Kind::Rename, _) => self.rename(gateway, number, attempt).await,
-            (Kind::Delete, _) => self.delete(gateway, number, attempt).await,
-            (Kind::Refusal, _) => self.upload_damaged(gateway, number).await,
-            (Kind::Resumable, _) => self.begin_upload(gateway, number).await,
-            (Kind::History, _) => unreachable!("a history runs once and is never retried"),
-            (Kind::Download, _) => self.download(gateway, number).await,
-            (Kind::Event, _) => self.publish(gateway, number).await,
-            (Kind::Parameter, _) => self.set_parameter(number, attempt).await,
+            (LoadKind::Rename, _) => self.rename(gateway, number, attempt).await,
+            (LoadKind::Delete, _) => self.delete(gateway, number, attempt).await,
+            (LoadKind::Refusal, _) => self.upload_damaged(gateway, number).await,
+            (LoadKind::Resumable, _) => self.begin_upload(gateway, number).await,
+            (LoadKind::History, _) => unreachable!("a history runs once and is never retried"),
+            (LoadKind::Download, _) => self.download(gateway, number).await,
+            (LoadKind::Event, _) => self.publish(gateway, number).await,
+            (LoadKind::Parameter, _) => self.set_parameter(number, attempt).await,
         }
     }
 
@@ -198,9 +203,9 @@ impl LoadClient {
     pub(crate) async fn fill(&self, number: u64) -> Result<()> {
         for attempt in 0.. {
             match self.upload(self.target.gateway(self.load.through, number, attempt), number, attempt).await {
-                Try::Done { .. } => return Ok(()),
-                Try::Refused(why) => anyhow::bail!("{} was refused: {why}", self.file_url("", number)),
-                Try::Again(why) => anyhow::ensure!(attempt < 100, "{}: {why}", self.file_url("", number)),
+                AttemptOutcome::Done { .. } => return Ok(()),
+                AttemptOutcome::Refused(why) => anyhow::bail!("{} was refused: {why}", self.file_url("", number)),
+                AttemptOutcome::Again(why) => anyhow::ensure!(attempt < 100, "{}: {why}", self.file_url("", number)),
             }
             tokio::time::sleep(PAUSE).await;
         }

@@ -6,7 +6,7 @@ use bytes::Bytes;
 use reqwest::{Method, Response, StatusCode};
 
 use super::LoadClient;
-use super::answer::{Try, again, cause, judge};
+use super::answer::{AttemptOutcome, again, cause, judge};
 use super::ledger::Receipt;
 
 const MEDIA_TYPE: &str = "application/offset+octet-stream";
@@ -27,7 +27,7 @@ impl LoadClient {
     }
 
     /// Each attempt starts a new upload. An upload whose response was lost expires on its own.
-    pub(super) async fn begin_upload(&self, gateway: &str, number: u64) -> Try {
+    pub(super) async fn begin_upload(&self, gateway: &str, number: u64) -> AttemptOutcome {
         let contents = self.bytes_of(number);
         let half = contents.len() / 2;
         let path = self.file_url("", number);
@@ -41,9 +41,11 @@ impl LoadClient {
         let location = answer.headers().get("location").and_then(|value| value.to_str().ok()).map(str::to_owned);
         match location {
             Some(location) if answer.status() == StatusCode::CREATED && offset_of(&answer) == Some(half as u64) => {
-                Try::Done { bytes: half as u64, receipt: Receipt::Upload(location) }
+                AttemptOutcome::Done { bytes: half as u64, receipt: Receipt::Upload(location) }
             }
-            _ if answer.status().is_success() => Try::Again("the first part did not arrive in full".to_owned()),
+            _ if answer.status().is_success() => {
+                AttemptOutcome::Again("the first part did not arrive in full".to_owned())
+            }
             _ => judge(answer, 0, Receipt::None).await,
         }
     }

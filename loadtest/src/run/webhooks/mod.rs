@@ -31,12 +31,12 @@ const LATE_MAX: Duration = Duration::from_secs(6);
 pub(crate) struct WebhookReceiver {
     address: SocketAddr,
     plan: Webhooks,
-    memory: Arc<Mutex<Memory>>,
+    memory: Arc<Mutex<DeliveryLog>>,
     task: JoinHandle<()>,
 }
 
 #[derive(Default)]
-struct Memory {
+struct DeliveryLog {
     deliveries: Vec<Delivery>,
     /// The number of earlier deliveries that have been discarded.
     forgotten: usize,
@@ -47,7 +47,7 @@ impl WebhookReceiver {
     pub(crate) async fn start(address: IpAddr, plan: Webhooks) -> Result<Self> {
         let listener = TcpListener::bind((address, 0)).await.context("cannot listen for webhooks")?;
         let address = listener.local_addr()?;
-        let memory = Arc::new(Mutex::new(Memory::default()));
+        let memory = Arc::new(Mutex::new(DeliveryLog::default()));
         let task = tokio::spawn(accept(listener, plan, Arc::clone(&memory)));
         Ok(Self { address, plan, memory, task })
     }
@@ -113,7 +113,7 @@ impl Drop for WebhookReceiver {
     }
 }
 
-async fn accept(listener: TcpListener, plan: Webhooks, memory: Arc<Mutex<Memory>>) {
+async fn accept(listener: TcpListener, plan: Webhooks, memory: Arc<Mutex<DeliveryLog>>) {
     let mut connections = JoinSet::new();
     // A failed listener shows up as missing webhooks.
     while let Ok((stream, node)) = listener.accept().await {
@@ -123,7 +123,7 @@ async fn accept(listener: TcpListener, plan: Webhooks, memory: Arc<Mutex<Memory>
 }
 
 /// Records the end time of a delivery, unless the delivery has been forgotten in the meantime.
-fn end(memory: &mut Memory, position: usize) {
+fn end(memory: &mut DeliveryLog, position: usize) {
     let position = position.checked_sub(memory.forgotten);
     if let Some(delivery) = position.and_then(|position| memory.deliveries.get_mut(position)) {
         delivery.ended = Some(Instant::now());
@@ -131,7 +131,7 @@ fn end(memory: &mut Memory, position: usize) {
 }
 
 /// Serves a connection until the client closes it or sends an invalid request.
-async fn serve(mut stream: TcpStream, node: IpAddr, plan: Webhooks, memory: Arc<Mutex<Memory>>) -> Result<()> {
+async fn serve(mut stream: TcpStream, node: IpAddr, plan: Webhooks, memory: Arc<Mutex<DeliveryLog>>) -> Result<()> {
     let mut requests = Requests::default();
     let mut buffer = vec![0; READ_BYTES];
     loop {

@@ -7,7 +7,9 @@ use super::super::text;
 use super::backdrop::{Label, place};
 use super::curve::{alone, band, line, pixel, reduced, width_s};
 use super::scale::{Scale, linear, logarithmic, logarithmic_ends, times};
-use super::{Across, BOTTOM, Chart, Frame, LANE_HEIGHT, LEFT, Line, Point, RIGHT, RIGHT_WITH_LABELS, TOP, hover};
+use super::{
+    BOTTOM, Chart, Frame, HorizontalAxis, LANE_HEIGHT, LEFT, Line, Point, RIGHT, RIGHT_WITH_LABELS, TOP, hover,
+};
 
 /// Horizontal pixels per point of a line.
 const PIXELS_A_POINT: f64 = 2.0;
@@ -53,11 +55,11 @@ pub(super) fn drawing(chart: &Chart<'_>, frame: &Frame) -> String {
 impl<'a> Drawing<'a> {
     fn of(chart: &'a Chart<'a>, frame: &'a Frame) -> Self {
         let needs_room =
-            chart.lines.iter().any(|line| line.has_end_label) || matches!(chart.across, Across::Nines { .. });
+            chart.lines.iter().any(|line| line.has_end_label) || matches!(chart.across, HorizontalAxis::Nines { .. });
         let right = frame.width - if needs_room { RIGHT_WITH_LABELS } else { RIGHT };
         let (from, to) = match chart.across {
-            Across::Time { span_s } => (0.0, span_s),
-            Across::Nines { to } => (0.0, to),
+            HorizontalAxis::Time { span_s } => (0.0, span_s),
+            HorizontalAxis::Nines { to } => (0.0, to),
         };
         let x = Scale { is_logarithmic: false, from, to, start: LEFT, end: right };
         let marks = chart.backdrop.map_or(&[][..], |backdrop| &backdrop.marks);
@@ -77,10 +79,10 @@ impl<'a> Drawing<'a> {
     fn description(&self) -> String {
         let unit = self.chart.up.unit;
         let mut description = match self.chart.across {
-            Across::Time { span_s } => {
+            HorizontalAxis::Time { span_s } => {
                 format!("Lines over {}, with one point per {}.", duration(span_s), duration(self.width_s))
             }
-            Across::Nines { .. } => "Lines over percentiles.".to_owned(),
+            HorizontalAxis::Nines { .. } => "Lines over percentiles.".to_owned(),
         };
         for (line, points) in &self.lines {
             let values = points.iter().filter_map(|point| point.y).filter(|value| value.is_finite());
@@ -148,10 +150,12 @@ impl Drawing<'_> {
             );
         }
         let ticks: Vec<(f64, String)> = match self.chart.across {
-            Across::Time { span_s } => {
+            HorizontalAxis::Time { span_s } => {
                 times(span_s, frame.ticks_across).into_iter().map(|at| (at, moment(at, span_s))).collect()
             }
-            Across::Nines { to } => (0..=to as u32).map(|nines| (f64::from(nines), percentile(nines))).collect(),
+            HorizontalAxis::Nines { to } => {
+                (0..=to as u32).map(|nines| (f64::from(nines), percentile(nines))).collect()
+            }
         };
         let bottom = pixel(y.start);
         let _ = writeln!(svg, "<path class=\"axis\" d=\"M{} {bottom}H{}\"/>", x.start, x.end);
@@ -215,7 +219,7 @@ fn spread(heights: &[f64], distance: f64, bottom: f64) -> Vec<f64> {
 mod tests {
     use super::super::super::super::run::Mark;
     use super::super::backdrop::{Backdrop, Phase};
-    use super::super::{ALONE, PAIRED, Reduction, Unit, Up};
+    use super::super::{ALONE, PAIRED, Reduction, Unit, VerticalAxis};
     use super::*;
 
     fn chart(backdrop: Option<&Backdrop>) -> Chart<'_> {
@@ -225,8 +229,8 @@ mod tests {
             id: "rate".to_owned(),
             title: "Rate".to_owned(),
             note: "operations a second",
-            across: Across::Time { span_s: 4.0 },
-            up: Up { unit: Unit::PerSecond, is_logarithmic: false },
+            across: HorizontalAxis::Time { span_s: 4.0 },
+            up: VerticalAxis { unit: Unit::PerSecond, is_logarithmic: false },
             lines: vec![Line { name: "a".to_owned(), class: "s0".to_owned(), points, reduction, has_end_label: false }],
             band: None,
             backdrop,
@@ -266,7 +270,7 @@ mod tests {
         let mut chart = chart(None);
         chart.lines[0].points.clear();
         chart.lines[0].reduction = Reduction::AsIs;
-        chart.up = Up { unit: Unit::Milliseconds, is_logarithmic: true };
+        chart.up = VerticalAxis { unit: Unit::Milliseconds, is_logarithmic: true };
         let svg = drawing(&chart, &PAIRED[0]);
         assert!(svg.contains("a: nothing.") && svg.contains(">10 ms</text>"), "{svg}");
     }

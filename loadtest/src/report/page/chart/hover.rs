@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::scale::Scale;
-use super::{Across, Chart, Line, Point};
+use super::{Chart, HorizontalAxis, Line, Point};
 
 #[derive(Serialize)]
 struct Hover {
@@ -43,8 +43,8 @@ pub(super) fn json(chart: &Chart<'_>, lines: &[(&Line, Vec<Point>)], width_s: f6
         Values { name: line.name.clone(), class: line.class.clone(), x, y }
     };
     let (kind, step) = match chart.across {
-        Across::Time { .. } => ("time", Some(width_s)),
-        Across::Nines { .. } => ("nines", None),
+        HorizontalAxis::Time { .. } => ("time", Some(width_s)),
+        HorizontalAxis::Nines { .. } => ("nines", None),
     };
     let lines = lines.iter().map(values).collect();
     let hover = Hover { kind, unit: chart.up.unit.suffix(), step, x: axis(x), y: axis(y), lines };

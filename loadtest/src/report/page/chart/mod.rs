@@ -32,8 +32,8 @@ pub(super) struct Chart<'a> {
     /// HTML.
     pub(super) title: String,
     pub(super) note: &'static str,
-    pub(super) across: Across,
-    pub(super) up: Up,
+    pub(super) across: HorizontalAxis,
+    pub(super) up: VerticalAxis,
     pub(super) lines: Vec<Line>,
     /// The indices of two lines with a shaded area between them.
     pub(super) band: Option<(usize, usize)>,
@@ -42,7 +42,7 @@ pub(super) struct Chart<'a> {
 
 /// The horizontal axis.
 #[derive(Clone, Copy)]
-pub(super) enum Across {
+pub(super) enum HorizontalAxis {
     /// From 0 to `span_s`, which must be positive.
     Time { span_s: f64 },
     /// Percentiles, counted in nines: 2 is 99 %.
@@ -51,7 +51,7 @@ pub(super) enum Across {
 
 /// The vertical axis.
 #[derive(Clone, Copy)]
-pub(super) struct Up {
+pub(super) struct VerticalAxis {
     pub(super) unit: Unit,
     pub(super) is_logarithmic: bool,
 }

@@ -23,9 +23,9 @@ fn is_told(cluster: &ClusterStatus, finding: &Finding) -> bool {
 }
 
 /// Returns the alerts, most severe first.
-pub(super) fn of(picture: &Picture, diagnosis: Option<&Result<Diagnosis, String>>) -> Vec<Alert> {
-    let nodes: Vec<_> = picture.nodes.values().collect();
-    let shared = alerts::of(&picture.cluster, &nodes, Timestamp::now()).into_iter();
+pub(super) fn of(snapshot: &ClusterSnapshot, diagnosis: Option<&Result<Diagnosis, String>>) -> Vec<Alert> {
+    let nodes: Vec<_> = snapshot.nodes.values().collect();
+    let shared = alerts::of(&snapshot.cluster, &nodes, Timestamp::now()).into_iter();
     let told = |one: alerts::Alert| Alert { level: one.level, text: format!("{} {}", one.text, one.effect) };
     let mut alerts: Vec<_> = shared.map(told).collect();
     match diagnosis {
@@ -37,7 +37,7 @@ pub(super) fn of(picture: &Picture, diagnosis: Option<&Result<Diagnosis, String>
             let bad = found.items.iter().filter(|finding| finding.level != FindingLevel::Ok);
             // Several nodes may report the same cause.
             let mut told = BTreeSet::new();
-            for finding in bad.filter(|finding| !is_told(&picture.cluster, finding)) {
+            for finding in bad.filter(|finding| !is_told(&snapshot.cluster, finding)) {
                 if told.insert((&finding.check, &finding.detail)) {
                     let text = format!("doctor, node {}, {}: {}", finding.node, finding.check, finding.detail);
                     alerts.push(Alert { level: finding.level, text });
@@ -51,7 +51,7 @@ pub(super) fn of(picture: &Picture, diagnosis: Option<&Result<Diagnosis, String>
 
 /// The cluster at one moment.
 #[derive(Debug, Clone, PartialEq)]
-pub(super) struct Picture {
+pub(super) struct ClusterSnapshot {
     pub(super) answered_by: String,
     pub(super) cluster: ClusterStatus,
     pub(super) statistics: EventStatistics,
@@ -64,8 +64,8 @@ pub(super) struct Picture {
 
 /// A message from the task that polls the cluster.
 #[derive(Debug)]
-pub(super) enum Report {
-    Picture(Box<Picture>),
+pub(super) enum PollMessage {
+    Picture(Box<ClusterSnapshot>),
     /// No node responded. Holds the reason.
     Failure(String),
     /// The findings of `doctor`, or the reason why it could not run.
@@ -99,7 +99,7 @@ impl Health {
     }
 }
 
-impl Picture {
+impl ClusterSnapshot {
     pub(super) fn health(&self, node: &ClusterNode) -> Health {
         if !node.is_up || node.role == NodeRole::Down {
             return Health::Down;

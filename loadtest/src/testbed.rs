@@ -19,25 +19,25 @@ pub(crate) const PASSWORD: &str = "load-test-password";
 const DEADLINE: Duration = Duration::from_secs(60);
 
 /// Three running nodes.
-pub(crate) struct Bed {
+pub(crate) struct Testbed {
     pub(crate) cluster: LocalCluster,
 }
 
-impl Bed {
+impl Testbed {
     pub(crate) async fn start(binary: &Path, dir: &Path) -> Result<Self> {
         Self::start_at(NodeNetwork::Loopback, binary, dir).await
     }
 
     pub(crate) async fn start_at(network: NodeNetwork, binary: &Path, dir: &Path) -> Result<Self> {
         let cluster = LocalCluster::start_at(network, binary, dir, 3, free_base_port(3)?, &[], |_| {}).await?;
-        let bed = Self { cluster };
-        bed.settled().await?;
+        let testbed = Self { cluster };
+        testbed.settled().await?;
         let password = format!("{PASSWORD}\n");
         for account in [ACCOUNT, PLAIN_ACCOUNT] {
-            bed.cluster.command_with_input(0, &["account", "add", account, "--password-stdin"], &password).await?;
+            testbed.cluster.command_with_input(0, &["account", "add", account, "--password-stdin"], &password).await?;
         }
-        bed.cluster.command(0, &["route", "set", ACCOUNT, "--step", "checksum"]).await?;
-        Ok(bed)
+        testbed.cluster.command(0, &["route", "set", ACCOUNT, "--step", "checksum"]).await?;
+        Ok(testbed)
     }
 
     /// Waits until every node is a voter, one is the primary, and all running nodes agree. A node that was disconnected or frozen may still

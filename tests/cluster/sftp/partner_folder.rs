@@ -19,7 +19,7 @@ const PROGRAM_TIMEOUT: Duration = Duration::from_secs(120);
 /// Libraries that `cargo xtask test` installs.
 const TOOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/sftp-clients");
 
-pub(super) struct Desk {
+pub(super) struct PartnerFolder {
     pub(super) scene: Scene,
     folder: TempDir,
 }
@@ -30,7 +30,7 @@ pub(super) struct Ended {
     pub(super) text: String,
 }
 
-impl Desk {
+impl PartnerFolder {
     /// Starts a cluster with one partner whose key is registered.
     pub(super) async fn start(nodes: u16) -> Result<Self> {
         Self::start_with(nodes, &[]).await
@@ -40,14 +40,14 @@ impl Desk {
     pub(super) async fn start_with(nodes: u16, environment: &[(String, String)]) -> Result<Self> {
         let scene = Scene::start_with(nodes, environment).await?;
         scene.partner(ACCOUNT, &["checksum"]).await?;
-        let desk = Self { scene, folder: tempfile::tempdir()? };
-        std::fs::write(desk.path("askpass"), "#!/bin/sh\necho \"$ANSWER\"\n")?;
-        desk.succeed("chmod", &["700", "askpass"]).await?;
-        desk.succeed("ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-f", "key"]).await?;
-        let key = desk.path("key.pub").display().to_string();
-        desk.scene.cluster.command(0, &["account", "key", "add", ACCOUNT, &key]).await?;
-        desk.learn_hosts().await?;
-        Ok(desk)
+        let workdir = Self { scene, folder: tempfile::tempdir()? };
+        std::fs::write(workdir.path("askpass"), "#!/bin/sh\necho \"$ANSWER\"\n")?;
+        workdir.succeed("chmod", &["700", "askpass"]).await?;
+        workdir.succeed("ssh-keygen", &["-q", "-t", "ed25519", "-N", "", "-f", "key"]).await?;
+        let key = workdir.path("key.pub").display().to_string();
+        workdir.scene.cluster.command(0, &["account", "key", "add", ACCOUNT, &key]).await?;
+        workdir.learn_hosts().await?;
+        Ok(workdir)
     }
 
     /// Writes the list of host keys that an administrator would give to partners.

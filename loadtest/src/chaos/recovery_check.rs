@@ -10,7 +10,7 @@ use flotilla_local_cluster::wait_until;
 use super::draw::Plan;
 use super::server_logs::ServerLogs;
 use crate::report::run::Check;
-use crate::run::{OwnCluster, Site, settled, state_and_memory};
+use crate::run::{OwnCluster, RunCluster, settled, state_and_memory};
 
 /// How long to wait for the cluster to repair itself.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -20,12 +20,12 @@ const DESCRIPTORS_MAX: usize = 1000;
 const EXAMPLES: usize = 3;
 
 #[derive(Default)]
-pub(super) struct Peace {
+pub(super) struct RecoveryCheck {
     logs: ServerLogs,
 }
 
-impl Peace {
-    pub(super) async fn checks(&mut self, site: &Site, plan: &Plan) -> Vec<Check> {
+impl RecoveryCheck {
+    pub(super) async fn checks(&mut self, site: &RunCluster, plan: &Plan) -> Vec<Check> {
         let check = |name: &str, outcome: Result<String>| {
             let (passed, detail) = match outcome {
                 Ok(detail) => (true, detail),
@@ -51,7 +51,7 @@ impl Peace {
     }
 }
 
-async fn serving(site: &Site) -> Result<String> {
+async fn serving(site: &RunCluster) -> Result<String> {
     settled(&site.target).await?;
     let entrances = site.target.entrances();
     for node in &entrances {
@@ -65,7 +65,7 @@ async fn serving(site: &Site) -> Result<String> {
     Ok(format!("{} nodes serve", entrances.len()))
 }
 
-async fn copies(site: &Site) -> Result<String> {
+async fn copies(site: &RunCluster) -> Result<String> {
     wait_until("no file has too few copies", PATIENCE, async || {
         let files = site.target.ask(Client::status).await?.files;
         ensure!(files.under_replicated == 0, "{} files have too few copies", files.under_replicated);
@@ -75,7 +75,7 @@ async fn copies(site: &Site) -> Result<String> {
     Ok("no file has too few copies".to_owned())
 }
 
-fn footprint(site: &Site, own: &OwnCluster) -> Result<String> {
+fn footprint(site: &RunCluster, own: &OwnCluster) -> Result<String> {
     let (mut memory, mut descriptors) = (0.0_f64, 0);
     for node in site.target.entrances() {
         let process = own.node(node.number, |node| node.process_id().context("a node is not running"))?;
