@@ -5,7 +5,7 @@
 //! | `node`, `token`, `servers`, `primary`, `upgrade`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run` |
 //! | `account`, `account_import`, `account_activity`, `group`, `partner_access`, `ssh_keys`, `files`, `quarantine` | partners and their files |
 //! | `route`, `schedule`, `integration`, `service`, `pgp` | file processing |
-//! | `queue`, `manager` | events; `manager` is `tm` |
+//! | `queue`, `transaction_manager` | events; `transaction_manager` is `tm` |
 //! | `transfers`, `activity`, `audit`, `audit_chain`, `tracking`, `log` | logs |
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `session`, `profile` | administrators |
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
@@ -35,7 +35,6 @@ pub(crate) mod group;
 pub(crate) mod history;
 pub(crate) mod integration;
 pub(crate) mod log;
-pub(crate) mod manager;
 pub(crate) mod manual;
 mod member;
 pub(crate) mod metrics;
@@ -63,6 +62,7 @@ pub(crate) mod sync;
 pub(crate) mod taeh;
 pub(crate) mod token;
 pub(crate) mod tracking;
+pub(crate) mod transaction_manager;
 pub(crate) mod transfers;
 pub(crate) mod upgrade;
 
@@ -135,7 +135,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Audit(command) => audit::run(command, format).await,
         Command::Primary(command) => primary::run(command, format).await,
         Command::Upgrade(command) => upgrade::run(command, format).await,
-        Command::Tm(command) => manager::run(command, format).await,
+        Command::Tm(command) => transaction_manager::run(command, format).await,
         Command::Sync(command) => sync::run(command, format).await,
         Command::Doctor(arguments) => doctor::run(&arguments, format).await,
         Command::Taeh(command) => taeh::run(command, format).await,

@@ -2,24 +2,24 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `tasks`, `forms`, `without_mouse` | daily tasks, refused forms, keyboard-only use |
-//! | `accounts`, `people`, `routes`, `automation`, `work`, `statistics` | partners, administrators and their work |
+//! | `tasks`, `forms`, `keyboard_only` | daily tasks, refused forms, keyboard-only use |
+//! | `accounts`, `administrators`, `routes`, `automation`, `queue_operations`, `statistics` | partners, administrators and their work |
 //! | `setup`, `members`, `configuration`, `certificates`, `secret` | the cluster |
 
 mod accounts;
+mod administrators;
 mod automation;
 mod certificates;
 mod configuration;
 mod forms;
+mod keyboard_only;
 mod members;
-mod people;
+mod queue_operations;
 mod routes;
 mod secret;
 mod setup;
 mod statistics;
 mod tasks;
-mod without_mouse;
-mod work;
 
 use anyhow::{Result, ensure};
 use flotilla_api::NodeRole;

@@ -3,14 +3,14 @@
 //! | file | subject |
 //! |---|---|
 //! | `common`, `load`, `browser`, `terminal`, `receiver`, `collector`, `slow_client` | clusters, clients and receivers that scenarios share |
-//! | `setup`, `procedure`, `by_hand`, `demo`, `servers`, `witness`, `service`, `endings`, `upgrade` | creating, changing and running a cluster |
+//! | `setup`, `procedure`, `manual_join`, `demo`, `servers`, `witness`, `service`, `shutdown_log`, `upgrade` | creating, changing and running a cluster |
 //! | `failover`, `primary`, `cable`, `clocks`, `synchronisation`, `repair`, `restore`, `backup`, `restored_copy`, `recover` | faults, and recovery from them |
 //! | `files`, `small_files`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | partner transfers |
-//! | `events`, `queue`, `ordering`, `publishing`, `manager`, `commands`, `webhooks`, `automation` | events and steps |
+//! | `events`, `queue`, `ordering`, `publishing`, `transaction_manager`, `commands`, `webhooks`, `automation` | events and steps |
 //! | `certificates`, `port_certificates`, `acme`, `secret` | keys and trust |
 //! | `access`, `client_certificates`, `delegates`, `directory`, `import`, `rules` | logins, rights and accounts |
 //! | `administration`, `parameters`, `command_line`, `profiles`, `rest`, `console` | the interfaces for administrators |
-//! | `doctor`, `storage_reports`, `server_log`, `statistics`, `traces`, `top`, `watching` | monitoring |
+//! | `doctor`, `storage_reports`, `server_log`, `statistics`, `traces`, `top`, `watch_option` | monitoring |
 
 mod access;
 mod acme;
@@ -19,7 +19,6 @@ mod automation;
 mod backup;
 mod balancers;
 mod browser;
-mod by_hand;
 mod cable;
 mod certificates;
 mod client_certificates;
@@ -35,14 +34,13 @@ mod differences;
 mod directory;
 mod doctor;
 mod edge;
-mod endings;
 mod events;
 mod failover;
 mod files;
 mod ftps;
 mod import;
 mod load;
-mod manager;
+mod manual_join;
 mod ordering;
 mod parameters;
 mod partner;
@@ -67,6 +65,7 @@ mod servers;
 mod service;
 mod setup;
 mod sftp;
+mod shutdown_log;
 mod slow_client;
 mod small_files;
 mod statistics;
@@ -75,8 +74,9 @@ mod synchronisation;
 mod terminal;
 mod top;
 mod traces;
+mod transaction_manager;
 mod upgrade;
 mod uploads;
-mod watching;
+mod watch_option;
 mod webhooks;
 mod witness;

@@ -7,7 +7,7 @@ use reqwest::Response;
 
 use crate::browser::Browser;
 use crate::common::{ADA, ADAS_PASSWORD, DEADLINE, Scene};
-use crate::watching::Watch;
+use crate::watch_option::Watch;
 
 async fn log(scene: &Scene, index: usize, arguments: &[&str]) -> Result<ServerLog> {
     let answer = scene.cluster.command(index, &[&["log"], arguments].concat()).await?;

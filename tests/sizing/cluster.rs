@@ -11,8 +11,8 @@ use flotilla_model::{
 };
 use tokio::time::sleep;
 
-use crate::counted::{Counted, Traffic};
 use crate::model::{Shape, Sync};
+use crate::traffic::{Counted, Traffic};
 
 pub(crate) const ACCOUNT: &str = "partner";
 pub(crate) const NOW_MS: u64 = 1_700_000_000_000;

@@ -8,9 +8,9 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod cluster;
-mod counted;
 mod load;
 mod model;
+mod traffic;
 
 use std::time::Duration;
 

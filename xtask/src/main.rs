@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `suite`, `build`, `format`, `tidy`, `scripts`, `deny`, `demo`, `parts` | `cargo xtask test` and its steps |
-//! | `needs`, `cargo_tools`, `left_out` | programs that checks require, and checks that are skipped without them |
+//! | `needs`, `cargo_tools`, `skipped` | programs that checks require, and checks that are skipped without them |
 //! | `simulation`, `fuzz`, `api_test`, `upgrade_test`, `bench` | checks and measurements outside CI |
 //! | `docs`, `distribution` | generated pages; packages |
 //! | `audit`, `licences` | advisories about the dependencies; their licence notices |
@@ -24,12 +24,12 @@ mod distribution;
 mod docs;
 mod format;
 mod fuzz;
-mod left_out;
 mod licences;
 mod needs;
 mod parts;
 mod scripts;
 mod simulation;
+mod skipped;
 mod step;
 mod suite;
 mod tidy;

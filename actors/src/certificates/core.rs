@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use flotilla_model::{Command, NodeId, SessionId, State};
 
 use super::attempts::{Attempts, PUBLISH, Pauses, after_renewal_ms, settling_ms};
+use super::desired_state::DesiredStateReader;
 use super::expiry::{IssuedWarnings, MonitoredCertificate, ValidityPeriod, Warning};
 use super::report::commands;
-use super::shared::{RenewalRole, turn};
+use super::shared_renewal::{RenewalRole, turn};
 use super::status::CertificatesStatus;
-use super::wanted::DesiredStateReader;
 use crate::acme::renews_in_time;
 use crate::ports::{CredentialReport, Now, StoredCertificate, StoredCredentials, Trust};
 

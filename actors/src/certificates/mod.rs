@@ -11,23 +11,23 @@
 //! | file | subject |
 //! |---|---|
 //! | `actor`, `status` | the shell and its published status |
-//! | `core`, `wanted`, `report` | decisions: what to publish, and what to report to the log |
-//! | `expiry`, `attempts`, `shared` | renewals: when, how often, and by which node |
+//! | `core`, `desired_state`, `report` | decisions: what to publish, and what to report to the log |
+//! | `expiry`, `attempts`, `shared_renewal` | renewals: when, how often, and by which node |
 
 mod actor;
 mod attempts;
 mod core;
+mod desired_state;
 mod expiry;
 mod report;
-mod shared;
+mod shared_renewal;
 mod status;
-mod wanted;
 
 pub use actor::{CertificatesPorts, start};
 pub use core::{CertificatesConfig, CertificatesCore, Effect};
+pub use desired_state::alias_in_force;
 pub use expiry::{EXPIRING, Expiry, Warning};
 pub use status::CertificatesStatus;
-pub use wanted::alias_in_force;
 
 #[cfg(test)]
 mod tests;

@@ -7,8 +7,8 @@ use std::time::Duration;
 use flotilla_config::parameters::FailBack;
 use flotilla_model::{Command, NodeId};
 
-use super::beats::Heartbeats;
 use super::core::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
+use super::heartbeats::Heartbeats;
 use super::status::FailoverStatus;
 use crate::parameters::Cached;
 use crate::ports::{Changes, Clock, FitnessSource, LinkLevel, LinkView, MeshLinks, RaftControl, ReplicatedLog};

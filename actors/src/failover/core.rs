@@ -13,10 +13,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use flotilla_model::{Member, NodeId, SessionId, State};
 
 use super::candidates::{Candidate, is_fit, next_primary};
+use super::debounce::DebouncedChoice;
 use super::health::{Health, Track};
 use super::round_trips::{is_slow, to_majority};
 use super::status::{FailoverStatus, PeerStatus};
-use super::steady::DebouncedChoice;
 use crate::ports::{Fitness, Heartbeat, LinkView, RaftStatus, taken_after_ms};
 
 /// The identity of this node and process.

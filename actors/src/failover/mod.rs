@@ -7,24 +7,24 @@
 //! |---|---|
 //! | `core` | the decisions |
 //! | `health` | a peer's health, derived from its link |
-//! | `candidates`, `steady` | which node could be the next primary, and for how long it has qualified |
+//! | `candidates`, `debounce` | which node could be the next primary, and for how long it has qualified |
 //! | `round_trips` | how close a node is to its majority |
-//! | `beats` | the latest heartbeat of each peer |
+//! | `heartbeats` | the latest heartbeat of each peer |
 //! | `actor`, `status` | the shell and its published status |
 
 mod actor;
-mod beats;
 mod candidates;
 mod core;
+mod debounce;
 mod health;
+mod heartbeats;
 mod round_trips;
 mod status;
-mod steady;
 
 pub use actor::{FailoverPorts, start};
-pub use beats::Heartbeats;
 pub use core::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
 pub use health::Health;
+pub use heartbeats::Heartbeats;
 pub use status::{FailoverStatus, PeerStatus};
 
 #[cfg(test)]

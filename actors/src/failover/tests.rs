@@ -1,4 +1,4 @@
 //! Tests of the failure detector's core, and of its shell against fakes.
 
-mod acting;
-mod deciding;
+mod actor;
+mod decisions;

@@ -9,13 +9,13 @@ use std::sync::Arc;
 
 use flotilla_model::{Command, EventId, EventState, NodeId, Outcome, SessionId, WorkEnd, WorkItem, WorkResult};
 
-use super::contact::MajorityContact;
+use super::claimable::ClaimableEvents;
 use super::leases::Leases;
-use super::pace::PrefetchEstimator;
-use super::rounds::Round;
+use super::majority_contact::MajorityContact;
+use super::prefetch::PrefetchEstimator;
+use super::proposal::Round;
 use super::sizing::Sizer;
 use super::status::PoolTotals;
-use super::supply::ClaimableEvents;
 use crate::ports::{Applied, Now, ProposalError, View};
 
 /// The limits on the events in one proposal and on the size of their results. An entry holds 512 KiB, and the results in an oversized

@@ -7,34 +7,34 @@
 //! | `handle` | starting and stopping the pool of a node |
 //! | `core` | the decisions: what to claim, hand out, report |
 //! | `leases` | the events that this node holds, and results that are not yet in the log |
-//! | `rounds` | one proposal to the log |
-//! | `supply` | the events that the log offers this node |
-//! | `contact` | how long this node may keep working: see [`crate::ports::Fence`] |
-//! | `pace`, `sizing`, `settings` | how long events take, how many workers there should be, parameters |
+//! | `proposal` | one proposal to the log |
+//! | `claimable` | the events that the log offers this node |
+//! | `majority_contact` | how long this node may keep working: see [`crate::ports::Fence`] |
+//! | `prefetch`, `sizing`, `settings` | how long events take, how many workers there should be, parameters |
 //! | `pool` | the actor that carries out the decisions, and starts and retires workers |
 //! | `work_queue` | leased events that wait for a worker, and results that wait for the pool |
 //! | `slot` | the event that one worker runs |
 //! | `worker` | the actor that runs one event after another |
 //! | `status` | published figures |
 
-mod contact;
+mod claimable;
 mod core;
 mod handle;
 mod leases;
-mod pace;
+mod majority_contact;
 mod pool;
-mod rounds;
+mod prefetch;
+mod proposal;
 mod settings;
 mod sizing;
 mod slot;
 mod status;
-mod supply;
 mod work_queue;
 mod worker;
 
-pub use contact::FenceOrder;
 pub use core::{Effect, PoolConfig, PoolCore};
 pub use handle::{Gmp, GmpPorts};
+pub use majority_contact::FenceOrder;
 pub use status::{PoolStatus, PoolTotals};
 
 #[cfg(test)]

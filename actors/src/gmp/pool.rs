@@ -8,13 +8,13 @@ use flotilla_config::parameters::{ClusterMode, GmpSizing};
 use flotilla_model::{Member, State, WorkerId};
 use parking_lot::Mutex;
 
-use super::contact::FenceOrder;
+use super::claimable::ClaimableEvents;
 use super::core::{Effect, PoolConfig, PoolCore};
+use super::majority_contact::FenceOrder;
 use super::settings::Settings;
 use super::sizing::Load;
 use super::slot::Slot;
 use super::status::PoolStatus;
-use super::supply::ClaimableEvents;
 use super::work_queue::{WorkQueue, WorkerEntry};
 use super::worker::{Tools, Worker};
 use crate::parameters::Cached;

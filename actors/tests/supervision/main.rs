@@ -4,10 +4,10 @@
 //! |---|---|
 //! | `probe` | the actor under test |
 //! | `lifecycle`, `panics`, `placement`, `signals` | start and stop, restarts, threads, ticks and changes |
-//! | `actix_traps` | the behaviour of plain actix |
+//! | `actix_pitfalls` | the behaviour of plain actix |
 #![allow(clippy::unwrap_used, reason = "helpers of tests")]
 
-mod actix_traps;
+mod actix_pitfalls;
 mod lifecycle;
 mod panics;
 mod placement;

@@ -7,9 +7,8 @@
 //! |---|---|
 //! | `cluster`, `node`, `layout` | processes, their folders and ports |
 //! | `program`, `client`, `wait` | commands, HTTPS clients, waiting for conditions |
-//! | `node_network`, `namespaces`, `cable`, `name_server`, `network_turn` | a private network for the nodes, and its faults |
+//! | `node_network`, `namespaces`, `packet_loss`, `name_server`, `network_turn` | a private network for the nodes, and its faults |
 
-mod cable;
 mod client;
 mod cluster;
 mod layout;
@@ -18,10 +17,10 @@ mod namespaces;
 mod network_turn;
 mod node;
 mod node_network;
+mod packet_loss;
 mod program;
 mod wait;
 
-pub use cable::Packets;
 pub use client::{https_client, tls_client_config};
 pub use cluster::{LocalCluster, Step};
 pub use layout::{Layout, NodePorts, free_base_port};
@@ -29,4 +28,5 @@ pub use namespaces::{NameServers, Namespaces};
 pub use network_turn::NetworkTurn;
 pub use node::LocalNode;
 pub use node_network::NodeNetwork;
+pub use packet_loss::Packets;
 pub use wait::{wait_closely, wait_until};

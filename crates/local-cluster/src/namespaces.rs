@@ -12,9 +12,9 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context, Result, bail};
 
-use crate::cable::{Packets, Rules};
 use crate::name_server::NameServer;
 use crate::network_turn::NetworkTurn;
+use crate::packet_loss::{Packets, Rules};
 
 /// The number of 256-address blocks in 198.18.0.0/15. This range is reserved for benchmarks (RFC 2544), so no real network uses it.
 const BLOCKS: u32 = 512;

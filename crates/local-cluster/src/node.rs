@@ -9,10 +9,10 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use rustix::process::{Pid, Signal, kill_process};
 
-use crate::cable::Packets;
 use crate::layout::NodePorts;
 use crate::namespaces::NameServers;
 use crate::node_network::NodeNetwork;
+use crate::packet_loss::Packets;
 use crate::wait::wait_until;
 
 /// A node's folder and, while it runs, its process. The process is killed when this is dropped.

@@ -10,10 +10,10 @@
 //! A damaged copy stays on disk until there are enough good ones. It may be the last reachable copy, and an operator may still salvage part
 //! of it.
 
-pub(crate) mod carried;
+mod round_robin;
+pub(crate) mod small_files;
 #[cfg(test)]
 mod tests;
-mod turns;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ use flotilla_files::{BlobDigest, Files};
 use flotilla_model::{BlobId, BlobRecord, Command, NodeId, State};
 use tokio::time::{Instant, MissedTickBehavior};
 
-use self::turns::Turns;
+use self::round_robin::Turns;
 
 /// A restarting node returns within this time, so its copies are not replaced.
 const LOSS_GRACE_MS: u64 = 3_000;

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 
-use super::draw::Plan;
+use super::generator::Plan;
 use super::{Round, SharedCluster};
 use crate::report::run::Check;
 

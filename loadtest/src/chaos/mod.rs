@@ -6,16 +6,16 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `draw` | generation of the rounds |
+//! | `generator` | generation of the rounds |
 //! | `evidence` | the files saved after a breach |
 //! | `faults` | the faults, and the scenario lines for each |
 //! | `recovery_check` | checks after a round, in addition to those of every scenario |
 //! | `server_logs` | errors in the nodes' logs, and which of them are expected |
 //! | `summary` | the final summary: a line for each fault, and a table of breaches |
 
-mod draw;
 mod evidence;
 mod faults;
+mod generator;
 mod recovery_check;
 mod server_logs;
 mod summary;
@@ -32,8 +32,8 @@ use crate::report::run::{Check, Run};
 use crate::run::{ENDED_BY_ITSELF, RunCluster, RunningLoad, trial};
 use crate::scenario::Scenario;
 use crate::terminal;
-use draw::{Plan, Workload};
 use faults::Fault;
+use generator::{Plan, Workload};
 use recovery_check::RecoveryCheck;
 use summary::Summary;
 
@@ -111,7 +111,7 @@ pub(crate) async fn run(arguments: &ChaosArguments) -> Result<()> {
     let mut summary = Summary::default();
     let mut ground: Option<SharedCluster> = None;
     for number in arguments.first..arguments.first.saturating_add(arguments.rounds) {
-        let plan = draw::plan(arguments.seed, number, &faults, workload);
+        let plan = generator::plan(arguments.seed, number, &faults, workload);
         progress(format!("round {number}: {}", plan.names()));
         let mut here = match ground.take() {
             Some(ground) => ground,
@@ -188,7 +188,7 @@ impl SharedCluster {
         let dir = folder.path().join("cluster");
         let mut site = RunCluster::start_own(network, previous.unwrap_or(binary), &dir, NODES).await?;
         site.binary = Some(binary.to_owned());
-        site.set_parameters(&Scenario::parse("settings", &draw::settings())?).await?;
+        site.set_parameters(&Scenario::parse("settings", &generator::settings())?).await?;
         Ok(Self {
             site,
             recovery_check: RecoveryCheck::default(),

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use flotilla_client::Client;
 use flotilla_local_cluster::wait_until;
 
-use super::draw::Plan;
+use super::generator::Plan;
 use super::server_logs::ServerLogs;
 use crate::report::run::Check;
 use crate::run::{OwnCluster, RunCluster, settled, state_and_memory};

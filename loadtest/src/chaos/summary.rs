@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::Round;
-use super::draw::Plan;
 use super::faults::Fault;
+use super::generator::Plan;
 use crate::histories::Tally;
 use crate::report::run::Check;
 use crate::terminal::{printable, table};

@@ -3,16 +3,16 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `contender`, `subject` | the contenders and the metrics |
-//! | `ours`, `peers`, `files` | one round of Flotilla, or of a rival |
+//! | `contender`, `metrics` | the contenders and the metrics |
+//! | `flotilla`, `peers`, `files` | one round of Flotilla, or of a rival |
 //! | `report` | the result |
 
 mod contender;
 mod files;
-mod ours;
+mod flotilla;
+mod metrics;
 mod peers;
 mod report;
-mod subject;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -103,7 +103,7 @@ pub(crate) async fn run(arguments: &CompareArguments) -> Result<()> {
     let mut tables = Vec::new();
     for group in arguments.groups() {
         let rounds = stage.rounds(group).await?;
-        let table = Table::of(group, &subject::of(group, windows), &rounds)?;
+        let table = Table::of(group, &metrics::of(group, windows), &rounds)?;
         progress(format!("{group:?}\n\n{}", table.markdown()));
         tables.push(table);
     }
@@ -184,8 +184,8 @@ impl ComparisonSetup<'_> {
         match contender {
             Contender::Flotilla => {
                 let sources = self.sources.as_ref();
-                let values = ours::measure(&self.binary, &dir, group, self.arguments, sources).await?;
-                Ok(RoundResult { about: ours::about(&self.binary).await?, values })
+                let values = flotilla::measure(&self.binary, &dir, group, self.arguments, sources).await?;
+                Ok(RoundResult { about: flotilla::about(&self.binary).await?, values })
             }
             Contender::Rival(rival @ (Rival::Nginx | Rival::Openssh)) => {
                 files::measure_rival(rival, group, &dir, self.sources.as_ref().context("no files to send")?).await

@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use serde::Serialize;
 
 use super::contender::{Group, Rival};
-use super::subject::ComparedMetric;
+use super::metrics::ComparedMetric;
 use super::{Contender, Rounds, Values};
 use crate::report::run::Machine;
 use crate::statistics::{Figure, short};
@@ -163,7 +163,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::compare::subject;
+    use crate::compare::metrics;
 
     fn values(subjects: &[ComparedMetric], rate: f64, cost: f64) -> Values {
         subjects.iter().map(|subject| (subject.key.clone(), if subject.is_rate { rate } else { cost })).collect()
@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn a_ratio_above_one_means_better_for_both_rates_and_costs() {
-        let subjects = subject::of(Group::Events, &[512]);
+        let subjects = metrics::of(Group::Events, &[512]);
         let rounds = |rounds: [(f64, f64); 3]| rounds.map(|(rate, cost)| values(&subjects, rate, cost)).to_vec();
         let all = BTreeMap::from([
             (Contender::Flotilla, rounds([(80_000.0, 2.0), (60_000.0, 1.0), (70_000.0, 4.0)])),
@@ -186,7 +186,7 @@ mod tests {
         assert_eq!(tail.rivals.iter().map(|rival| rival.times_better).collect::<Vec<_>>(), [2.0, 0.5]);
         let text = table.markdown();
         assert!(text.contains("3 **missed**") && text.contains("5 met") && text.contains("1 met"), "{text}");
-        let other = subject::of(Group::Events, &[64]);
+        let other = metrics::of(Group::Events, &[64]);
         assert!(Table::of(Group::Events, &other, &all).is_err());
     }
 }

@@ -2,13 +2,13 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `publish`, `pace`, `end_to_end`, `workers`, `backlog` | one measurement each |
+//! | `publish`, `latency`, `end_to_end`, `workers`, `backlog` | one measurement each |
 //! | `driver`, `queue` | publishing, and the queue under test |
 
 mod backlog;
 mod driver;
 pub(crate) mod end_to_end;
-pub(crate) mod pace;
+pub(crate) mod latency;
 pub(crate) mod publish;
 mod queue;
 mod workers;
@@ -171,9 +171,9 @@ async fn paced_figures(
 ) -> Result<()> {
     let (queue, driver, mut runs) = (Queue::of(testbed)?, Driver::new(testbed, stream).await?, Vec::new());
     for _ in 0..run.runs {
-        runs.push(pace::run(&queue, &driver, stream, Duration::from_secs(run.seconds)).await?);
+        runs.push(latency::run(&queue, &driver, stream, Duration::from_secs(run.seconds)).await?);
     }
-    pace::collect(collector, &runs);
+    latency::collect(collector, &runs);
     Ok(())
 }
 

@@ -1,7 +1,7 @@
 //! Profiles CPU time under load: samples the nodes with `perf` and draws a flame graph of the stacks.
 
+mod graph;
 mod perf;
-mod picture;
 mod symbol;
 
 use std::path::{Path, PathBuf};
@@ -126,5 +126,5 @@ async fn draw(load: Load, arguments: &FlamesArguments, dir: &Path, picture: &Pat
     };
     tokio::try_join!(load.drive(&testbed, &arguments.stream, WARM_UP + time + WARM_UP), recording)?;
     testbed.cluster.stop().await?;
-    picture::draw(&title, &perf::stacks(&samples).await?, picture)
+    graph::draw(&title, &perf::stacks(&samples).await?, picture)
 }

@@ -5,7 +5,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `draw` | the steps of a history |
+//! | `generator` | the steps of a history |
 //! | `history` | performs the steps and checks the responses |
 //! | `reference` | the states that the names may be in |
 //! | `clients`, `partner` | the protocols; an account and its connections |
@@ -13,8 +13,8 @@
 //! | `tally` | operation counts and their required minimums |
 
 mod clients;
-mod draw;
 mod faults;
+mod generator;
 mod history;
 mod partner;
 mod reference;

@@ -9,7 +9,7 @@ use flotilla_api::AccountChange;
 use parking_lot::Mutex;
 
 use super::clients::{AccessPath, Client, ClientResult, Failure};
-use super::draw::Choice;
+use super::generator::Choice;
 use crate::run::Target;
 
 /// A healthy cluster responds within this time, even on a busy machine.

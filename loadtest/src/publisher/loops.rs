@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 use tokio::time::MissedTickBehavior;
 
 use super::connection::Connection;
-use super::flight::InFlightEvents;
+use super::in_flight::InFlightEvents;
 use super::lines::EventLines;
 
 /// The number of uncounted events sent at the start, while earlier activity settles. If counted, they would dominate the 99th percentile.

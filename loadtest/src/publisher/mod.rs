@@ -6,12 +6,12 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `loops`, `connection`, `flight` | when events are sent, and which are in flight |
+//! | `loops`, `connection`, `in_flight` | when events are sent, and which are in flight |
 //! | `lines`, `response`, `chunked` | the bytes in both directions |
 
 mod chunked;
 mod connection;
-mod flight;
+mod in_flight;
 mod lines;
 mod loops;
 mod response;

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `run`, `measured` | the record of a run, and the figures derived from it |
+//! | `run`, `derived` | the record of a run, and the figures derived from it |
 //! | `files` | the folder of a run: `run.json` and the reports generated from it |
 //! | `page`, `csv`, `summary` | the reports |
 //! | `difference` | the comparison of two runs |
@@ -10,9 +10,9 @@
 //! | `sample` | sample runs for tests |
 
 mod csv;
+mod derived;
 pub(crate) mod difference;
 pub(crate) mod files;
-mod measured;
 mod page;
 pub(crate) mod run;
 #[cfg(test)]

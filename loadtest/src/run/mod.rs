@@ -2,14 +2,15 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `arguments`, `site`, `own_cluster`, `target`, `prepare` | the cluster of a run |
-//! | `generator`, `client`, `contents`, `webhooks`, `actions`, `unknown` | the load and the faults |
+//! | `arguments`, `cluster`, `own_cluster`, `target`, `prepare` | the cluster of a run |
+//! | `generator`, `client`, `contents`, `webhooks`, `actions`, `unknown_outcomes` | the load and the faults |
 //! | `recorder`, `sampler`, `progress` | figures during the run |
 //! | `verify` | checks after the run |
 
 mod actions;
 mod arguments;
 mod client;
+mod cluster;
 mod contents;
 mod generator;
 mod own_cluster;
@@ -17,9 +18,8 @@ mod prepare;
 mod progress;
 mod recorder;
 mod sampler;
-mod site;
 mod target;
-mod unknown;
+mod unknown_outcomes;
 mod verify;
 mod webhooks;
 
@@ -37,10 +37,10 @@ use actions::ActionRunner;
 pub(crate) use actions::ENDED_BY_ITSELF;
 pub(crate) use arguments::{RunScenarioArguments, list};
 use client::{LoadClient, LoadIdentity};
+pub(crate) use cluster::{RunCluster, settled};
 pub(crate) use own_cluster::OwnCluster;
 use recorder::Recorder;
 pub(crate) use sampler::state_and_memory;
-pub(crate) use site::{RunCluster, settled};
 pub(crate) use target::Target;
 
 use crate::collector;
@@ -305,7 +305,7 @@ async fn verify_all(
     let patience = Duration::from_secs_f64(scenario.drain_s);
     let mut drained = verify::drained(target, patience).await?;
     // A retried webhook may go unanswered again, so repeat until no outcome is unknown.
-    while drained.is_ok() && unknown::answer(target, &clients).await? {
+    while drained.is_ok() && unknown_outcomes::answer(target, &clients).await? {
         drained = verify::drained(target, patience).await?;
     }
     let drain_s = drained.as_ref().ok().map(Duration::as_secs_f64);
@@ -321,7 +321,7 @@ async fn verify_all(
     for client in &clients {
         checks.extend(verify::event_ids(client));
         checks.extend(verify::contradictions(client));
-        checks.extend(unknown::webhooks(client));
+        checks.extend(unknown_outcomes::webhooks(client));
         checks.extend(verify::files(client).await);
         checks.extend(verify::histories(client));
     }

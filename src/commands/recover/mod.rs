@@ -1,7 +1,7 @@
 //! `flotilla recover`
 
-mod rehearsal;
 mod report;
+mod trial_replay;
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -72,11 +72,11 @@ fn refused(error: RecoverError) -> anyhow::Error {
 
 pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<()> {
     if arguments.rehearse {
-        return rehearsal::perform(arguments).await;
+        return trial_replay::perform(arguments).await;
     }
     descriptors::raise_limit();
     let recovery = Recovery::begin(options(arguments)).await.map_err(refused)?;
-    rehearsal::watch(arguments).await?;
+    trial_replay::watch(arguments).await?;
     let meter = Arc::new(Meter::default());
     let work = tokio::spawn(recovery.examine(Arc::clone(&meter)));
     let plan = metered("checked", &meter, &AtomicU64::new(0), work).await?.map_err(refused)?;

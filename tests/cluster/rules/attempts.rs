@@ -5,9 +5,9 @@
 
 use flotilla_model::Right;
 
+use super::access_methods::Operation::*;
+use super::access_methods::{Action, Way};
 use super::table::{Limit, Source, Spelling};
-use super::ways::Operation::*;
-use super::ways::{Action, Way};
 
 /// A name that appears in no request, so a response that contains it has leaked it.
 pub(super) const HIDDEN_NAME: &str = "undisclosed";

@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use super::access_methods::{Action, Operation, Way};
 use super::clients::{Flow, Outcome, Status, Visitor};
 use super::fixture::{FILE_BYTES, Fixture, LIBRARY, Server, contents};
 use super::table::{Change, Source};
-use super::ways::{Action, Operation, Way};
 use super::{Findings, brief};
 
 /// The guarantee is two seconds; the rest allows for a busy machine. Slow transfers would last more than twice as long.

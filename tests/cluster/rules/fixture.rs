@@ -10,9 +10,9 @@ use reqwest::Method;
 use serde_json::{Value, json};
 use tokio::net::TcpSocket;
 
+use super::access_methods::Way;
 use super::clients::public_key;
 use super::table::Source;
-use super::ways::Way;
 use crate::common::{PASSWORD, Scene};
 
 /// [`PASSWORD`] hashed at the lowest Argon2 cost, because there are hundreds of accounts.

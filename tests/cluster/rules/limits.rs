@@ -7,11 +7,11 @@ use futures::future::try_join_all;
 use reqwest::RequestBuilder;
 use serde_json::{Value, json};
 
+use super::access_methods::{Action, Operation, Way};
 use super::attempts::{HIDDEN_NAME, Plan, TWINS, Verdict};
 use super::clients::{Flow, Outcome, Status, Visitor};
 use super::fixture::{CONTENTS, FILE_BYTES, Fixture, SCANNER, SHARED_FOLDER, Server, contents};
 use super::table::{Limit, Source};
-use super::ways::{Action, Operation, Way};
 use super::{Findings, brief};
 
 const BYTES_PER_SECOND: usize = 20_000;

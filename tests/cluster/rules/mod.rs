@@ -5,7 +5,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `table` | the rows, and the expected response in each cell |
-//! | `ways` | the columns, and their requests for each operation |
+//! | `access_methods` | the columns, and their requests for each operation |
 //! | `attempts` | the files and operations that test each limit |
 //! | `limits` | runs the cell for a limit |
 //! | `changes` | runs the cell for a change during transfers |
@@ -20,24 +20,24 @@ macro_rules! for_every {
     }};
 }
 
+mod access_methods;
 mod attempts;
 mod changes;
 mod clients;
 mod fixture;
 mod limits;
 mod table;
-mod ways;
 
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use futures::{StreamExt, stream};
 
+use self::access_methods::Way;
 use self::attempts::Plan;
 use self::clients::Outcome;
 use self::fixture::Server;
 use self::table::{Expected, Rule, Source};
-use self::ways::Way;
 use crate::common::DEADLINE;
 
 /// A cell opens up to four connections at a time, and a port accepts 64 unauthenticated connections per address.

@@ -2,8 +2,8 @@
 
 use flotilla_model::{AccountOption, Right};
 
+use super::access_methods::Way;
 use super::clients::Status::{self, Broken, Ftp, Http, NoLogin, Sftp};
-use super::ways::Way;
 
 /// Where a rule is set, and whose folder it concerns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,10 +1,10 @@
 //! The clients that use the cluster during the run.
 
-mod person;
+mod operator;
 mod reader;
 mod writer;
 
-pub(crate) use person::answer;
+pub(crate) use operator::answer;
 pub(crate) use reader::read;
 pub(crate) use writer::write;
 

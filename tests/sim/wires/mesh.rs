@@ -13,7 +13,7 @@ use flotilla_model::NodeId;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
-use super::joint::{MeshHandler, MeshTransport};
+use super::adapter::{MeshHandler, MeshTransport};
 use super::{Plug, Wires, trust};
 use crate::world::{NODES, address};
 

@@ -1,7 +1,7 @@
 //! The network between the nodes: either simulated wires, or the real mesh over an in-memory network.
 
+mod adapter;
 mod direct;
-mod joint;
 mod liveness;
 mod mesh;
 mod trust;

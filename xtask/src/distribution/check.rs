@@ -9,7 +9,7 @@ use std::process::Command;
 
 use anyhow::{Result, bail};
 
-use crate::left_out::{LeftOut, repeat_as_root};
+use crate::skipped::{LeftOut, repeat_as_root};
 use crate::step::{run, works};
 
 const MACHINE: &str = include_str!("check/machine.sh");

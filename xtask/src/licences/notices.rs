@@ -12,7 +12,7 @@ use anyhow::{Context, Result};
 
 use super::crates::{Crate, linked};
 use super::embedded::embedded;
-use crate::left_out::LeftOut;
+use crate::skipped::LeftOut;
 use crate::step::output_of;
 
 pub(crate) const NOTICES: &str = "THIRD-PARTY-LICENSES";

@@ -20,7 +20,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::left_out::LeftOut;
+use crate::skipped::LeftOut;
 use crate::step::{describe, output_of};
 use debian::{Package, Probe};
 use filter::{TestNames, Tests};

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use super::MissingPart;
 use super::debian::Probe;
-use crate::left_out::repeat_as_root;
+use crate::skipped::repeat_as_root;
 use crate::step::works;
 
 #[derive(Clone, Copy)]

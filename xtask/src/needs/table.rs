@@ -214,7 +214,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "automation::contents::a_key_that_cannot_be_used_is_refused_before_the_first_file",
                 "automation::contents::gnupg_and_zip_interoperate_in_both_directions",
             ]),
-            Tests::of("flotilla-openpgp", &["as_sent::", "keys::", "messages::"]),
+            Tests::of("flotilla-openpgp", &["altered_messages::", "keys::", "messages::"]),
         ],
     },
     // Archives and manual pages.
@@ -231,7 +231,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "flotilla-archives",
                 &[
                     "archives_from_real_programs_are_read",
-                    "as_sent::",
+                    "foreign_archives::",
                     "decompression_bombs_are_stopped",
                     "damage_is_found_even_if_the_contents_are_not_read",
                     "hundreds_of_files_need_few_seeks",
@@ -246,7 +246,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[program("unzip", "unzip")]),
         tests: &[
             cluster(&["automation::contents::gnupg_and_zip_interoperate_in_both_directions"]),
-            Tests::of("flotilla-archives", &["as_sent::", "real_programs_read_our_archives"]),
+            Tests::of("flotilla-archives", &["foreign_archives::", "real_programs_read_our_archives"]),
         ],
     },
     Need {
@@ -256,7 +256,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "flotilla-archives",
             &[
                 "archives_from_real_programs_are_read",
-                "as_sent::decompression_fails_if_input_would_be_lost",
+                "foreign_archives::decompression_fails_if_input_would_be_lost",
                 "decompression_bombs_are_stopped",
                 "real_programs_read_our_archives",
                 "errors_name_the_unsupported_feature",
@@ -275,7 +275,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "flotilla-archives",
                 &[
                     "archives_from_real_programs_are_read",
-                    "as_sent::",
+                    "foreign_archives::",
                     "decompression_bombs_are_stopped",
                     "real_programs_read_our_archives",
                 ],
@@ -286,14 +286,14 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     Need {
         name: "bzip2",
         source: Source::Debian(&[program("bzip2", "bzip2")]),
-        tests: &[Tests::of("flotilla-archives", &["as_sent::"])],
+        tests: &[Tests::of("flotilla-archives", &["foreign_archives::"])],
     },
     Need {
         name: "tar",
         source: Source::Debian(&[program("tar", "tar")]),
         tests: &[
             cluster(&["upgrade::a_first_release_node_keeps_its_data_and_formats_until_the_upgrade_finishes"]),
-            Tests::of("flotilla-archives", &["as_sent::decompression_fails_if_input_would_be_lost"]),
+            Tests::of("flotilla-archives", &["foreign_archives::decompression_fails_if_input_would_be_lost"]),
         ],
     },
     Need {
@@ -484,7 +484,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "console::automation::a_scanner_and_a_schedule_are_set_up_in_forms",
             "console::every_page_is_accessible_in_light_and_dark_mode",
             "console::forms::without_scripts_a_refused_form_keeps_its_input",
-            "console::people::a_second_factor_is_enrolled",
+            "console::administrators::a_second_factor_is_enrolled",
             "edge::management::the_console_bans_an_address",
             "partner::the_partner_page_is_accessible",
         ])],
@@ -518,7 +518,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             DIFFERENCES,
             Tests::of(
                 "flotilla-pki",
-                &["exposure::tests::access_by_a_group_that_the_process_is_not_in_counts_as_exposure"],
+                &["file_permissions::tests::access_by_a_group_that_the_process_is_not_in_counts_as_exposure"],
             ),
         ],
     },

@@ -10,7 +10,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use super::{SCRATCH, SETTINGS};
-use crate::left_out::LeftOut;
+use crate::skipped::LeftOut;
 use crate::step::{describe, works};
 
 pub(super) const EXEMPT_LIST: &str = "exempt.txt";

@@ -6,8 +6,8 @@ use std::process::Command;
 use anyhow::Result;
 
 use super::tools::Tool;
-use crate::left_out::LeftOut;
 use crate::needs;
+use crate::skipped::LeftOut;
 
 pub(super) const PYTHON_FOLDER: &str = "target/tools/linters/python";
 /// `xtask/linters/tsconfig.node.json` also names this folder.

@@ -19,7 +19,7 @@ use std::time::Instant;
 
 use anyhow::{Context, Result, bail};
 
-use crate::left_out::LeftOut;
+use crate::skipped::LeftOut;
 
 const SETTINGS: &str = "xtask/linters";
 /// The folder for samples, generated settings and caches.

@@ -4,8 +4,8 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 
-use crate::left_out::LeftOut;
 use crate::needs::{self, UnmetNeed};
+use crate::skipped::LeftOut;
 
 pub(super) struct Record {
     started: Instant,

@@ -12,7 +12,7 @@ use rand::{Rng, SeedableRng};
 
 use crate::failover::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
 use crate::gmp::PoolConfig;
-use crate::gmp::contact::MajorityContact;
+use crate::gmp::majority_contact::MajorityContact;
 use crate::ports::{Fitness, LinkLevel, LinkView, Now, RaftStatus, closes_after_ms};
 use crate::testing::Cluster;
 

@@ -2,14 +2,14 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `deciding`, `fencing` | the pure core; the fence's timeouts in a seeded simulation |
+//! | `decisions`, `fencing` | the pure core; the fence's timeouts in a seeded simulation |
 //! | `fixture` | a pool with real actors, an in-memory log and fake steps |
-//! | `running`, `mishaps`, `resizing`, `speed` | that pool at work, with failing steps, with a changing size, under load |
+//! | `execution`, `worker_failures`, `resizing`, `speed` | that pool at work, with failing steps, with a changing size, under load |
 
-mod deciding;
+mod decisions;
+mod execution;
 mod fencing;
 mod fixture;
-mod mishaps;
 mod resizing;
-mod running;
 mod speed;
+mod worker_failures;

@@ -8,7 +8,7 @@
 //! | `compress` | writing the three formats |
 //! | `decompress` | recognising the format; the limits against bombs |
 //! | `unzip` | checking the directory of a zip archive, and reading its entries |
-//! | `leftovers` | the bytes of a zip archive that belong to no entry |
+//! | `unlisted_bytes` | the bytes of a zip archive that belong to no entry |
 //! | `members` | the members of a gzip or bzip2 file, and their padding |
 //! | `code_page` | names that are not UTF-8 |
 //! | `names` | safe and distinct paths |
@@ -20,9 +20,9 @@ mod code_page;
 mod compress;
 mod decompress;
 mod error;
-mod leftovers;
 mod members;
 mod names;
+mod unlisted_bytes;
 mod unzip;
 
 pub use self::{

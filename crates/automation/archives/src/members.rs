@@ -5,7 +5,7 @@ use std::io::{self, BufRead, BufReader, Read};
 use bzip2::bufread::BzDecoder;
 use flate2::bufread::GzDecoder;
 
-use crate::{ArchiveError, blocks::Blocks, leftovers::is_padding};
+use crate::{ArchiveError, blocks::Blocks, unlisted_bytes::is_padding};
 
 type Input<'a> = BufReader<Blocks<'a>>;
 

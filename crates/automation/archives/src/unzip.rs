@@ -12,8 +12,8 @@ use crate::{
     ArchiveError,
     blocks::Blocks,
     code_page::decode_name,
-    leftovers::{ZipLayout, number},
     names::Names,
+    unlisted_bytes::{ZipLayout, number},
 };
 
 /// Each zip64 locator costs a read. An archive has one, plus one for each nested zip64 archive stored near its end.

@@ -3,11 +3,11 @@
 use crate::comparison::ComparisonDepth;
 use crate::download::Retries;
 use crate::error::{CommitError, Result, SiteError};
-use crate::flow::{contents, reporting, signalling};
 use crate::names::{check_path, split, temporary};
 use crate::protocol::{FileTree, SiteLink, WriteMode};
 use crate::s3::MultipartUpload;
 use crate::session::{FileExistence, make_folders};
+use crate::throttle::{contents, reporting, signalling};
 use crate::{Session, Source};
 
 const RENAMING_ADVICE: &str = "if the site does not allow renames, set `skip_temporary_name`";

@@ -9,9 +9,9 @@ use futures::{StreamExt, TryStreamExt, stream};
 use ring::digest::{Context, SHA256};
 
 use crate::error::{Result, SiteError};
-use crate::flow::Pieces;
 use crate::names::check_path;
 use crate::protocol::SiteLink;
+use crate::throttle::Pieces;
 use crate::{Chunks, RemoteFile, Session};
 
 /// The maximum number of consecutive retries.

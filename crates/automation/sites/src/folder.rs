@@ -19,10 +19,10 @@ use rustix::io::Errno;
 
 use crate::RemoteFile;
 use crate::error::{Result, SiteError};
-use crate::flow::{PIECE_BYTES_MAX, Pieces, within};
 use crate::names::{from_bytes, split, to_bytes};
 use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode, check_count};
 use crate::site::SiteContext;
+use crate::throttle::{PIECE_BYTES_MAX, Pieces, within};
 
 const FOLDER_FLAGS: OFlags = OFlags::DIRECTORY.union(OFlags::CLOEXEC);
 /// The number of bytes between two syncs, chosen so that no sync exceeds the timeout.

@@ -13,8 +13,8 @@ use reqwest::{Body, Client, RequestBuilder, Response, StatusCode, redirect};
 use roxmltree::Node;
 
 use crate::error::{Result, SiteError};
-use crate::flow::{Pieces, signalling, within};
 use crate::protocol::Incoming;
+use crate::throttle::{Pieces, signalling, within};
 use crate::{RemoteFile, SiteConfig, pinning, xml};
 
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
@@ -119,7 +119,7 @@ pub(crate) fn explain(error: reqwest::Error) -> SiteError {
         if let Some(own) = cause.downcast_ref::<SiteError>() {
             return own.clone();
         }
-        if let Some(rejection) = crate::rejections::of_connection(cause) {
+        if let Some(rejection) = crate::login_failures::of_connection(cause) {
             return rejection;
         }
         match cause.downcast_ref() {

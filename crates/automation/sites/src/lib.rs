@@ -14,7 +14,7 @@
 //! | `delivery` | staging, committing, and resolving unknown outcomes |
 //! | `comparison` | comparing a sent file with its original |
 //! | `habits` | probing a server's quirks with a test file |
-//! | `flow` | the rate limit, progress, and the bytes of a source |
+//! | `throttle` | the rate limit, progress, and the bytes of a source |
 //! | `names` | acceptable paths and temporary names |
 //! | `error` | errors, and which are worth retrying |
 //! | `protocol` | the operations that each kind of site provides |
@@ -23,32 +23,32 @@
 //! | `s3` | S3 |
 //! | `folder` | folders on the node |
 //! | `http` | the HTTP client of WebDAV and S3 |
-//! | `repeats` | pauses before HTTP retries |
+//! | `retry_delay` | pauses before HTTP retries |
 //! | `xml` | XML responses, within limits |
 //! | `pinning` | certificates accepted by fingerprint |
 //! | `proxy` | proxy tunnels and proxy logins |
-//! | `rejections` | logins that fail before an HTTP request is sent |
+//! | `login_failures` | logins that fail before an HTTP request is sent |
 
 mod address;
 mod comparison;
 mod delivery;
 mod download;
 mod error;
-mod flow;
 mod folder;
 mod habits;
 mod http;
 mod listing;
+mod login_failures;
 mod names;
 mod pinning;
 mod protocol;
 mod proxy;
-mod rejections;
-mod repeats;
+mod retry_delay;
 mod s3;
 mod session;
 mod sftp;
 mod site;
+mod throttle;
 mod webdav;
 mod whole_file;
 mod xml;
@@ -56,10 +56,10 @@ mod xml;
 pub use address::check_site;
 pub use delivery::{CommitOutcome, Delivery, Staged};
 pub use error::{CommitError, SiteError};
-pub use flow::{Chunks, Source};
 pub use habits::Habits;
 pub use listing::{LeftOut, Listing, Presence};
 pub use names::readable;
 pub use session::{RemoteFile, Session};
 pub use sftp::fuzzing;
 pub use site::{FurtherSecrets, Site, SiteConfig, Slot};
+pub use throttle::{Chunks, Source};

@@ -7,9 +7,9 @@ use async_trait::async_trait;
 
 use crate::RemoteFile;
 use crate::error::{Result, SiteError};
-use crate::flow::Pieces;
 use crate::names::TEMPORARY_SUFFIXES;
 use crate::s3::S3Client;
+use crate::throttle::Pieces;
 
 /// The maximum number of entries in a listing. A longer listing fails, since truncating it would hide files forever.
 const ENTRIES_MAX: usize = 100_000;

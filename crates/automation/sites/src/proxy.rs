@@ -11,8 +11,8 @@ use zeroize::Zeroizing;
 use crate::SiteConfig;
 use crate::address::{SiteAddress, host_of, parse_url};
 use crate::error::{Result, SiteError, printable};
-use crate::flow::within;
 use crate::site::SiteContext;
+use crate::throttle::within;
 
 const ANSWER_BYTES_MAX: usize = 8192;
 

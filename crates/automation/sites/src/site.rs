@@ -12,12 +12,12 @@ use zeroize::Zeroizing;
 use crate::Session;
 use crate::address::{SiteAddress, check_site};
 use crate::error::{Result, SiteError};
-use crate::flow::{Pacer, within};
 use crate::folder::NodeFolder;
 use crate::http::Http;
 use crate::protocol::SiteLink;
 use crate::s3::{S3Client, UnfinishedUploads};
 use crate::sftp::SftpClient;
+use crate::throttle::{Pacer, within};
 use crate::webdav::WebDavClient;
 
 const CONNECTIONS_DEFAULT: u32 = 4;

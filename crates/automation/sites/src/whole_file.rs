@@ -8,9 +8,9 @@ use ring::digest::{Context, SHA256};
 
 use crate::download::Retries;
 use crate::error::{Result, SiteError};
-use crate::flow::Pieces;
 use crate::protocol::Incoming;
 use crate::session::FileExistence;
+use crate::throttle::Pieces;
 use crate::{Chunks, Presence, RemoteFile, Session};
 
 impl Session {

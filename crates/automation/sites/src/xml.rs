@@ -8,8 +8,8 @@ use roxmltree::Node;
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use crate::error::{Result, SiteError, printable};
-use crate::flow::within;
 use crate::http::explain;
+use crate::throttle::within;
 
 /// Enough for about 60,000 entries of a WebDAV folder.
 const BYTES_MAX: usize = 32 << 20;

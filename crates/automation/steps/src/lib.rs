@@ -6,7 +6,7 @@
 //! | `actions` | steps that select, change and move files |
 //! | `subject`, `failure`, `restored`, `plain_text` | what a step works on, and how it ends |
 //! | `content_source` | stored contents as a stream |
-//! | `clients`, `cpu`, `watch`, `metrics` | HTTP clients, compute threads, spans and metrics |
+//! | `clients`, `cpu`, `instrumentation`, `metrics` | HTTP clients, compute threads, spans and metrics |
 
 mod actions;
 mod checksum;
@@ -15,13 +15,13 @@ mod command;
 mod content_source;
 mod cpu;
 mod failure;
+mod instrumentation;
 mod log_line;
 mod metrics;
 mod plain_text;
 mod publish;
 mod restored;
 mod subject;
-mod watch;
 mod webhook;
 
 use std::path::PathBuf;
@@ -43,9 +43,9 @@ pub use command::{GUARD_ARGUMENT, guard_commands};
 pub use content_source::ContentReader;
 pub use cpu::CpuPool;
 use failure::StepFailure;
+pub use instrumentation::Watch;
+use instrumentation::{RunWatch, StepWatch};
 pub use metrics::WorkMetrics;
-pub use watch::Watch;
-use watch::{RunWatch, StepWatch};
 pub use webhook::quoted_from;
 
 /// How long a step without its own timeout may run without progress.

@@ -6,7 +6,7 @@
 //!
 //! This crate owns no tasks. A loop's owner spawns it, and stops it by dropping its future.
 
-mod pause;
+mod backoff;
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -20,7 +20,7 @@ use futures::FutureExt;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::pause::Pauses;
+use crate::backoff::Pauses;
 
 /// The registry of a process's loops. Clones share it.
 #[derive(Clone, Default)]

@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
 
-use crate::names::{Lookup, LookupError, NameCache};
+use crate::name_cache::{Lookup, LookupError, NameCache};
 use crate::race::{Candidates, race};
 
 /// Connects to hosts and remembers the working address of each. Clones share these addresses.

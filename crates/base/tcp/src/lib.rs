@@ -7,24 +7,24 @@
 //! | file | subject |
 //! |---|---|
 //! | `dialler` | connecting to a host by its resolved and remembered addresses |
-//! | `names` | name lookups, and the last working address of each name |
+//! | `name_cache` | name lookups, and the last working address of each name |
 //! | `race` | trying several addresses concurrently |
 //! | `listener` | listening sockets, for IPv4 and IPv6 |
 //! | `client_socket` | socket options for client connections |
 //! | `proxy_protocol` | the client behind a load balancer |
-//! | `own_port` | clients that an Edge has passed on |
+//! | `socket_handover` | clients that an Edge has passed on |
 
 mod client_socket;
 mod dialler;
 mod listener;
-mod names;
-mod own_port;
+mod name_cache;
 mod proxy_protocol;
 mod race;
+mod socket_handover;
 
 pub use client_socket::prepare;
 pub use dialler::{Dialler, connect, look_up};
 pub use listener::{canonical, listen};
-pub use names::LookupError;
-pub use own_port::{OwnConnection, dial_own_port, take_over};
+pub use name_cache::LookupError;
 pub use proxy_protocol::proxied_client;
+pub use socket_handover::{OwnConnection, dial_own_port, take_over};

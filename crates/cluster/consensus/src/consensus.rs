@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::awaited::CommitWaiters;
+use crate::commit_waiters::CommitWaiters;
 use crate::config::Config;
 use crate::election;
 use crate::election::LeaderContact;

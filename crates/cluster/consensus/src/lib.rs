@@ -3,25 +3,25 @@
 //! | file | subject |
 //! |---|---|
 //! | `consensus`, `replicated_log`, `status`, `config`, `start` | the handle and its construction |
-//! | `propose`, `batch`, `read`, `awaited` | writes and linearizable reads |
+//! | `propose`, `batch`, `read`, `commit_waiters` | writes and linearizable reads |
 //! | `log`, `disk`, `entry_codec` | the log on disk |
 //! | `machine`, `state_machine`, `payloads` | applying entries, and where their data is stored |
-//! | `snapshot`, `compaction`, `begin`, `replace` | snapshots, and states from a backup or from another node |
+//! | `snapshot`, `compaction`, `from_backup`, `replace` | snapshots, and states from a backup or from another node |
 //! | `replay` | the state in the directory of a stopped node, read without changing it |
 //! | `election`, `heartbeat`, `membership`, `restored` | leadership and voting rights |
 //! | `transport`, `network`, `wire`, `pieces` | messages between nodes |
 //! | `types`, `runtime` | openraft's type parameters and async runtime |
 //! | `sim`, `conformance` | simulated disks and networks; openraft's storage tests |
 
-mod awaited;
 mod batch;
-mod begin;
+mod commit_waiters;
 mod compaction;
 mod config;
 mod consensus;
 pub mod disk;
 mod election;
 mod entry_codec;
+mod from_backup;
 mod heartbeat;
 mod log;
 mod machine;
@@ -51,9 +51,9 @@ mod conformance;
 pub use flotilla_replicated_log::View;
 
 pub use batch::BatchError;
-pub use begin::{BeginError, begin_with_state};
 pub use config::Config;
 pub use consensus::Consensus;
+pub use from_backup::{BeginError, begin_with_state};
 pub use log::{LogError, fuzzing};
 pub use machine::{CHECKPOINT_INTERVAL, Checkpoint};
 pub use membership::MembershipError;

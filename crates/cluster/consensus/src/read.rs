@@ -13,7 +13,7 @@ use openraft::errors::{LinearizableReadError, RaftError};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, timeout_at};
 
-use crate::awaited::CommitWaiters;
+use crate::commit_waiters::CommitWaiters;
 use crate::election::succeeded;
 use crate::state_machine::PublishedState;
 use crate::transport::{Lane, Transport};

@@ -8,7 +8,7 @@ use openraft::errors::Fatal;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::awaited::CommitWaiters;
+use crate::commit_waiters::CommitWaiters;
 use crate::compaction::snapshot_when_due;
 use crate::config::Config;
 use crate::consensus::{Consensus, Inner};

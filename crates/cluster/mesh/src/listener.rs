@@ -59,7 +59,12 @@ pub(crate) struct ShutdownSignals {
 }
 
 impl Acceptor {
-    pub(crate) fn new(admission: Arc<Admission>, handler: Arc<dyn Handler>, tasks: Tasks, signals: ShutdownSignals) -> Self {
+    pub(crate) fn new(
+        admission: Arc<Admission>,
+        handler: Arc<dyn Handler>,
+        tasks: Tasks,
+        signals: ShutdownSignals,
+    ) -> Self {
         let handshakes = Arc::new(Semaphore::new(admission.limits.handshakes_max));
         let connections = Arc::new(Semaphore::new(admission.limits.connections_max));
         Self {
@@ -146,7 +151,8 @@ impl Acceptor {
         let slot = ConnectionSlot { superseded: superseded.clone(), expired: expired.clone(), former_expired: None };
         self.take_slot(node_id, lane, slot);
         let handler = self.handler.clone();
-        let serving = ServeContext { handler, stop: self.signals.stop.clone(), superseded: superseded.clone(), expired };
+        let serving =
+            ServeContext { handler, stop: self.signals.stop.clone(), superseded: superseded.clone(), expired };
         let end = serve(admitted, &self.admission, serving).await;
         tracing::debug!(peer = node_id.0, ?lane, %end, "an accepted connection ended");
         if !superseded.is_cancelled() {

@@ -35,7 +35,7 @@ use crate::metrics::{IntegrationMetrics, Measured};
 use crate::operations::{Keys, Operations};
 use crate::removal::Removal;
 use crate::replication::Replication;
-use crate::replication::carried::carried;
+use crate::replication::small_files::carried;
 use crate::rescue::Rescues;
 use crate::standby::standby;
 use crate::wiring::{AnyNode, Contents, Replicas};

@@ -137,7 +137,7 @@ impl Scene {
         let consensus = Consensus::start(Config::new(HERE), disk, Arc::new(NoPeers)).await.unwrap();
         let open = |name| BlobStore::open(BlobStoreConfig::new(dir.path().join(name)), Handle::current()).unwrap();
         let peer = Arc::new(Peer { store: open("peer"), is_up: AtomicBool::new(true) });
-        let config = FilesConfig { carried: carried::carried(consensus.clone()), ..FilesConfig::default() };
+        let config = FilesConfig { carried: small_files::carried(consensus.clone()), ..FilesConfig::default() };
         let files = Files::new(HERE, open("here"), peer.clone(), config, Handle::current());
         let replication = Replication { node: HERE, files, consensus, counters: Arc::default() };
         let scene = Self { replication, peer, dir };

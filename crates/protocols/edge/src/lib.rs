@@ -8,10 +8,10 @@
 //! | `relay` | the process in the DMZ |
 //! | `ports` | its ports for partners |
 //! | `admission` | bans, allowed networks and connection limits |
-//! | `ready` | the nodes' waiting connections, and how a partner gets one |
+//! | `idle_connections` | the nodes' waiting connections, and how a partner gets one |
 //! | `splice` | forwarding of a partner's bytes |
 //! | `folder` | on-disk state: the relay's key and its owner |
-//! | `second_clusters` | other clusters that have its key and are refused |
+//! | `refused_clusters` | other clusters that have its key and are refused |
 //! | `tunnels` | the nodes' connections to all Edges |
 //! | `control` | how a node pairs with an Edge, sends its settings and renews the keys |
 //! | `identity` | the keys and certificates with which both sides authenticate |
@@ -23,10 +23,10 @@ mod control;
 mod folder;
 pub mod fuzzing;
 mod identity;
+mod idle_connections;
 mod ports;
-mod ready;
+mod refused_clusters;
 mod relay;
-mod second_clusters;
 mod splice;
 mod tunnels;
 mod wire;

@@ -18,9 +18,9 @@ use tokio_rustls::LazyConfigAcceptor;
 
 use crate::admission::Admissions;
 use crate::folder::Folder;
+use crate::idle_connections::{NodeStream, ReadyConnections, SILENCE};
 use crate::ports;
-use crate::ready::{NodeStream, ReadyConnections, SILENCE};
-use crate::second_clusters::SecondClusters;
+use crate::refused_clusters::SecondClusters;
 use crate::splice::{PIPES_MAX, Pipes};
 use crate::wire::{
     EdgeReport, Hello, Intent, NodeCluster, PING, TAKE_OVER, VERSION, Welcome, receive, receive_byte, send,

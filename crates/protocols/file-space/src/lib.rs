@@ -11,7 +11,7 @@
 //! | `second_factor` | one-time codes |
 //! | `authority` | authorisation of every operation: [`Caller::authorise`] |
 //! | `space` | the file space, which accepts only a [`Permit`] |
-//! | `spelling` | which names are equivalent |
+//! | `unicode_names` | which names are equivalent |
 //! | `port` | SFTP and FTPS connections, and their limits before login |
 //! | `admission`, `slots`, `pressure` | whether a file may be uploaded now |
 //! | `limits` | per-account limits on connections, transfers and bandwidth |
@@ -38,7 +38,7 @@ pub mod refusals;
 pub mod second_factor;
 pub mod slots;
 mod space;
-mod spelling;
+mod unicode_names;
 
 pub use authority::{BoxError, Caller, Operation, Permit, Proof, is_from, may_see_digest, settings_digest, shut_out};
 pub use counters::{Counters, OwnedGauge, add};
@@ -49,4 +49,4 @@ pub use partners::{Partners, PartnersConfig, Services, Standby, new_id, now_ms};
 pub use problem::Problem;
 pub use refusals::BodyError;
 pub use space::{NewUpload, storage};
-pub use spelling::spelled;
+pub use unicode_names::spelled;

@@ -6,7 +6,7 @@ use flotilla_model::FileRecord;
 use futures::StreamExt;
 
 use crate::control::Reply;
-use crate::data::DataConnection;
+use crate::data_connection::DataConnection;
 
 /// The reply to an interrupted transfer.
 pub(crate) fn broken(reason: impl std::fmt::Display) -> Reply {

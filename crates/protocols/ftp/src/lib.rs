@@ -9,18 +9,18 @@
 //! | `control` | the control connection |
 //! | `command` | command parsing |
 //! | `session` | the command loop of one client |
-//! | `answers` | commands about names and folders |
+//! | `handlers` | commands about names and folders |
 //! | `listing`, `list_argument`, `pattern` | listings, and their options and wildcards |
-//! | `data` | connections that carry a file or a listing |
+//! | `data_connection` | connections that carry a file or a listing |
 //! | `download`, `upload` | file transfers |
 //! | `fuzzing` | entry points for the fuzz targets |
 
-mod answers;
 mod command;
 mod control;
-mod data;
+mod data_connection;
 mod download;
 pub mod fuzzing;
+mod handlers;
 mod list_argument;
 mod listing;
 mod pattern;

@@ -5,7 +5,7 @@ use flotilla_file_space::partner::{Attributes, Listing, Partner, VisibleEntry};
 
 use crate::command::{Command, show_time};
 use crate::control::Reply;
-use crate::data::DataConnection;
+use crate::data_connection::DataConnection;
 use crate::download::broken;
 use crate::list_argument::{ListArgument, prefix_of};
 use crate::pattern::Pattern;

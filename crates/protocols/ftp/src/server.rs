@@ -14,7 +14,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 
 use crate::control::Duplex;
-use crate::data::data_config;
+use crate::data_connection::data_config;
 use crate::session::Session;
 
 const READ_BYTES: usize = 8 << 10;

@@ -18,7 +18,7 @@ use zeroize::Zeroizing;
 
 use crate::command::Command;
 use crate::control::{Control, Duplex, Reply};
-use crate::data::Passive;
+use crate::data_connection::Passive;
 use crate::server::Shared;
 
 /// A connection with no commands or transfers is closed after this time.

@@ -15,7 +15,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::command::Command;
 use crate::control::Reply;
-use crate::data::{DataConnection, UploadEnd};
+use crate::data_connection::{DataConnection, UploadEnd};
 use crate::download::broken;
 use crate::session::Session;
 

@@ -21,7 +21,7 @@ use zeroize::Zeroizing;
 use crate::algorithms::methods;
 use crate::legacy::Profile;
 use crate::login::{by_certificate, by_key};
-use crate::offers::Offers;
+use crate::offered_keys::Offers;
 use crate::server::Shared;
 use crate::session::{Partner, serve};
 

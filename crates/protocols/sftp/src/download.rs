@@ -15,7 +15,7 @@ use futures::StreamExt;
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::answers::{ResponseQueue, StatusCode};
+use crate::responses::{ResponseQueue, StatusCode};
 use crate::session::Partner;
 
 /// The largest response. Some clients lose data if they get less than they requested.

@@ -3,7 +3,7 @@
 use bytes::BufMut;
 use flotilla_file_space::{Problem, codes};
 
-use crate::answers::ResponseQueue;
+use crate::responses::ResponseQueue;
 use crate::session::Partner;
 
 /// The supported extensions and their versions. Links are not supported.

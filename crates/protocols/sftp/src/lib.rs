@@ -9,16 +9,15 @@
 //! | `algorithms`, `legacy` | the algorithms that the server offers, and the port for weak ones |
 //! | `connection` | one SSH connection: login and channels |
 //! | `login` | keys, certificates and one-time codes |
-//! | `offers` | refused keys, until it is known whether the login failed |
+//! | `offered_keys` | refused keys, until it is known whether the login failed |
 //! | `session` | the request loop of one channel |
-//! | `wire`, `attributes`, `answers` | incoming and outgoing SFTP packets |
+//! | `wire`, `attributes`, `responses` | incoming and outgoing SFTP packets |
 //! | `download` | reading files |
 //! | `upload` | writing files |
 //! | `extensions` | OpenSSH's protocol extensions |
 //! | `fuzzing` | entry points for the fuzz targets |
 
 mod algorithms;
-mod answers;
 mod attributes;
 mod connection;
 mod download;
@@ -26,7 +25,8 @@ mod extensions;
 pub mod fuzzing;
 mod legacy;
 mod login;
-mod offers;
+mod offered_keys;
+mod responses;
 mod server;
 mod session;
 mod upload;

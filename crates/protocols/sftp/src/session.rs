@@ -15,10 +15,10 @@ use russh::server::Msg;
 use russh::{Channel, ChannelMsg};
 use tokio::task::JoinHandle;
 
-use crate::answers::{ResponseQueue, StatusCode, answers};
 use crate::attributes::RequestedAttributes;
 use crate::download::Download;
 use crate::extensions::{OFFERED, limits, space};
+use crate::responses::{ResponseQueue, StatusCode, answers};
 use crate::server::Shared;
 use crate::upload::Upload;
 use crate::wire::{Packet, Packets, read_handle};

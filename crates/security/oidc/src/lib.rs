@@ -8,18 +8,18 @@
 //! | `provider` | one provider: its endpoints and keys, and the exchange of codes for tokens |
 //! | `token` | signed tokens (JWT), verified with `ring` |
 //! | `claims` | the person whom the claims describe |
-//! | `journey` | the cookie for a login in progress |
+//! | `login_cookie` | the cookie for a login in progress |
 //! | `logout_hint` | the ID token, kept for the logout |
 //! | `sign_ons` | all providers of the cluster: logins, and logouts that a provider reports |
 
 mod claims;
-mod journey;
+mod login_cookie;
 mod logout_hint;
 mod provider;
 mod sign_ons;
 mod token;
 
 pub use flotilla_ldap::Side;
-pub use journey::COOKIE_NAME;
+pub use login_cookie::COOKIE_NAME;
 pub use provider::ProviderError;
 pub use sign_ons::{Arrival, Departure, KIND, SignOnError, SignOns};

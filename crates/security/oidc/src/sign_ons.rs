@@ -17,7 +17,7 @@ use serde::Deserialize;
 use zeroize::Zeroizing;
 
 use crate::claims::{claim_names, person};
-use crate::journey::{LoginCookie, draw};
+use crate::login_cookie::{LoginCookie, draw};
 use crate::logout_hint;
 use crate::provider::{Provider, ProviderError};
 use crate::token::text;

@@ -14,7 +14,7 @@ use crate::forms::{ForeignForm, in_binary, in_block, old_keys};
 use crate::key_file::{ENCRYPTED_LABEL, EncryptedKeyError, KeyFileError, PrivateKey};
 use crate::local::LocalCertificate;
 use crate::pkcs12::{self, Pkcs12Error, Pkcs12Profile};
-use crate::usable::UnusableCertificate;
+use crate::suitability::UnusableCertificate;
 
 /// An upper bound on the size of a file with one key and its chain.
 pub const BUNDLE_MAX_BYTES: usize = pkcs12::FILE_MAX_BYTES;

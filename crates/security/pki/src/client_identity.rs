@@ -9,8 +9,8 @@ use zeroize::Zeroizing;
 use crate::bundle::{Bundle, BundleError};
 use crate::certificate::{CertificateError, CertificateInfo, to_pem};
 use crate::credentials::certify;
+use crate::suitability::UnusableCertificate;
 use crate::tls::crypto_provider;
-use crate::usable::UnusableCertificate;
 
 /// Why a client certificate could not be read from a file.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -16,9 +16,9 @@ use crate::key_file::PrivateKey;
 use crate::local::LocalCertificate;
 use crate::peer::{PeerCertificateError, PeerSide};
 use crate::revocation::RevokedSerials;
+use crate::suitability::{HttpsChain, UnusableCertificate};
 use crate::tls::crypto_provider;
 use crate::trust::TrustStore;
-use crate::usable::{HttpsChain, UnusableCertificate};
 
 /// The parts from which credentials are built.
 #[derive(Clone, Debug)]

@@ -9,38 +9,38 @@
 //! | file | subject |
 //! |---|---|
 //! | `authority`, `request`, `signature`, `revocation` | the internal CAs |
-//! | `certificate`, `fingerprint`, `alias`, `local`, `usable`, `client_identity` | certificates |
-//! | `algorithm`, `key_file`, `key_complete`, `bundle`, `forms`, `pkcs12` | private keys, and their import and export |
-//! | `credentials`, `handle`, `tls`, `asking`, `acme` | the active credentials, and their rustls configurations |
-//! | `trust`, `peer`, `handshake`, `pin`, `receivers` | which peers a connection trusts |
+//! | `certificate`, `fingerprint`, `alias`, `local`, `suitability`, `client_identity` | certificates |
+//! | `algorithm`, `key_file`, `key_conversion`, `bundle`, `forms`, `pkcs12` | private keys, and their import and export |
+//! | `credentials`, `handle`, `tls`, `optional_client_auth`, `acme` | the active credentials, and their rustls configurations |
+//! | `trust`, `peer`, `handshake`, `pin`, `outbound_trust` | which peers a connection trusts |
 //! | `secret`, `secret_file`, `key`, `rotation` | the cluster secret, and keys derived from it |
-//! | `store`, `atomic`, `exposure` | the folder on disk |
+//! | `store`, `atomic`, `file_permissions` | the folder on disk |
 //! | `fuzzing` | entry points for the fuzz targets |
 
 mod acme;
 mod algorithm;
 mod alias;
-mod asking;
 mod atomic;
 mod authority;
 mod bundle;
 mod certificate;
 mod client_identity;
 mod credentials;
-mod exposure;
+mod file_permissions;
 mod fingerprint;
 mod forms;
 pub mod fuzzing;
 mod handle;
 mod handshake;
 mod key;
-mod key_complete;
+mod key_conversion;
 mod key_file;
 mod local;
+mod optional_client_auth;
+mod outbound_trust;
 mod peer;
 mod pin;
 mod pkcs12;
-mod receivers;
 mod request;
 mod revocation;
 mod rotation;
@@ -48,39 +48,39 @@ mod secret;
 mod secret_file;
 mod signature;
 mod store;
+mod suitability;
 mod tls;
 mod trust;
-mod usable;
 
 pub use acme::{ACME_TLS_PROTOCOL, answer_acme_challenges};
 pub use algorithm::{KeyAlgorithm, KeyAlgorithmError};
 pub use alias::{Alias, AliasError};
-pub use asking::asking_https_server_config;
 pub use atomic::{give_to_owner, write_private};
 pub use authority::{Authority, AuthorityError, AuthorityParameters};
 pub use bundle::{BUNDLE_MAX_BYTES, Bundle, BundleError};
 pub use certificate::{CertificateError, CertificateInfo, parse_chain_pem};
 pub use client_identity::{ClientIdentity, ClientIdentityError};
 pub use credentials::{Credentials, CredentialsError, CredentialsParts};
-pub use exposure::exposed_mode;
+pub use file_permissions::exposed_mode;
 pub use fingerprint::{Fingerprint, FingerprintError};
 pub use forms::{CERTIFICATES_MAX_BYTES, ForeignForm, certificates_to_pem, read_certificates};
 pub use handle::CredentialsHandle;
 pub use key::{Key, KeyError, Purpose, constant_time_eq};
 pub use key_file::{EncryptedKeyError, KeyFileError, PrivateKey};
 pub use local::{LocalCertificate, LocalCertificateError};
+pub use optional_client_auth::asking_https_server_config;
+pub use outbound_trust::{ReceiverAuthorities, ReceiverTrust};
 pub use peer::{PeerCertificateError, PeerSide};
 pub use pkcs12::{Pkcs12Error, Pkcs12Profile};
-pub use receivers::{ReceiverAuthorities, ReceiverTrust};
 pub use request::{CertificateRequest, IssueParameters};
 pub use revocation::{RevokedSerials, SerialNumber};
 pub use secret::{ClusterSecret, SECRETS_MAX, SecretError, SecretHandle, SecretSet};
 pub use secret_file::SecretFileError;
 pub use signature::is_signed_by;
 pub use store::{Replace, Store, StoreError, StoredAuthority};
+pub use suitability::{HttpsChain, UnusableCertificate};
 pub use tls::{
     ShownError, crypto_provider, https_client_config, https_server_config, mesh_client_config, mesh_server_config,
     own_node_client_config, pinned_client_config, shown_client_config, trusting_client_config,
 };
 pub use trust::TrustStore;
-pub use usable::{HttpsChain, UnusableCertificate};

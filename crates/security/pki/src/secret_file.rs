@@ -14,7 +14,7 @@ use base64::engine::general_purpose::STANDARD;
 use zeroize::Zeroizing;
 
 use crate::atomic::{self, Visibility};
-use crate::exposure::exposed_mode;
+use crate::file_permissions::exposed_mode;
 use crate::secret::{ClusterSecret, SecretError};
 
 const HEADER: &str = "flotilla-cluster-secret v1";

@@ -13,12 +13,12 @@
 //! ```
 //! Every write is atomic and synced. Private keys are sealed with the cluster secret if there is one.
 
+mod admin_port;
 mod authorities;
 mod locals;
 mod pair;
 mod requests;
 mod revocations;
-mod shown;
 
 use std::fs;
 use std::io;
@@ -37,7 +37,7 @@ use crate::key::{Key, Purpose};
 use crate::key_file::{KeyFileError, PrivateKey};
 use crate::secret::{ClusterSecret, SecretSet};
 use crate::secret_file::SecretFileError;
-use crate::usable::UnusableCertificate;
+use crate::suitability::UnusableCertificate;
 
 pub use authorities::StoredAuthority;
 pub use locals::Replace;

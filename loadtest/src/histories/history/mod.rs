@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, bail, ensure};
 
 use super::clients::{AccessPath, ClientResult, Failure, Protocol};
-use super::draw::{self, Choice, Step};
+use super::generator::{self, Choice, Step};
 use super::partner::{Connection, FilePartner};
 use super::reference::{Change, Name, Reference, Source, TransferId};
 use super::tally::{Tally, TallyKind};
@@ -67,7 +67,7 @@ impl History {
     pub(crate) async fn play(&mut self, seed: u64, has_quota: bool) -> Result<()> {
         self.tally.count(TallyKind::Histories);
         let mut played = Ok(());
-        for step in draw::steps(seed, self.number, has_quota) {
+        for step in generator::steps(seed, self.number, has_quota) {
             if played.is_ok() && self.tally.of(TallyKind::UnknownOutcomes) < UNKNOWN_OUTCOMES_MAX {
                 played = self.perform(step).await;
             }

@@ -7,7 +7,7 @@ use anyhow::{Result, ensure};
 use super::{History, NAMES};
 use crate::histories::RETRY_PAUSE;
 use crate::histories::clients::{AccessPath, ClientResult, Failure, Protocol};
-use crate::histories::draw::Choice;
+use crate::histories::generator::Choice;
 use crate::histories::partner::Connection;
 use crate::histories::reference::{Name, describe};
 use crate::histories::tally::TallyKind;

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 
 use super::{History, NAMES};
 use crate::histories::clients::{Failure, OpenMode, Protocol};
-use crate::histories::draw::{Action, UploadPlan};
+use crate::histories::generator::{Action, UploadPlan};
 use crate::histories::partner::Connection;
 use crate::histories::reference::{Change, Name, Piece, TransferId};
 use crate::histories::tally::TallyKind;

@@ -7,16 +7,16 @@
 //! | `faults` | killed, frozen and disconnected nodes, wrong clocks, silent name servers |
 //! | `marks` | the record of actions for the report |
 //! | `members` | nodes that join and leave |
-//! | `orders` | administrative changes under load |
+//! | `administration` | administrative changes under load |
 //! | `processes` | stopping, starting, upgrading and waiting for nodes |
 //! | `upgrades` | downgrading, finishing an upgrade, and features that must wait until then |
 
+mod administration;
 mod copies;
 mod damage;
 mod faults;
 mod marks;
 mod members;
-mod orders;
 mod processes;
 mod upgrades;
 

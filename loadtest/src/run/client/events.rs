@@ -3,8 +3,8 @@
 use flotilla_client::ClientError;
 use serde::Deserialize;
 
-use super::answer::{AttemptOutcome, again, judge};
 use super::ledger::Receipt;
+use super::outcome::{AttemptOutcome, again, judge};
 use super::{LoadClient, SILENCE};
 use crate::run::contents;
 use crate::scenario::PARAMETER;

@@ -3,8 +3,8 @@
 use futures::stream;
 use reqwest::{Method, StatusCode};
 
-use super::answer::{AttemptOutcome, again, cause, compare, judge};
 use super::ledger::Receipt;
+use super::outcome::{AttemptOutcome, again, cause, compare, judge};
 use super::{LoadClient, SILENCE};
 use crate::run::contents::Contents;
 use crate::scenario::LoadKind;

@@ -2,18 +2,18 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `answer` | classification of responses |
+//! | `outcome` | classification of responses |
 //! | `events` | events and parameters |
 //! | `files` | uploads, downloads, renames, deletions, and how they are read back |
 //! | `histories` | histories of SFTP, FTPS and HTTPS clients |
 //! | `ledger` | the record of acknowledgements |
 //! | `uploads` | resumable uploads, started during the load and finished after it |
 
-mod answer;
 mod events;
 mod files;
 mod histories;
 mod ledger;
+mod outcome;
 mod uploads;
 
 use std::sync::{Arc, OnceLock};
@@ -22,10 +22,10 @@ use std::time::{Duration, Instant};
 use anyhow::Result;
 use parking_lot::Mutex;
 
-use answer::AttemptOutcome;
 pub(crate) use events::EVENT_KIND;
 use histories::Histories;
 pub(crate) use ledger::{Ledger, LedgerMark};
+use outcome::AttemptOutcome;
 
 use super::contents::Contents;
 use super::recorder::End;

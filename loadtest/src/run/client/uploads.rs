@@ -6,8 +6,8 @@ use bytes::Bytes;
 use reqwest::{Method, Response, StatusCode};
 
 use super::LoadClient;
-use super::answer::{AttemptOutcome, again, cause, judge};
 use super::ledger::Receipt;
+use super::outcome::{AttemptOutcome, again, cause, judge};
 
 const MEDIA_TYPE: &str = "application/offset+octet-stream";
 const OFFSET: &str = "upload-offset";

@@ -11,8 +11,8 @@ use tokio_rustls::TlsConnector;
 
 use super::{Flow, Outcome, Reply, Status};
 use crate::common::PASSWORD;
+use crate::rules::access_methods::Action;
 use crate::rules::fixture::Server;
-use crate::rules::ways::Action;
 
 trait Socket: AsyncRead + AsyncWrite + Unpin {}
 

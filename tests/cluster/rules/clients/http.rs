@@ -10,8 +10,8 @@ use reqwest::{Body, Method, RequestBuilder, Response, Url};
 
 use super::{Flow, Outcome, Reply, Status, shown};
 use crate::common::PASSWORD;
+use crate::rules::access_methods::{Action, Operation};
 use crate::rules::fixture::{LOCK, Server};
-use crate::rules::ways::{Action, Operation};
 
 const SET_TIME: &str = r#"<propertyupdate xmlns="DAV:"><set><prop>
 <getlastmodified>Sat, 03 Feb 2001 04:05:06 GMT</getlastmodified></prop></set></propertyupdate>"#;

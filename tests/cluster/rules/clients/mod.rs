@@ -12,8 +12,8 @@ use self::ftp::FtpPartner;
 use self::http::HttpPartner;
 use self::sftp::SftpPartner;
 pub(super) use self::sftp::public_key;
+use super::access_methods::{Action, Way};
 use super::fixture::Fixture;
-use super::ways::{Action, Way};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Status {

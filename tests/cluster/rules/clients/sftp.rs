@@ -11,8 +11,8 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::{Flow, Outcome, Reply, Status};
 use crate::common::PASSWORD;
+use crate::rules::access_methods::{Action, Operation};
 use crate::rules::fixture::{FILE_BYTES, Server};
-use crate::rules::ways::{Action, Operation};
 
 const INIT: u8 = 1;
 const OPEN: u8 = 3;

@@ -9,7 +9,7 @@ use flotilla_tcp::Dialler;
 use reqwest::{Request, Url};
 
 use super::ClientError;
-use super::finder::Finder;
+use super::resolver::Finder;
 
 /// The timeout for connecting to one address, including the TLS handshake. Name resolution has its own timeout.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);

@@ -5,7 +5,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `endpoints`, `finder` | the nodes to use, and their addresses |
+//! | `endpoints`, `resolver` | the nodes to use, and their addresses |
 //! | `calls` | accounts, routes, parameters and other plain calls |
 //! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `files`, `queue` | calls about that subject |
 
@@ -19,8 +19,8 @@ mod cluster;
 mod endpoints;
 mod error;
 mod files;
-mod finder;
 mod queue;
+mod resolver;
 
 use std::sync::Arc;
 use std::time::Duration;

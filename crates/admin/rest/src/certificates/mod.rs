@@ -1,10 +1,10 @@
 //! Evaluation of the certificates that nodes report: whether the cluster accepts a certificate, which port presents which, and whether
 //! switching an alias or removing a member would cut off a node or its operators.
 
-mod departure;
+mod member_removal;
 mod switch;
-mod verdict;
+mod validation;
 
-pub(crate) use departure::check_departure;
+pub(crate) use member_removal::check_departure;
 pub(crate) use switch::{check_switch, is_switch};
-pub(crate) use verdict::{UNKNOWN_END, Verdicts};
+pub(crate) use validation::{UNKNOWN_END, Verdicts};

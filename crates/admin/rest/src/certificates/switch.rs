@@ -8,7 +8,7 @@ use flotilla_pki::{HttpsChain, parse_chain_pem};
 use reqwest::Url;
 use rustls::pki_types::CertificateDer;
 
-use super::verdict::{Verdicts, alias_by, alias_of};
+use super::validation::{Verdicts, alias_by, alias_of};
 use crate::error::ApiError;
 use crate::problems::Code;
 

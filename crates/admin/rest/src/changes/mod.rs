@@ -3,7 +3,7 @@
 //! A notification names the kinds of resources to read again, not their new values: the client reads those through the regular API, with
 //! its permissions and formats. Only small, constantly changing data is included: the queue's counts and the nodes' status.
 
-mod marks;
+mod digests;
 mod stream;
 
 pub(crate) use stream::{STREAMS_MAX, stream};

@@ -12,7 +12,7 @@ use futures::stream::unfold;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep_until};
 
-use super::marks::Marks;
+use super::digests::Marks;
 use crate::Admin;
 use crate::resources::standings;
 use crate::server::{Caller, now_ms};

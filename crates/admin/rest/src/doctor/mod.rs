@@ -2,9 +2,9 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `own`, `targets` | findings about one node: clock, disk, certificates, names and ports |
+//! | `node_health`, `targets` | findings about one node: clock, disk, certificates, names and ports |
 //! | `storage` | findings about one node: memory, snapshots, files without contents |
-//! | `agreement`, `states`, `chains` | comparisons between nodes |
+//! | `agreement`, `state_digests`, `chains` | comparisons between nodes |
 //! | `public_certificates` | orders from public CAs |
 //! | `copies` | the isolation of a restored copy, and Edges that two clusters dial |
 //! | `rules` | stored folder rules that have no effect |
@@ -14,12 +14,12 @@
 mod agreement;
 mod chains;
 mod copies;
-mod own;
+mod node_health;
 mod public_certificates;
 mod rules;
 mod schedules;
 mod sites;
-mod states;
+mod state_digests;
 mod storage;
 mod targets;
 
@@ -51,7 +51,7 @@ pub(crate) fn diagnose(nodes: &[NodeExamination]) -> Vec<Finding> {
     for one in nodes {
         match &one.found {
             Ok(found) => {
-                own::judge(one, found, &mut findings);
+                node_health::judge(one, found, &mut findings);
                 storage::judge(one.node, found, &mut findings);
                 targets::judge(one.node, &found.targets, &mut findings);
             }
@@ -65,7 +65,7 @@ pub(crate) fn diagnose(nodes: &[NodeExamination]) -> Vec<Finding> {
     }
     chains::judge(nodes, &mut findings);
     agreement::judge(nodes, &mut findings);
-    states::judge(nodes, &mut findings);
+    state_digests::judge(nodes, &mut findings);
     findings
 }
 

@@ -5,8 +5,8 @@
 use askama::filters::Safe;
 use askama::{Template, Values};
 
+use super::inline_text::InlineText;
 use super::schema;
-use super::words::InlineText;
 
 /// Renders text that contains code in backticks.
 #[askama::filter_fn]

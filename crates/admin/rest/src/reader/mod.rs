@@ -3,15 +3,15 @@
 //! | file | subject |
 //! |---|---|
 //! | `overview`, `operation`, `problem` | the pages |
-//! | `page`, `schema`, `words`, `filters` | their parts |
+//! | `page`, `schema`, `inline_text`, `filters` | their parts |
 
 mod filters;
+mod inline_text;
 mod operation;
 mod overview;
 mod page;
 mod problem;
 mod schema;
-mod words;
 
 pub(crate) use overview::overview;
 pub(crate) use page::{CONTENT_SECURITY_POLICY, STYLE, STYLE_PATH};

@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
 
-use super::shown_certificate;
+use super::client_certificate;
 
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 const HTTP2: &[u8] = b"h2";
@@ -61,7 +61,7 @@ pub(super) struct Connection {
 impl Connection {
     /// Stores the connection data that request handlers need.
     pub(super) fn note(&self, extensions: &mut Extensions) {
-        shown_certificate::note(self.stream.get_ref().1, extensions);
+        client_certificate::note(self.stream.get_ref().1, extensions);
         extensions.insert(Arc::clone(&self.login_slot));
     }
 }

@@ -8,19 +8,19 @@
 //! |---|---|
 //! | `start`, `context` | the port, and the state that handlers share |
 //! | `connection` | TLS, and the limit on unauthenticated connections |
-//! | `authenticate`, `shown_certificate`, `browser_headers` | the identity of the caller |
+//! | `authenticate`, `client_certificate`, `browser_headers` | the identity of the caller |
 //! | `body`, `merge_patch` | request bodies |
 //! | `precondition`, `idempotency` | conditional and repeated requests |
 
 mod authenticate;
 mod body;
 mod browser_headers;
+mod client_certificate;
 mod connection;
 mod context;
 mod idempotency;
 mod merge_patch;
 mod precondition;
-mod shown_certificate;
 mod start;
 
 pub(crate) use authenticate::{

@@ -4,9 +4,9 @@
 //! |---|---|
 //! | `harness`, `queue` | servers, clients and events that tests share |
 //! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
-//! | `accounts`, `account_import`, `partner_settings`, `integration_changes`, `account_activity`, `kind_routes`, `rehearsing` | partners, routes and dry runs |
+//! | `accounts`, `account_import`, `partner_settings`, `integration_changes`, `account_activity`, `routes_by_kind`, `dry_runs` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
-//! | `reading`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
+//! | `read_only_endpoints`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
 //! | `audit`, `changes`, `history`, `server_log` | logs and streams |
 //! | `requests`, `conditions`, `description`, `long_lists`, `several_nodes`, `console` | HTTP, the client and the console |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
@@ -25,6 +25,7 @@ mod consensus;
 mod console;
 mod delegates;
 mod description;
+mod dry_runs;
 mod event_changes;
 mod event_filters;
 mod events;
@@ -32,18 +33,17 @@ mod harness;
 mod history;
 mod integration_changes;
 mod joining;
-mod kind_routes;
 mod lanes;
 mod lockout;
 mod long_lists;
 mod parameters;
 mod partner_settings;
 mod queue;
-mod reading;
+mod read_only_endpoints;
 mod refusals;
-mod rehearsing;
 mod removals;
 mod requests;
+mod routes_by_kind;
 mod second_factor;
 mod server_log;
 mod sessions;

@@ -19,7 +19,7 @@ macro_rules! assert_error {
     }};
 }
 
-mod as_sent;
+mod foreign_archives;
 
 /// Runs `script` in a folder that has the file "data".
 fn shell(script: &str, data: &[u8]) -> Vec<u8> {

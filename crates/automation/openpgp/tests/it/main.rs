@@ -8,7 +8,7 @@ macro_rules! assert_error {
     }};
 }
 
-mod as_sent;
+mod altered_messages;
 mod gnupg;
 mod keys;
 mod messages;

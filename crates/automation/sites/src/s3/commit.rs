@@ -9,7 +9,7 @@ use super::requests::{CONFLICT, Repetition, StoreFailure, StoreResult};
 use super::upload::{PayloadReader, describes};
 use super::{MultipartUpload, S3Client};
 use crate::error::{Result, SiteError};
-use crate::repeats::Repeats;
+use crate::retry_delay::Repeats;
 use crate::{Delivery, Source};
 
 fn with_condition(request: RequestBuilder, delivery: &Delivery) -> RequestBuilder {

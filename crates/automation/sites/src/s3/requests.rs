@@ -10,7 +10,7 @@ use roxmltree::Node;
 use super::S3Client;
 use crate::error::{Result, SiteError, printable};
 use crate::http::{copy_of, explain, status_error};
-use crate::repeats::{Repeats, asked_pause};
+use crate::retry_delay::{Repeats, asked_pause};
 use crate::xml::{self, text_of};
 
 pub(super) const ACCESS_DENIED: &str = "AccessDenied";

@@ -13,9 +13,9 @@ use ring::digest::{Context, SHA256};
 use super::S3Client;
 use super::requests::{ACCESS_DENIED, StoreResult, repeating};
 use crate::error::{Result, SiteError, found, printable};
-use crate::flow::{Pieces, contents, reporting, signalling};
 use crate::http::{SHA256_METADATA, copy_of, encode, header};
 use crate::names::tag;
+use crate::throttle::{Pieces, contents, reporting, signalling};
 use crate::xml::token_of;
 use crate::{Delivery, Source};
 

@@ -11,7 +11,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use super::entries::version_of;
 use super::packets::{AwaitedAnswer, SftpChannel, SftpRequest};
 use crate::error::{Result, SiteError};
-use crate::flow::Pieces;
+use crate::throttle::Pieces;
 
 /// The size that every server must accept.
 const BLOCK_BYTES: usize = 32 * 1024;

@@ -21,10 +21,10 @@ use self::ssh::SshConnection;
 pub(crate) use self::ssh::check_older_algorithms;
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, found};
-use crate::flow::{Pieces, within};
 use crate::names::{join, readable, to_bytes};
 use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode};
 use crate::site::SiteContext;
+use crate::throttle::{Pieces, within};
 
 const NO_ATTRIBUTES: u32 = 0;
 const POSIX_RENAME: &str = "posix-rename@openssh.com";

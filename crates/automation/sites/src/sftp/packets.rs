@@ -14,7 +14,7 @@ use tokio::task::JoinHandle;
 
 use super::ssh::SshConnection;
 use crate::error::{Result, SiteError, printable};
-use crate::flow::within;
+use crate::throttle::within;
 
 /// The same limit as in OpenSSH.
 const PACKET_BYTES_MAX: u32 = 256 * 1024;

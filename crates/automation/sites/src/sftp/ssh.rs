@@ -16,9 +16,9 @@ use tokio::net::TcpStream;
 pub(crate) use self::algorithms::check_older_algorithms;
 use super::host_keys::{TrustedHostKeys, fingerprint};
 use crate::error::{Result, SiteError, printable};
-use crate::flow::within;
 use crate::proxy;
 use crate::site::SiteContext;
+use crate::throttle::within;
 
 /// The disconnect message from the server.
 type SshFarewell = Arc<Mutex<Option<RemoteDisconnectInfo>>>;

@@ -5,10 +5,10 @@ use reqwest::{Response, StatusCode};
 
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, printable};
-use crate::flow::{Pieces, at_least};
 use crate::http::{complete_length, header};
 use crate::protocol::Incoming;
 use crate::site::SiteContext;
+use crate::throttle::{Pieces, at_least};
 
 pub(super) fn read_download(
     site: &SiteContext,

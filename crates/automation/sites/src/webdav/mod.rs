@@ -15,12 +15,12 @@ use self::download::read_download;
 use self::multistatus::{Multistatus, describe, path_on_server, read_multistatus};
 use crate::RemoteFile;
 use crate::error::{Result, SiteError, found, printable};
-use crate::flow::Pieces;
 use crate::http::{copy_of, encode_path, from_offset, header, status_error, with_range};
 use crate::names::{TEMPORARY_SUFFIXES, split};
 use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode};
-use crate::repeats::{Repeats, asked_pause};
+use crate::retry_delay::{Repeats, asked_pause};
 use crate::site::SiteContext;
+use crate::throttle::Pieces;
 use crate::xml::text_of;
 
 const PROPERTIES: &str = concat!(

@@ -27,7 +27,7 @@ use flotilla_model::{
 };
 use flotilla_routes::{Naming, Placeholders, action_of};
 
-use super::watch::StepWatch;
+use super::instrumentation::StepWatch;
 use super::{SPARE_TIMEOUT, StepFailure, Steps};
 
 /// The pause between two proposals of a change during an election.

@@ -3,9 +3,9 @@
 //! The lines come from a `tracing` layer behind the same filter as standard error. Nothing is kept on disk, so they are lost when the
 //! process exits. The permanent log is wherever the service manager stores it.
 
-mod allowance;
 mod layer;
 mod line;
+mod rate_limit;
 mod ring;
 mod secrets;
 

@@ -6,8 +6,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use parking_lot::Mutex;
 
-use super::allowance::LineRateLimit;
 use super::line::LogLine;
+use super::rate_limit::LineRateLimit;
 
 /// An idle node logs a few lines an hour, and a node in trouble a few a second, so the ring holds hours of lines in a few megabytes. Beyond
 /// either limit, the oldest line is dropped and counted.

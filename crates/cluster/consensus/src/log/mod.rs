@@ -3,9 +3,9 @@
 //! | file | subject |
 //! |---|---|
 //! | `record`, `frame`, `segment` | the format, from the inside out |
-//! | `operation`, `writer`, `pump` | writing: the requests, the writer, and the thread or task that runs it |
-//! | `blocks`, `spare` | the tail of the current file, and preparing the next file |
-//! | `recovery`, `torn`, `sectors` | startup: truncating a torn tail, rejecting a damaged log |
+//! | `operation`, `writer`, `writer_task` | writing: the requests, the writer, and the thread or task that runs it |
+//! | `blocks`, `spare_segment` | the tail of the current file, and preparing the next file |
+//! | `recovery`, `torn_write`, `sectors` | startup: truncating a torn tail, rejecting a damaged log |
 //! | `index`, `reader`, `store`, `shared` | the interface to openraft, and the state shared with the writer |
 //! | `fuzzing` | entry points for the fuzz targets |
 //!
@@ -17,22 +17,22 @@ mod frame;
 pub mod fuzzing;
 mod index;
 mod operation;
-mod pump;
 mod reader;
 mod record;
 mod recovery;
 mod sectors;
 mod segment;
 mod shared;
-mod spare;
+mod spare_segment;
 mod store;
-mod torn;
+mod torn_write;
 mod writer;
+mod writer_task;
 
 #[cfg(test)]
 mod tests;
 
 pub use error::LogError;
 pub(crate) use reader::{LogReader, PayloadLocation};
-pub(crate) use recovery::stored::StoredLog;
+pub(crate) use recovery::offline_log::StoredLog;
 pub(crate) use store::{LogSettings, LogStore};

@@ -1,6 +1,6 @@
 //! Reads the log at startup: replays all records, truncates a torn tail and rejects a damaged log.
 
-pub(super) mod stored;
+pub(super) mod offline_log;
 
 use std::io;
 use std::sync::{Arc, Weak};
@@ -16,8 +16,8 @@ use super::sectors::Sectors;
 use super::segment::{
     MANIFEST_NAME, Manifest, SPARE_NAME, SegmentHeader, is_used, read_manifest, segment_name, segment_number,
 };
-use super::spare::{HURRIED_BYTES, USED_MAX};
-use super::torn::SegmentBaseline;
+use super::spare_segment::{HURRIED_BYTES, USED_MAX};
+use super::torn_write::SegmentBaseline;
 use crate::disk::{BLOCK_BYTES, Disk, DiskFile, fill_at};
 use crate::types::{LogId, term_of};
 

@@ -1,6 +1,6 @@
 //! Segments: the files of the log.
 //!
-//! Before a segment is used, it is either zeroed and synced, or its head records the file's previous contents (`spare`, `sectors`). Either
+//! Before a segment is used, it is either zeroed and synced, or its head records the file's previous contents (`spare_segment`, `sectors`). Either
 //! way a torn write can be recognized. The manifest names the newest segment that may hold acknowledged records, so that its loss is
 //! detected.
 

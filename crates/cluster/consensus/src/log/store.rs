@@ -10,10 +10,10 @@ use tokio::sync::{mpsc, oneshot};
 
 use super::index::{Gap, Index};
 use super::operation::{Operation, Request};
-use super::pump::{QUEUE_OPERATIONS, WriterTask};
 use super::recovery::recover;
 use super::shared::Shared;
 use super::writer::Writer;
+use super::writer_task::{QUEUE_OPERATIONS, WriterTask};
 use super::{LogError, LogReader};
 use crate::disk::Disk;
 use crate::types::{Entry, LogId, TypeConfig, Vote};

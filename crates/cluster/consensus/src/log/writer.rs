@@ -21,7 +21,7 @@ use super::segment::{
     Manifest, SEGMENT_HEADER_BYTES, SegmentHeader, segment_name, used_name, write_end, write_manifest,
 };
 use super::shared::Shared;
-use super::spare::{Prepared, RecycledSegment, Spare, Zeros};
+use super::spare_segment::{Prepared, RecycledSegment, Spare, Zeros};
 use crate::disk::{Disk, ExecutionMode};
 use crate::entry_codec;
 use crate::runtime::random_u64;

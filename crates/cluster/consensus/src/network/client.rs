@@ -17,9 +17,9 @@ use openraft::raft::{
 use openraft::storage::Snapshot;
 use openraft::{OptionalSend, RPCTypes};
 
-use super::terms::TermGuard;
+use super::term_guard::TermGuard;
 use super::{pipeline, snapshot_sender};
-use crate::awaited::CommitWaiters;
+use crate::commit_waiters::CommitWaiters;
 use crate::snapshot::SnapshotFile;
 use crate::transport::{Lane, Transport, TransportError};
 use crate::types::{PeerAddress, TypeConfig, Vote};

@@ -4,8 +4,8 @@ mod client;
 mod pipeline;
 mod server;
 mod snapshot_sender;
-mod terms;
+mod term_guard;
 
 pub(crate) use client::PeerClients;
 pub(crate) use server::RaftServer;
-pub(crate) use terms::TermGuard;
+pub(crate) use term_guard::TermGuard;

@@ -8,7 +8,7 @@ use openraft::raft::{TransferLeaderRequest, VoteRequest};
 use openraft::storage::Snapshot;
 use tokio::sync::Mutex;
 
-use super::terms::TermGuard;
+use super::term_guard::TermGuard;
 use crate::disk::{Disk, run_blocking};
 use crate::election::LeaderContact;
 use crate::payloads::PayloadStore;

@@ -10,8 +10,8 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::{WriteFailure, write};
-use crate::awaited::CommitWaiters;
 use crate::batch;
+use crate::commit_waiters::CommitWaiters;
 use crate::machine::BatchReply;
 use crate::pieces::Pieces;
 use crate::types::{Payload, Raft};

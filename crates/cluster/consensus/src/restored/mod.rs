@@ -7,7 +7,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `origin` | distinguishes a data directory from a copy of it |
-//! | `right` | the right to vote, which a copy does not have |
+//! | `voting_right` | the right to vote, which a copy does not have |
 //! | `survey` | asks the other nodes for their state, and decides how to rejoin |
 //! | `rejoin` | how a node regains its right to vote |
 //! | `divergence` | detects when the primary's log contradicts what this node has applied |
@@ -17,11 +17,11 @@
 mod divergence;
 mod origin;
 mod rejoin;
-mod right;
 mod survey;
+mod voting_right;
 
 pub(crate) use divergence::{Divergence, DivergenceDetector, confirm_divergence};
 pub(crate) use origin::{is_in_place, record};
 pub(crate) use rejoin::Rejoin;
-pub(crate) use right::VotingRight;
 pub(crate) use survey::{Situation, ask_for_votes};
+pub(crate) use voting_right::VotingRight;

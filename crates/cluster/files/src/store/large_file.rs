@@ -20,7 +20,7 @@ use super::{
     checksums::{Checksums, PIECE_BYTES, checksums_length},
     direct::create_new,
     index::{BlobLocation, IndexEntry},
-    remains::PartialCopy,
+    partial_copy::PartialCopy,
     shared::Shared,
 };
 use crate::{

@@ -17,10 +17,10 @@ use super::free_space::FreeSpace;
 use super::holes::dead_bytes;
 use super::index::{BlobLocation, Index, IndexEntry, SegmentUse};
 use super::layout::{Layout, parse_large_name, parse_segment_name};
-use super::read_lately::RecentReads;
-use super::removed::Removed;
+use super::recent_reads::RecentReads;
 use super::segment::{SegmentContents, read_index, scan, write_index};
 use super::shared::Shared;
+use super::tombstones::Removed;
 use crate::{BlobStoreConfig, BufferPool, Counters, OpenError};
 
 /// Offsets in a segment are 32 bits.

@@ -17,10 +17,10 @@ use super::{
     free_space::FreeSpace,
     index::{BlobLocation, Index, IndexEntry},
     layout::Layout,
-    read_lately::RecentReads,
+    recent_reads::RecentReads,
     record::{RECORD_HEADER_BYTES, RecordHeader},
-    removed::Removed,
     segment::read_salt,
+    tombstones::Removed,
 };
 use crate::{BlobDigest, BlobStoreConfig, BufferPool, Counters, StoreError};
 

@@ -12,11 +12,11 @@ use flotilla_model::BlobId;
 
 use super::{
     appender::IndexInsertion,
-    at_work::{BatchProcessor, BlockingWorker},
     blob_store::StoreParts,
+    blocking_worker::{BatchProcessor, BlockingWorker},
     large_file::LargeFile,
+    partial_copy::PartialCopy,
     record::RecordHeader,
-    remains::PartialCopy,
     shared::Shared,
 };
 use crate::{BlobDigest, Counters, Seal, StoreError, stream::Hasher};

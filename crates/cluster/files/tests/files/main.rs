@@ -5,19 +5,19 @@
 //! | `support` | stores, and replicators that can fail |
 //! | `store`, `model`, `space`, `deleted` | one disk |
 //! | `missing` | files in the state whose contents are missing |
-//! | `durability`, `crash`, `damage`, `care` | syncs, crashes, damage and repair |
+//! | `durability`, `crash`, `damage`, `maintenance` | syncs, crashes, damage and repair |
 //! | `read_only` | the directory of a stopped node |
 //! | `upload`, `download` | several nodes |
 
 // The helper functions are test code too, but clippy does not recognize them as such.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
-mod care;
 mod crash;
 mod damage;
 mod deleted;
 mod download;
 mod durability;
+mod maintenance;
 mod missing;
 mod model;
 mod read_only;

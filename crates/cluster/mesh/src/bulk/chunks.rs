@@ -67,7 +67,9 @@ impl ChunkReader {
                 self.trailer = frame.body;
                 Ok(None)
             }
-            FrameKind::End => Err(StreamError::Short { received_bytes: self.received_bytes, announced_bytes: frame.id }),
+            FrameKind::End => {
+                Err(StreamError::Short { received_bytes: self.received_bytes, announced_bytes: frame.id })
+            }
             FrameKind::Refused => Err(aborted(frame.body)),
             _ => Err(StreamError::Malformed),
         }

@@ -13,8 +13,8 @@ use tokio_rustls::{TlsAcceptor, TlsConnector, TlsStream};
 
 use crate::handshake::error::{HandshakeError, RefusalCode};
 use crate::handshake::hello::{self, ChannelBinding, Direction, EXPORTER_LABEL, Hello};
-use crate::handshake::judge::{Evidence, judge};
 use crate::handshake::message::Message;
+use crate::handshake::validation::{Evidence, judge};
 use crate::identity::{Identity, PeerIdentity};
 use crate::lane::Lane;
 use crate::limits::Limits;

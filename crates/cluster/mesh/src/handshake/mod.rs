@@ -15,7 +15,7 @@
 //! |---|---|
 //! | `dial`, `accept` | the two sides |
 //! | `hello`, `message` | their messages |
-//! | `admission`, `judge` | their credentials, and the decision |
+//! | `admission`, `validation` | their credentials, and the decision |
 //! | `fuzzing` | entry points for the fuzz targets |
 
 mod accept;
@@ -24,10 +24,10 @@ mod dial;
 mod error;
 pub mod fuzzing;
 mod hello;
-mod judge;
 mod message;
 #[cfg(test)]
 mod tests;
+mod validation;
 
 /// How many encrypted bytes TLS buffers before it waits for the connection. This is enough to send a batch of frames in one write.
 const SEND_BYTES: usize = 256 << 10;

@@ -18,8 +18,8 @@ use crate::handshake::{Admission, Admitted, HandshakeError, RefusalCode};
 use crate::lane::Lane;
 use crate::link::backoff::Backoff;
 use crate::link::reachability::DialFailure;
+use crate::link::replacement::{ConnectionCertificates, PAUSE_MAX, PAUSE_MIN};
 use crate::link::status::{LinkState, LinkStatus};
-use crate::link::succession::{PAUSE_MAX, PAUSE_MIN, ConnectionCertificates};
 use crate::network::Network;
 use crate::rpc::{ConnectionEnd, RequestClient};
 use crate::stats::{Stats, Traffic, wall_clock_ms};
@@ -197,7 +197,12 @@ impl Link {
         }
     }
 
-    fn start<'a>(&'a self, admitted: Admitted, admission: &'a Admission, stop: &CancellationToken) -> ActiveConnection<'a> {
+    fn start<'a>(
+        &'a self,
+        admitted: Admitted,
+        admission: &'a Admission,
+        stop: &CancellationToken,
+    ) -> ActiveConnection<'a> {
         let client = RequestClient::new(admission.limits.lane(self.lane));
         let stop = stop.child_token();
         let (runs, stops) = (client.clone(), stop.clone());

@@ -3,8 +3,8 @@
 mod backoff;
 mod dialler;
 mod reachability;
+mod replacement;
 mod status;
-mod succession;
 
 pub(crate) use dialler::{Link, LinkEvent, dial};
 pub use reachability::PeerReachability;

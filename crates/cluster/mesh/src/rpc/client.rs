@@ -18,7 +18,7 @@ use crate::error::{CallError, NotSentReason, UnknownReason};
 use crate::handler::Body;
 use crate::handshake::{Admission, Admitted, PeerChain};
 use crate::limits::{LaneLimits, Limits};
-use crate::rpc::fair::first_of;
+use crate::rpc::fair_select::first_of;
 use crate::rpc::ping::{ConnectionEnd, farewell, goodbye, keep_alive, linger};
 use crate::stats::Stats;
 use crate::wire::frame::{Frame, FrameKind};

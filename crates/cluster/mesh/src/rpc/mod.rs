@@ -4,10 +4,10 @@
 //! |---|---|
 //! | `client` | the client side |
 //! | `server`, `jobs` | the server side |
-//! | `ping`, `fair` | keep-alive pings; fair, deterministic polling of two futures |
+//! | `ping`, `fair_select` | keep-alive pings; fair, deterministic polling of two futures |
 
 mod client;
-mod fair;
+mod fair_select;
 mod jobs;
 mod ping;
 mod server;

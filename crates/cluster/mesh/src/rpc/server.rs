@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use crate::error::{CODE_BUSY, CODE_SHUTDOWN};
 use crate::handler::Handler;
 use crate::handshake::{Admission, Admitted};
-use crate::rpc::fair::first_of;
+use crate::rpc::fair_select::first_of;
 use crate::rpc::jobs::Jobs;
 use crate::rpc::ping::{ConnectionEnd, farewell, goodbye, linger, watch_silence};
 use crate::stats::Stats;

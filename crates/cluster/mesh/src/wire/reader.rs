@@ -88,8 +88,9 @@ mod tests {
     #[tokio::test]
     async fn frames_arrive_intact_however_the_bytes_are_split() {
         let (mut near, far) = tokio::io::duplex(7);
-        let frames: Vec<Frame> =
-            (0..20).map(|id| Frame::new(FrameKind::Response, id, Bytes::from(vec![id as u8; id as usize * 37]))).collect();
+        let frames: Vec<Frame> = (0..20)
+            .map(|id| Frame::new(FrameKind::Response, id, Bytes::from(vec![id as u8; id as usize * 37])))
+            .collect();
         let mut wire = BytesMut::new();
         for frame in &frames {
             frame.put_head(&mut wire);

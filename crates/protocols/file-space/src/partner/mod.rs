@@ -8,7 +8,7 @@
 //! | `names` | client paths and namespace changes |
 //! | `visible_entry`, `attributes` | the entry that an account finds under a path |
 //! | `listing` | folder listings |
-//! | `start` | whether an upload replaces, resumes or appends |
+//! | `upload_mode` | whether an upload replaces, resumes or appends |
 //! | `upload` | an upload from its beginning to its end |
 //! | `attempt` | the log rows for an upload that replaces or resumes |
 //! | `rescue` | uploads whose node has died |
@@ -21,8 +21,8 @@ mod listing;
 mod names;
 mod recent_uploads;
 mod rescue;
-mod start;
 mod upload;
+mod upload_mode;
 mod visible_entry;
 
 use std::collections::VecDeque;
@@ -37,8 +37,8 @@ pub use attributes::Attributes;
 pub use listing::Listing;
 pub use names::{below_the_top, resolve, resolve_file};
 pub use rescue::rescue;
-pub use start::Mode;
 pub use upload::{PAUSE, Received, Upload};
+pub use upload_mode::Mode;
 pub use visible_entry::VisibleEntry;
 
 pub(crate) use active_uploads::ActiveUploads;
@@ -47,7 +47,7 @@ pub(crate) use recent_uploads::RecentUploads;
 use crate::authority::Caller;
 use crate::limits::Presence;
 use crate::problem::Problem;
-use start::{ReportedSize, Version};
+use upload_mode::{ReportedSize, Version};
 
 /// The number of reported sizes that a connection remembers. Clients query one size at a time, or a few in advance.
 const REPORTED_MAX: usize = 64;

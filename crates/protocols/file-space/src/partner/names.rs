@@ -9,7 +9,7 @@ use crate::admission::check_folder_above;
 use crate::authority::{Operation, Permit};
 use crate::codes;
 use crate::problem::Problem;
-use crate::spelling::spelled;
+use crate::unicode_names::spelled;
 
 /// Resolves a path relative to the account's root, which is both `/` and the client's initial folder. Dot segments are resolved, and cannot
 /// go above the root.

@@ -7,7 +7,7 @@ use flotilla_model::{Entry, FileRecord, PartialUpload};
 use tokio::time::{Instant, timeout_at};
 
 use super::rescue::{RESCUE_PATIENCE, may_be_rescued};
-use super::start::{ReportedSize, Version};
+use super::upload_mode::{ReportedSize, Version};
 use super::{Attributes, Partner};
 use crate::authority::{Operation, Permit};
 use crate::codes;

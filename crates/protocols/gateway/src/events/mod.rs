@@ -4,24 +4,24 @@
 //! |---|---|
 //! | `target`, `head` | paths below `/events`, and the headers that all requests share |
 //! | `post` | `POST /events`: one event or an array |
-//! | `one` | `GET` and `DELETE /events/ID` |
+//! | `by_id` | `GET` and `DELETE /events/ID` |
 //! | `open`, `stream_guard` | whether a stream may begin, and whether it may continue |
 //! | `stream`, `input`, `lines` | `POST /events/stream`: a body of lines, each answered individually |
-//! | `event`, `batch`, `publish`, `answers` | parsing, batching, proposing and answering events |
+//! | `event`, `batch`, `publish`, `results` | parsing, batching, proposing and answering events |
 //! | `follow`, `subscription`, `frames` | `GET /events/stream`: the journal as server-sent events |
 
-mod answers;
 mod batch;
+mod by_id;
 mod event;
 mod follow;
 mod frames;
 mod head;
 mod input;
 mod lines;
-mod one;
 mod open;
 mod post;
 mod publish;
+mod results;
 mod stream;
 mod stream_guard;
 mod subscription;
@@ -56,8 +56,8 @@ pub(crate) async fn answer(
         (EventTarget::All, "POST") => post::post(context, head, payload).await,
         (EventTarget::Stream, "POST") => open::publisher(context, head, payload).await,
         (EventTarget::Stream, "GET") => open::follower(context, head, client_left).await,
-        (EventTarget::One(id), "GET" | "HEAD") => one::get(context, head, id).await,
-        (EventTarget::One(id), "DELETE") => one::cancel(context, head, id).await,
+        (EventTarget::One(id), "GET" | "HEAD") => by_id::get(context, head, id).await,
+        (EventTarget::One(id), "DELETE") => by_id::cancel(context, head, id).await,
         (_, other) => {
             let problem = Problem::new(&codes::METHOD_NOT_ALLOWED, format!("{other:.20} is not allowed on this path"));
             Err(problem.with(header::ALLOW, target.allow()))

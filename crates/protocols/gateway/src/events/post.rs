@@ -14,11 +14,11 @@ use tokio::sync::SemaphorePermit;
 
 use crate::access::authenticate;
 use crate::context::Context;
-use crate::events::answers::{write_one, write_results};
 use crate::events::batch::{Batch, BatchResults, EventResult};
 use crate::events::event::{EventReader, event_key};
 use crate::events::head::{check_media_type, trace_id};
 use crate::events::publish::{pressure, publish, slow_down};
+use crate::events::results::{write_one, write_results};
 use crate::request::body::Body;
 use crate::request::head::{RequestHead, text};
 use flotilla_file_space::BodyError;

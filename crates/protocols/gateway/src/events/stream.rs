@@ -20,11 +20,11 @@ use futures::{FutureExt, Stream, StreamExt};
 use tokio::time::{Instant, sleep_until};
 
 use crate::context::Context;
-use crate::events::answers::write_lines;
 use crate::events::batch::{Batch, BatchResults};
 use crate::events::event::EventReader;
 use crate::events::input::{Read, StreamInput};
 use crate::events::publish::{pressure, publish, slow_down};
+use crate::events::results::write_lines;
 use crate::events::stream_guard::StreamGuard;
 use flotilla_file_space::OwnedGauge;
 use flotilla_file_space::Problem;

@@ -12,17 +12,17 @@
 //! | `connection`, `activity` | connection timeouts, and whether a request is in progress |
 //! | `service` | dispatch of requests to handlers |
 //! | `cross_origin` | CORS |
-//! | `answer_body` | response bodies and their metrics |
+//! | `response_body` | response bodies and their metrics |
 
 mod activity;
-mod answer_body;
 mod connection;
 mod connections;
 mod cross_origin;
 mod gateway;
 mod listener;
+mod response_body;
 mod service;
 
-pub(crate) use answer_body::LongLived;
 pub(crate) use connections::Connections;
 pub use gateway::{Gateway, StartError};
+pub(crate) use response_body::LongLived;

@@ -12,8 +12,8 @@ use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::answers::ResponseQueue;
 use crate::attributes::RequestedAttributes;
+use crate::responses::ResponseQueue;
 use crate::wire::Write;
 
 /// The limit on bytes buffered out of order. Clients with 64 requests in flight are ahead by a megabyte or two.
@@ -235,7 +235,7 @@ impl Inbox {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::answers::answers;
+    use crate::responses::answers;
 
     fn inbox(is_append: bool) -> (Inbox, mpsc::UnboundedSender<Message>) {
         let (sender, receiver) = mpsc::unbounded_channel();

@@ -21,8 +21,8 @@ use flotilla_model::FilePath;
 use tokio::sync::{Semaphore, mpsc};
 use tokio::task::JoinHandle;
 
-use crate::answers::ResponseQueue;
 use crate::attributes::RequestedAttributes;
+use crate::responses::ResponseQueue;
 use crate::session::Partner;
 use crate::wire::Write;
 use inbox::{Inbox, Message};

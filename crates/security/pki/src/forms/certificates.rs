@@ -7,7 +7,7 @@ use rustls_pki_types::CertificateDer;
 
 use super::ber::to_der;
 use super::content::Content;
-use super::foreign::ForeignForm;
+use super::unsupported::ForeignForm;
 use crate::certificate::{CHAIN_LENGTH_MAX, CertificateError, CertificateInfo, to_pem};
 
 /// Larger than the longest chain, even with large keys, many names and the widest text encoding.

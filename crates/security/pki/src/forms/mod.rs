@@ -4,16 +4,16 @@
 //! |---|---|
 //! | `content` | format detection: PEM in any text encoding, or binary |
 //! | `certificates` | the certificates of a file: PEM, DER, PKCS#7 |
-//! | `foreign` | formats that are recognised but not supported, with the command that converts them |
+//! | `unsupported` | formats that are recognised but not supported, with the command that converts them |
 //! | `old_keys` | private key formats that predate PKCS#8 |
 //! | `ber` | the looser encoding that some programs write for PKCS#7 and PKCS#12 |
 
 pub(crate) mod ber;
 mod certificates;
 pub(crate) mod content;
-mod foreign;
 pub(crate) mod old_keys;
+mod unsupported;
 
 pub use certificates::{CERTIFICATES_MAX_BYTES, certificates_to_pem, read_certificates};
 pub(crate) use certificates::{in_binary, in_block};
-pub use foreign::ForeignForm;
+pub use unsupported::ForeignForm;

@@ -1,12 +1,12 @@
 //! PKCS#12 (`.p12`, `.pfx`): a password-protected certificate with its chain and key, as exchanged by OpenSSL, Java's keytool and browsers.
 //!
 //! `p12-keystore` reads and writes the format in DER. Before it reads a file, this module estimates the cost (`cost`), verifies the MAC
-//! (`mac`), and converts BER to DER (`plain`). `crate::bundle` then checks that the result is one certificate with its key.
+//! (`mac`), and converts BER to DER (`decrypt`). `crate::bundle` then checks that the result is one certificate with its key.
 
 mod container;
 mod cost;
+mod decrypt;
 mod mac;
-mod plain;
 
 use p12_keystore::error::Error;
 use p12_keystore::{
@@ -20,7 +20,7 @@ use crate::bundle::BundleItems;
 use crate::fingerprint::Fingerprint;
 use crate::key_file::PrivateKey;
 
-pub(crate) use plain::is_pfx;
+pub(crate) use decrypt::is_pfx;
 
 /// About ten times the size of a key with a chain of several certificates.
 pub(crate) const FILE_MAX_BYTES: usize = 64 * 1024;
@@ -80,7 +80,7 @@ pub enum Pkcs12Error {
 
 /// Reads all keys and certificates from a file.
 pub(crate) fn read(file: &[u8], password: &str) -> Result<BundleItems, Pkcs12Error> {
-    let file = plain::open(file, password)?;
+    let file = decrypt::open(file, password)?;
     let archive = Pkcs12Archive::from_pkcs12(&file, password).map_err(read_error)?;
     let key = |bag: &p12_keystore::PrivateKeyBag| {
         (bag.friendly_name.clone(), PrivateKey::from_pkcs8(bag.key.as_der().to_vec()))

@@ -7,7 +7,7 @@ use crate::credentials::key_matches;
 use crate::forms::read_certificates;
 use crate::local::LocalCertificate;
 use crate::request::CertificateRequest;
-use crate::usable::UnusableCertificate;
+use crate::suitability::UnusableCertificate;
 
 impl Store {
     /// Stores a request until its reply arrives. If the alias already has a certificate, the request renews it.

@@ -7,7 +7,7 @@ use flotilla_model::{AccountName, Sha256, State};
 use super::{Caller, Credential, remote_address};
 use crate::error::ApiError;
 use crate::problems::Code;
-use crate::server::shown_certificate::ShownCertificate;
+use crate::server::client_certificate::ShownCertificate;
 use crate::server::{Admin, now_ms};
 
 /// Returns `None` if no certificate was presented. The console requires a session instead, because sessions expire and have CSRF tokens.

@@ -2,11 +2,11 @@
 //! that can delay data, hold it back (partition) or drop it (crash). It uses only tokio's clock and its own seeded generator, so it is
 //! deterministic under a paused clock.
 
-mod carrier;
+mod connection;
+mod injector;
 mod listener;
 #[cfg(test)]
 mod tests;
-mod injector;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,8 +20,8 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use crate::network::{BoxedStream, Listener, Network};
-use listener::MemoryListener;
 use injector::FaultInjector;
+use listener::MemoryListener;
 
 pub use injector::MemoryFaults;
 
@@ -158,7 +158,7 @@ impl MemoryNetwork {
         let mut table = self.shared.table.lock();
         let entry = table.listeners.get(address).ok_or_else(refused)?;
         let over = CancellationToken::new();
-        let (near, far) = carrier::connect(&self.shared, [&self.name, &host], over.clone());
+        let (near, far) = connection::connect(&self.shared, [&self.name, &host], over.clone());
         entry.connections.try_send((far, self.name.clone())).map_err(|_| refused())?;
         table.connections.retain(|connection| !connection.over.is_cancelled());
         table.connections.push(Connection { ends: [self.name.clone(), host], over });

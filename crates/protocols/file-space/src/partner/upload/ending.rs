@@ -8,7 +8,7 @@ use super::{Received, Upload};
 use crate::authority::Operation;
 use crate::codes;
 use crate::partner::attempt::{row_ids, tidy_rows};
-use crate::partner::start::{Start, changed};
+use crate::partner::upload_mode::{Start, changed};
 use crate::partner::{Attributes, Partner, VisibleEntry};
 use crate::partners::{new_id, now_ms};
 use crate::problem::Problem;

@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::active_uploads::UploadRegistration;
 use super::attempt::{UploadAttempt, drop_rows, row_ids};
-use super::start::{ReportedSize, Start};
+use super::upload_mode::{ReportedSize, Start};
 use super::{Attributes, LiveAttributes, Mode, Partner, VisibleEntry, below_the_top};
 use crate::admission::{check_folder_above, over_quota};
 use crate::authority::{Operation, Permit};

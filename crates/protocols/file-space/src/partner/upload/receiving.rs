@@ -14,7 +14,7 @@ use crate::admission::{ReplicaPlan, SizeLimit, over_quota, slot_in_turn};
 use crate::authority::BoxError;
 use crate::limits::Direction;
 use crate::partner::attempt::row_ids;
-use crate::partner::start::Start;
+use crate::partner::upload_mode::Start;
 use crate::problem::Problem;
 use crate::space::download::open_even_if_held;
 use crate::space::storage::{IncomingFile, NewFile, Sender, receive};

@@ -3,7 +3,7 @@
 use flotilla_config::parameters::TlsPort;
 use flotilla_model::{NodeId, State};
 
-use super::verdict::alias_of;
+use super::validation::alias_of;
 use crate::error::ApiError;
 use crate::problems::Code;
 

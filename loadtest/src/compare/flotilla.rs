@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 
 use super::contender::Group;
 use super::{CompareArguments, Values, files};
-use crate::events::{self, Driver, Queue, end_to_end, pace, publish};
+use crate::events::{self, Driver, Queue, end_to_end, latency, publish};
 use crate::figures;
 use crate::statistics::percentile_ms;
 use crate::testbed::Testbed;
@@ -62,7 +62,7 @@ async fn of_events(testbed: &Testbed, arguments: &CompareArguments) -> Result<Va
         }
     }
     values.insert("process_per_s".to_owned(), end_to_end::run(&queue, &driver, stream, duration).await?.rate);
-    let paced = pace::run(&queue, &driver, stream, duration).await?;
+    let paced = latency::run(&queue, &driver, stream, duration).await?;
     values.insert("pace_p50_ms".to_owned(), paced.p50_ms);
     values.insert("pace_p99_ms".to_owned(), paced.p99_ms);
     Ok(values)

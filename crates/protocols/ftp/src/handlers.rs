@@ -10,7 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::command::{Command, read_time, show_time};
 use crate::control::Reply;
-use crate::data::{DataConnection, Passive};
+use crate::data_connection::{DataConnection, Passive};
 use crate::download::{Download, broken};
 use crate::listing::{Form, line};
 use crate::session::{Session, Transfer};
