@@ -5,7 +5,7 @@
 //! the nodes must converge on one state, and nothing that was acknowledged may be missing.
 //!
 //! There are two scenarios, which differ in how the nodes are connected. Over simulated wires, each message is delayed or lost
-//! independently, which is fast and is the harder test of consensus. Over the mesh (with its handshakes, admission, lanes, frames and
+//! independently, which is fast and is the harder test of consensus. Over the mesh (with its handshakes, admission, traffic classes, frames and
 //! back-off, on an in-memory network), connections break, stall and are re-established, as in a real node.
 //!
 //! The seed determines everything: the same seed gives the same run, event by event, even over the mesh. This requires:
@@ -21,7 +21,7 @@
 //! signatures are. Certificates are checked against the real clock, which has no effect as long as they are valid.
 //!
 //! Each node runs the real cores of its failure detector, membership, ticker and worker pool (`actors/`). The supervised actors around them
-//! are not simulated, nor is the bulk lane with its files.
+//! are not simulated, nor are the bulk connections with their files.
 //!
 //! `cargo xtask sim --seeds 2000` runs many seeds, with our crates optimised. A failing seed writes its trace to a file and prints the
 //! command that repeats it. With the feature `planted-bugs`, the simulation must find deliberately inserted bugs: `cargo xtask sim

@@ -9,7 +9,7 @@ pub(crate) const PERIOD: Duration = Duration::from_millis(50);
 pub(crate) const TRANSFERS: u64 = 200;
 /// One command each for the upload, the claim and the completion.
 const COMMANDS_PER_TRANSFER: f64 = 3.0;
-/// Heartbeat rate on the Raft lane, per follower.
+/// Heartbeat rate on the Raft connection, per follower.
 const HEARTBEATS_PER_S: f64 = 10.0;
 /// Appends per second to each follower, at the rate of a pipeline over a long link.
 const APPENDS_PER_S: f64 = 200.0;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::sim::SimTransport;
-use flotilla_consensus::{Lane, Transport, TransportError};
+use flotilla_consensus::{TrafficClass, Transport, TransportError};
 use flotilla_model::NodeId;
 
 /// Message and byte counters for all nodes together.
@@ -39,12 +39,12 @@ impl Transport for Counted {
     async fn call(
         &self,
         to: NodeId,
-        lane: Lane,
+        class: TrafficClass,
         request: Vec<Bytes>,
         deadline: Duration,
     ) -> Result<Bytes, TransportError> {
         self.traffic.count(&request);
-        let answer = self.inner.call(to, lane, request, deadline).await?;
+        let answer = self.inner.call(to, class, request, deadline).await?;
         self.traffic.count(std::slice::from_ref(&answer));
         Ok(answer)
     }

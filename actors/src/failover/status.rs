@@ -13,7 +13,7 @@ pub struct PeerStatus {
     pub health: Health,
     /// The state of the link to the peer.
     pub level: LinkLevel,
-    /// Round-trip time of the liveness lane.
+    /// Round-trip time of the liveness connection.
     pub round_trip_us: Option<u64>,
     /// The last index in the peer's log, according to its heartbeat.
     pub last_log_index: Option<u64>,

@@ -16,7 +16,7 @@ pub struct Peer {
     pub address: String,
 }
 
-/// The state of a peer's liveness lane. `since_ms` is when the link entered this state, in milliseconds since the Unix epoch. Decisions use
+/// The state of a peer's liveness connection. `since_ms` is when the link entered this state, in milliseconds since the Unix epoch. Decisions use
 /// their own clock instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(tag = "level", rename_all = "snake_case")]
@@ -54,7 +54,7 @@ impl LinkLevel {
 pub struct LinkView {
     pub node: NodeId,
     pub level: LinkLevel,
-    /// Round-trip time of the liveness lane.
+    /// Round-trip time of the liveness connection.
     pub round_trip_us: Option<u64>,
     /// Connections made so far.
     pub connects: u64,
@@ -81,7 +81,7 @@ pub trait FitnessSource: Send + Sync + 'static {
     fn fitness(&self) -> Fitness;
 }
 
-/// The status message that nodes exchange on the liveness lane. Fields are only added, at the end.
+/// The status message that nodes exchange on the liveness connection. Fields are only added, at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Heartbeat {
     /// The sender.

@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use criterion::{Criterion, Throughput};
 use flotilla_consensus::disk::DirectoryDisk;
-use flotilla_consensus::{Config, Consensus, Lane, PeerAddress, Transport, TransportError};
+use flotilla_consensus::{Config, Consensus, PeerAddress, TrafficClass, Transport, TransportError};
 use flotilla_model::NodeId;
 
 use crate::{BATCH, runtime, state};
@@ -33,7 +33,7 @@ struct Nobody;
 
 #[async_trait]
 impl Transport for Nobody {
-    async fn call(&self, to: NodeId, _: Lane, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
+    async fn call(&self, to: NodeId, _: TrafficClass, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
         Err(TransportError::Unreachable { reason: format!("there is no node {to}") })
     }
 }

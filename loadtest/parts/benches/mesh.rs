@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use criterion::{Criterion, Throughput};
 use flotilla_mesh::{
-    ChunkReader, ChunkWriter, Handler, Identity, Lane, Mesh, MeshConfig, PeerRole, Refusal, TcpNetwork,
+    ChunkReader, ChunkWriter, Handler, Identity, Mesh, MeshConfig, PeerRole, Refusal, TcpNetwork, TrafficClass,
 };
 use flotilla_model::NodeId;
 use flotilla_pki::{Authority, ClusterSecret, CredentialsHandle, SecretHandle, SecretSet};
@@ -27,7 +27,7 @@ pub(crate) fn measure(criterion: &mut Criterion) {
     group.throughput(Throughput::Elements(1));
     let record = Bytes::from(vec![7; RECORD_BYTES]);
     group.bench_function("round-trip-1kib", |bencher| {
-        bencher.iter(|| runtime.block_on(first.call(SECOND, Lane::Control, record.clone(), TIMEOUT)).unwrap());
+        bencher.iter(|| runtime.block_on(first.call(SECOND, TrafficClass::Control, record.clone(), TIMEOUT)).unwrap());
     });
     group.throughput(Throughput::Bytes(UPLOADED_BYTES as u64));
     let chunk = Bytes::from(vec![7; CHUNK_BYTES]);
@@ -51,7 +51,7 @@ async fn pair() -> (Mesh, Mesh) {
     let (authority, secret) = (tls::authority(), ClusterSecret::generate().unwrap());
     let (first, second) = (node(1, &authority, &secret).await, node(2, &authority, &secret).await);
     first.set_peers(BTreeMap::from([(SECOND, second.local_address().to_owned())]));
-    first.connected(SECOND, Lane::Control, TIMEOUT).await.unwrap();
+    first.connected(SECOND, TrafficClass::Control, TIMEOUT).await.unwrap();
     (first, second)
 }
 
@@ -74,7 +74,7 @@ struct Service;
 
 #[async_trait]
 impl Handler for Service {
-    async fn request(&self, _: NodeId, _: Lane, body: Bytes) -> Result<Bytes, Refusal> {
+    async fn request(&self, _: NodeId, _: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
         Ok(body)
     }
 

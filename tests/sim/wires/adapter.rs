@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_actor_ports::decode_heartbeat;
 use flotilla_actors::failover::Heartbeats;
-use flotilla_consensus::{Consensus, Lane, Transport, TransportError};
+use flotilla_consensus::{Consensus, TrafficClass, Transport, TransportError};
 use flotilla_mesh::{CallError, Handler, Mesh, Refusal};
 use flotilla_model::NodeId;
 use parking_lot::Mutex;
@@ -19,15 +19,15 @@ impl Transport for MeshTransport {
     async fn call(
         &self,
         to: NodeId,
-        lane: Lane,
+        class: TrafficClass,
         request: Vec<Bytes>,
         deadline: Duration,
     ) -> Result<Bytes, TransportError> {
-        let lane = match lane {
-            Lane::Raft => flotilla_mesh::Lane::Raft,
-            Lane::Control => flotilla_mesh::Lane::Control,
+        let class = match class {
+            TrafficClass::Raft => flotilla_mesh::TrafficClass::Raft,
+            TrafficClass::Control => flotilla_mesh::TrafficClass::Control,
         };
-        self.0.call(to, lane, request, deadline).await.map_err(|error| match error {
+        self.0.call(to, class, request, deadline).await.map_err(|error| match error {
             CallError::NotSent(_) => TransportError::Unreachable { reason: error.to_string() },
             CallError::Unknown(_) | CallError::Refused(_) => TransportError::Unknown { reason: error.to_string() },
         })
@@ -43,17 +43,17 @@ pub(super) struct MeshHandler {
 
 #[async_trait]
 impl Handler for MeshHandler {
-    async fn request(&self, from: NodeId, lane: flotilla_mesh::Lane, body: Bytes) -> Result<Bytes, Refusal> {
-        let lane = match lane {
-            flotilla_mesh::Lane::Raft => Lane::Raft,
-            flotilla_mesh::Lane::Control => Lane::Control,
-            flotilla_mesh::Lane::Liveness => {
+    async fn request(&self, from: NodeId, class: flotilla_mesh::TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
+        let class = match class {
+            flotilla_mesh::TrafficClass::Raft => TrafficClass::Raft,
+            flotilla_mesh::TrafficClass::Control => TrafficClass::Control,
+            flotilla_mesh::TrafficClass::Liveness => {
                 self.beats.put(from, decode_heartbeat(&body)?);
                 return Ok(Bytes::new());
             }
-            other => return Err(Refusal::new(400, format!("nothing is asked on the lane {other:?}"))),
+            other => return Err(Refusal::new(400, format!("nothing is asked in the traffic class {other:?}"))),
         };
         let consensus = self.consensus.lock().clone().ok_or_else(|| Refusal::new(503, "the node is starting"))?;
-        Ok(consensus.handle(from, lane, body).await)
+        Ok(consensus.handle(from, class, body).await)
     }
 }

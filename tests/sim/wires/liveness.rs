@@ -1,4 +1,4 @@
-//! Emulates what the mesh's liveness lane would report to the actors, for wires that have no connections.
+//! Emulates what the mesh's liveness connection would report to the actors, for wires that have no connections.
 //!
 //! A process that dies leaves evidence shortly afterwards: its connections are reset, and its host refuses new ones. Across a cut there is
 //! no way to tell whether the other node is alive.

@@ -1,4 +1,4 @@
-//! The real mesh over an in-memory network, including handshakes, admission, lanes, framing and back-off.
+//! The real mesh over an in-memory network, including handshakes, admission, traffic classes, framing and back-off.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -16,7 +16,7 @@ pub(super) fn encode(heartbeat: &Heartbeat) -> Result<Bytes, postcard::Error> {
     postcard::to_extend(&(heartbeat, further, heartbeat.current), vec![FORMAT_VERSION]).map(Bytes::from)
 }
 
-/// Decodes a heartbeat received on the liveness lane.
+/// Decodes a heartbeat received on the liveness connection.
 pub fn decode(bytes: &[u8]) -> Result<Heartbeat, Refusal> {
     let malformed = || Refusal::new(CODE_MALFORMED, "the heartbeat cannot be read");
     let unreadable = |_| malformed();

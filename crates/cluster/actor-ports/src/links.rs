@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flotilla_actors::ports::{Changes, Heartbeat, LinkLevel, LinkView, MeshLinks, MeshListener, Peer, changes};
-use flotilla_mesh::{Lane, LinkStatus, Mesh, PeerReachability};
+use flotilla_mesh::{LinkStatus, Mesh, PeerReachability, TrafficClass};
 use flotilla_model::NodeId;
 use tokio::runtime::Handle;
 
@@ -48,7 +48,7 @@ impl MeshLinks for Links {
         let levels = self.mesh.watch_links().borrow().clone();
         let statuses = self.mesh.links();
         let liveness = |node: NodeId| -> Option<&LinkStatus> {
-            statuses.iter().find(|status| status.peer == node && status.lane == Lane::Liveness)
+            statuses.iter().find(|status| status.peer == node && status.class == TrafficClass::Liveness)
         };
         let view = |(node, reachability): (&NodeId, &PeerReachability)| {
             let status = liveness(*node);
@@ -78,7 +78,7 @@ impl MeshLinks for Links {
             let (mesh, body) = (self.mesh.clone(), body.clone());
             // The task ends no later than the deadline.
             self.runtime.spawn(async move {
-                if let Err(error) = mesh.call(node, Lane::Liveness, body, HEARTBEAT_DEADLINE).await {
+                if let Err(error) = mesh.call(node, TrafficClass::Liveness, body, HEARTBEAT_DEADLINE).await {
                     tracing::trace!(%node, %error, "heartbeat was not delivered");
                 }
             });

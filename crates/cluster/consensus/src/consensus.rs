@@ -27,7 +27,7 @@ use crate::replace::ReplaceError;
 use crate::restored::{Divergence, Situation, VotingRight};
 use crate::state_machine::PublishedState;
 use crate::status::{self, RoleWatch, Status, StatusWatch};
-use crate::transport::{Lane, Transport};
+use crate::transport::{TrafficClass, Transport};
 use crate::types::{PeerAddress, Raft};
 use crate::wire::{self, Refusal, RequestKind};
 
@@ -161,9 +161,9 @@ impl Consensus {
     }
 
     /// Handles a call from another node. `from` is the caller as authenticated by the mesh.
-    pub async fn handle(&self, from: NodeId, lane: Lane, request: Bytes) -> Bytes {
+    pub async fn handle(&self, from: NodeId, class: TrafficClass, request: Bytes) -> Bytes {
         // Tracked from here on, so that shutdown waits for the call.
-        match self.inner.tasks.track_future(self.answer(from, lane, &request)).await {
+        match self.inner.tasks.track_future(self.answer(from, class, &request)).await {
             Ok(answer) => answer,
             Err(refusal) => {
                 tracing::debug!(%from, reason = refusal.0, "refused a request");
@@ -172,19 +172,21 @@ impl Consensus {
         }
     }
 
-    async fn answer(&self, from: NodeId, lane: Lane, request: &Bytes) -> Result<Bytes, Refusal> {
+    async fn answer(&self, from: NodeId, class: TrafficClass, request: &Bytes) -> Result<Bytes, Refusal> {
         if self.inner.stop.is_cancelled() {
             return Err(Refusal("the node is stopping".to_owned()));
         }
         let (kind, body) = wire::accept_request(request)?;
-        match (lane, kind) {
-            (Lane::Control, RequestKind::Forward) => self.inner.forward_server.handle(from, body).await,
-            (Lane::Control, RequestKind::ReadIndex) => read::handle(&self.inner.raft, from, &self.inner.awaited).await,
-            (Lane::Control, RequestKind::Situation) => {
+        match (class, kind) {
+            (TrafficClass::Control, RequestKind::Forward) => self.inner.forward_server.handle(from, body).await,
+            (TrafficClass::Control, RequestKind::ReadIndex) => {
+                read::handle(&self.inner.raft, from, &self.inner.awaited).await
+            }
+            (TrafficClass::Control, RequestKind::Situation) => {
                 wire::answer(&Situation::of(&self.inner.raft, &self.inner.log.reader(), &self.inner.right))
             }
-            (Lane::Raft, kind) => self.inner.raft_server.handle(from, kind, body).await,
-            (Lane::Control, _) => Err(Refusal("wrong lane".to_owned())),
+            (TrafficClass::Raft, kind) => self.inner.raft_server.handle(from, kind, body).await,
+            (TrafficClass::Control, _) => Err(Refusal("wrong lane".to_owned())),
         }
     }
 

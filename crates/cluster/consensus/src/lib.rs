@@ -65,5 +65,5 @@ pub use runtime::{random_below, random_u64, seed_randomness};
 pub use snapshot::SnapshotError;
 pub use start::StartError;
 pub use status::{PeerProgress, Role, RoleWatch, Status, StatusWatch};
-pub use transport::{Lane, Transport, TransportError};
+pub use transport::{TrafficClass, Transport, TransportError};
 pub use types::PeerAddress;

@@ -16,7 +16,7 @@ use tokio::time::{Instant, timeout_at};
 use crate::commit_waiters::CommitWaiters;
 use crate::election::succeeded;
 use crate::state_machine::PublishedState;
-use crate::transport::{Lane, Transport};
+use crate::transport::{TrafficClass, Transport};
 use crate::types::Raft;
 use crate::wire::{self, Refusal, RequestKind};
 
@@ -110,7 +110,7 @@ async fn read_index(raft: &Raft, node: NodeId, transport: &dyn Transport, deadli
 pub(crate) async fn ask(leader: NodeId, transport: &dyn Transport, deadline: Instant) -> Option<u64> {
     let time_left = deadline.saturating_duration_since(Instant::now());
     let message = vec![Bytes::copy_from_slice(&wire::head(RequestKind::ReadIndex))];
-    let answer = timeout_at(deadline, transport.call(leader, Lane::Control, message, time_left)).await;
+    let answer = timeout_at(deadline, transport.call(leader, TrafficClass::Control, message, time_left)).await;
     let reply = wire::accept_answer::<ReadIndexReply>(&answer.ok()?.ok()?);
     reply.ok()?.0
 }

@@ -6,9 +6,9 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_model::NodeId;
 
-/// The connection that a call uses. Lanes keep bulk traffic from delaying the messages that keep the cluster alive.
+/// The connection that a call uses. Traffic classes keep bulk traffic from delaying the messages that keep the cluster alive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum Lane {
+pub enum TrafficClass {
     /// Raft's own messages.
     Raft,
     /// Forwarded proposals and reads.
@@ -26,7 +26,7 @@ pub enum TransportError {
     Unknown { reason: String },
 }
 
-/// Calls other nodes. The other end answers with [`crate::Consensus::handle`]. As long as a lane's calls share one connection, their
+/// Calls other nodes. The other end answers with [`crate::Consensus::handle`]. As long as a traffic class's calls share one connection, their
 /// handlers are first polled in the order the calls were made.
 #[async_trait]
 pub trait Transport: Send + Sync + 'static {
@@ -34,7 +34,7 @@ pub trait Transport: Send + Sync + 'static {
     async fn call(
         &self,
         to: NodeId,
-        lane: Lane,
+        class: TrafficClass,
         request: Vec<Bytes>,
         deadline: Duration,
     ) -> Result<Bytes, TransportError>;

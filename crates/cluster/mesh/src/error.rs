@@ -31,7 +31,7 @@ pub enum NotSentReason {
     /// There is currently no connection.
     #[error("not connected: {0}")]
     NotConnected(String),
-    /// The body exceeds the lane's limit. A retry does not help.
+    /// The body exceeds the traffic class's limit. A retry does not help.
     #[error("a body of {length_bytes} bytes exceeds the limit of {limit_bytes}")]
     TooLong { length_bytes: usize, limit_bytes: usize },
     /// The deadline passed while the request was waiting for capacity.
@@ -46,9 +46,9 @@ pub enum NotSentReason {
     /// The peer is shutting down and did not process the request.
     #[error("the peer is shutting down and did not process the request")]
     PeerShutsDown,
-    /// The bulk lane carries only streams; requests use the other lanes.
+    /// Bulk connections carry only streams; requests use the other traffic classes.
     #[error("the bulk lane carries streams, not requests")]
-    WrongLane,
+    WrongClass,
 }
 
 /// Why the outcome of a request is unknown.

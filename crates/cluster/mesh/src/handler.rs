@@ -6,7 +6,7 @@ use flotilla_model::NodeId;
 
 use crate::bulk::{ChunkReader, ChunkWriter};
 use crate::error::Refusal;
-use crate::lane::Lane;
+use crate::traffic_class::TrafficClass;
 
 /// The code of the refusals below.
 const CODE_NOT_OFFERED: u16 = 501;
@@ -19,7 +19,7 @@ const CODE_NOT_OFFERED: u16 = 501;
 #[async_trait]
 pub trait Handler: Send + Sync + 'static {
     /// Answers a request.
-    async fn request(&self, from: NodeId, lane: Lane, body: Bytes) -> Result<Bytes, Refusal>;
+    async fn request(&self, from: NodeId, class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal>;
 
     /// Receives a stream. `chunks` yields `None` only when the sender has sent everything. An aborted or cut stream ends with an error, and
     /// the result of this function is then ignored.

@@ -3,7 +3,7 @@
 use flotilla_model::NodeId;
 use serde::{Deserialize, Serialize};
 
-use crate::lane::Lane;
+use crate::traffic_class::TrafficClass;
 
 /// A node's role in the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -44,7 +44,7 @@ pub struct PeerIdentity {
     /// The peer's node id, proven by the cluster secret, and by the certificate if that names a node.
     pub node_id: NodeId,
     pub role: PeerRole,
-    /// The lane that the connection carries.
-    pub lane: Lane,
+    /// The traffic class that the connection carries.
+    pub class: TrafficClass,
     pub software_version: String,
 }

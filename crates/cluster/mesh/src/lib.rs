@@ -1,6 +1,6 @@
-//! Connections between nodes: mutual TLS with a proof of the cluster secret, lanes, requests and streams.
+//! Connections between nodes: mutual TLS with a proof of the cluster secret, traffic classes, requests and streams.
 //!
-//! Each node dials every peer for its own requests, with one persistent connection per lane, and serves requests on the connections that
+//! Each node dials every peer for its own requests, with one persistent connection per traffic class, and serves requests on the connections that
 //! its peers dialled. The nodes therefore never have to agree on which of two connections to keep, and the health of each direction is
 //! tracked separately. Each bulk stream uses its own pooled connection.
 //!
@@ -11,7 +11,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `mesh`, `handler`, `identity`, `lane`, `limits` | the handle and its configuration |
+//! | `mesh`, `handler`, `identity`, `traffic_class`, `limits` | the handle and its configuration |
 //! | `peers`, `link`, `listener`, `refusals`, `tasks` | connections, dialled and accepted |
 //! | `handshake` | authentication and admission of peers |
 //! | `rpc`, `bulk`, `wire` | requests, streams, and their frames |
@@ -23,7 +23,6 @@ mod error;
 mod handler;
 mod handshake;
 mod identity;
-mod lane;
 mod limits;
 mod link;
 mod listener;
@@ -36,6 +35,7 @@ mod stats;
 mod tasks;
 #[cfg(test)]
 mod testing;
+mod traffic_class;
 mod wire;
 
 pub use bulk::{ChunkReader, ChunkWriter, StreamError, UploadStream};
@@ -43,11 +43,11 @@ pub use error::{BindError, CallError, DialError, NotSentReason, Refusal, Unknown
 pub use handler::{Body, Handler};
 pub use handshake::{HandshakeError, HandshakeStep, RefusalCode, fuzzing};
 pub use identity::{Identity, PeerIdentity, PeerRole};
-pub use lane::Lane;
-pub use limits::{LaneLimits, Limits};
+pub use limits::{ClassLimits, Limits};
 pub use link::{LinkState, LinkStatus, PeerReachability};
 pub use mesh::{BulkStatus, Mesh, MeshConfig};
 pub use network::{BoxedStream, Listener, MemoryFaults, MemoryNetwork, Network, Stream, TcpNetwork};
 pub use peers::Reachability;
-pub use stats::LaneTraffic;
+pub use stats::ClassTraffic;
+pub use traffic_class::TrafficClass;
 pub use wire::refusal::CutReason;

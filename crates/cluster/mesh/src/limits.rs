@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use crate::lane::Lane;
+use crate::traffic_class::TrafficClass;
 
-/// The limits of one lane's connection.
+/// The limits of one traffic class's connection.
 #[derive(Clone, Copy, Debug)]
-pub struct LaneLimits {
+pub struct ClassLimits {
     /// The maximum size of a request, a response or a chunk. A larger one ends the connection.
     pub body_max_bytes: usize,
     /// The limit on requests waiting for a response. Further callers wait until their deadline.
@@ -23,11 +23,11 @@ pub struct LaneLimits {
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// Pings detect a dead machine within a second. Round trips of less than that are normal between sites.
-    pub liveness: LaneLimits,
+    pub liveness: ClassLimits,
     /// A group-committed append may hold thousands of commands.
-    pub raft: LaneLimits,
-    /// The control lane carries many small concurrent requests.
-    pub control: LaneLimits,
+    pub raft: ClassLimits,
+    /// The control connection carries many small concurrent requests.
+    pub control: ClassLimits,
     /// The maximum size of a chunk in a bulk stream.
     pub chunk_max_bytes: usize,
     /// The maximum size of a bulk stream's header and response.
@@ -69,21 +69,21 @@ impl Default for Limits {
         let kib = 1024;
         let mib = 1024 * kib;
         Self {
-            liveness: LaneLimits {
+            liveness: ClassLimits {
                 body_max_bytes: 64 * kib,
                 in_flight_max: 256,
                 queued_max_bytes: mib,
                 ping_interval: Duration::from_millis(100),
                 silence_timeout: Duration::from_millis(1000),
             },
-            raft: LaneLimits {
+            raft: ClassLimits {
                 body_max_bytes: 32 * mib,
                 in_flight_max: 1024,
                 queued_max_bytes: 64 * mib,
                 ping_interval: Duration::from_secs(1),
                 silence_timeout: Duration::from_secs(10),
             },
-            control: LaneLimits {
+            control: ClassLimits {
                 body_max_bytes: 8 * mib,
                 in_flight_max: 4096,
                 queued_max_bytes: 32 * mib,
@@ -111,13 +111,13 @@ impl Default for Limits {
 }
 
 impl Limits {
-    /// The limits of a request lane. The bulk lane has no `LaneLimits` of its own, so they are derived from the bulk fields.
-    pub fn lane(&self, lane: Lane) -> LaneLimits {
-        match lane {
-            Lane::Liveness => self.liveness,
-            Lane::Raft => self.raft,
-            Lane::Control => self.control,
-            Lane::Bulk => LaneLimits {
+    /// The limits of a request class. The bulk class has no `ClassLimits` of its own, so they are derived from the bulk fields.
+    pub fn class(&self, class: TrafficClass) -> ClassLimits {
+        match class {
+            TrafficClass::Liveness => self.liveness,
+            TrafficClass::Raft => self.raft,
+            TrafficClass::Control => self.control,
+            TrafficClass::Bulk => ClassLimits {
                 body_max_bytes: self.chunk_max_bytes.max(self.bulk_header_max_bytes),
                 in_flight_max: 1,
                 queued_max_bytes: self.chunk_max_bytes,

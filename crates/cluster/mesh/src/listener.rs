@@ -1,7 +1,7 @@
-//! The accepting side: accepts connections, admits them, and serves them by lane.
+//! The accepting side: accepts connections, admits them, and serves them by traffic class.
 //!
 //! There are three limits. Handshakes beyond the limit wait in the listen queue. Admitted connections beyond the limit are refused as busy.
-//! Each peer has one connection per request lane: a newer connection replaces the older, which may finish its running requests.
+//! Each peer has one connection per request class: a newer connection replaces the older, which may finish its running requests.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,11 +16,11 @@ use crate::bulk;
 use crate::handler::Handler;
 use crate::handshake::{Admission, Admitted, HandshakeError};
 use crate::identity::PeerIdentity;
-use crate::lane::Lane;
 use crate::network::{BoxedStream, Listener};
 use crate::refusals::Refusals;
 use crate::rpc::{ServeContext, serve};
 use crate::tasks::Tasks;
+use crate::traffic_class::TrafficClass;
 
 /// The pause when file descriptors or memory run out. It gives other tasks time to release some.
 const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(50);
@@ -34,8 +34,8 @@ pub(crate) struct Acceptor {
     handler: Arc<dyn Handler>,
     handshakes: Arc<Semaphore>,
     connections: Arc<Semaphore>,
-    /// The current connection of each peer and request lane, which a newer one replaces.
-    newest: Mutex<HashMap<(NodeId, Lane), ConnectionSlot>>,
+    /// The current connection of each peer and request class, which a newer one replaces.
+    newest: Mutex<HashMap<(NodeId, TrafficClass), ConnectionSlot>>,
     refusals: Refusals,
     /// The tasks of all connections. The mesh waits for them at shutdown.
     tasks: Tasks,
@@ -140,36 +140,36 @@ impl Acceptor {
     }
 
     async fn serve(&self, admitted: Admitted) {
-        let PeerIdentity { node_id, lane, .. } = admitted.peer;
+        let PeerIdentity { node_id, class, .. } = admitted.peer;
         if let Some(reason) = admitted.previous_cut {
-            tracing::warn!(peer = node_id.0, ?lane, %reason, "the peer had disconnected this node");
+            tracing::warn!(peer = node_id.0, lane = ?class, %reason, "the peer had disconnected this node");
         }
-        if lane == Lane::Bulk {
+        if class == TrafficClass::Bulk {
             return bulk::serve(admitted, &self.admission, self.handler.clone(), &self.signals.stop).await;
         }
         let (superseded, expired) = (CancellationToken::new(), CancellationToken::new());
         let slot = ConnectionSlot { superseded: superseded.clone(), expired: expired.clone(), former_expired: None };
-        self.take_slot(node_id, lane, slot);
+        self.take_slot(node_id, class, slot);
         let handler = self.handler.clone();
         let serving =
             ServeContext { handler, stop: self.signals.stop.clone(), superseded: superseded.clone(), expired };
         let end = serve(admitted, &self.admission, serving).await;
-        tracing::debug!(peer = node_id.0, ?lane, %end, "an accepted connection ended");
+        tracing::debug!(peer = node_id.0, lane = ?class, %end, "an accepted connection ended");
         if !superseded.is_cancelled() {
-            self.newest.lock().remove(&(node_id, lane));
+            self.newest.lock().remove(&(node_id, class));
         }
     }
 
-    /// At most two connections per peer and lane are open: the newest and, briefly, its predecessor.
-    fn take_slot(&self, node: NodeId, lane: Lane, mut slot: ConnectionSlot) {
+    /// At most two connections per peer and traffic class are open: the newest and, briefly, its predecessor.
+    fn take_slot(&self, node: NodeId, class: TrafficClass, mut slot: ConnectionSlot) {
         let mut newest = self.newest.lock();
-        if let Some(older) = newest.remove(&(node, lane)) {
+        if let Some(older) = newest.remove(&(node, class)) {
             older.superseded.cancel();
             if let Some(former) = older.former_expired {
                 former.cancel();
             }
             slot.former_expired = Some(older.expired);
         }
-        newest.insert((node, lane), slot);
+        newest.insert((node, class), slot);
     }
 }

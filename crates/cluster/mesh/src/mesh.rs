@@ -19,14 +19,14 @@ use crate::error::{BindError, CallError, NotSentReason};
 use crate::handler::{Body, Handler};
 use crate::handshake::Admission;
 use crate::identity::Identity;
-use crate::lane::Lane;
 use crate::limits::Limits;
 use crate::link::LinkStatus;
 use crate::listener::{Acceptor, ShutdownSignals};
 use crate::network::{Listener, Network, TcpNetwork};
 use crate::peers::{Peers, Reachability};
-use crate::stats::LaneTraffic;
+use crate::stats::ClassTraffic;
 use crate::tasks::Tasks;
+use crate::traffic_class::TrafficClass;
 
 /// The settings and dependencies of a mesh.
 pub struct MeshConfig {
@@ -170,13 +170,13 @@ impl Mesh {
     pub async fn call(
         &self,
         node: NodeId,
-        lane: Lane,
+        class: TrafficClass,
         body: impl Into<Body>,
         timeout: Duration,
     ) -> Result<Bytes, CallError> {
         let deadline = Instant::now() + timeout;
         let (peer, body) = (self.shared.peers.get(node)?, body.into());
-        let link = peer.link(lane)?;
+        let link = peer.link(class)?;
         let connected = || link.client().map_err(|why| CallError::NotSent(NotSentReason::NotConnected(why)));
         let mut client = connected()?;
         loop {
@@ -192,10 +192,10 @@ impl Mesh {
         }
     }
 
-    /// Waits until a lane to a peer is connected.
-    pub async fn connected(&self, node: NodeId, lane: Lane, timeout: Duration) -> Result<(), CallError> {
+    /// Waits until a peer's link for `class` is connected.
+    pub async fn connected(&self, node: NodeId, class: TrafficClass, timeout: Duration) -> Result<(), CallError> {
         let peer = self.shared.peers.get(node)?;
-        let link = peer.link(lane)?;
+        let link = peer.link(class)?;
         let waited = tokio::time::timeout(timeout, link.connected()).await;
         waited.map_err(|_| CallError::NotSent(NotSentReason::Deadline))
     }
@@ -226,8 +226,8 @@ impl Mesh {
         self.shared.peers.all().into_iter().map(status).collect()
     }
 
-    /// The bytes transferred on each lane since the start, including those of former peers.
-    pub fn traffic(&self) -> Vec<LaneTraffic> {
+    /// The bytes transferred in each traffic class since the start, including those of former peers.
+    pub fn traffic(&self) -> Vec<ClassTraffic> {
         self.shared.peers.totals.status()
     }
 

@@ -13,12 +13,12 @@ use tokio_util::sync::CancellationToken;
 use crate::bulk::Pool;
 use crate::error::{CallError, NotSentReason};
 use crate::handshake::Admission;
-use crate::lane::Lane;
 use crate::link::{Link, LinkEvent, LinkStatus, PeerReachability, Tracker};
 use crate::listener::ShutdownSignals;
 use crate::network::Network;
-use crate::stats::{LaneTotals, wall_clock_ms};
+use crate::stats::{ClassTotals, wall_clock_ms};
 use crate::tasks::Tasks;
+use crate::traffic_class::TrafficClass;
 
 /// The reachability of every peer.
 pub type Reachability = BTreeMap<NodeId, PeerReachability>;
@@ -28,7 +28,7 @@ pub(crate) struct Peers {
     admission: Arc<Admission>,
     table: Mutex<BTreeMap<NodeId, Arc<Peer>>>,
     levels: watch::Sender<Arc<Reachability>>,
-    pub(crate) totals: LaneTotals,
+    pub(crate) totals: ClassTotals,
     tasks: Tasks,
     signals: ShutdownSignals,
     /// The seed for the jitter of redial pauses; fixed in simulations.
@@ -38,15 +38,15 @@ pub(crate) struct Peers {
 
 pub(crate) struct Peer {
     address: String,
-    links: Vec<(Lane, Link)>,
+    links: Vec<(TrafficClass, Link)>,
     pub(crate) pool: Pool,
     stop: CancellationToken,
 }
 
 impl Peer {
-    pub(crate) fn link(&self, lane: Lane) -> Result<&Link, CallError> {
-        let found = self.links.iter().find(|(of, _)| *of == lane);
-        found.map(|(_, link)| link).ok_or(CallError::NotSent(NotSentReason::WrongLane))
+    pub(crate) fn link(&self, class: TrafficClass) -> Result<&Link, CallError> {
+        let found = self.links.iter().find(|(of, _)| *of == class);
+        found.map(|(_, link)| link).ok_or(CallError::NotSent(NotSentReason::WrongClass))
     }
 }
 
@@ -60,7 +60,7 @@ impl Peers {
         loops: Loops,
     ) -> Self {
         let (levels, _) = watch::channel(Arc::default());
-        let totals = LaneTotals::default();
+        let totals = ClassTotals::default();
         Self { network, admission, table: Mutex::default(), levels, totals, tasks, signals, seed, loops }
     }
 
@@ -113,34 +113,34 @@ impl Peers {
 
     fn start(self: &Arc<Self>, node: NodeId, address: String) -> Arc<Peer> {
         let stop = self.signals.stop.child_token();
-        let traffic = |lane| self.totals.of(lane).clone();
-        let link = |lane| (lane, Link::new(node, address.clone(), lane, traffic(lane)));
-        let links = Lane::REQUEST_LANES.map(link).into();
+        let traffic = |class| self.totals.of(class).clone();
+        let link = |class| (class, Link::new(node, address.clone(), class, traffic(class)));
+        let links = TrafficClass::REQUEST_CLASSES.map(link).into();
         let (network, admission) = (self.network.clone(), self.admission.clone());
-        let pool = Pool::new(node, address.clone(), network, admission, traffic(Lane::Bulk), stop.clone());
+        let pool = Pool::new(node, address.clone(), network, admission, traffic(TrafficClass::Bulk), stop.clone());
         let peer = Arc::new(Peer { address, links, pool, stop });
-        for lane in Lane::REQUEST_LANES {
+        for class in TrafficClass::REQUEST_CLASSES {
             let (peers, peer) = (self.clone(), peer.clone());
             // The task ends when the peer is removed or the mesh stops.
             self.tasks.spawn(self.loops.keep(&format!("mesh-link-{node}"), move || {
                 let (peers, peer) = (peers.clone(), peer.clone());
-                async move { peers.run_link(node, &peer, lane).await }
+                async move { peers.run_link(node, &peer, class).await }
             }));
         }
         peer
     }
 
-    async fn run_link(&self, node: NodeId, peer: &Peer, lane: Lane) {
-        let Ok(link) = peer.link(lane) else { return };
-        let seed = self.seed ^ (node.0 << 8) ^ u64::from(lane.code());
-        let mut tracker = (lane == Lane::Liveness).then(|| Tracker::new(wall_clock_ms()));
+    async fn run_link(&self, node: NodeId, peer: &Peer, class: TrafficClass) {
+        let Ok(link) = peer.link(class) else { return };
+        let seed = self.seed ^ (node.0 << 8) ^ u64::from(class.code());
+        let mut tracker = (class == TrafficClass::Liveness).then(|| Tracker::new(wall_clock_ms()));
         let on_event = |event: LinkEvent<'_>| {
             let Some(tracker) = &mut tracker else { return };
             let now_ms = wall_clock_ms();
             match event {
                 LinkEvent::Connected => {
                     tracker.on_connected(now_ms);
-                    // The peer is reachable, so the other lanes need not wait for their redial pause to end.
+                    // The peer is reachable, so the other links need not wait for their redial pause to end.
                     peer.links.iter().for_each(|(_, link)| link.redial.notify_waiters());
                 }
                 LinkEvent::Ended(end) => tracker.on_ended(end, now_ms),

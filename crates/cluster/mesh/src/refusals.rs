@@ -1,4 +1,4 @@
-//! Rate-limited logging of refused connections. A refused peer dials again on each lane, several times a second at first, and one
+//! Rate-limited logging of refused connections. A refused peer dials again for each traffic class, several times a second at first, and one
 //! line is as informative as twenty.
 
 use std::collections::HashMap;

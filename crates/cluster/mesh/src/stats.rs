@@ -1,13 +1,13 @@
-//! Counters of links and lanes, kept across reconnections and written without locks.
+//! Counters of links and traffic classes, kept across reconnections and written without locks.
 //!
-//! A lane's totals outlive its peers. A sum over the current peers would drop whenever a member leaves or moves.
+//! A traffic class's totals outlive its peers. A sum over the current peers would drop whenever a member leaves or moves.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::time::Instant;
 
-use crate::lane::Lane;
+use crate::traffic_class::TrafficClass;
 
 #[derive(Debug)]
 pub(crate) struct Stats {
@@ -15,8 +15,8 @@ pub(crate) struct Stats {
     /// unrelated.
     start: Instant,
     own: Traffic,
-    /// The totals of the whole lane, which include this link's traffic.
-    lane: Arc<Traffic>,
+    /// The totals of the whole traffic class, which include this link's traffic.
+    class: Arc<Traffic>,
     round_trip_us: AtomicU64,
     last_heard_us: AtomicU64,
 }
@@ -26,7 +26,7 @@ pub(crate) fn wall_clock_ms() -> u64 {
     flotilla_clock::machine_ms()
 }
 
-/// Statistics for a standalone connection, which adds to no shared lane total.
+/// Statistics for a standalone connection, which adds to no shared traffic class total.
 impl Default for Stats {
     fn default() -> Self {
         Self::new(Arc::default())
@@ -34,11 +34,11 @@ impl Default for Stats {
 }
 
 impl Stats {
-    pub(crate) fn new(lane: Arc<Traffic>) -> Self {
+    pub(crate) fn new(class: Arc<Traffic>) -> Self {
         Self {
             start: Instant::now(),
             own: Traffic::default(),
-            lane,
+            class,
             round_trip_us: AtomicU64::new(0),
             last_heard_us: AtomicU64::new(0),
         }
@@ -51,12 +51,12 @@ impl Stats {
 
     pub(crate) fn sent(&self, bytes: usize) {
         self.own.sent(bytes);
-        self.lane.sent(bytes);
+        self.class.sent(bytes);
     }
 
     pub(crate) fn received(&self, bytes: usize) {
         self.own.received(bytes);
-        self.lane.received(bytes);
+        self.class.received(bytes);
         self.heard();
     }
 
@@ -109,28 +109,28 @@ impl Traffic {
     }
 }
 
-/// The total traffic of each lane, over all past and present connections to all peers.
+/// The total traffic of each traffic class, over all past and present connections to all peers.
 #[derive(Debug, Default)]
-pub(crate) struct LaneTotals([Arc<Traffic>; Lane::ALL.len()]);
+pub(crate) struct ClassTotals([Arc<Traffic>; TrafficClass::ALL.len()]);
 
-impl LaneTotals {
-    pub(crate) fn of(&self, lane: Lane) -> &Arc<Traffic> {
-        &self.0[lane as usize]
+impl ClassTotals {
+    pub(crate) fn of(&self, class: TrafficClass) -> &Arc<Traffic> {
+        &self.0[class as usize]
     }
 
-    pub(crate) fn status(&self) -> Vec<LaneTraffic> {
-        let status = |lane| {
-            let traffic = self.of(lane);
-            LaneTraffic { lane, sent_bytes: traffic.sent_bytes(), received_bytes: traffic.received_bytes() }
+    pub(crate) fn status(&self) -> Vec<ClassTraffic> {
+        let status = |class| {
+            let traffic = self.of(class);
+            ClassTraffic { class, sent_bytes: traffic.sent_bytes(), received_bytes: traffic.received_bytes() }
         };
-        Lane::ALL.map(status).into()
+        TrafficClass::ALL.map(status).into()
     }
 }
 
-/// The bytes transferred on one lane since the mesh started, over the connections that this node dialled. The counts never decrease.
+/// The bytes transferred in one traffic class since the mesh started, over the connections that this node dialled. The counts never decrease.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct LaneTraffic {
-    pub lane: Lane,
+pub struct ClassTraffic {
+    pub class: TrafficClass,
     /// Bytes sent to all peers, including former ones.
     pub sent_bytes: u64,
     /// Bytes received from all peers, including former ones.

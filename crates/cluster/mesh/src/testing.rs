@@ -12,9 +12,9 @@ use flotilla_pki::{
 
 use crate::handshake::{Admission, Admitted};
 use crate::identity::{Identity, PeerRole};
-use crate::lane::Lane;
 use crate::limits::Limits;
 use crate::network::BoxedStream;
+use crate::traffic_class::TrafficClass;
 
 const DAY: Duration = Duration::from_secs(86_400);
 pub(crate) const STEP: Duration = Duration::from_secs(3);
@@ -81,12 +81,12 @@ pub(crate) fn streams() -> (BoxedStream, BoxedStream) {
     (Box::new(near), Box::new(far))
 }
 
-/// Connects node 1 to node 2 on a lane. Returns each node's admission and its end of the connection.
-pub(crate) async fn admitted_pair(lane: Lane, limits: Limits) -> [(Admission, Admitted); 2] {
+/// Connects node 1 to node 2 for one traffic class. Returns each node's admission and its end of the connection.
+pub(crate) async fn admitted_pair(class: TrafficClass, limits: Limits) -> [(Admission, Admitted); 2] {
     let cluster = Cluster::new();
     let [mut dialler, mut acceptor] = [1, 2].map(|node| cluster.member(node));
     (dialler.limits, acceptor.limits) = (limits, limits);
     let (near, far) = streams();
-    let (near, far) = tokio::join!(dialler.dial(near, NodeId(2), lane), acceptor.accept(far, |_| Ok(())));
+    let (near, far) = tokio::join!(dialler.dial(near, NodeId(2), class), acceptor.accept(far, |_| Ok(())));
     [(dialler, near.unwrap()), (acceptor, far.unwrap())]
 }

@@ -11,7 +11,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use common::*;
-use flotilla_mesh::{Lane, LaneTraffic, LinkState, LinkStatus, PeerReachability};
+use flotilla_mesh::{ClassTraffic, LinkState, LinkStatus, PeerReachability, TrafficClass};
 use flotilla_model::NodeId;
 use flotilla_pki::{ClusterSecret, Credentials, RevokedSerials, SecretSet};
 
@@ -43,7 +43,7 @@ async fn a_killed_process_is_seen_as_gone_within_milliseconds() {
         let back = cluster.node_at(2, &address).await;
         wait_for_level(&first, "back", PeerReachability::is_connected).await;
         first.connected(2).await;
-        assert_eq!(first.mesh.call(PEER, Lane::Raft, "echo", TIMEOUT).await.unwrap(), "echo");
+        assert_eq!(first.mesh.call(PEER, TrafficClass::Raft, "echo", TIMEOUT).await.unwrap(), "echo");
         drop(back);
     }
 }
@@ -52,13 +52,13 @@ async fn a_killed_process_is_seen_as_gone_within_milliseconds() {
 async fn links_are_restarted_after_a_panic() {
     let (first, _second) = Cluster::over_tcp().pair().await;
     let restarts = || first.loops.statuses().iter().map(|status| status.restarts).sum::<u64>();
-    for lane in 1..=3 {
+    for class in 1..=3 {
         first.loops.make_panic("mesh-link-2");
-        wait_until("a lane runs again", || restarts() == lane).await;
+        wait_until("a link runs again", || restarts() == class).await;
     }
     first.connected(2).await;
-    for lane in [Lane::Liveness, Lane::Raft, Lane::Control] {
-        assert_eq!(first.mesh.call(PEER, lane, "echo", TIMEOUT).await.unwrap(), "echo");
+    for class in [TrafficClass::Liveness, TrafficClass::Raft, TrafficClass::Control] {
+        assert_eq!(first.mesh.call(PEER, class, "echo", TIMEOUT).await.unwrap(), "echo");
     }
     assert!(first.mesh.shutdown().await, "loops that were started again end, too");
 }
@@ -69,7 +69,7 @@ async fn a_graceful_shutdown_is_seen_as_a_farewell() {
     assert!(second.mesh.shutdown().await);
     wait_for_level(&first, "farewell", |level| matches!(level, PeerReachability::Farewell { .. })).await;
     let links = first.mesh.links();
-    let liveness = links.iter().find(|link| link.lane == Lane::Liveness).unwrap();
+    let liveness = links.iter().find(|link| link.class == TrafficClass::Liveness).unwrap();
     assert!(liveness.last_error.is_some());
 }
 
@@ -100,13 +100,13 @@ async fn links_do_not_run_on_the_thread_that_sets_the_peers() {
     });
     actor.await.unwrap();
     first.connected(2).await;
-    assert_eq!(first.mesh.call(PEER, Lane::Raft, "echo", TIMEOUT).await.unwrap(), "echo");
+    assert_eq!(first.mesh.call(PEER, TrafficClass::Raft, "echo", TIMEOUT).await.unwrap(), "echo");
 }
 
 #[tokio::test]
 async fn round_trips_are_measured_and_reported_in_the_link_status() {
     let (first, _second) = Cluster::over_tcp().pair().await;
-    let liveness = || first.mesh.links().into_iter().find(|link| link.lane == Lane::Liveness).unwrap();
+    let liveness = || first.mesh.links().into_iter().find(|link| link.class == TrafficClass::Liveness).unwrap();
     wait_until("a round trip is measured", || liveness().round_trip_us.is_some()).await;
     let status = liveness();
     assert_eq!((status.peer, status.state, status.connections), (PEER, LinkState::Connected, 1));
@@ -126,16 +126,16 @@ async fn a_changed_peer_is_redialled_and_a_removed_peer_is_not() {
     second.mesh.abort().await;
     let moved = cluster.node(2).await;
     first.dials(&[(2, &moved)]).await;
-    assert_eq!(first.mesh.call(PEER, Lane::Control, "echo", TIMEOUT).await.unwrap(), "echo");
+    assert_eq!(first.mesh.call(PEER, TrafficClass::Control, "echo", TIMEOUT).await.unwrap(), "echo");
     first.mesh.set_peers(BTreeMap::new());
     assert!(first.mesh.links().is_empty() && first.mesh.watch_links().borrow().is_empty());
-    assert!(first.mesh.call(PEER, Lane::Control, "echo", TIMEOUT).await.is_err());
+    assert!(first.mesh.call(PEER, TrafficClass::Control, "echo", TIMEOUT).await.is_err());
 }
 
 #[tokio::test]
-async fn the_byte_counts_of_a_lane_never_decrease() {
+async fn the_byte_counts_of_a_traffic_class_never_decrease() {
     let (first, _second) = Cluster::in_memory().pair().await;
-    assert_eq!(first.mesh.call(PEER, Lane::Control, "echo", TIMEOUT).await.unwrap(), "echo");
+    assert_eq!(first.mesh.call(PEER, TrafficClass::Control, "echo", TIMEOUT).await.unwrap(), "echo");
     let mut upload = first.mesh.upload(PEER, "goes on").await.unwrap();
     let mut send = async || {
         upload.send(vec![7; 100_000].into()).await.unwrap();
@@ -143,7 +143,7 @@ async fn the_byte_counts_of_a_lane_never_decrease() {
     };
     send().await;
     let before = first.mesh.traffic();
-    assert!(before.iter().all(|lane| lane.sent_bytes > 0), "{before:?}");
+    assert!(before.iter().all(|class| class.sent_bytes > 0), "{before:?}");
     first.mesh.set_peers(BTreeMap::new());
     // An upload that started before the peer was removed is still counted.
     send().await;
@@ -152,7 +152,7 @@ async fn the_byte_counts_of_a_lane_never_decrease() {
         let is_kept = after.sent_bytes >= before.sent_bytes && after.received_bytes >= before.received_bytes;
         assert!(is_kept, "{after:?} after {before:?}");
     }
-    let of_bulk = |all: &[LaneTraffic]| all.iter().find(|one| one.lane == Lane::Bulk).unwrap().sent_bytes;
+    let of_bulk = |all: &[ClassTraffic]| all.iter().find(|one| one.class == TrafficClass::Bulk).unwrap().sent_bytes;
     assert!(of_bulk(&after) >= of_bulk(&before) + 100_000, "{after:?} after {before:?}");
 }
 
@@ -166,7 +166,7 @@ async fn no_request_fails_while_credentials_and_secrets_change() {
         tokio::spawn(async move {
             let mut answered = 0u64;
             while !stop.load(Ordering::SeqCst) {
-                mesh.call(PEER, Lane::Control, "echo", TIMEOUT).await.unwrap();
+                mesh.call(PEER, TrafficClass::Control, "echo", TIMEOUT).await.unwrap();
                 answered += 1;
             }
             answered
@@ -201,10 +201,10 @@ async fn no_request_fails_while_credentials_and_secrets_change() {
     assert!(why.contains("cluster secret"), "{why}");
 }
 
-/// Calls node 2 over each request lane, then returns how often each link has moved to a new connection.
+/// Calls node 2 over each link, then returns how often each link has moved to a new connection.
 async fn asked(node: &Node) -> Vec<u64> {
-    for lane in Lane::REQUEST_LANES {
-        assert_eq!(node.mesh.call(PEER, lane, "echo", TIMEOUT).await.unwrap(), "echo");
+    for class in TrafficClass::REQUEST_CLASSES {
+        assert_eq!(node.mesh.call(PEER, class, "echo", TIMEOUT).await.unwrap(), "echo");
     }
     node.mesh.links().iter().map(|link| link.successions).collect()
 }
@@ -215,7 +215,7 @@ async fn connections_move_to_a_new_certificate_and_finish_their_pending_calls() 
     let (first, second) = cluster.pair().await;
     let held = {
         let mesh = first.mesh.clone();
-        tokio::spawn(async move { mesh.call(PEER, Lane::Control, "hold", TIMEOUT).await })
+        tokio::spawn(async move { mesh.call(PEER, TrafficClass::Control, "hold", TIMEOUT).await })
     };
     wait_until("the peer holds a request", || second.service.running.load(Ordering::SeqCst) == 1).await;
     assert_eq!(asked(&first).await, [0, 0, 0]);
@@ -291,8 +291,8 @@ async fn a_revocation_cuts_established_links() {
     parts.revoked = RevokedSerials::from_iter([first.credentials.current().info().serial.clone()]);
     second.credentials.publish(Credentials::new(parts).unwrap());
     wait_for_level(&first, "rejected", |level| matches!(level, PeerReachability::Rejected { .. })).await;
-    wait_until("all lanes are down", || first.mesh.links().iter().all(|link| link.state != LinkState::Connected)).await;
-    assert!(first.mesh.call(PEER, Lane::Control, "echo", TIMEOUT).await.is_err());
+    wait_until("all links are down", || first.mesh.links().iter().all(|link| link.state != LinkState::Connected)).await;
+    assert!(first.mesh.call(PEER, TrafficClass::Control, "echo", TIMEOUT).await.is_err());
 }
 
 #[tokio::test]
@@ -305,8 +305,8 @@ async fn a_removed_member_is_disconnected_and_learns_why() {
     second.mesh.set_barred([NodeId(1)].into());
     wait_until("the upload is cut off", || second.service.running() == 0).await;
     wait_for_level(&first, "barred", |level| matches!(level, PeerReachability::Barred { .. })).await;
-    wait_until("all lanes are down", || first.mesh.links().iter().all(|link| link.state != LinkState::Connected)).await;
-    assert!(first.mesh.call(PEER, Lane::Control, "echo", TIMEOUT).await.is_err());
+    wait_until("all links are down", || first.mesh.links().iter().all(|link| link.state != LinkState::Connected)).await;
+    assert!(first.mesh.call(PEER, TrafficClass::Control, "echo", TIMEOUT).await.is_err());
 }
 
 #[tokio::test]
@@ -325,7 +325,7 @@ async fn unauthenticated_connections_do_not_block_members() {
     // Half of the connections stay silent and each occupies a handshake slot, but members can still connect.
     let third = cluster.node(3).await;
     third.dials(&[(2, &second)]).await;
-    assert_eq!(first.mesh.call(PEER, Lane::Control, "echo", TIMEOUT).await.unwrap(), "echo");
+    assert_eq!(first.mesh.call(PEER, TrafficClass::Control, "echo", TIMEOUT).await.unwrap(), "echo");
     let mut answer = Vec::new();
     let _ = within("a stranger is shown out", strangers[0].read_to_end(&mut answer)).await;
 }

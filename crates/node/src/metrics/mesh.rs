@@ -1,13 +1,14 @@
-//! Bytes transferred between the nodes, by lane, over the connections that this node dialled.
+//! Bytes transferred between the nodes, by traffic class, over the connections that this node dialled.
 
-use flotilla_mesh::{Lane, Mesh};
+use flotilla_mesh::{Mesh, TrafficClass};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::Registry;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-struct LaneLabels {
+struct ClassLabels {
+    /// The traffic class. The label keeps this name because dashboards use it.
     lane: &'static str,
 }
 
@@ -16,9 +17,9 @@ pub(crate) struct MeshMetrics(pub(crate) Mesh);
 
 impl MeshMetrics {
     pub(crate) fn register(&self, registry: &mut Registry) {
-        let (sent, received) = (Family::<LaneLabels, Counter>::default(), Family::<LaneLabels, Counter>::default());
+        let (sent, received) = (Family::<ClassLabels, Counter>::default(), Family::<ClassLabels, Counter>::default());
         for traffic in self.0.traffic() {
-            let labels = LaneLabels { lane: name(traffic.lane) };
+            let labels = ClassLabels { lane: name(traffic.class) };
             sent.get_or_create(&labels).inc_by(traffic.sent_bytes);
             received.get_or_create(&labels).inc_by(traffic.received_bytes);
         }
@@ -27,11 +28,11 @@ impl MeshMetrics {
     }
 }
 
-fn name(lane: Lane) -> &'static str {
-    match lane {
-        Lane::Liveness => "liveness",
-        Lane::Raft => "raft",
-        Lane::Control => "control",
-        Lane::Bulk => "bulk",
+fn name(class: TrafficClass) -> &'static str {
+    match class {
+        TrafficClass::Liveness => "liveness",
+        TrafficClass::Raft => "raft",
+        TrafficClass::Control => "control",
+        TrafficClass::Bulk => "bulk",
     }
 }

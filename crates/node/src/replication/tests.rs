@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::disk::DirectoryDisk;
-use flotilla_consensus::{Config, Lane, PeerAddress, Transport, TransportError};
+use flotilla_consensus::{Config, PeerAddress, TrafficClass, Transport, TransportError};
 use flotilla_files::{
     BlobStore, BlobStoreConfig, ByteRange, ChunkStream, FileService, FilesConfig, ReplicaError, Replicator, Seal,
 };
@@ -29,7 +29,7 @@ struct NoPeers;
 
 #[async_trait]
 impl Transport for NoPeers {
-    async fn call(&self, _: NodeId, _: Lane, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
+    async fn call(&self, _: NodeId, _: TrafficClass, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
         Err(TransportError::Unreachable { reason: "there are no peers".to_owned() })
     }
 }

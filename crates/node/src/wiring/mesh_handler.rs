@@ -10,7 +10,7 @@ use bytes::Bytes;
 use flotilla_actors::ports::Heartbeat;
 use flotilla_consensus::Consensus;
 use flotilla_files::{ByteRange, FileService, Seal, StreamError};
-use flotilla_mesh::{ChunkReader, ChunkWriter, Handler, Lane, Refusal};
+use flotilla_mesh::{ChunkReader, ChunkWriter, Handler, Refusal, TrafficClass};
 use flotilla_model::{BlobId, NodeId};
 use futures::StreamExt;
 use serde::{Deserialize, Serialize};
@@ -19,7 +19,7 @@ use tokio::sync::oneshot;
 use super::state_stream;
 use crate::operations::Operations;
 
-/// The first byte of a request on the control lane selects its handler.
+/// The first byte of a request on the control connection selects its handler.
 pub(super) const CONSENSUS: u8 = 1;
 pub(super) const REMOVE_BLOB: u8 = 2;
 /// Followed by JSON: see [`flotilla_api::nodes`].
@@ -97,20 +97,20 @@ pub(super) fn decode<'a, T: Deserialize<'a>>(bytes: &'a [u8], what: &str) -> Res
 
 #[async_trait]
 impl Handler for MeshHandler {
-    async fn request(&self, from: NodeId, lane: Lane, body: Bytes) -> Result<Bytes, Refusal> {
-        match lane {
-            Lane::Raft => {
+    async fn request(&self, from: NodeId, class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
+        match class {
+            TrafficClass::Raft => {
                 let consensus = self.consensus.get().ok_or_else(starting)?;
-                Ok(consensus.handle(from, flotilla_consensus::Lane::Raft, body).await)
+                Ok(consensus.handle(from, flotilla_consensus::TrafficClass::Raft, body).await)
             }
-            Lane::Control => self.control(from, body).await,
-            Lane::Liveness => {
+            TrafficClass::Control => self.control(from, body).await,
+            TrafficClass::Liveness => {
                 let heartbeat = flotilla_actor_ports::decode_heartbeat(&body)?;
                 let sink = self.heartbeats.get().ok_or_else(starting)?;
                 sink(from, heartbeat);
                 Ok(Bytes::new())
             }
-            Lane::Bulk => Err(malformed("a request on the bulk lane")),
+            TrafficClass::Bulk => Err(malformed("a request on the bulk lane")),
         }
     }
 
@@ -164,7 +164,7 @@ impl MeshHandler {
         match body.first() {
             Some(&CONSENSUS) => {
                 let consensus = self.consensus.get().ok_or_else(starting)?;
-                Ok(consensus.handle(from, flotilla_consensus::Lane::Control, body.slice(1..)).await)
+                Ok(consensus.handle(from, flotilla_consensus::TrafficClass::Control, body.slice(1..)).await)
             }
             Some(&REMOVE_BLOB) => {
                 let files = self.files.get().ok_or_else(starting)?;

@@ -1,11 +1,11 @@
-//! Operations on this node and, over the mesh's control lane, on others.
+//! Operations on this node and, over the mesh's control connection, on others.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use flotilla_api::nodes::{NodeAnswer, NodeOperations, NodeProblem, NodeRequest};
-use flotilla_mesh::{CallError, Lane, Mesh};
+use flotilla_mesh::{CallError, Mesh, TrafficClass};
 use flotilla_model::NodeId;
 
 use super::mesh_handler::{CODE_MALFORMED, CODE_STARTING, OPERATION, encode_json};
@@ -39,7 +39,7 @@ pub(super) async fn ask_other(mesh: &Mesh, node: NodeId, request: &NodeRequest) 
     } else {
         DEADLINE
     };
-    let answer = mesh.call(node, Lane::Control, tagged(OPERATION, &body), deadline).await;
+    let answer = mesh.call(node, TrafficClass::Control, tagged(OPERATION, &body), deadline).await;
     let answer = answer.map_err(|error| problem(node, &error))?;
     let unreadable = |error| NodeProblem::internal(format!("the response from node {node} cannot be read: {error}"));
     serde_json::from_slice::<Result<NodeAnswer, NodeProblem>>(&answer).map_err(unreadable)?

@@ -1,10 +1,10 @@
-//! Transfers blobs to and from other nodes over the mesh's bulk lane.
+//! Transfers blobs to and from other nodes over the mesh's bulk connections.
 
 use std::time::Duration;
 
 use async_trait::async_trait;
 use flotilla_files::{BlobDigest, ByteRange, ChunkStream, ReplicaError, Replicator, Seal, StreamError};
-use flotilla_mesh::{CallError, Lane, Mesh, PeerReachability, Refusal};
+use flotilla_mesh::{CallError, Mesh, PeerReachability, Refusal, TrafficClass};
 use flotilla_model::{BlobId, NodeId};
 use futures::StreamExt;
 use tokio::sync::oneshot;
@@ -89,7 +89,7 @@ impl Replicator for Replicas {
 
     async fn remove(&self, node: NodeId, blob: BlobId) -> Result<(), ReplicaError> {
         let request = tagged(REMOVE_BLOB, &encode(&blob).map_err(unreadable)?);
-        self.0.call(node, Lane::Control, request, REMOVE_DEADLINE).await.map(|_| ()).map_err(failure)
+        self.0.call(node, TrafficClass::Control, request, REMOVE_DEADLINE).await.map(|_| ()).map_err(failure)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Streams the whole state over the bulk lane to a node that is being repaired.
+//! Streams the whole state over a bulk connection to a node that is being repaired.
 
 use std::io::{BufWriter, Write};
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use flotilla_consensus::{Lane, Transport, TransportError};
+use flotilla_consensus::{TrafficClass, Transport, TransportError};
 use flotilla_mesh::{CallError, Mesh};
 use flotilla_model::NodeId;
 
@@ -18,25 +18,25 @@ impl Transport for MeshTransport {
     async fn call(
         &self,
         to: NodeId,
-        lane: Lane,
+        class: TrafficClass,
         mut request: Vec<Bytes>,
         deadline: Duration,
     ) -> Result<Bytes, TransportError> {
-        let lane = match lane {
-            Lane::Raft => flotilla_mesh::Lane::Raft,
-            Lane::Control => {
+        let class = match class {
+            TrafficClass::Raft => flotilla_mesh::TrafficClass::Raft,
+            TrafficClass::Control => {
                 request.insert(0, Bytes::from_static(&[CONSENSUS]));
-                flotilla_mesh::Lane::Control
+                flotilla_mesh::TrafficClass::Control
             }
         };
-        self.0.call(to, lane, request, deadline).await.map_err(|error| match error {
+        self.0.call(to, class, request, deadline).await.map_err(|error| match error {
             CallError::NotSent(_) => TransportError::Unreachable { reason: error.to_string() },
             CallError::Unknown(_) | CallError::Refused(_) => TransportError::Unknown { reason: error.to_string() },
         })
     }
 }
 
-/// A request for the control lane, prefixed with the tag that selects its handler.
+/// A request for the control connection, prefixed with the tag that selects its handler.
 pub(super) fn tagged(tag: u8, body: &[u8]) -> Bytes {
     let mut bytes = Vec::with_capacity(body.len() + 1);
     bytes.push(tag);

@@ -8,7 +8,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_api::AccountChange;
 use flotilla_consensus::disk::DirectoryDisk;
-use flotilla_consensus::{Config, Consensus, Lane, PeerAddress, Transport, TransportError};
+use flotilla_consensus::{Config, Consensus, PeerAddress, TrafficClass, Transport, TransportError};
 use flotilla_model::{Command, NodeId};
 
 use crate::harness::{Harness, NOW_MS, code, wait_until};
@@ -17,7 +17,7 @@ struct NoPeers;
 
 #[async_trait]
 impl Transport for NoPeers {
-    async fn call(&self, _: NodeId, _: Lane, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
+    async fn call(&self, _: NodeId, _: TrafficClass, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
         Err(TransportError::Unreachable { reason: "there are no peers".to_owned() })
     }
 }

@@ -21,7 +21,7 @@ use super::term_guard::TermGuard;
 use super::{pipeline, snapshot_sender};
 use crate::commit_waiters::CommitWaiters;
 use crate::snapshot::SnapshotFile;
-use crate::transport::{Lane, Transport, TransportError};
+use crate::transport::{TrafficClass, Transport, TransportError};
 use crate::types::{PeerAddress, TypeConfig, Vote};
 use crate::wire::{self, RequestKind, WireError};
 
@@ -56,7 +56,7 @@ pub(super) type RpcError = RPCError<TypeConfig>;
 
 impl PeerClient {
     async fn call(&self, action: RPCTypes, request: Vec<Bytes>, timeout: Duration) -> Result<Bytes, RpcError> {
-        let call = self.clients.transport.call(self.peer, Lane::Raft, request, timeout);
+        let call = self.clients.transport.call(self.peer, TrafficClass::Raft, request, timeout);
         match tokio::time::timeout(timeout, call).await {
             Ok(Ok(answer)) => Ok(answer),
             Ok(Err(error @ TransportError::Unreachable { .. })) => Err(Unreachable::new(&error).into()),

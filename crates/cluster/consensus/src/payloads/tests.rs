@@ -60,7 +60,7 @@ impl Bench {
             account: account(),
             kind: KindPattern::parse("order").unwrap(),
             steps: vec![Step::Log { message: "came in".to_owned() }],
-            lane: None,
+            class: None,
             priority: None,
             expected_version: None,
         };

@@ -14,7 +14,7 @@ use super::{ForwardReply, ProposeError, WriteFailure, write};
 use crate::election::succeeded;
 use crate::machine::BatchReply;
 use crate::state_machine::PublishedState;
-use crate::transport::{Lane, Transport, TransportError};
+use crate::transport::{TrafficClass, Transport, TransportError};
 use crate::types::{Payload, Raft};
 use crate::wire::{self, RequestKind};
 
@@ -110,7 +110,7 @@ impl Dispatcher {
         let head = Bytes::copy_from_slice(&wire::head(RequestKind::Forward));
         let message = std::iter::once(head).chain(payload.0.iter().cloned()).collect();
         let time_left = deadline.saturating_duration_since(Instant::now());
-        let call = self.transport.call(leader, Lane::Control, message, time_left);
+        let call = self.transport.call(leader, TrafficClass::Control, message, time_left);
         let in_vain = async {
             succeeded(&self.raft, [leader, known.unwrap_or(leader)]).await;
             drop(place.take());

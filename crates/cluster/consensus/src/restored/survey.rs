@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::VotingRight;
 use crate::log::LogReader;
-use crate::transport::{Lane, Transport};
+use crate::transport::{TrafficClass, Transport};
 use crate::types::{LogId, Raft, log_id, term_of};
 use crate::wire::{self, RequestKind, WireError};
 
@@ -50,7 +50,7 @@ pub(super) async fn ask(nodes: &BTreeSet<NodeId>, transport: &dyn Transport) -> 
 
 async fn ask_one(node: NodeId, transport: &dyn Transport) -> Option<Result<Situation, WireError>> {
     let message = vec![Bytes::copy_from_slice(&wire::head(RequestKind::Situation))];
-    let call = transport.call(node, Lane::Control, message, ANSWER_TIMEOUT);
+    let call = transport.call(node, TrafficClass::Control, message, ANSWER_TIMEOUT);
     let answer = tokio::time::timeout(ANSWER_TIMEOUT, call).await.ok()?.ok()?;
     Some(wire::accept_answer(&answer))
 }

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::consensus::Consensus;
 use crate::runtime::random_below;
-use crate::transport::{Lane, Transport, TransportError};
+use crate::transport::{TrafficClass, Transport, TransportError};
 
 /// The faults on the link between any two nodes.
 #[derive(Clone, Copy, Debug, Default)]
@@ -35,7 +35,7 @@ struct NetworkState {
     cut: BTreeSet<(NodeId, NodeId)>,
     faults: LinkFaults,
     /// The last request on each route. The next one is not delivered before it, as on a single connection.
-    last: BTreeMap<(NodeId, NodeId, Lane), oneshot::Receiver<()>>,
+    last: BTreeMap<(NodeId, NodeId, TrafficClass), oneshot::Receiver<()>>,
 }
 
 /// The links between all nodes. Clones share the same network.
@@ -118,7 +118,7 @@ impl SimNetwork {
     }
 
     /// Queues a request after those already sent on this route.
-    fn queue(&self, way: (NodeId, NodeId, Lane)) -> QueuePosition {
+    fn queue(&self, way: (NodeId, NodeId, TrafficClass)) -> QueuePosition {
         let (handed_over, next) = oneshot::channel();
         let before = self.wires.lock().last.insert(way, next);
         QueuePosition { before, _handed_over: handed_over }
@@ -169,7 +169,7 @@ impl Transport for SimTransport {
     async fn call(
         &self,
         to: NodeId,
-        lane: Lane,
+        class: TrafficClass,
         request: Vec<Bytes>,
         deadline: Duration,
     ) -> Result<Bytes, TransportError> {
@@ -184,7 +184,7 @@ impl Transport for SimTransport {
         if !self.network.passes(self.node, to) {
             return silence("the request was lost").await;
         }
-        let mut position = self.network.queue((self.node, to, lane));
+        let mut position = self.network.queue((self.node, to, class));
         sleep(self.network.delay()).await;
         position.turn().await;
         let Some((start, peer)) = self.network.running(to) else {
@@ -192,7 +192,7 @@ impl Transport for SimTransport {
         };
         let from = self.node;
         // The peer keeps handling a request even if the caller has stopped waiting.
-        let mut handling = Box::pin(async move { peer.handle(from, lane, request.concat().into()).await });
+        let mut handling = Box::pin(async move { peer.handle(from, class, request.concat().into()).await });
         let first = handling.as_mut().now_or_never();
         drop(position);
         let mut handled = tokio::spawn(async move {

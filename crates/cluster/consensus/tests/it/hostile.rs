@@ -1,7 +1,7 @@
 //! Nothing that a peer sends can stop a node.
 
 use bytes::Bytes;
-use flotilla_consensus::{Lane, random_below, random_u64, seed_randomness};
+use flotilla_consensus::{TrafficClass, random_below, random_u64, seed_randomness};
 use flotilla_model::NodeId;
 
 use crate::forged;
@@ -18,8 +18,8 @@ async fn garbage_from_a_peer_changes_nothing() {
         if let [version, kind, ..] = &mut bytes[..] {
             (*version, *kind) = (1, [1, 2, 3, 4, 5, 16, 17, 99][(round % 8) as usize]);
         }
-        for lane in [Lane::Raft, Lane::Control] {
-            let answer = cluster.node(1).handle(NodeId(2), lane, Bytes::from(bytes.clone())).await;
+        for class in [TrafficClass::Raft, TrafficClass::Control] {
+            let answer = cluster.node(1).handle(NodeId(2), class, Bytes::from(bytes.clone())).await;
             assert_eq!(answer.first(), Some(&1), "every answer has a version");
         }
     }
@@ -33,7 +33,7 @@ async fn a_batch_that_cannot_be_read_never_reaches_the_log() {
     let cluster = Cluster::formed(|_| ()).await;
     let last = cluster.node(1).status().last_log_index;
     for body in [&[1, 16][..], &[1, 16, 1, 1, 0xff], &[1, 16, 9, 0], &[1, 16, 1, 0xff, 0xff, 0xff, 0x7f]] {
-        let answer = cluster.node(1).handle(NodeId(2), Lane::Control, Bytes::from_static(body)).await;
+        let answer = cluster.node(1).handle(NodeId(2), TrafficClass::Control, Bytes::from_static(body)).await;
         assert_eq!(answer[..2], [1, 1], "refused");
     }
     assert_eq!(cluster.node(1).status().last_log_index, last);
@@ -50,7 +50,7 @@ async fn a_peer_cannot_exhaust_the_terms() {
             forged::candidacy(3, term, 2),
             forged::snapshot_piece(term, 2, 5, 0, b"piece"),
         ] {
-            let answer = cluster.node(1).handle(NodeId(2), Lane::Raft, message).await;
+            let answer = cluster.node(1).handle(NodeId(2), TrafficClass::Raft, message).await;
             assert_eq!(answer[..2], [1, 1], "refused");
         }
         cluster.node(1).propose(set("still alive", 1)).await.unwrap();
@@ -63,7 +63,7 @@ async fn followers_reject_a_malformed_batch() {
     let mut cluster = Cluster::begin(|_| ()).await;
     cluster.start(NodeId(3)).await;
     for (batch, status) in [(&b"garbage"[..], 1), (&[], 1), (&[9, 0], 1), (&[1, 0xff, 0xff, 3], 1), (&[1, 0], 0)] {
-        let answer = cluster.node(3).handle(NodeId(1), Lane::Raft, forged::append(1, 1, &[batch])).await;
+        let answer = cluster.node(3).handle(NodeId(1), TrafficClass::Raft, forged::append(1, 1, &[batch])).await;
         assert_eq!(answer[..2], [1, status], "{batch:?}");
     }
 }
@@ -81,7 +81,7 @@ async fn a_snapshot_that_the_sender_could_not_have_made_is_rejected() {
     fresh.start(NodeId(3)).await;
     for (term, status) in [(term - 1, 1), (term, 0)] {
         let piece = forged::snapshot_piece(term, 1, snapshot.len(), 0, &snapshot);
-        let answer = fresh.node(3).handle(NodeId(1), Lane::Raft, piece).await;
+        let answer = fresh.node(3).handle(NodeId(1), TrafficClass::Raft, piece).await;
         assert_eq!(answer[..2], [1, status], "term {term}");
     }
     assert_eq!(fresh.node(3).view().digest, cluster.node(2).view().digest);
@@ -93,7 +93,7 @@ async fn a_snapshot_that_the_sender_could_not_have_made_is_rejected() {
     }
     longer.wait_converged().await;
     let piece = forged::snapshot_piece(term, 2, snapshot.len(), 0, &snapshot);
-    let answer = longer.node(3).handle(NodeId(2), Lane::Raft, piece).await;
+    let answer = longer.node(3).handle(NodeId(2), TrafficClass::Raft, piece).await;
     assert_eq!(answer[..2], [1, 1]);
     longer.node(1).propose(set("still alive", 1)).await.unwrap();
     longer.wait_converged().await;

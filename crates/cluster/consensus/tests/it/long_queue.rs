@@ -36,7 +36,7 @@ async fn prepare(cluster: &Cluster) {
         account: self::account(),
         kind: KindPattern::parse("order.*").unwrap(),
         steps: vec![Step::Log { message: "came in".to_owned() }],
-        lane: None,
+        class: None,
         priority: None,
         expected_version: None,
     };

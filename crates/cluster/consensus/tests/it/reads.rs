@@ -7,7 +7,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::sim::SimTransport;
-use flotilla_consensus::{Lane, Transport, TransportError};
+use flotilla_consensus::{TrafficClass, Transport, TransportError};
 use flotilla_model::NodeId;
 
 use crate::forged::{READ_INDEX_REQUEST, read_index_answer};
@@ -21,11 +21,17 @@ struct LongLog {
 
 #[async_trait]
 impl Transport for LongLog {
-    async fn call(&self, to: NodeId, lane: Lane, request: Vec<Bytes>, time: Duration) -> Result<Bytes, TransportError> {
+    async fn call(
+        &self,
+        to: NodeId,
+        class: TrafficClass,
+        request: Vec<Bytes>,
+        time: Duration,
+    ) -> Result<Bytes, TransportError> {
         if request.concat() == READ_INDEX_REQUEST && self.is_armed.swap(false, Ordering::Relaxed) {
             return Ok(read_index_answer(101));
         }
-        self.network.call(to, lane, request, time).await
+        self.network.call(to, class, request, time).await
     }
 }
 

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::disk::{DirectoryDisk, Disk};
 use flotilla_consensus::{
-    BeginError, Config, Consensus, Lane, Role, StartError, Transport, TransportError, begin_with_state,
+    BeginError, Config, Consensus, Role, StartError, TrafficClass, Transport, TransportError, begin_with_state,
 };
 use flotilla_model::{Command, NodeId, State};
 
@@ -21,7 +21,13 @@ struct NoPeers;
 
 #[async_trait]
 impl Transport for NoPeers {
-    async fn call(&self, _: NodeId, _: Lane, _: Vec<Bytes>, _: std::time::Duration) -> Result<Bytes, TransportError> {
+    async fn call(
+        &self,
+        _: NodeId,
+        _: TrafficClass,
+        _: Vec<Bytes>,
+        _: std::time::Duration,
+    ) -> Result<Bytes, TransportError> {
         Err(TransportError::Unreachable { reason: "there are no peers".to_owned() })
     }
 }

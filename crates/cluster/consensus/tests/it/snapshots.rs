@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use flotilla_consensus::disk::Disk;
 use flotilla_consensus::sim::{DiskCopy, DiskFaults, SimDisk};
-use flotilla_consensus::{CHECKPOINT_INTERVAL, Lane, random_below, seed_randomness};
+use flotilla_consensus::{CHECKPOINT_INTERVAL, TrafficClass, random_below, seed_randomness};
 use flotilla_model::{NodeId, State};
 
 use crate::forged::snapshot_piece;
@@ -220,7 +220,7 @@ async fn a_snapshot_can_be_resent_while_it_is_being_installed() {
         fresh.disks[&NodeId(3)].set_faults(DiskFaults { latency_max, ..DiskFaults::default() });
         let send = |range: std::ops::Range<usize>| {
             let piece = snapshot_piece(term, 1, length, range.start, &snapshot[range]);
-            fresh.node(3).handle(NodeId(1), Lane::Raft, piece)
+            fresh.node(3).handle(NodeId(1), TrafficClass::Raft, piece)
         };
         // The connection breaks at a random moment, which cancels its requests.
         let _ = tokio::time::timeout(Duration::from_millis(random_below(200)), send(0..length)).await;

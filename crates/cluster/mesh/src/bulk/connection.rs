@@ -1,4 +1,4 @@
-//! A connection of the bulk lane: one stream at a time, frames in order.
+//! A bulk connection: one stream at a time, frames in order.
 
 use std::sync::Arc;
 

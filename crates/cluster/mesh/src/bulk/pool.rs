@@ -14,10 +14,10 @@ use crate::bulk::connection::{BulkConnection, KEPT};
 use crate::bulk::upload::UploadStream;
 use crate::error::{CallError, NotSentReason, UnknownReason};
 use crate::handshake::Admission;
-use crate::lane::Lane;
 use crate::link::dial;
 use crate::network::Network;
 use crate::stats::{Stats, Traffic};
+use crate::traffic_class::TrafficClass;
 use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::refusal::RefusedBody;
 
@@ -63,7 +63,7 @@ impl Lease {
 }
 
 impl Pool {
-    /// `traffic` counts the bytes of the whole lane.
+    /// `traffic` counts the bytes of the whole traffic class.
     pub(crate) fn new(
         peer: NodeId,
         address: String,
@@ -140,7 +140,8 @@ impl Pool {
 
     async fn connect(&self) -> Result<BulkConnection, CallError> {
         let shared = &self.shared;
-        let admitted = dial(&*shared.network, &shared.admission, &shared.address, shared.peer, Lane::Bulk).await;
+        let admitted =
+            dial(&*shared.network, &shared.admission, &shared.address, shared.peer, TrafficClass::Bulk).await;
         let admitted = admitted.map_err(|error| CallError::NotSent(NotSentReason::NotConnected(error.to_string())))?;
         Ok(BulkConnection::new(admitted.stream, &shared.admission.limits, shared.stats.clone()))
     }

@@ -16,9 +16,9 @@ use crate::bulk::error::StreamError;
 use crate::bulk::serve;
 use crate::error::Refusal;
 use crate::handler::Handler;
-use crate::lane::Lane;
 use crate::limits::Limits;
 use crate::testing::admitted_pair;
+use crate::traffic_class::TrafficClass;
 use crate::wire::frame::{Frame, FrameKind};
 
 /// Records how the upload ended, and always reports success.
@@ -27,7 +27,7 @@ struct Credulous(Mutex<Vec<Result<u64, StreamError>>>);
 
 #[async_trait]
 impl Handler for Credulous {
-    async fn request(&self, _from: NodeId, _lane: Lane, body: Bytes) -> Result<Bytes, Refusal> {
+    async fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
         Ok(body)
     }
 
@@ -47,7 +47,7 @@ impl Handler for Credulous {
 /// Sends frames as an upload. Returns the result that the reader saw, and the response if there was one.
 async fn upload(frames: Vec<Frame>) -> (Option<Result<u64, StreamError>>, Option<Frame>) {
     let limits = Limits::default();
-    let [(_, near), (admission, far)] = admitted_pair(Lane::Bulk, limits).await;
+    let [(_, near), (admission, far)] = admitted_pair(TrafficClass::Bulk, limits).await;
     let handler = Arc::new(Credulous::default());
     let serving = tokio::spawn({
         let handler = handler.clone();

@@ -50,7 +50,7 @@ impl Admission {
                 return Err(error);
             }
         };
-        let hello = self.hello(peer.node_id, peer.lane, &channel.binding, Direction::FromAcceptor);
+        let hello = self.hello(peer.node_id, peer.class, &channel.binding, Direction::FromAcceptor);
         send(&mut stream, &Message::Hello(Box::new(hello)), HandshakeStep::SendHello, timeout).await?;
         match receive(&mut stream, HandshakeStep::Decision, timeout).await? {
             Message::Accept => Ok(Admitted { stream, peer, chain: channel.chain, previous_cut }),

@@ -16,10 +16,10 @@ use crate::handshake::hello::{self, ChannelBinding, Direction, EXPORTER_LABEL, H
 use crate::handshake::message::Message;
 use crate::handshake::validation::{Evidence, judge};
 use crate::identity::{Identity, PeerIdentity};
-use crate::lane::Lane;
 use crate::limits::Limits;
 use crate::network::BoxedStream;
 use crate::stats::wall_clock_ms;
+use crate::traffic_class::TrafficClass;
 use crate::wire::refusal::CutReason;
 
 /// How long a member that requested its own removal has to receive the response.
@@ -35,8 +35,8 @@ pub(crate) struct Admission {
     pub(crate) oldest: Mutex<Release>,
     /// A single permit, so that this node replaces only one connection at a time.
     pub(crate) succession: Semaphore,
-    /// Disconnect reasons that could not be sent over the affected connection. There is at most one for each node and lane.
-    untold_cuts: Mutex<HashMap<(NodeId, Lane), CutReason>>,
+    /// Disconnect reasons that could not be sent over the affected connection. There is at most one for each node and traffic class.
+    untold_cuts: Mutex<HashMap<(NodeId, TrafficClass), CutReason>>,
     pub(super) connector: TlsConnector,
     pub(super) acceptor: TlsAcceptor,
 }
@@ -46,7 +46,7 @@ pub(crate) struct Admitted {
     pub(crate) stream: TlsStream<BoxedStream>,
     pub(crate) peer: PeerIdentity,
     pub(crate) chain: PeerChain,
-    /// Why the peer cut the previous connection of this lane.
+    /// Why the peer cut the previous connection of this traffic class.
     pub(crate) previous_cut: Option<CutReason>,
 }
 
@@ -104,24 +104,30 @@ impl Admission {
     }
 
     /// Records why a stuck connection was cut, so that the next hello can report it.
-    pub(crate) fn remember_cut(&self, peer: NodeId, lane: Lane, reason: CutReason) {
-        self.untold_cuts.lock().insert((peer, lane), reason);
+    pub(crate) fn remember_cut(&self, peer: NodeId, class: TrafficClass, reason: CutReason) {
+        self.untold_cuts.lock().insert((peer, class), reason);
     }
 
-    pub(crate) fn take_untold_cut(&self, peer: NodeId, lane: Lane) -> Option<CutReason> {
-        self.untold_cuts.lock().remove(&(peer, lane))
+    pub(crate) fn take_untold_cut(&self, peer: NodeId, class: TrafficClass) -> Option<CutReason> {
+        self.untold_cuts.lock().remove(&(peer, class))
     }
 
     /// Builds this node's hello, with proofs bound to this channel.
-    pub(super) fn hello(&self, peer: NodeId, lane: Lane, binding: &ChannelBinding, direction: Direction) -> Hello {
+    pub(super) fn hello(
+        &self,
+        peer: NodeId,
+        class: TrafficClass,
+        binding: &ChannelBinding,
+        direction: Direction,
+    ) -> Hello {
         let mut hello = Hello {
             node_id: self.identity.node_id,
             role: self.identity.role,
-            lane,
+            class,
             cluster_id: self.identity.cluster_id.clone(),
             software_version: self.identity.software_version.clone(),
             meant_for: peer,
-            previous_cut: self.take_untold_cut(peer, lane),
+            previous_cut: self.take_untold_cut(peer, class),
             proofs: Vec::new(),
             secret_fingerprint: String::new(),
         };
@@ -145,7 +151,7 @@ impl Admission {
         hello: Hello,
         channel: &Channel,
         direction: Direction,
-        dialled: Option<(NodeId, Lane)>,
+        dialled: Option<(NodeId, TrafficClass)>,
     ) -> Result<(PeerIdentity, Option<CutReason>), HandshakeError> {
         let evidence = Evidence {
             hello: &hello,
@@ -161,8 +167,8 @@ impl Admission {
             let (claimed, version) = (hello.node_id, hello.software_version);
             return Err(HandshakeError::OldRelease { claimed, version, oldest });
         }
-        let Hello { node_id, role, lane, software_version, previous_cut, .. } = hello;
-        Ok((PeerIdentity { node_id, role, lane, software_version }, previous_cut))
+        let Hello { node_id, role, class, software_version, previous_cut, .. } = hello;
+        Ok((PeerIdentity { node_id, role, class, software_version }, previous_cut))
     }
 
     /// Extracts the channel binding and the peer's certificates from a completed TLS handshake.

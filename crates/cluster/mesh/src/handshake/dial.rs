@@ -10,19 +10,19 @@ use crate::handshake::admission::{Admission, Admitted};
 use crate::handshake::error::{HandshakeError, HandshakeStep};
 use crate::handshake::hello::Direction;
 use crate::handshake::message::{Message, receive, send};
-use crate::lane::Lane;
 use crate::network::BoxedStream;
+use crate::traffic_class::TrafficClass;
 
 /// rustls requires a server name. It is neither sent (no SNI) nor compared.
 const SERVER_NAME: &str = "mesh.invalid";
 
 impl Admission {
-    /// Performs the handshake with the node `expected` on a transport connection for `lane`.
+    /// Performs the handshake with the node `expected` on a transport connection for `class`.
     pub(crate) async fn dial(
         &self,
         stream: BoxedStream,
         expected: NodeId,
-        lane: Lane,
+        class: TrafficClass,
     ) -> Result<Admitted, HandshakeError> {
         let timeout = self.limits.handshake_step_timeout;
         let own = self.shown();
@@ -38,7 +38,7 @@ impl Admission {
         };
         let mut stream = TlsStream::Client(stream);
         let channel = self.examine(&stream, PeerSide::Server, own)?;
-        let hello = self.hello(expected, lane, &channel.binding, Direction::FromDialler);
+        let hello = self.hello(expected, class, &channel.binding, Direction::FromDialler);
         let cut = hello.previous_cut;
         let exchanged = async {
             send(&mut stream, &Message::Hello(Box::new(hello)), HandshakeStep::SendHello, timeout).await?;
@@ -47,7 +47,7 @@ impl Admission {
                 Message::Refusal(code, theirs) => return Err(HandshakeError::refused_by_peer(code, theirs)),
                 Message::Accept => return Err(HandshakeError::Malformed),
             };
-            self.judge(hello, &channel, Direction::FromAcceptor, Some((expected, lane)))
+            self.judge(hello, &channel, Direction::FromAcceptor, Some((expected, class)))
         };
         let judged = exchanged.await;
         let answer = match &judged {
@@ -56,7 +56,7 @@ impl Admission {
         };
         if let (Err(_), Some(cut)) = (&judged, cut) {
             // The hello may not have arrived, so keep the reason for the next attempt.
-            self.remember_cut(expected, lane, cut);
+            self.remember_cut(expected, class, cut);
         }
         if let Some(answer) = answer {
             let sent = send(&mut stream, &answer, HandshakeStep::Decision, timeout).await;

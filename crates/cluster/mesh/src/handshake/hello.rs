@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::handshake::error::HandshakeError;
 use crate::identity::PeerRole;
-use crate::lane::Lane;
+use crate::traffic_class::TrafficClass;
 use crate::wire::refusal::CutReason;
 
 /// The lowest and highest supported protocol versions.
@@ -29,12 +29,12 @@ pub(super) const FINGERPRINT_MAX_BYTES: usize = 64;
 pub(crate) struct Hello {
     pub(crate) node_id: NodeId,
     pub(crate) role: PeerRole,
-    pub(crate) lane: Lane,
+    pub(crate) class: TrafficClass,
     pub(crate) cluster_id: String,
     pub(crate) software_version: String,
     /// The node that the dialler wants to reach. The acceptor sends its own id here.
     pub(crate) meant_for: NodeId,
-    /// Why the sender cut the previous connection of this lane, if it could not send the reason at the time.
+    /// Why the sender cut the previous connection of this traffic class, if it could not send the reason at the time.
     pub(crate) previous_cut: Option<CutReason>,
     /// One proof for each of the sender's active secrets.
     pub(crate) proofs: Vec<Proof>,
@@ -115,7 +115,7 @@ fn mac(key: &Key, binding: &ChannelBinding, direction: Direction, hello: &Hello)
         direction,
         &hello.node_id.0.to_be_bytes(),
         &[hello.role.code()],
-        &[hello.lane.code()],
+        &[hello.class.code()],
         hello.cluster_id.as_bytes(),
         &hello.meant_for.0.to_be_bytes(),
     ])
@@ -130,7 +130,7 @@ mod tests {
         Hello {
             node_id: NodeId(3),
             role: PeerRole::Member,
-            lane: Lane::Raft,
+            class: TrafficClass::Raft,
             cluster_id: "c1".to_owned(),
             software_version: "0.1.0".to_owned(),
             meant_for: NodeId(300),

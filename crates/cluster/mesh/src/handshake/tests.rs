@@ -14,17 +14,17 @@ use crate::handshake::admission::{Admission, Admitted};
 use crate::handshake::error::{HandshakeError, HandshakeStep, RefusalCode};
 use crate::handshake::hello::Direction;
 use crate::handshake::message::{Message, receive, send};
-use crate::lane::Lane;
 use crate::network::BoxedStream;
 use crate::testing::{Cluster, STEP, admission_with, authority, certificate, member, parts, streams};
+use crate::traffic_class::TrafficClass;
 
-const LANE: Lane = Lane::Control;
+const CLASS: TrafficClass = TrafficClass::Control;
 
 type Outcome = Result<Admitted, HandshakeError>;
 
 async fn meet(dialler: &Admission, acceptor: &Admission, expected: u64) -> (Outcome, Outcome) {
     let (near, far) = streams();
-    tokio::join!(dialler.dial(near, NodeId(expected), LANE), acceptor.accept(far, |_| Ok(())))
+    tokio::join!(dialler.dial(near, NodeId(expected), CLASS), acceptor.accept(far, |_| Ok(())))
 }
 
 fn refusal(outcome: Outcome) -> HandshakeError {
@@ -55,7 +55,7 @@ async fn members_admit_and_identify_each_other() {
     let (dialled, accepted) = meet(&first, &second, 2).await;
     let (dialled, accepted) = (dialled.unwrap().peer, accepted.unwrap().peer);
     assert_eq!((dialled.node_id, accepted.node_id), (NodeId(2), NodeId(1)));
-    assert_eq!((dialled.lane, accepted.lane), (LANE, LANE));
+    assert_eq!((dialled.class, accepted.class), (CLASS, CLASS));
     assert_eq!(dialled.software_version, "1.2.3");
 }
 
@@ -194,7 +194,7 @@ async fn a_dialler_refuses_an_acceptor_that_does_not_know_the_secret() {
     let thief = async {
         let mut stream = TlsStream::Server(certificate_thief.accept_tls_for_test(far).await);
         let channel = certificate_thief.examine(&stream, PeerSide::Client, certificate_thief.shown()).unwrap();
-        let mut hello = certificate_thief.hello(NodeId(1), LANE, &channel.binding, Direction::FromAcceptor);
+        let mut hello = certificate_thief.hello(NodeId(1), CLASS, &channel.binding, Direction::FromAcceptor);
         // Without the secret, the acceptor can only reflect the dialler's own proofs.
         let Message::Hello(received) = receive(&mut stream, HandshakeStep::ReceiveHello, STEP).await.unwrap() else {
             panic!("a hello was expected");
@@ -203,7 +203,7 @@ async fn a_dialler_refuses_an_acceptor_that_does_not_know_the_secret() {
         send(&mut stream, &Message::Hello(Box::new(hello)), HandshakeStep::SendHello, STEP).await.unwrap();
         receive(&mut stream, HandshakeStep::Decision, STEP).await
     };
-    let (outcome, told) = tokio::join!(dialler.dial(near, NodeId(2), LANE), thief);
+    let (outcome, told) = tokio::join!(dialler.dial(near, NodeId(2), CLASS), thief);
     let refused = refusal(outcome);
     assert!(matches!(refused, HandshakeError::WrongSecret { claimed: NodeId(2), .. }), "{refused}");
     assert!(matches!(told, Ok(Message::Refusal(RefusalCode::Proof, _))), "{told:?}");
@@ -217,7 +217,7 @@ async fn a_recorded_proof_cannot_be_replayed_on_another_connection() {
     let outcome = accept_while(&acceptor, async |near| {
         let mut stream = tls(&dialler, near).await;
         let channel = dialler.examine(&stream, PeerSide::Server, dialler.shown()).unwrap();
-        let hello = dialler.hello(NodeId(2), LANE, &channel.binding, Direction::FromDialler);
+        let hello = dialler.hello(NodeId(2), CLASS, &channel.binding, Direction::FromDialler);
         let message = Message::Hello(Box::new(hello.clone()));
         send(&mut stream, &message, HandshakeStep::SendHello, STEP).await.unwrap();
         receive(&mut stream, HandshakeStep::ReceiveHello, STEP).await.unwrap();
@@ -319,7 +319,7 @@ async fn a_timeout_names_the_handshake_step_in_which_the_peer_stalled() {
     assert!(matches!(refused, HandshakeError::Deadline { step: HandshakeStep::Tls }), "{refused}");
     drop(near);
     let (near, far) = tokio::io::duplex(1024);
-    let refused = refusal(dialler.dial(Box::new(near), NodeId(2), LANE).await);
+    let refused = refusal(dialler.dial(Box::new(near), NodeId(2), CLASS).await);
     assert!(matches!(refused, HandshakeError::Deadline { step: HandshakeStep::Tls }), "{refused}");
     drop(far);
     let mut open = None;
@@ -329,7 +329,7 @@ async fn a_timeout_names_the_handshake_step_in_which_the_peer_stalled() {
     let outcome = accept_while(&acceptor, async |near| {
         let mut stream = tls(&dialler, near).await;
         let channel = dialler.examine(&stream, PeerSide::Server, dialler.shown()).unwrap();
-        let hello = dialler.hello(NodeId(2), LANE, &channel.binding, Direction::FromDialler);
+        let hello = dialler.hello(NodeId(2), CLASS, &channel.binding, Direction::FromDialler);
         send(&mut stream, &Message::Hello(Box::new(hello)), HandshakeStep::SendHello, STEP).await.unwrap();
         open = Some(stream);
     });
@@ -352,7 +352,7 @@ async fn a_busy_acceptor_refuses_an_authenticated_peer() {
     let (dialler, acceptor) = (cluster.member(1), cluster.member(2));
     let (near, far) = streams();
     let full = acceptor.accept(far, |peer| Err(HandshakeError::Busy { claimed: peer.node_id }));
-    let (told, refused) = tokio::join!(dialler.dial(near, NodeId(2), LANE), full);
+    let (told, refused) = tokio::join!(dialler.dial(near, NodeId(2), CLASS), full);
     assert!(matches!(refusal(refused), HandshakeError::Busy { .. }));
     assert!(matches!(refusal(told), HandshakeError::RefusedByPeer(RefusalCode::Busy)));
 }
@@ -361,7 +361,7 @@ async fn a_busy_acceptor_refuses_an_authenticated_peer() {
 async fn the_next_hello_reports_why_a_stuck_connection_was_cut() {
     let cluster = Cluster::new();
     let (first, second) = (cluster.member(1), cluster.member(2));
-    second.remember_cut(NodeId(1), LANE, crate::CutReason::SlowPeer);
+    second.remember_cut(NodeId(1), CLASS, crate::CutReason::SlowPeer);
     let (dialled, _) = meet(&first, &second, 2).await;
     assert_eq!(dialled.unwrap().previous_cut, Some(crate::CutReason::SlowPeer));
     let (dialled, _) = meet(&first, &second, 2).await;

@@ -8,7 +8,7 @@ use flotilla_pki::SecretSet;
 use crate::handshake::error::HandshakeError;
 use crate::handshake::hello::{self, ChannelBinding, Direction, Hello};
 use crate::identity::Identity;
-use crate::lane::Lane;
+use crate::traffic_class::TrafficClass;
 
 /// The inputs to the decision.
 pub(crate) struct Evidence<'a> {
@@ -17,8 +17,8 @@ pub(crate) struct Evidence<'a> {
     pub(crate) binding: &'a ChannelBinding,
     /// The node that the peer's certificate names, if it names one.
     pub(crate) certificate_node: Option<NodeId>,
-    /// The node and lane that we dialled; `None` when we were dialled.
-    pub(crate) dialled: Option<(NodeId, Lane)>,
+    /// The node and traffic class that we dialled; `None` when we were dialled.
+    pub(crate) dialled: Option<(NodeId, TrafficClass)>,
 }
 
 pub(crate) fn judge(
@@ -46,7 +46,7 @@ pub(crate) fn judge(
         Some((dialled, _)) if dialled != claimed => {
             return Err(HandshakeError::AnotherNodeAnswered { dialled, answered: claimed });
         }
-        Some((_, lane)) if lane != hello.lane => return Err(HandshakeError::OutOfPlace { claimed }),
+        Some((_, class)) if class != hello.class => return Err(HandshakeError::OutOfPlace { claimed }),
         None if hello.meant_for != ours.node_id => {
             return Err(HandshakeError::MeantForAnotherNode { claimed, meant: hello.meant_for });
         }
@@ -82,7 +82,7 @@ mod tests {
         let mut hello = Hello {
             node_id: NodeId(2),
             role: PeerRole::Member,
-            lane: Lane::Raft,
+            class: TrafficClass::Raft,
             cluster_id: "c1".to_owned(),
             software_version: String::new(),
             meant_for: NodeId(1),
@@ -113,12 +113,12 @@ mod tests {
         let good = hello(&secrets, |_| {});
         assert!(verdict(&good, &secrets, |_| {}).is_ok());
         assert!(verdict(&good, &secrets, |seen| seen.certificate_node = None).is_ok());
-        assert!(verdict(&good, &secrets, |seen| seen.dialled = Some((NodeId(2), Lane::Raft))).is_ok());
+        assert!(verdict(&good, &secrets, |seen| seen.dialled = Some((NodeId(2), TrafficClass::Raft))).is_ok());
         let refused = verdict(&good, &secrets, |seen| seen.certificate_node = Some(NodeId(3)));
         assert!(matches!(refused, Err(HandshakeError::CertificateOfAnotherNode { .. })));
-        let refused = verdict(&good, &secrets, |seen| seen.dialled = Some((NodeId(3), Lane::Raft)));
+        let refused = verdict(&good, &secrets, |seen| seen.dialled = Some((NodeId(3), TrafficClass::Raft)));
         assert!(matches!(refused, Err(HandshakeError::AnotherNodeAnswered { .. })));
-        let refused = verdict(&good, &secrets, |seen| seen.dialled = Some((NodeId(2), Lane::Bulk)));
+        let refused = verdict(&good, &secrets, |seen| seen.dialled = Some((NodeId(2), TrafficClass::Bulk)));
         assert!(matches!(refused, Err(HandshakeError::OutOfPlace { .. })));
         let elsewhere = hello(&secrets, |hello| hello.meant_for = NodeId(4));
         let refused = verdict(&elsewhere, &secrets, |_| {});
@@ -151,7 +151,7 @@ mod tests {
         assert!(wrong(judge(&evidence, &ours(), &secrets, &HashSet::new())));
         for change in [
             |hello: &mut Hello| hello.node_id = NodeId(3),
-            |hello: &mut Hello| hello.lane = Lane::Bulk,
+            |hello: &mut Hello| hello.class = TrafficClass::Bulk,
             |hello: &mut Hello| hello.role = PeerRole::Witness,
             |hello: &mut Hello| hello.meant_for = NodeId(9),
             |hello: &mut Hello| hello.proofs.clear(),

@@ -41,7 +41,7 @@ impl Backoff {
         doubled.mul_f64(0.5 + fraction / 2.0)
     }
 
-    /// Resets the pause, because another lane has just reached the peer.
+    /// Resets the pause, because another link has just reached the peer.
     pub(crate) fn reset(&mut self) {
         self.failures = 0;
     }

@@ -1,4 +1,4 @@
-//! One link, which dials, runs the connection, and redials. Nothing else dials this peer for this lane.
+//! One link, which dials, runs the connection, and redials. Nothing else dials this peer for this traffic class.
 
 use std::future::Future;
 use std::pin::{Pin, pin};
@@ -15,7 +15,6 @@ use tokio_util::sync::CancellationToken;
 
 use crate::error::DialError;
 use crate::handshake::{Admission, Admitted, HandshakeError, RefusalCode};
-use crate::lane::Lane;
 use crate::link::backoff::Backoff;
 use crate::link::reachability::DialFailure;
 use crate::link::replacement::{ConnectionCertificates, PAUSE_MAX, PAUSE_MIN};
@@ -23,6 +22,7 @@ use crate::link::status::{LinkState, LinkStatus};
 use crate::network::Network;
 use crate::rpc::{ConnectionEnd, RequestClient};
 use crate::stats::{Stats, Traffic, wall_clock_ms};
+use crate::traffic_class::TrafficClass;
 
 /// A change of a link's state, from which the caller derives the peer's health.
 pub(crate) enum LinkEvent<'a> {
@@ -31,11 +31,11 @@ pub(crate) enum LinkEvent<'a> {
     DialFailed(DialFailure),
 }
 
-/// One lane to one peer.
+/// The connection of one traffic class to one peer.
 pub(crate) struct Link {
     peer: NodeId,
     address: String,
-    lane: Lane,
+    class: TrafficClass,
     stats: Arc<Stats>,
     /// The connection in use; `None` between connections.
     current: watch::Sender<Option<RequestClient>>,
@@ -61,8 +61,8 @@ struct ActiveConnection<'a> {
 }
 
 impl Link {
-    /// `traffic` counts the bytes of the whole lane.
-    pub(crate) fn new(peer: NodeId, address: String, lane: Lane, traffic: Arc<Traffic>) -> Self {
+    /// `traffic` counts the bytes of the whole traffic class.
+    pub(crate) fn new(peer: NodeId, address: String, class: TrafficClass, traffic: Arc<Traffic>) -> Self {
         let progress = LinkRecord {
             state: LinkState::Connecting,
             since_ms: wall_clock_ms(),
@@ -74,7 +74,7 @@ impl Link {
         Self {
             peer,
             address,
-            lane,
+            class,
             stats: Arc::new(Stats::new(traffic)),
             current: watch::channel(None).0,
             progress: Mutex::new(progress),
@@ -99,7 +99,7 @@ impl Link {
         LinkStatus {
             peer: self.peer,
             address: self.address.clone(),
-            lane: self.lane,
+            class: self.class,
             state: progress.state,
             since_ms: progress.since_ms,
             round_trip_us: self.stats.round_trip_us(),
@@ -132,19 +132,19 @@ impl Link {
                 // A link that is stopping needs no new connection.
                 biased;
                 () = stop.cancelled() => return,
-                dialled = dial(network, admission, &self.address, self.peer, self.lane) => dialled,
+                dialled = dial(network, admission, &self.address, self.peer, self.class) => dialled,
             };
             let pause = match dialled {
                 Ok(admitted) => {
                     let started = Instant::now();
                     let end = self.connection(network, admitted, admission, stop, &mut on_event).await;
-                    tracing::info!(peer = self.peer.0, lane = ?self.lane, %end, "link ended");
+                    tracing::info!(peer = self.peer.0, lane = ?self.class, %end, "link ended");
                     on_event(LinkEvent::Ended(&end));
                     self.progress.lock().last_error = Some(end.to_string());
                     backoff.after_connection(started.elapsed())
                 }
                 Err(error) => {
-                    tracing::debug!(peer = self.peer.0, lane = ?self.lane, %error, "link not established");
+                    tracing::debug!(peer = self.peer.0, lane = ?self.class, %error, "link not established");
                     on_event(LinkEvent::DialFailed(failure_of(&error)));
                     self.progress.lock().last_error = Some(error.to_string());
                     backoff.after_failure()
@@ -164,7 +164,7 @@ impl Link {
         on_event: &mut impl FnMut(LinkEvent<'_>),
     ) -> ConnectionEnd {
         if let Some(reason) = admitted.previous_cut {
-            tracing::warn!(peer = self.peer.0, lane = ?self.lane, %reason, "the peer had disconnected this node");
+            tracing::warn!(peer = self.peer.0, lane = ?self.class, %reason, "the peer had disconnected this node");
         }
         self.enter(LinkState::Connected, Some(&admitted));
         let mut terms = ConnectionCertificates::of(&admitted.chain);
@@ -190,7 +190,7 @@ impl Link {
             let next = self.start(admitted, admission, stop);
             self.current.send_replace(Some(next.client.clone()));
             self.succeeded();
-            tracing::debug!(peer = self.peer.0, lane = ?self.lane, "switched to a new connection");
+            tracing::debug!(peer = self.peer.0, lane = ?self.class, "switched to a new connection");
             // An earlier connection that is still draining is dropped; its pending calls get an error.
             retiring =
                 Some(retire(std::mem::replace(&mut running, next), admission.limits.drain_timeout).boxed()).into();
@@ -203,7 +203,7 @@ impl Link {
         admission: &'a Admission,
         stop: &CancellationToken,
     ) -> ActiveConnection<'a> {
-        let client = RequestClient::new(admission.limits.lane(self.lane));
+        let client = RequestClient::new(admission.limits.class(self.class));
         let stop = stop.child_token();
         let (runs, stops) = (client.clone(), stop.clone());
         let end = Box::pin(async move { runs.run(admitted, admission, &self.stats, &stops).await });
@@ -227,11 +227,11 @@ impl Link {
         loop {
             // The semaphore is never closed. This node replaces one connection at a time.
             let turn = admission.succession.acquire().await;
-            match dial(network, admission, &self.address, self.peer, self.lane).await {
+            match dial(network, admission, &self.address, self.peer, self.class).await {
                 Ok(admitted) => return admitted,
                 Err(error) => {
                     drop(turn);
-                    tracing::warn!(peer = self.peer.0, lane = ?self.lane, %error, "cannot replace this connection yet");
+                    tracing::warn!(peer = self.peer.0, lane = ?self.class, %error, "cannot replace this connection yet");
                     self.progress.lock().last_error = Some(format!("cannot replace this connection: {error}"));
                     tokio::time::sleep(pause).await;
                     pause = (pause * 2).min(PAUSE_MAX);
@@ -288,17 +288,17 @@ async fn retire(mut running: ActiveConnection<'_>, timeout: Duration) {
     running.end.await;
 }
 
-/// Connects to a peer for a lane.
+/// Connects to a peer for a traffic class.
 pub(crate) async fn dial(
     network: &dyn Network,
     admission: &Admission,
     address: &str,
     peer: NodeId,
-    lane: Lane,
+    class: TrafficClass,
 ) -> Result<Admitted, DialError> {
     let stream = network.dial(address, admission.limits.connect_timeout).await;
     let stream = stream.map_err(|source| DialError::Connect { address: address.to_owned(), source })?;
-    let admitted = admission.dial(stream, peer, lane).await;
+    let admitted = admission.dial(stream, peer, class).await;
     admitted.map_err(|source| DialError::Handshake { address: address.to_owned(), source })
 }
 

@@ -1,4 +1,4 @@
-//! Derives a peer's reachability from the events of the liveness lane. Pure.
+//! Derives a peer's reachability from the events of the liveness connection. Pure.
 //!
 //! A reset followed by a refused redial is evidence that the process is gone. Silence only raises a suspicion, since the process may be
 //! paused or the network down. The failure detector needs this distinction.

@@ -3,7 +3,7 @@
 use flotilla_model::NodeId;
 use serde::Serialize;
 
-use crate::lane::Lane;
+use crate::traffic_class::TrafficClass;
 
 /// The connection state of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
@@ -17,12 +17,13 @@ pub enum LinkState {
     Waiting,
 }
 
-/// One lane to one peer.
+/// The connection of one traffic class to one peer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LinkStatus {
     pub peer: NodeId,
     pub address: String,
-    pub lane: Lane,
+    #[serde(rename = "lane")]
+    pub class: TrafficClass,
     pub state: LinkState,
     /// When the link entered this state, in milliseconds since the Unix epoch.
     pub since_ms: u64,

@@ -17,7 +17,7 @@ use tokio_util::task::TaskTracker;
 use crate::error::{CallError, NotSentReason, UnknownReason};
 use crate::handler::Body;
 use crate::handshake::{Admission, Admitted, PeerChain};
-use crate::limits::{LaneLimits, Limits};
+use crate::limits::{ClassLimits, Limits};
 use crate::rpc::fair_select::first_of;
 use crate::rpc::ping::{ConnectionEnd, farewell, goodbye, keep_alive, linger};
 use crate::stats::Stats;
@@ -43,7 +43,7 @@ pub(super) struct Shared {
     pub(super) slots: Semaphore,
     /// One permit per byte of the requests in flight.
     pub(super) room: Semaphore,
-    pub(super) lane_limits: LaneLimits,
+    pub(super) class_limits: ClassLimits,
     /// All calls in progress, including those still waiting for capacity.
     pub(super) calls: TaskTracker,
     /// Notified when the peer has a new certificate.
@@ -100,12 +100,12 @@ impl Drop for CloseOnDrop {
 }
 
 impl RequestClient {
-    pub(crate) fn new(lane_limits: LaneLimits) -> Self {
+    pub(crate) fn new(class_limits: ClassLimits) -> Self {
         let shared = Shared {
             outbox: Outbox::default(),
-            slots: Semaphore::new(lane_limits.in_flight_max),
-            room: Semaphore::new(lane_limits.queued_max_bytes),
-            lane_limits,
+            slots: Semaphore::new(class_limits.in_flight_max),
+            room: Semaphore::new(class_limits.queued_max_bytes),
+            class_limits,
             calls: TaskTracker::new(),
             renewal: Notify::new(),
             waiting: Mutex::default(),
@@ -153,7 +153,7 @@ impl RequestClient {
         let _close = CloseOnDrop(shared.clone());
         stats.heard();
         let (read, mut write) = tokio::io::split(admitted.stream);
-        let mut reader = FrameReader::new(read, shared.lane_limits.body_max_bytes, stats.clone());
+        let mut reader = FrameReader::new(read, shared.class_limits.body_max_bytes, stats.clone());
         let limits: &Limits = &admission.limits;
         let end = {
             let writing = write_all(&mut write, &shared.outbox, limits, stats).fuse();
@@ -164,7 +164,7 @@ impl RequestClient {
                 biased;
                 () = stop.cancelled() => ConnectionEnd::Stopped,
                 () = outstayed(admission, &admitted.chain) => ConnectionEnd::Cut(CutReason::Distrusted),
-                end = keep_alive(&shared.outbox, &shared.lane_limits, stats) => end,
+                end = keep_alive(&shared.outbox, &shared.class_limits, stats) => end,
                 end = traffic => end,
             };
             if end.can_be_told() {
@@ -173,7 +173,7 @@ impl RequestClient {
                 }
                 farewell(&mut writing).await;
             } else if let ConnectionEnd::Cut(reason) = &end {
-                admission.remember_cut(admitted.peer.node_id, admitted.peer.lane, *reason);
+                admission.remember_cut(admitted.peer.node_id, admitted.peer.class, *reason);
             }
             end
         };
@@ -227,7 +227,7 @@ impl RequestClient {
     pub(crate) async fn call(&self, body: Body, deadline: Instant) -> Result<Bytes, CallError> {
         let shared = &self.shared;
         let _on_its_way = shared.calls.token();
-        let limits = &shared.lane_limits;
+        let limits = &shared.class_limits;
         if body.len() > limits.body_max_bytes {
             let reason = NotSentReason::TooLong { length_bytes: body.len(), limit_bytes: limits.body_max_bytes };
             return Err(CallError::NotSent(reason));

@@ -14,7 +14,7 @@ use tokio::sync::Semaphore;
 use crate::error::{CODE_ANSWER_TOO_LONG, CODE_DEADLINE, CODE_PANIC};
 use crate::handler::Handler;
 use crate::identity::PeerIdentity;
-use crate::limits::LaneLimits;
+use crate::limits::ClassLimits;
 use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::outbox::Outbox;
 use crate::wire::refusal::{RefusedBody, RefusedClass};
@@ -34,7 +34,7 @@ pub(super) struct Jobs {
 struct JobContext {
     handler: Arc<dyn Handler>,
     peer: PeerIdentity,
-    limits: LaneLimits,
+    limits: ClassLimits,
     outbox: Arc<Outbox>,
     /// One permit per byte of the responses waiting to be written.
     answer_room: Arc<Semaphore>,
@@ -54,7 +54,7 @@ impl Drop for RequestBytes {
 }
 
 impl Jobs {
-    pub(super) fn new(handler: Arc<dyn Handler>, peer: PeerIdentity, limits: LaneLimits, outbox: Arc<Outbox>) -> Self {
+    pub(super) fn new(handler: Arc<dyn Handler>, peer: PeerIdentity, limits: ClassLimits, outbox: Arc<Outbox>) -> Self {
         let answer_room = Arc::new(Semaphore::new(limits.queued_max_bytes));
         let request_bytes = AtomicUsize::new(0);
         let context = JobContext { handler, peer, limits, outbox, answer_room, request_bytes };
@@ -116,13 +116,13 @@ impl Jobs {
 async fn run(context: &JobContext, request: Frame) {
     let id = request.id;
     let timeout = Duration::from_millis(u64::from(request.deadline_ms));
-    let asked = context.handler.request(context.peer.node_id, context.peer.lane, request.body);
+    let asked = context.handler.request(context.peer.node_id, context.peer.class, request.body);
     let outcome = tokio::time::timeout(timeout, AssertUnwindSafe(asked).catch_unwind()).await;
     let unknown = |code, text: &str| Err(RefusedBody::new(RefusedClass::Unknown, code, text));
     let answer = match outcome {
         Err(_) => unknown(CODE_DEADLINE, "the deadline passed while the request was being processed"),
         Ok(Err(_)) => {
-            tracing::error!(peer = context.peer.node_id.0, lane = ?context.peer.lane, "a request handler panicked");
+            tracing::error!(peer = context.peer.node_id.0, lane = ?context.peer.class, "a request handler panicked");
             unknown(CODE_PANIC, "its handler panicked")
         }
         Ok(Ok(Ok(body))) if body.len() > context.limits.body_max_bytes => {

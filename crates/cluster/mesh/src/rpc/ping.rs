@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 
-use crate::limits::LaneLimits;
+use crate::limits::ClassLimits;
 use crate::stats::Stats;
 use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::outbox::Outbox;
@@ -84,7 +84,7 @@ impl From<WriteEnd> for ConnectionEnd {
 
 /// Sends pings until the peer goes silent. Any byte from the peer counts as a response. Two consecutive checks must find silence, because
 /// after this process was paused, the first check only proves that it was not reading.
-pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Stats) -> ConnectionEnd {
+pub(crate) async fn keep_alive(outbox: &Outbox, limits: &ClassLimits, stats: &Stats) -> ConnectionEnd {
     let mut was_silent = false;
     loop {
         let silent = silent_for(stats);
@@ -107,7 +107,7 @@ pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Sta
 }
 
 /// Waits until the peer, which sends the pings, has been silent for twice its own timeout.
-pub(crate) async fn watch_silence(limits: &LaneLimits, stats: &Stats) -> ConnectionEnd {
+pub(crate) async fn watch_silence(limits: &ClassLimits, stats: &Stats) -> ConnectionEnd {
     let limit = limits.silence_timeout * 2;
     let mut was_silent = false;
     loop {

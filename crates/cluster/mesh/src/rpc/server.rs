@@ -1,5 +1,5 @@
 //! The server side of a connection. The reader never waits for a handler. A request that exceeds the capacity is refused immediately as
-//! "not processed", so that a busy lane still reads cancellations and pings.
+//! "not processed", so that a busy connection still reads cancellations and pings.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub(crate) struct ServeContext {
     pub(crate) handler: Arc<dyn Handler>,
     /// The process is stopping: running requests are finished, and new ones are refused.
     pub(crate) stop: CancellationToken,
-    /// The peer has opened a newer connection for this lane. It sends no more requests on this one, and pending requests are still
+    /// The peer has opened a newer connection for this traffic class. It sends no more requests on this one, and pending requests are still
     /// answered.
     pub(crate) superseded: CancellationToken,
     /// The peer has opened yet another connection, so this one must close.
@@ -46,13 +46,13 @@ impl ServeContext {
 /// Serves a connection until it ends.
 pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: ServeContext) -> ConnectionEnd {
     let peer = admitted.peer;
-    let lane_limits = admission.limits.lane(peer.lane);
+    let class_limits = admission.limits.class(peer.class);
     let stats = Arc::new(Stats::default());
     stats.heard();
     let (read, mut write) = tokio::io::split(admitted.stream);
-    let mut reader = FrameReader::new(read, lane_limits.body_max_bytes, stats.clone());
+    let mut reader = FrameReader::new(read, class_limits.body_max_bytes, stats.clone());
     let outbox = Arc::new(Outbox::default());
-    let mut jobs = Jobs::new(serving.handler.clone(), peer.clone(), lane_limits, outbox.clone());
+    let mut jobs = Jobs::new(serving.handler.clone(), peer.clone(), class_limits, outbox.clone());
     let end = {
         let writing = write_all(&mut write, &outbox, &admission.limits, &stats).fuse();
         let mut writing = std::pin::pin!(writing);
@@ -65,7 +65,7 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
             () = serving.over(admission.limits.drain_timeout) => ConnectionEnd::Cut(CutReason::Superseded),
             () = admission.unwelcome(peer.node_id, &admitted.chain) => ConnectionEnd::Cut(CutReason::Distrusted),
             never = tell_of_another_certificate(admission, admitted.chain.own(), &outbox) => match never {},
-            end = watch_silence(&lane_limits, &stats) => end,
+            end = watch_silence(&class_limits, &stats) => end,
             end = traffic => end,
         };
         if end == ConnectionEnd::Stopped {
@@ -81,7 +81,7 @@ pub(crate) async fn serve(admitted: Admitted, admission: &Admission, serving: Se
             outbox.finish(goodbye(&end));
             farewell(&mut writing).await;
         } else if let ConnectionEnd::Cut(reason) = &end {
-            admission.remember_cut(peer.node_id, peer.lane, *reason);
+            admission.remember_cut(peer.node_id, peer.class, *reason);
         }
         end
     };

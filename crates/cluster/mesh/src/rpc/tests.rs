@@ -18,12 +18,12 @@ use tokio_util::sync::CancellationToken;
 use crate::error::{CODE_BUSY, CallError, NotSentReason, Refusal, UnknownReason};
 use crate::handler::Handler;
 use crate::handshake::{Admission, Admitted};
-use crate::lane::Lane;
 use crate::limits::Limits;
 use crate::network::BoxedStream;
 use crate::rpc::{ConnectionEnd, RequestClient, ServeContext, serve};
 use crate::stats::Stats;
 use crate::testing::admitted_pair;
+use crate::traffic_class::TrafficClass;
 use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
@@ -35,7 +35,7 @@ struct Sized;
 
 #[async_trait]
 impl Handler for Sized {
-    async fn request(&self, _from: NodeId, _lane: Lane, body: Bytes) -> Result<Bytes, Refusal> {
+    async fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
         match String::from_utf8_lossy(&body).parse::<usize>() {
             Ok(length) => Ok(Bytes::from(vec![b'x'; length])),
             Err(_) => std::future::pending().await,
@@ -88,7 +88,7 @@ struct Noting(Mutex<Vec<Bytes>>);
 
 #[async_trait]
 impl Handler for Noting {
-    async fn request(&self, _from: NodeId, _lane: Lane, body: Bytes) -> Result<Bytes, Refusal> {
+    async fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
         self.0.lock().push(body.clone());
         tokio::task::yield_now().await;
         Ok(body)
@@ -101,7 +101,7 @@ async fn served(limits: Limits) -> (Raw, JoinHandle<ConnectionEnd>, Arc<Admissio
 }
 
 async fn served_by(handler: Arc<dyn Handler>, limits: Limits) -> (Raw, JoinHandle<ConnectionEnd>, Arc<Admission>) {
-    let [(_, near), (admission, far)] = admitted_pair(Lane::Control, limits).await;
+    let [(_, near), (admission, far)] = admitted_pair(TrafficClass::Control, limits).await;
     let admission = Arc::new(admission);
     let serving = ServeContext {
         handler,
@@ -118,7 +118,7 @@ async fn served_by(handler: Arc<dyn Handler>, limits: Limits) -> (Raw, JoinHandl
 
 /// A client with a raw acceptor.
 async fn asking(limits: Limits) -> (RequestClient, JoinHandle<ConnectionEnd>, Raw) {
-    let [(admission, near), (_, far)] = admitted_pair(Lane::Control, limits).await;
+    let [(admission, near), (_, far)] = admitted_pair(TrafficClass::Control, limits).await;
     let client = RequestClient::new(limits.control);
     let task = tokio::spawn({
         let client = client.clone();
@@ -137,7 +137,7 @@ async fn a_peer_that_breaks_the_protocol_is_disconnected_with_a_reason() {
         (&b"\0\0\0\x09\xff\0\0\0\0\0\0\0\0"[..], CutReason::Malformed),
         // A request that is too short to hold its deadline.
         (&b"\0\0\0\x0a\x01\0\0\0\0\0\0\0\x01\0"[..], CutReason::Malformed),
-        // A stream frame is not allowed on this lane.
+        // A stream frame is not allowed on this connection.
         (&b"\0\0\0\x09\x0b\0\0\0\0\0\0\0\0"[..], CutReason::Malformed),
     ] {
         let (mut raw, task, _) = served(Limits::default()).await;
@@ -245,7 +245,7 @@ async fn a_peer_cut_off_for_not_reading_gets_the_reason_in_the_next_hello() {
     assert_eq!(task.await.unwrap(), ConnectionEnd::Cut(CutReason::SlowPeer));
     let limit = Limits::default().write_timeout(2 * 1024 * 1024);
     assert!(started.elapsed() < limit, "{:?}", started.elapsed());
-    assert_eq!(admission.take_untold_cut(NodeId(1), Lane::Control), Some(CutReason::SlowPeer));
+    assert_eq!(admission.take_untold_cut(NodeId(1), TrafficClass::Control), Some(CutReason::SlowPeer));
     keep_pinging.await.unwrap();
 }
 

@@ -2,7 +2,7 @@
 //!
 //! The queue is bounded. Requests and responses come with permits for their bytes, which the caller waits for. All other frames are
 //! counted, and at `CONTROL_FRAMES_MAX` the peer is disconnected for flooding. One pong answers all pending pings. The queue therefore
-//! never exceeds the lane's `queued_max_bytes` plus that number of small frames.
+//! never exceeds the traffic class's `queued_max_bytes` plus that number of small frames.
 
 use std::collections::VecDeque;
 
@@ -11,7 +11,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit};
 
 use crate::wire::frame::{Frame, FrameKind};
 
-/// The limit on small frames without permits (cancellations and refusals). It exceeds the in-flight limit of every lane, so only a peer
+/// The limit on small frames without permits (cancellations and refusals). It exceeds the in-flight limit of every traffic class, so only a peer
 /// that ignores the limits and does not read can reach it.
 const CONTROL_FRAMES_MAX: usize = 16 * 1024;
 

@@ -20,7 +20,7 @@ pub enum CutReason {
     /// The peer was silent for too long.
     #[error("silent: nothing was received in time")]
     Silent,
-    /// A frame exceeded the limit of the lane.
+    /// A frame exceeded the limit of the traffic class.
     #[error("it sent a frame that exceeds the lane's size limit")]
     FrameTooLong,
     /// A frame was malformed or unexpected.
@@ -32,7 +32,7 @@ pub enum CutReason {
     /// The peer's certificate is no longer trusted, or the peer was removed from the cluster.
     #[error("its certificate is no longer trusted, or the node was removed")]
     Distrusted,
-    /// The peer opened a newer connection for the same lane.
+    /// The peer opened a newer connection for the same traffic class.
     #[error("replaced by a newer connection")]
     Superseded,
     /// A reason from a newer version.

@@ -12,8 +12,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_mesh::{
-    ChunkReader, ChunkWriter, Handler, Identity, Lane, Limits, MemoryNetwork, Mesh, MeshConfig, Network, PeerRole,
-    Refusal, TcpNetwork,
+    ChunkReader, ChunkWriter, Handler, Identity, Limits, MemoryNetwork, Mesh, MeshConfig, Network, PeerRole, Refusal,
+    TcpNetwork, TrafficClass,
 };
 use flotilla_model::NodeId;
 use flotilla_pki::{
@@ -124,7 +124,7 @@ impl Cluster {
         self.node_at(node, "127.0.0.1:0").await
     }
 
-    /// Node 1 and node 2, with node 1 connected to node 2 on all lanes.
+    /// Node 1 and node 2, with node 1 connected to node 2 on all links.
     pub(crate) async fn pair(&self) -> (Node, Node) {
         let (first, second) = (self.node(1).await, self.node(2).await);
         first.dials(&[(2, &second)]).await;
@@ -142,8 +142,8 @@ impl Node {
     }
 
     pub(crate) async fn connected(&self, peer: u64) {
-        for lane in Lane::REQUEST_LANES {
-            self.mesh.connected(NodeId(peer), lane, TIMEOUT).await.unwrap();
+        for class in TrafficClass::REQUEST_CLASSES {
+            self.mesh.connected(NodeId(peer), class, TIMEOUT).await.unwrap();
         }
     }
 }
@@ -202,7 +202,7 @@ impl Service {
 
 #[async_trait]
 impl Handler for Service {
-    async fn request(&self, from: NodeId, lane: Lane, body: Bytes) -> Result<Bytes, Refusal> {
+    async fn request(&self, from: NodeId, class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
         let _running = Running::new(&self.running);
         self.begun.fetch_add(1, Ordering::SeqCst);
         match body.first() {
@@ -218,7 +218,7 @@ impl Handler for Service {
                 let kib: usize = String::from_utf8_lossy(&body[1..]).parse().unwrap_or(0);
                 Ok(Bytes::from(vec![b'b'; kib * 1024]))
             }
-            Some(b'w') => Ok(Bytes::from(format!("{} {lane:?}", from.0))),
+            Some(b'w') => Ok(Bytes::from(format!("{} {class:?}", from.0))),
             _ => Ok(body),
         }
     }
