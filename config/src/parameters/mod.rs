@@ -3,16 +3,26 @@
 //! A parameter is replicated as text under its name. Only [`validate`] converts text to a value, and the admin server calls it before
 //! proposing a change. Components read values through [`Parameters`], which falls back to the default. A value that a newer version has
 //! set, and that this version cannot parse, therefore never stops a node.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `definition` | the kind, unit and scope of a parameter |
+//! | `keys` | the parameters' names |
+//! | `catalogue` | the table of all parameters, with their ranges, defaults and help texts |
+//! | `validate` | the conversion of text to a value |
+//! | `typed` | typed access for components |
+//! | `tls_port` | the parameter that selects each port's certificate |
 
 mod catalogue;
+mod definition;
+mod keys;
 mod tls_port;
 mod typed;
 mod validate;
 
-pub use catalogue::{
-    ADMIN_CRYPTO_ALIAS, CATALOGUE, CLUSTER_CRYPTO_ALIAS, GATEWAY_CRYPTO_ALIAS, Kind, Parameter, Scope, Unit, defaults,
-    find, names,
-};
+pub use catalogue::{CATALOGUE, defaults, find, names};
+pub use definition::{Kind, Parameter, Scope, Unit};
+pub use keys::{ADMIN_CRYPTO_ALIAS, CLUSTER_CRYPTO_ALIAS, GATEWAY_CRYPTO_ALIAS};
 pub use tls_port::TlsPort;
 pub use typed::{ClusterMode, FailBack, GmpSizing, Parameters};
 pub use validate::{ParameterError, Value, validate};

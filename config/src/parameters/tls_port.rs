@@ -1,6 +1,6 @@
 //! The ports that present a certificate, and the parameter that selects the certificate for each.
 
-use super::catalogue::{ADMIN_CRYPTO_ALIAS, CLUSTER_CRYPTO_ALIAS, GATEWAY_CRYPTO_ALIAS};
+use super::keys::{ADMIN_CRYPTO_ALIAS, CLUSTER_CRYPTO_ALIAS, GATEWAY_CRYPTO_ALIAS};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TlsPort {

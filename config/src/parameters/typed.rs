@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use super::catalogue::{self, *};
+use super::catalogue;
+use super::keys::*;
 use super::tls_port::TlsPort;
 use super::validate::{Value, validate};
 

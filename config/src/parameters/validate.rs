@@ -4,7 +4,8 @@ use std::fmt;
 
 use thiserror::Error;
 
-use super::catalogue::{self, Kind, Parameter, Unit};
+use super::definition::{Kind, Parameter, Unit};
+use super::{catalogue, keys};
 use crate::duration::{check_unambiguous, parse_milliseconds, parse_seconds};
 use crate::problem;
 use crate::size::{parse_rate, parse_size};
@@ -50,7 +51,7 @@ pub fn validate(name: &str, text: &str) -> Result<Value, ParameterError> {
         name: name.to_owned(),
         problem: format!("\"{}\" is not accepted", shortened(text)),
         mend: match (parameter.name, text.trim()) {
-            (catalogue::CLUSTER_MODE, "passive_legacy") => {
+            (keys::CLUSTER_MODE, "passive_legacy") => {
                 "passive_legacy let each node keep a configuration of its own, which breaks clusters: write passive"
                     .to_owned()
             }
