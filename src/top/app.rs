@@ -74,7 +74,7 @@ impl App {
         match report {
             PollMessage::Failure(why) => self.failure = Some(why),
             PollMessage::Diagnosis(found) => self.diagnosis = Some(found),
-            PollMessage::Picture(snapshot) => {
+            PollMessage::Snapshot(snapshot) => {
                 self.rates = self.history.take(&snapshot, now);
                 self.snapshot = Some(*snapshot);
                 self.since = now;
@@ -150,7 +150,7 @@ mod tests {
 
     fn app() -> App {
         let mut app = App::new(None, Instant::now());
-        app.take(PollMessage::Picture(Box::new(snapshot())), Instant::now());
+        app.take(PollMessage::Snapshot(Box::new(snapshot())), Instant::now());
         app
     }
 
@@ -182,10 +182,10 @@ mod tests {
         app.take(PollMessage::Failure("no answer".to_owned()), Instant::now());
         assert!(app.failure.is_some() && app.snapshot.is_some());
         app.press(KeyAction::Pause);
-        app.take(PollMessage::Picture(Box::new(snapshot())), Instant::now());
+        app.take(PollMessage::Snapshot(Box::new(snapshot())), Instant::now());
         assert!(app.failure.is_some(), "news pass by");
         app.press(KeyAction::Pause);
-        app.take(PollMessage::Picture(Box::new(snapshot())), Instant::now());
+        app.take(PollMessage::Snapshot(Box::new(snapshot())), Instant::now());
         assert!(app.failure.is_none());
     }
 
@@ -196,7 +196,7 @@ mod tests {
         app.press(KeyAction::Down);
         let mut fewer = snapshot();
         fewer.cluster.nodes.truncate(1);
-        app.take(PollMessage::Picture(Box::new(fewer)), Instant::now());
+        app.take(PollMessage::Snapshot(Box::new(fewer)), Instant::now());
         assert_eq!(app.selected(Pane::Nodes), 0);
     }
 }

@@ -44,11 +44,11 @@ pub(super) async fn run(access: Access, every: Duration, reporter: Sender<PollMe
             }
         }
         let report = match collector.round().await {
-            Ok(snapshot) => PollMessage::Picture(Box::new(snapshot)),
+            Ok(snapshot) => PollMessage::Snapshot(Box::new(snapshot)),
             Err(why) => PollMessage::Failure(why),
         };
         let is_due = examined.is_none_or(|at| at.elapsed() >= EXAMINE_EVERY);
-        if is_due && doctor.is_empty() && matches!(report, PollMessage::Picture(_)) {
+        if is_due && doctor.is_empty() && matches!(report, PollMessage::Snapshot(_)) {
             examined = Some(Instant::now());
             if let Ok(client) = collector.access.hasty_client(EXAMINE_PATIENCE) {
                 doctor.spawn(async move { client.examine(None).await.map_err(|error| error.to_string()) });

@@ -65,7 +65,7 @@ pub(super) struct ClusterSnapshot {
 /// A message from the task that polls the cluster.
 #[derive(Debug)]
 pub(super) enum PollMessage {
-    Picture(Box<ClusterSnapshot>),
+    Snapshot(Box<ClusterSnapshot>),
     /// No node responded. Holds the reason.
     Failure(String),
     /// The findings of `doctor`, or the reason why it could not run.

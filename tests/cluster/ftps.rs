@@ -18,7 +18,7 @@ const PROGRAM_TIMEOUT: Duration = Duration::from_secs(120);
 /// Packages that `cargo xtask test` installs.
 const TOOLS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/target/tools/sftp-clients");
 
-struct Desk {
+struct FtpsFixture {
     scene: Scene,
     folder: TempDir,
 }
@@ -28,7 +28,7 @@ struct Ended {
     text: String,
 }
 
-impl Desk {
+impl FtpsFixture {
     async fn start(nodes: u16) -> Result<Self> {
         Self::start_with(nodes, &[]).await
     }
@@ -94,68 +94,68 @@ impl Desk {
 
 #[tokio::test]
 async fn curl_can_list_files_and_resume_transfers_in_both_directions() -> Result<()> {
-    let desk = Desk::start(3).await?;
-    let sent = desk.file("report", 3_000_000)?;
+    let fixture = FtpsFixture::start(3).await?;
+    let sent = fixture.file("report", 3_000_000)?;
     for arguments in [&["-T", "report", "--ftp-create-dirs"][..], &["-T", "report", "--tls-max", "1.2"]] {
-        let ended = desk.curl(0, "in/2026/report", arguments).await?;
+        let ended = fixture.curl(0, "in/2026/report", arguments).await?;
         assert!(ended.is_success, "{}", ended.text);
-        assert!(desk.stored(1, "in/2026/report").await? == sent);
+        assert!(fixture.stored(1, "in/2026/report").await? == sent);
     }
-    let listed = desk.curl(1, "in/2026/", &[]).await?;
+    let listed = fixture.curl(1, "in/2026/", &[]).await?;
     assert!(
         listed.is_success && listed.text.contains(" 3000000 ") && listed.text.contains(" report"),
         "{}",
         listed.text
     );
-    assert!(desk.curl(2, "in/2026/report", &["-o", "back"]).await?.is_success);
-    assert!(std::fs::read(desk.folder.path().join("back"))? == sent);
+    assert!(fixture.curl(2, "in/2026/report", &["-o", "back"]).await?.is_success);
+    assert!(std::fs::read(fixture.folder.path().join("back"))? == sent);
     // Resume a download.
-    std::fs::write(desk.folder.path().join("back"), &sent[..1_000_000])?;
-    assert!(desk.curl(2, "in/2026/report", &["-o", "back", "-C", "-"]).await?.is_success);
-    assert!(std::fs::read(desk.folder.path().join("back"))? == sent);
+    std::fs::write(fixture.folder.path().join("back"), &sent[..1_000_000])?;
+    assert!(fixture.curl(2, "in/2026/report", &["-o", "back", "-C", "-"]).await?.is_success);
+    assert!(std::fs::read(fixture.folder.path().join("back"))? == sent);
 
     // An upload is interrupted and resumed on another node.
-    let whole = desk.file("large", 20_000_000)?;
+    let whole = fixture.file("large", 20_000_000)?;
     let gives_up = ["-T", "large", "--limit-rate", "1M", "--speed-limit", "100000000", "--speed-time", "3"];
-    let ended = desk.curl(0, "large", &gives_up).await?;
+    let ended = fixture.curl(0, "large", &gives_up).await?;
     assert!(!ended.is_success && ended.text.contains("too slow"), "{}", ended.text);
     wait_until("the partial upload is kept", DEADLINE, async || {
-        Ok(desk.size_of(1, "large").await?.filter(|size| (1..19_999_999).contains(size)))
+        Ok(fixture.size_of(1, "large").await?.filter(|size| (1..19_999_999).contains(size)))
     })
     .await?;
-    assert_eq!(desk.scene.get(1, ACCOUNT, "large").await?.0, StatusCode::NOT_FOUND, "half a file appeared");
-    let resumed = desk.curl(1, "large", &["-T", "large", "-C", "-"]).await?;
+    assert_eq!(fixture.scene.get(1, ACCOUNT, "large").await?.0, StatusCode::NOT_FOUND, "half a file appeared");
+    let resumed = fixture.curl(1, "large", &["-T", "large", "-C", "-"]).await?;
     assert!(resumed.is_success, "{}", resumed.text);
-    assert!(desk.stored(2, "large").await? == whole);
+    assert!(fixture.stored(2, "large").await? == whole);
 
     // The transfer log records the protocol.
-    let rows = desk.scene.transfers(0, ACCOUNT).await?;
+    let rows = fixture.scene.transfers(0, ACCOUNT).await?;
     assert!(rows.iter().all(|row| row.protocol == "ftps"), "{rows:?}");
     let wrong = ["-sS", "-k", "--ssl-reqd", "-u", "bank:wrong password"];
-    let url = format!("ftp://127.0.0.1:{}/", desk.port(0));
-    assert!(desk.run("curl", &[&wrong[..], &[&url]].concat(), "").await?.text.contains("530"));
+    let url = format!("ftp://127.0.0.1:{}/", fixture.port(0));
+    assert!(fixture.run("curl", &[&wrong[..], &[&url]].concat(), "").await?.text.contains("530"));
     Ok(())
 }
 
 #[tokio::test]
 async fn passwords_do_not_travel_in_the_clear_unless_the_account_allows_it() -> Result<()> {
-    let desk = Desk::start(1).await?;
-    desk.file("report", 1000)?;
-    let url = format!("ftp://127.0.0.1:{}/report", desk.port(0));
+    let fixture = FtpsFixture::start(1).await?;
+    fixture.file("report", 1000)?;
+    let url = format!("ftp://127.0.0.1:{}/report", fixture.port(0));
     let user = format!("{ACCOUNT}:{PASSWORD}");
-    let plain = async || desk.run("curl", &["-sS", "-v", "-u", &user, "-T", "report", &url], "").await;
+    let plain = async || fixture.run("curl", &["-sS", "-v", "-u", &user, "-T", "report", &url], "").await;
     let refused = plain().await?;
     assert!(!refused.is_success && refused.text.contains("530 this server needs TLS"), "{}", refused.text);
     assert!(!refused.text.contains("PASS "), "{}", refused.text);
-    let command = async |arguments: &[&str]| desk.scene.cluster.command(0, arguments).await;
+    let command = async |arguments: &[&str]| fixture.scene.cluster.command(0, arguments).await;
     command(&["account", "set", ACCOUNT, "--protocol", "ftp", "--protocol", "https"]).await?;
     let allowed = plain().await?;
     assert!(allowed.is_success, "{}", allowed.text);
-    assert_eq!(desk.stored(0, "report").await?.len(), 1000);
+    assert_eq!(fixture.stored(0, "report").await?.len(), 1000);
     // Only the listed protocols are allowed.
-    assert!(desk.curl(0, "report", &["-o", "back"]).await?.text.contains("530"));
+    assert!(fixture.curl(0, "report", &["-o", "back"]).await?.text.contains("530"));
     command(&["account", "set", ACCOUNT, "--protocol", "all"]).await?;
-    assert!(desk.curl(0, "report", &["-o", "back"]).await?.is_success && !plain().await?.is_success);
+    assert!(fixture.curl(0, "report", &["-o", "back"]).await?.is_success && !plain().await?.is_success);
     Ok(())
 }
 
@@ -168,96 +168,97 @@ async fn implicit_tls_works_with_a_port_range_and_a_public_address() -> Result<(
         ("PASSIVE_PORTS", format!("{}-{}", passive.start(), passive.end())),
         ("PUBLIC_ADDRESS", "127.0.0.7".to_owned()),
     ];
-    let desk = Desk::start_with(1, &settings.map(|(key, value)| (format!("FLOTILLA_FTPS__{key}"), value))).await?;
-    let sent = desk.file("report", 700_000)?;
+    let fixture =
+        FtpsFixture::start_with(1, &settings.map(|(key, value)| (format!("FLOTILLA_FTPS__{key}"), value))).await?;
+    let sent = fixture.file("report", 700_000)?;
     let (url, user) = (format!("ftps://{implicit}/"), format!("{ACCOUNT}:{PASSWORD}"));
     let arguments = ["-sSkv", "--disable-epsv", "--ftp-skip-pasv-ip", "-u", &user, "-T", "report", &url];
-    let log = desk.succeed("curl", &arguments, "").await?;
+    let log = fixture.succeed("curl", &arguments, "").await?;
     assert!(
         passive.into_iter().any(|port| log.contains(&format!("(127,0,0,7,{},{})", port >> 8, port & 0xff))),
         "{log}"
     );
-    assert!(desk.stored(0, "report").await? == sent);
+    assert!(fixture.stored(0, "report").await? == sent);
     Ok(())
 }
 
 #[tokio::test]
 async fn lftp_mirrors_a_tree_with_its_times() -> Result<()> {
-    let desk = Desk::start(2).await?;
-    std::fs::create_dir_all(desk.folder.path().join("tree/a b/ä"))?;
-    let sent = desk.file("tree/a b/ä/x", 100_000)?;
-    desk.file("tree/empty", 0)?;
-    desk.succeed("touch", &["-d", "2020-02-03 04:05:06 UTC", "tree/a b/ä/x"], "").await?;
+    let fixture = FtpsFixture::start(2).await?;
+    std::fs::create_dir_all(fixture.folder.path().join("tree/a b/ä"))?;
+    let sent = fixture.file("tree/a b/ä/x", 100_000)?;
+    fixture.file("tree/empty", 0)?;
+    fixture.succeed("touch", &["-d", "2020-02-03 04:05:06 UTC", "tree/a b/ä/x"], "").await?;
     let lftp = async |index: usize, commands: &str| {
         let open = format!(
             "set ftp:ssl-force true; set ssl:verify-certificate no; set net:max-retries 2; set cmd:fail-exit true; \
              open -u {ACCOUNT},{PASSWORD} -p {} 127.0.0.1; {commands}",
-            desk.port(index)
+            fixture.port(index)
         );
-        desk.succeed("lftp", &["-c", &open], "").await
+        fixture.succeed("lftp", &["-c", &open], "").await
     };
     lftp(0, "mirror -R tree sent").await?;
-    assert!(desk.stored(1, "sent/a%20b/%C3%A4/x").await? == sent);
+    assert!(fixture.stored(1, "sent/a%20b/%C3%A4/x").await? == sent);
     let listed = lftp(1, "cls -l --time-style=%Y-%m-%d 'sent/a b/ä/'").await?;
     assert!(listed.contains("2020-02-03"), "{listed}");
     assert_eq!(lftp(1, "mirror -R tree sent").await?, "", "nothing has changed");
     lftp(1, "mirror sent back; mv sent/empty sent/void; rm -r 'sent/a b'; mkdir sent/new; rmdir sent/new").await?;
-    desk.succeed("diff", &["-r", "tree", "back"], "").await?;
-    assert_eq!(desk.scene.get(0, ACCOUNT, "sent/void").await?.0, StatusCode::OK);
+    fixture.succeed("diff", &["-r", "tree", "back"], "").await?;
+    assert_eq!(fixture.scene.get(0, ACCOUNT, "sent/void").await?.0, StatusCode::OK);
     Ok(())
 }
 
 #[tokio::test]
 async fn rclone_and_libraries_work_with_their_defaults() -> Result<()> {
-    let desk = Desk::start(2).await?;
-    std::fs::create_dir_all(desk.folder.path().join("tree/deep"))?;
+    let fixture = FtpsFixture::start(2).await?;
+    std::fs::create_dir_all(fixture.folder.path().join("tree/deep"))?;
     for number in 0..20 {
-        desk.file(&format!("tree/deep/{number}"), number * 100_000)?;
+        fixture.file(&format!("tree/deep/{number}"), number * 100_000)?;
     }
-    let hidden = desk.succeed("rclone", &["obscure", PASSWORD], "").await?;
+    let hidden = fixture.succeed("rclone", &["obscure", PASSWORD], "").await?;
     let remote = format!(
         ":ftp,host=127.0.0.1,port={},user={ACCOUNT},pass='{}',explicit_tls=true,no_check_certificate=true:sent",
-        desk.port(0),
+        fixture.port(0),
         hidden.trim()
     );
-    desk.succeed("rclone", &["copy", "tree", &remote], "").await?;
-    desk.succeed("rclone", &["check", "--size-only", "tree", &remote], "").await?;
-    desk.succeed("rclone", &["copy", &remote, "back"], "").await?;
-    desk.succeed("diff", &["-r", "tree", "back"], "").await?;
+    fixture.succeed("rclone", &["copy", "tree", &remote], "").await?;
+    fixture.succeed("rclone", &["check", "--size-only", "tree", &remote], "").await?;
+    fixture.succeed("rclone", &["copy", &remote, "back"], "").await?;
+    fixture.succeed("diff", &["-r", "tree", "back"], "").await?;
 
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/ftp_clients/");
-    desk.succeed("python3", &[&format!("{script}ftplib_client.py")], "").await?;
-    desk.succeed("python3", &[&format!("{script}filezilla.py")], "").await?;
-    desk.succeed("node", &[&format!("{script}basic_ftp.js")], "").await?;
+    fixture.succeed("python3", &[&format!("{script}ftplib_client.py")], "").await?;
+    fixture.succeed("python3", &[&format!("{script}filezilla.py")], "").await?;
+    fixture.succeed("node", &[&format!("{script}basic_ftp.js")], "").await?;
     Ok(())
 }
 
 #[tokio::test]
 async fn interrupted_uploads_resume_at_the_size_that_the_client_saw() -> Result<()> {
-    let desk = Desk::start(1).await?;
+    let fixture = FtpsFixture::start(1).await?;
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cluster/ftp_clients/resuming.py");
-    desk.succeed("python3", &[script], "").await.map(drop)
+    fixture.succeed("python3", &[script], "").await.map(drop)
 }
 
 #[tokio::test]
 async fn a_node_dies_during_an_upload() -> Result<()> {
-    let mut desk = Desk::start(3).await?;
-    let whole = desk.file("large", 30_000_000)?;
-    let port = desk.port(0);
+    let mut fixture = FtpsFixture::start(3).await?;
+    let whole = fixture.file("large", 30_000_000)?;
+    let port = fixture.port(0);
     let (url, user) = (format!("ftp://127.0.0.1:{port}/large"), format!("{ACCOUNT}:{PASSWORD}"));
     let arguments = ["-sS", "-k", "--ssl-reqd", "-u", &user, "--limit-rate", "1M", "-T", "large", &url];
-    let mut sending = Command::new("curl").args(arguments).current_dir(desk.folder.path()).spawn()?;
+    let mut sending = Command::new("curl").args(arguments).current_dir(fixture.folder.path()).spawn()?;
     wait_until("the upload is under way, and other nodes know it", DEADLINE, async || {
-        Ok((desk.size_of(1, "large").await?.is_some() && desk.size_of(0, "large").await? > Some(4_000_000))
+        Ok((fixture.size_of(1, "large").await?.is_some() && fixture.size_of(0, "large").await? > Some(4_000_000))
             .then_some(()))
     })
     .await?;
-    desk.scene.cluster.nodes[0].kill()?;
+    fixture.scene.cluster.nodes[0].kill()?;
     assert!(!sending.wait().await?.success(), "the client took a broken upload for a complete one");
-    let kept = desk.size_of(1, "large").await?;
+    let kept = fixture.size_of(1, "large").await?;
     assert!(kept > Some(1_000_000), "{kept:?} bytes are left");
-    let resumed = desk.curl(1, "large", &["-T", "large", "-C", "-"]).await?;
+    let resumed = fixture.curl(1, "large", &["-T", "large", "-C", "-"]).await?;
     assert!(resumed.is_success, "{}", resumed.text);
-    assert!(desk.stored(2, "large").await? == whole);
+    assert!(fixture.stored(2, "large").await? == whole);
     Ok(())
 }

@@ -12,11 +12,11 @@ use tempfile::TempDir;
 use crate::common::{DEADLINE, Scene, binary};
 
 /// An administrator's workstation, separate from every node.
-pub(crate) struct Desk {
+pub(crate) struct Workstation {
     dir: TempDir,
 }
 
-impl Desk {
+impl Workstation {
     pub(crate) fn new() -> Result<Self> {
         Ok(Self { dir: tempfile::tempdir()? })
     }
@@ -44,16 +44,16 @@ impl Desk {
 
     /// Creates the profile `prod` for all nodes, with a token of this role passed on standard input.
     pub(crate) async fn with_profile(scene: &Scene, role: &str) -> Result<Self> {
-        let desk = Self::new()?;
+        let workstation = Self::new()?;
         let create = ["api-token", "create", "desk", "--role", role, "--owner", "admin"];
         let made = scene.cluster.command(0, &create).await?;
         let token = format!("{}\n", made["token"].as_str().context("no token")?);
         let (url, ca) = (scene.cluster.nodes[0].admin_url(), scene.cluster.nodes[0].authority_file());
         let ca = ca.display().to_string();
         let add = ["profile", "add", "prod", "--url", &url, "--ca", &ca, "--token-stdin", "--all-nodes"];
-        let output = desk.run_with_input(&add, &token)?;
+        let output = workstation.run_with_input(&add, &token)?;
         ensure!(output.status.success(), "{}", said(&output));
-        Ok(desk)
+        Ok(workstation)
     }
 
     fn run_with_input(&self, arguments: &[&str], input: &str) -> Result<Output> {
@@ -84,18 +84,18 @@ fn said(output: &Output) -> String {
 #[tokio::test]
 async fn a_profile_fails_over_to_the_remaining_nodes() -> Result<()> {
     let mut scene = Scene::start(3).await?;
-    let desk = Desk::with_profile(&scene, "operator").await?;
-    desk.known_everywhere(&scene).await?;
-    let shown = desk.json(&["profile", "show", "prod"])?;
+    let workstation = Workstation::with_profile(&scene, "operator").await?;
+    workstation.known_everywhere(&scene).await?;
+    let shown = workstation.json(&["profile", "show", "prod"])?;
     assert_eq!(shown["urls"].as_array().map(Vec::len), Some(3), "{shown}");
     assert!(!shown.to_string().contains("flt_"), "the secret stays in its file: {shown}");
     for (killed, left) in [(0, 2), (1, 1)] {
         scene.cluster.nodes[killed].kill()?;
-        let status = desk.json(&["--profile", "prod", "status"])?;
+        let status = workstation.json(&["--profile", "prod", "status"])?;
         assert_eq!(status["nodes"].as_array().map(Vec::len), Some(3), "{left} nodes are left: {status}");
     }
     scene.cluster.nodes[2].kill()?;
-    let failed = desk.run(&["status", "--profile", "prod"])?;
+    let failed = workstation.run(&["status", "--profile", "prod"])?;
     assert_eq!(failed.status.code(), Some(3), "{}", said(&failed));
     for node in &scene.cluster.nodes {
         let part = format!("{} (profile prod) cannot be reached", node.admin_url());
@@ -108,17 +108,17 @@ async fn a_profile_fails_over_to_the_remaining_nodes() -> Result<()> {
 async fn changes_through_a_profile_are_limited_by_its_role() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &[]).await?;
-    let desk = Desk::with_profile(&scene, "operator").await?;
-    desk.known_everywhere(&scene).await?;
-    desk.json(&["profile", "use", "prod"])?;
+    let workstation = Workstation::with_profile(&scene, "operator").await?;
+    workstation.known_everywhere(&scene).await?;
+    workstation.json(&["profile", "use", "prod"])?;
     scene.cluster.nodes[0].kill()?;
     // A node without a primary refuses the change. A retry or another node accepts it once there is a primary again.
     wait_until("a change is accepted", DEADLINE, async || {
-        Ok(desk.run(&["queue", "pause", "alice"])?.status.success().then_some(()))
+        Ok(workstation.run(&["queue", "pause", "alice"])?.status.success().then_some(()))
     })
     .await?;
-    assert_eq!(desk.json(&["queue", "lane", "alice"])?["is_paused"], true);
-    let refused = desk.run(&["param", "set", "EventQueue.maxRetryCount", "7"])?;
+    assert_eq!(workstation.json(&["queue", "lane", "alice"])?["is_paused"], true);
+    let refused = workstation.run(&["param", "set", "EventQueue.maxRetryCount", "7"])?;
     assert_eq!(refused.status.code(), Some(1));
     assert!(said(&refused).contains("profile prod") && said(&refused).contains("role"), "{}", said(&refused));
     Ok(())
@@ -126,15 +126,16 @@ async fn changes_through_a_profile_are_limited_by_its_role() -> Result<()> {
 
 #[test]
 fn a_secret_readable_by_other_users_is_rejected() -> Result<()> {
-    let desk = Desk::new()?;
-    let (token, ca) = (desk.dir.path().join("t"), desk.dir.path().join("ca.pem"));
+    let workstation = Workstation::new()?;
+    let (token, ca) = (workstation.dir.path().join("t"), workstation.dir.path().join("ca.pem"));
     std::fs::write(&token, "flt_secret\n")?;
     std::fs::write(&ca, "no certificate")?;
     let mode = |mode| std::fs::set_permissions(&token, std::fs::Permissions::from_mode(mode));
     mode(0o600)?;
-    let add = |url: &str| desk.run(&["profile", "add", "prod", "--url", url, "--ca", "ca.pem", "--token-file", "t"]);
+    let add =
+        |url: &str| workstation.run(&["profile", "add", "prod", "--url", url, "--ca", "ca.pem", "--token-file", "t"]);
     assert!(said(&add("https://ft1:8444")?).contains("ca.pem"), "no CA is in the file");
-    std::fs::copy(authority(&desk)?, &ca)?;
+    std::fs::copy(authority(&workstation)?, &ca)?;
     let no_url = add("ft1:8444")?;
     assert!(no_url.status.code() == Some(2) && said(&no_url).contains("not an admin URL"), "{}", said(&no_url));
     mode(0o644)?;
@@ -145,7 +146,7 @@ fn a_secret_readable_by_other_users_is_rejected() -> Result<()> {
     assert!(!add("https://127.0.0.1:1")?.status.success(), "it is there already");
     mode(0o604)?;
     for command in [&["status", "--profile", "prod"][..], &["profile", "show", "prod"]] {
-        let open = desk.run(command)?;
+        let open = workstation.run(command)?;
         assert!(open.status.code() == Some(2) && said(&open).contains("profile prod"), "{}", said(&open));
         assert!(said(&open).contains("mode 0604") && !said(&open).contains("flt_"), "{}", said(&open));
     }
@@ -154,47 +155,47 @@ fn a_secret_readable_by_other_users_is_rejected() -> Result<()> {
 
 #[test]
 fn a_working_token_is_replaced_only_if_the_command_succeeds() -> Result<()> {
-    let desk = Desk::new()?;
-    let ca = authority(&desk)?.display().to_string();
+    let workstation = Workstation::new()?;
+    let ca = authority(&workstation)?.display().to_string();
     let add = ["profile", "add", "prod", "--url", "https://127.0.0.1:1", "--ca", &ca, "--token-stdin"];
-    ensure!(desk.run_with_input(&add, "flt_first\n")?.status.success());
-    let token = || std::fs::read_to_string(desk.dir.path().join("config/prod.token"));
+    ensure!(workstation.run_with_input(&add, "flt_first\n")?.status.success());
+    let token = || std::fs::read_to_string(workstation.dir.path().join("config/prod.token"));
     assert_eq!(token()?, "flt_first\n");
     // The command cannot list the nodes, because none is reachable.
-    let failed = desk.run_with_input(&[&add[..], &["--replace", "--all-nodes"]].concat(), "flt_second\n")?;
+    let failed = workstation.run_with_input(&[&add[..], &["--replace", "--all-nodes"]].concat(), "flt_second\n")?;
     assert!(said(&failed).contains("cannot be reached"), "{}", said(&failed));
     assert_eq!(token()?, "flt_first\n");
-    ensure!(desk.run_with_input(&[&add[..], &["--replace"]].concat(), "flt_second\n")?.status.success());
+    ensure!(workstation.run_with_input(&[&add[..], &["--replace"]].concat(), "flt_second\n")?.status.success());
     assert_eq!(token()?, "flt_second\n");
     Ok(())
 }
 
 /// A CA that no node uses.
-fn authority(desk: &Desk) -> Result<PathBuf> {
-    let made = desk.run(&["init", "--dir", "node", "--name", "127.0.0.1", "--bind", "127.0.0.1"])?;
+fn authority(workstation: &Workstation) -> Result<PathBuf> {
+    let made = workstation.run(&["init", "--dir", "node", "--name", "127.0.0.1", "--bind", "127.0.0.1"])?;
     ensure!(made.status.success(), "{}", said(&made));
-    Ok(desk.dir.path().join("node/pki/ca.pem"))
+    Ok(workstation.dir.path().join("node/pki/ca.pem"))
 }
 
 #[test]
 fn the_most_specific_setting_selects_the_cluster() -> Result<()> {
-    let desk = Desk::new()?;
-    let ca = authority(&desk)?.display().to_string();
-    let token = desk.dir.path().join("t");
+    let workstation = Workstation::new()?;
+    let ca = authority(&workstation)?.display().to_string();
+    let token = workstation.dir.path().join("t");
     std::fs::write(&token, "flt_secret\n")?;
     std::fs::set_permissions(&token, std::fs::Permissions::from_mode(0o600))?;
     for name in ["given", "variable", "used"] {
         let add = ["profile", "add", name, "--url", "https://127.0.0.1:1", "--ca", &ca, "--token-file", "t"];
-        ensure!(desk.run(&add)?.status.success());
+        ensure!(workstation.run(&add)?.status.success());
     }
     let used = |command: &mut Command| -> Result<String> { Ok(said(&command.output()?)) };
-    let nothing = used(&mut desk.command(&["status"]))?;
+    let nothing = used(&mut workstation.command(&["status"]))?;
     assert!(nothing.contains("--profile"), "{nothing}");
-    desk.json(&["profile", "use", "used"])?;
-    assert!(used(&mut desk.command(&["status"]))?.contains("(profile used)"));
-    assert_eq!(desk.json(&["profile", "show"])?["name"], "used");
+    workstation.json(&["profile", "use", "used"])?;
+    assert!(used(&mut workstation.command(&["status"]))?.contains("(profile used)"));
+    assert_eq!(workstation.json(&["profile", "show"])?["name"], "used");
     let variable = || {
-        let mut command = desk.command(&["status"]);
+        let mut command = workstation.command(&["status"]);
         command.env("FLOTILLA_PROFILE", "variable");
         command
     };
@@ -203,15 +204,15 @@ fn the_most_specific_setting_selects_the_cluster() -> Result<()> {
     let by_url = used(variable().args(["--url", "https://127.0.0.1:2", "--ca", &ca, "--token-file", "t"]))?;
     assert!(by_url.contains("127.0.0.1:2 cannot be reached") && !by_url.contains("profile"), "{by_url}");
     // A node file in the current folder overrides the active profile, and the environment variable overrides both.
-    std::fs::copy(desk.dir.path().join("node/flotilla.toml"), desk.dir.path().join("flotilla.toml"))?;
-    let here = used(&mut desk.command(&["status"]))?;
+    std::fs::copy(workstation.dir.path().join("node/flotilla.toml"), workstation.dir.path().join("flotilla.toml"))?;
+    let here = used(&mut workstation.command(&["status"]))?;
     assert!(!here.contains("profile"), "{here}");
     assert!(used(&mut variable())?.contains("(profile variable)"));
-    let unknown = desk.run(&["status", "--profile", "nobody"])?;
+    let unknown = workstation.run(&["status", "--profile", "nobody"])?;
     assert_eq!(unknown.status.code(), Some(2));
     assert!(said(&unknown).contains("it has given, used, variable"), "{}", said(&unknown));
-    desk.json(&["profile", "remove", "used"])?;
-    let list = desk.json(&["profile", "list"])?;
+    workstation.json(&["profile", "remove", "used"])?;
+    let list = workstation.json(&["profile", "list"])?;
     assert_eq!(list.as_array().map(Vec::len), Some(2), "{list}");
     assert!(list.as_array().is_some_and(|rows| rows.iter().all(|row| row["is_default"] == false)), "{list}");
     assert!(token.exists(), "a file that add was given is not its to remove");

@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use crate::common::{Scene, flotilla};
-use crate::profiles::Desk;
+use crate::profiles::Workstation;
 use crate::terminal::Terminal;
 
 /// Finds a node's line, which starts with its number inside the frame.
@@ -33,9 +33,9 @@ async fn try_keys_and_sizes(terminal: &mut Terminal) -> Result<()> {
 async fn top_keeps_running_when_the_queried_node_dies() -> Result<()> {
     let mut scene = Scene::start(3).await?;
     scene.partner("alice", &["checksum"]).await?;
-    let desk = Desk::with_profile(&scene, "operator").await?;
-    desk.known_everywhere(&scene).await?;
-    let file = desk.profiles_file().display().to_string();
+    let workstation = Workstation::with_profile(&scene, "operator").await?;
+    workstation.known_everywhere(&scene).await?;
+    let file = workstation.profiles_file().display().to_string();
     let environment = [("FLOTILLA_PROFILES", file.as_str()), ("FLOTILLA_PROFILE", "prod")];
     let mut terminal = Terminal::start(&["top", "--every", "1"], &environment, 130, 34)?;
     let is_whole = |text: &str| (1..=3).all(|node| node_line(text, node).is_some_and(|line| line.contains("good")));

@@ -147,7 +147,7 @@ fn status(queue: QueueStatus) -> NodeStatus {
 
 fn app(snapshot: ClusterSnapshot) -> App {
     let mut app = App::new(Some("profile prod".to_owned()), Instant::now());
-    app.take(PollMessage::Picture(Box::new(snapshot)), Instant::now());
+    app.take(PollMessage::Snapshot(Box::new(snapshot)), Instant::now());
     app
 }
 

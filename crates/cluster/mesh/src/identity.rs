@@ -45,6 +45,7 @@ pub struct PeerIdentity {
     pub node_id: NodeId,
     pub role: PeerRole,
     /// The traffic class that the connection carries.
+    #[serde(rename = "lane")]
     pub class: TrafficClass,
     pub software_version: String,
 }

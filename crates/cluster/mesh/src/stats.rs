@@ -26,7 +26,7 @@ pub(crate) fn wall_clock_ms() -> u64 {
     flotilla_clock::machine_ms()
 }
 
-/// Statistics for a standalone connection, which adds to no shared traffic class total.
+/// Statistics for a standalone connection, which adds to no shared total.
 impl Default for Stats {
     fn default() -> Self {
         Self::new(Arc::default())
@@ -109,7 +109,7 @@ impl Traffic {
     }
 }
 
-/// The total traffic of each traffic class, over all past and present connections to all peers.
+/// The total traffic of each class, over all past and present connections to all peers.
 #[derive(Debug, Default)]
 pub(crate) struct ClassTotals([Arc<Traffic>; TrafficClass::ALL.len()]);
 

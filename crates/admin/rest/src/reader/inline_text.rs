@@ -6,7 +6,7 @@ use crate::problems::Code;
 
 /// Text in which backticks enclose code. A problem code links to its page.
 #[derive(Template)]
-#[template(path = "reader/words.html")]
+#[template(path = "reader/inline_text.html")]
 pub(super) struct InlineText<'a>(pub(super) &'a str);
 
 enum TextSpan<'a> {

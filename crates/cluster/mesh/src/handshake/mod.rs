@@ -4,7 +4,7 @@
 //! ```text
 //! dialler                         acceptor
 //!    | ---------- TLS 1.3 ----------- |   both certificates verified against the live trust
-//!    | -- Hello (class, id, proofs) > |
+//!    | - Hello (class, id, proofs) -> |
 //!    | <- Hello (id, proofs) -------- |   or Refusal(code)
 //!    | -- Accept -------------------> |   or Refusal(code)
 //! ```

@@ -34,7 +34,7 @@ struct Signals {
 }
 
 /// Represents a part from the arrival of its headers until its bytes are stored.
-pub(crate) struct PartUnderWay {
+pub(crate) struct ActivePart {
     parts: PartsUnderWay,
     key: Key,
     signals: Signals,
@@ -50,26 +50,26 @@ impl PartsUnderWay {
     }
 
     /// Ends the part in progress and registers the next one.
-    pub(super) async fn begin(&self, account: &AccountName, id: UploadId) -> Result<PartUnderWay, Problem> {
+    pub(super) async fn begin(&self, account: &AccountName, id: UploadId) -> Result<ActivePart, Problem> {
         let key = (account.clone(), id);
         loop {
             self.end(account, id).await?;
             if let Entry::Vacant(place) = self.0.lock().entry(key.clone()) {
                 let signals = place.insert(Signals::default()).clone();
-                return Ok(PartUnderWay { parts: self.clone(), key, signals });
+                return Ok(ActivePart { parts: self.clone(), key, signals });
             }
         }
     }
 }
 
-impl PartUnderWay {
+impl ActivePart {
     /// Completes when the client has reconnected.
     pub(super) async fn stopped(&self) {
         self.signals.stop.cancelled().await;
     }
 }
 
-impl Drop for PartUnderWay {
+impl Drop for ActivePart {
     fn drop(&mut self) {
         self.parts.0.lock().remove(&self.key);
         self.signals.ended.cancel();

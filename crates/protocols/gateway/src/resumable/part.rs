@@ -20,7 +20,7 @@ use tokio::time::sleep;
 
 use crate::context::{Context, new_id, now_ms};
 use crate::request::body::Body;
-use crate::resumable::active_parts::PartUnderWay;
+use crate::resumable::active_parts::ActivePart;
 use crate::resumable::checksum::{Checksum, Sha1Body};
 use crate::resumable::finish::finish;
 use flotilla_file_space::BodyError;
@@ -61,19 +61,19 @@ impl Part {
         Ok(())
     }
 
-    pub(super) async fn take(self, payload: Payload, under_way: PartUnderWay) -> Result<Progress, Problem> {
-        let task = actix_web::rt::spawn(self.taken(payload, under_way));
+    pub(super) async fn take(self, payload: Payload, active_part: ActivePart) -> Result<Progress, Problem> {
+        let task = actix_web::rt::spawn(self.taken(payload, active_part));
         task.await.unwrap_or_else(|error| Err(Problem::new(&codes::INTERNAL, error)))
     }
 
-    async fn taken(self, payload: Payload, under_way: PartUnderWay) -> Result<Progress, Problem> {
+    async fn taken(self, payload: Payload, active_part: ActivePart) -> Result<Progress, Problem> {
         let mut progress = Progress { offset: self.upload.offset(), expires_ms: self.upload.expires_ms };
         let slot = slot(&self.context, self.permit.state(), self.permit.account())?;
         if progress.offset < self.upload.length && self.length != Some(0) {
-            self.store(payload, &under_way, &mut progress).await?;
+            self.store(payload, &active_part, &mut progress).await?;
         }
         // From now on, other requests for the upload are told that the file is being assembled.
-        drop(under_way);
+        drop(active_part);
         if progress.offset == self.upload.length && !self.upload.is_piece() {
             finish(&self.context, &self.sender, self.permit.caller(), self.id).await?;
         }
@@ -81,7 +81,7 @@ impl Part {
         Ok(progress)
     }
 
-    async fn store(&self, payload: Payload, under_way: &PartUnderWay, progress: &mut Progress) -> Result<(), Problem> {
+    async fn store(&self, payload: Payload, active_part: &ActivePart, progress: &mut Progress) -> Result<(), Problem> {
         let context = &*self.context;
         let (blob, offset, target) = (BlobId(new_id()), progress.offset, (self.permit.account(), &self.upload.path));
         let replaced_bytes = self.permit.state().file(target.0, target.1).map_or(0, |file| file.length);
@@ -103,7 +103,7 @@ impl Part {
         let config = &context.config;
         let body = Body::new(payload, context.counters.clone(), config.body_timeout, config.body_progress_bytes);
         let body = Sha1Body::new(body, self.checksum);
-        let (body, broken) = InterruptibleBody::new(body, self.checksum.is_none(), self.due(under_way).boxed_local());
+        let (body, broken) = InterruptibleBody::new(body, self.checksum.is_none(), self.due(active_part).boxed_local());
         let stored = tokio::select! {
             stored = context.files.upload(request, self.permit.metered(Direction::Upload, body)) => stored,
             problem = self.overtaken() => return Err(problem),
@@ -154,10 +154,10 @@ impl Part {
 
     /// Completes when reading must stop: the client has reconnected, or the upload is about to expire (only stored parts keep it alive). A
     /// part with a checksum continues, because it is useless unless complete.
-    async fn due(&self, under_way: &PartUnderWay) {
+    async fn due(&self, active_part: &ActivePart) {
         let left_ms = self.upload.expires_ms.saturating_sub(self.permit.state().clock_ms().max(now_ms()));
         tokio::select! {
-            () = under_way.stopped() => {}
+            () = active_part.stopped() => {}
             () = sleep(Duration::from_millis(left_ms / 2)), if self.checksum.is_none() => {}
         }
     }

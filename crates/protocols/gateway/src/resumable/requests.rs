@@ -100,7 +100,7 @@ async fn first_part(
     checksum: Option<Checksum>,
     payload: Payload,
 ) -> Result<Progress, Problem> {
-    let under_way = context.parts.begin(&caller.account, id).await?;
+    let active_part = context.parts.begin(&caller.account, id).await?;
     let (upload, permit) = find(caller, id).await?;
     let media_type = text(head.headers, header::CONTENT_TYPE.as_str())?.unwrap_or_default();
     let has_part = media_type.eq_ignore_ascii_case(MEDIA_TYPE);
@@ -111,7 +111,7 @@ async fn first_part(
     let sender = head.sender();
     let part = Part { context: Arc::clone(context), sender, permit, id, upload, length, checksum };
     part.check()?;
-    part.take(payload, under_way).await
+    part.take(payload, active_part).await
 }
 
 pub(super) async fn append(
@@ -125,7 +125,7 @@ pub(super) async fn append(
     let offset = bytes(head, UPLOAD_OFFSET)?;
     let offset = offset.ok_or_else(|| Problem::header(UPLOAD_OFFSET, "the offset of the part is required"))?;
     let (length, checksum) = (head.content_length()?, Checksum::parse(head.headers)?);
-    let under_way = context.parts.begin(&caller.account, id).await?;
+    let active_part = context.parts.begin(&caller.account, id).await?;
     let (mut upload, permit) = find(&caller, id).await?;
     if upload.offset() != offset {
         return Err(Rejection::UploadOffset { offset: upload.offset() }.into());
@@ -138,7 +138,7 @@ pub(super) async fn append(
     let sender = head.sender();
     let part = Part { context: Arc::clone(context), sender, permit, id, upload, length, checksum };
     part.check()?;
-    let progress = part.take(payload, under_way).await?;
+    let progress = part.take(payload, active_part).await?;
     Ok(HttpResponse::NoContent()
         .insert_header((UPLOAD_OFFSET, progress.offset.to_string()))
         .insert_header((UPLOAD_EXPIRES, http_date(progress.expires_ms)))

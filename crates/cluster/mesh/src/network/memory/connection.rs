@@ -51,11 +51,11 @@ impl Carrier {
         let mut piece = vec![0; 16 * 1024];
         loop {
             let length = self.read.read(&mut piece).await.unwrap_or(0);
-            let delay = self.shared.weather.delay();
+            let delay = self.shared.injector.delay();
             if !delay.is_zero() {
                 tokio::time::sleep(delay).await;
             }
-            self.shared.weather.joined(&self.from, &self.to).await;
+            self.shared.injector.joined(&self.from, &self.to).await;
             if length == 0 {
                 // Forward the end of the stream. An error means that the other side is already gone.
                 let _ = self.write.shutdown().await;
