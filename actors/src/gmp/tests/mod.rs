@@ -3,13 +3,13 @@
 //! | file | subject |
 //! |---|---|
 //! | `decisions`, `fencing` | the pure core; the fence's timeouts in a seeded simulation |
-//! | `fixture` | a pool with real actors, an in-memory log and fake steps |
+//! | `bench` | a pool with real actors, an in-memory log and fake steps |
 //! | `execution`, `worker_failures`, `resizing`, `speed` | that pool at work, with failing steps, with a changing size, under load |
 
+mod bench;
 mod decisions;
 mod execution;
 mod fencing;
-mod fixture;
 mod resizing;
 mod speed;
 mod worker_failures;

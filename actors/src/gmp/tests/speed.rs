@@ -8,7 +8,7 @@ use flotilla_model::{NodeId, SessionId, WorkEnd, WorkItem, WorkerId};
 use flotilla_replicated_log::MemoryLog;
 use parking_lot::Mutex;
 
-use super::fixture::THREADS;
+use super::bench::THREADS;
 use crate::gmp::{Gmp, GmpPorts, PoolConfig};
 use crate::ports::{Progress, RaftStatus, StepRunner, SystemClock, WorkOutcome};
 use crate::supervision::Supervisor;

@@ -106,7 +106,7 @@ impl StepRunner for FakeRunner {
     }
 }
 
-pub(super) struct Fixture {
+pub(super) struct Bench {
     pub(super) supervisor: Supervisor,
     pub(super) log: Arc<MemoryLog>,
     pub(super) runner: Arc<FakeRunner>,
@@ -114,7 +114,7 @@ pub(super) struct Fixture {
     pub(super) gmp: Gmp,
 }
 
-impl Fixture {
+impl Bench {
     pub(super) fn start(workers: u32, prepare: impl FnOnce(&mut Cluster)) -> Self {
         let mut cluster = Cluster::new(2);
         cluster.set_clock();
