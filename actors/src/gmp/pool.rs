@@ -8,13 +8,13 @@ use flotilla_config::parameters::{ClusterMode, GmpSizing};
 use flotilla_model::{Member, State, WorkerId};
 use parking_lot::Mutex;
 
-use super::contact::FenceOrder;
+use super::claimable::ClaimableEvents;
 use super::core::{Effect, PoolConfig, PoolCore};
+use super::majority_contact::FenceOrder;
 use super::settings::Settings;
 use super::sizing::Load;
 use super::slot::Slot;
 use super::status::PoolStatus;
-use super::supply::Supply;
 use super::work_queue::{WorkQueue, WorkerEntry};
 use super::worker::{Tools, Worker};
 use crate::parameters::Cached;
@@ -161,7 +161,7 @@ impl Pool {
     }
 
     fn load(&self, state: &State, now: Now) -> Load {
-        let (queue, supply) = (&self.parts.queue, Supply::read(state, &self.parts.config, now));
+        let (queue, supply) = (&self.parts.queue, ClaimableEvents::read(state, &self.parts.config, now));
         Load {
             busy: queue.busy(),
             waiting: queue.queued() + supply.open(),

@@ -9,7 +9,7 @@ use anyhow::{Context, Result};
 use serde::Serialize;
 
 use super::contender::{Group, Rival};
-use super::subject::Subject;
+use super::metrics::ComparedMetric;
 use super::{Contender, Rounds, Values};
 use crate::report::run::Machine;
 use crate::statistics::{Figure, short};
@@ -19,20 +19,20 @@ use crate::terminal;
 pub(super) struct Report {
     machine: Machine,
     rounds: u32,
-    contenders: Vec<About>,
+    contenders: Vec<ContenderInfo>,
     tables: Vec<Table>,
 }
 
 /// Version and settings of a contender.
 #[derive(Serialize)]
-struct About {
+struct ContenderInfo {
     name: &'static str,
     about: String,
 }
 
 impl Report {
     pub(super) fn new(about: BTreeMap<Contender, String>, tables: Vec<Table>, rounds: u32) -> Self {
-        let contenders = about.into_iter().map(|(contender, about)| About { name: contender.title(), about });
+        let contenders = about.into_iter().map(|(contender, about)| ContenderInfo { name: contender.title(), about });
         Self { machine: Machine::here(), rounds, contenders: contenders.collect(), tables }
     }
 
@@ -65,7 +65,7 @@ impl Report {
             let _ = write!(text, "\n## {:?}\n\n{}", table.group, table.markdown());
         }
         text.push_str("\n## Versions and settings\n\n");
-        for About { name, about } in &self.contenders {
+        for ContenderInfo { name, about } in &self.contenders {
             let _ = writeln!(text, "- **{name}**: {about}");
         }
         text
@@ -84,11 +84,11 @@ pub(super) struct Row {
     what: String,
     unit: &'static str,
     flotilla: Figure,
-    rivals: Vec<Against>,
+    rivals: Vec<RivalComparison>,
 }
 
 #[derive(Debug, Serialize)]
-struct Against {
+struct RivalComparison {
     rival: Rival,
     figure: Figure,
     /// Ratio of the medians; above 1, Flotilla is better.
@@ -100,7 +100,7 @@ struct Against {
 }
 
 impl Table {
-    pub(super) fn of(group: Group, subjects: &[Subject], rounds: &Rounds) -> Result<Self> {
+    pub(super) fn of(group: Group, subjects: &[ComparedMetric], rounds: &Rounds) -> Result<Self> {
         Ok(Self { group, rows: subjects.iter().map(|subject| row(rounds, subject)).collect::<Result<_>>()? })
     }
 
@@ -134,7 +134,7 @@ impl Table {
     }
 }
 
-fn row(rounds: &Rounds, subject: &Subject) -> Result<Row> {
+fn row(rounds: &Rounds, subject: &ComparedMetric) -> Result<Row> {
     let figure = |values: &[Values]| {
         let runs = values.iter().map(|round| round.get(&subject.key).copied()).collect::<Option<Vec<f64>>>();
         let runs = runs.with_context(|| format!("a round is missing the figure {}", subject.key))?;
@@ -147,7 +147,7 @@ fn row(rounds: &Rounds, subject: &Subject) -> Result<Row> {
         let Contender::Rival(rival) = *contender else { continue };
         let peer = figure(values)?;
         let each = flotilla.runs.iter().zip(&peer.runs).map(|(ours, theirs)| better(*ours, *theirs)).collect();
-        rivals.push(Against {
+        rivals.push(RivalComparison {
             rival,
             times_better: better(flotilla.median, peer.median),
             rounds: Figure::of("rounds", "", each),
@@ -163,15 +163,15 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::compare::subject;
+    use crate::compare::metrics;
 
-    fn values(subjects: &[Subject], rate: f64, cost: f64) -> Values {
+    fn values(subjects: &[ComparedMetric], rate: f64, cost: f64) -> Values {
         subjects.iter().map(|subject| (subject.key.clone(), if subject.is_rate { rate } else { cost })).collect()
     }
 
     #[test]
     fn a_ratio_above_one_is_better_for_both_rates_and_costs() {
-        let subjects = subject::of(Group::Events, &[512]);
+        let subjects = metrics::of(Group::Events, &[512]);
         let rounds = |rounds: [(f64, f64); 3]| rounds.map(|(rate, cost)| values(&subjects, rate, cost)).to_vec();
         let all = BTreeMap::from([
             (Contender::Flotilla, rounds([(80_000.0, 2.0), (60_000.0, 1.0), (70_000.0, 4.0)])),
@@ -186,7 +186,7 @@ mod tests {
         assert_eq!(tail.rivals.iter().map(|rival| rival.times_better).collect::<Vec<_>>(), [2.0, 0.5]);
         let text = table.markdown();
         assert!(text.contains("3 **missed**") && text.contains("5 met") && text.contains("1 met"), "{text}");
-        let other = subject::of(Group::Events, &[64]);
+        let other = metrics::of(Group::Events, &[64]);
         assert!(Table::of(Group::Events, &other, &all).is_err());
     }
 }

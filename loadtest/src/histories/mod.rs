@@ -5,7 +5,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `draw` | the steps of a history |
+//! | `generator` | the steps of a history |
 //! | `history` | performs the steps and checks the responses |
 //! | `reference` | the states that the names may be in |
 //! | `clients`, `partner` | the protocols; an account and its connections |
@@ -13,8 +13,8 @@
 //! | `tally` | operation counts and their required minimums |
 
 mod clients;
-mod draw;
 mod faults;
+mod generator;
 mod history;
 mod partner;
 mod reference;
@@ -27,13 +27,13 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, anyhow, bail};
 use clap::Args;
-use flotilla_local_cluster::Place;
+use flotilla_local_cluster::NodeNetwork;
 use futures::future::try_join_all;
 use tokio::sync::watch;
 
 use crate::arguments::Binary;
 use crate::collector::progress;
-use crate::run::Site;
+use crate::run::RunCluster;
 use crate::terminal;
 pub(crate) use history::{History, Verdict};
 pub(crate) use partner::{FilePartner, Period};
@@ -94,7 +94,8 @@ pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
     let folder = tempfile::tempdir()?;
     progress(format!("starting a cluster of {NODES} nodes"));
     let site =
-        Site::start_own(Place::Loopback, &arguments.binary.path()?, &folder.path().join("cluster"), NODES).await?;
+        RunCluster::start_own(NodeNetwork::Loopback, &arguments.binary.path()?, &folder.path().join("cluster"), NODES)
+            .await?;
     let (faults, started) = (Arc::new(Period::default()), watch::Sender::new(0));
     let campaign = Campaign { arguments, faults, started, failures: Cell::new(0), tally: RefCell::default() };
     let mut partners = Vec::new();
@@ -117,7 +118,7 @@ pub(crate) async fn run(arguments: &HistoriesArguments) -> Result<()> {
     terminal::print("every response matches the reference\n")
 }
 
-fn print_logs(site: &Site) -> Result<()> {
+fn print_logs(site: &RunCluster) -> Result<()> {
     let Some(own) = &site.cluster else { return Ok(()) };
     for number in 1..=NODES {
         let tail = own.node(number, |node| Ok(node.log_tail(LOG_LINES)))?;
@@ -179,7 +180,7 @@ impl Campaign<'_> {
 
     /// Causes node failures while histories remain, and returns the number of failures. Between two failures the cluster stays healthy
     /// until `concurrency` more histories have started.
-    async fn disturb(&self, site: &Site) -> Result<u64> {
+    async fn disturb(&self, site: &RunCluster) -> Result<u64> {
         let HistoriesArguments { count, seed, concurrency, no_faults, .. } = *self.arguments;
         let (mut started, mut caused) = (self.started.subscribe(), 0);
         loop {

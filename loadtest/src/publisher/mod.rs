@@ -6,12 +6,12 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `loops`, `connection`, `flight` | when events are sent, and which are in flight |
+//! | `loops`, `connection`, `in_flight` | when events are sent, and which are in flight |
 //! | `lines`, `response`, `chunked` | the bytes in both directions |
 
 mod chunked;
 mod connection;
-mod flight;
+mod in_flight;
 mod lines;
 mod loops;
 mod response;
@@ -20,4 +20,4 @@ pub(crate) mod tests;
 
 pub(crate) use connection::{Connection, Target};
 pub(crate) use lines::EventLines;
-pub(crate) use loops::{Published, Until, closed_loop, on_own_thread, paced};
+pub(crate) use loops::{Published, StopCondition, closed_loop, on_own_thread, paced};

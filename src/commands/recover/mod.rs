@@ -1,7 +1,7 @@
 //! `flotilla recover`
 
-mod rehearsal;
 mod report;
+mod trial_replay;
 
 use std::io::{self, Write};
 use std::path::PathBuf;
@@ -14,7 +14,7 @@ use flotilla_backup::Meter;
 use flotilla_node::setup::{Findings, FirstNode, RecoverError, RecoverOptions, Recovery, RestoreOptions};
 use serde::Serialize;
 
-use super::node::{PlaceArguments, place};
+use super::node::{LocationArguments, place};
 use super::restore::next_steps;
 use crate::descriptors;
 use crate::exit::{CHECK_FAILED, coded};
@@ -27,7 +27,7 @@ pub(crate) struct RecoverArguments {
     /// The data folder of the surviving node, which must be stopped.
     pub(crate) survivor: PathBuf,
     #[command(flatten)]
-    pub(crate) place: PlaceArguments,
+    pub(crate) place: LocationArguments,
     /// The data folder of another stopped node, for files that the survivor lacks; may be repeated.
     #[arg(long, value_name = "FOLDER")]
     pub(crate) files_from: Vec<PathBuf>,
@@ -72,11 +72,11 @@ fn refused(error: RecoverError) -> anyhow::Error {
 
 pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<()> {
     if arguments.rehearse {
-        return rehearsal::perform(arguments).await;
+        return trial_replay::perform(arguments).await;
     }
     descriptors::raise_limit();
     let recovery = Recovery::begin(options(arguments)).await.map_err(refused)?;
-    rehearsal::watch(arguments).await?;
+    trial_replay::watch(arguments).await?;
     let meter = Arc::new(Meter::default());
     let work = tokio::spawn(recovery.examine(Arc::clone(&meter)));
     let plan = metered("checked", &meter, &AtomicU64::new(0), work).await?.map_err(refused)?;

@@ -1,11 +1,11 @@
-//! The real mesh over an in-memory network, including handshakes, admission, lanes, framing and back-off.
+//! The real mesh over an in-memory network, including handshakes, admission, traffic classes, framing and back-off.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
 use flotilla_actor_ports::Links;
-use flotilla_actors::failover::Beats;
+use flotilla_actors::failover::Heartbeats;
 use flotilla_consensus::random_u64;
 use flotilla_consensus::sim::LinkFaults;
 use flotilla_mesh::{Identity, MemoryFaults, MemoryNetwork, Mesh, MeshConfig, PeerRole};
@@ -13,7 +13,7 @@ use flotilla_model::NodeId;
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 
-use super::joint::{MeshHandler, MeshTransport};
+use super::adapter::{MeshHandler, MeshTransport};
 use super::{Plug, Wires, trust};
 use crate::world::{NODES, address};
 
@@ -43,7 +43,7 @@ impl Drop for MeshWires {
 
 #[async_trait]
 impl Wires for MeshWires {
-    async fn plug(&self, node: NodeId, beats: Beats) -> Plug {
+    async fn plug(&self, node: NodeId, beats: Heartbeats) -> Plug {
         let identity = Identity {
             node_id: node,
             role: PeerRole::Member,

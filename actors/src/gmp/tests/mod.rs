@@ -2,14 +2,14 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `deciding`, `fencing` | the pure core; the fence's timeouts in a seeded simulation |
+//! | `decisions`, `fencing` | the pure core; the fence's timeouts in a seeded simulation |
 //! | `bench` | a pool with real actors, an in-memory log and fake steps |
-//! | `running`, `mishaps`, `resizing`, `speed` | that pool in normal operation, with failing steps, during resizing and under load |
+//! | `execution`, `worker_failures`, `resizing`, `speed` | that pool in normal operation, with failing steps, during resizing and under load |
 
 mod bench;
-mod deciding;
+mod decisions;
+mod execution;
 mod fencing;
-mod mishaps;
 mod resizing;
-mod running;
 mod speed;
+mod worker_failures;

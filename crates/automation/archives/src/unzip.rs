@@ -12,8 +12,8 @@ use crate::{
     ArchiveError,
     blocks::Blocks,
     code_page::decode_name,
-    leftovers::{Layout, number},
     names::Names,
+    unlisted_bytes::{ZipLayout, number},
 };
 
 /// Each zip64 locator costs a read. An archive has one, plus one for each nested zip64 archive stored near its end.
@@ -84,7 +84,7 @@ pub(crate) fn unzip(
     }
     gaps.extend((directory_start > descriptor_bytes + covered).then_some(covered..directory_start));
     let last_record = entries.iter().map(|entry| entry.record).max().unwrap_or(directory_start);
-    let layout = Layout { gaps, last_record, counts_prefix: archive.offset() == 0 };
+    let layout = ZipLayout { gaps, last_record, counts_prefix: archive.offset() == 0 };
     Ok([skipped_entries(&entries), layout.check(&mut archive.into_inner())?].concat())
 }
 

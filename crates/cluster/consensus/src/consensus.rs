@@ -12,10 +12,10 @@ use tokio::time::{Instant, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::awaited::Awaited;
+use crate::commit_waiters::CommitWaiters;
 use crate::config::Config;
 use crate::election;
-use crate::election::Contact;
+use crate::election::LeaderContact;
 use crate::log::LogStore;
 use crate::machine::Checkpoint;
 use crate::membership::{self, MembershipError};
@@ -25,11 +25,11 @@ use crate::propose::{Applied, ForwardServer, ProposeError, Proposer};
 use crate::read::{self, ReadError};
 use crate::replace::ReplaceError;
 use crate::restored::{Divergence, Situation, VotingRight};
-use crate::state_machine::Published;
-use crate::status::{self, StandingWatch, Status, StatusWatch};
-use crate::transport::{Lane, Transport};
+use crate::state_machine::PublishedState;
+use crate::status::{self, RoleWatch, Status, StatusWatch};
+use crate::transport::{TrafficClass, Transport};
 use crate::types::{PeerAddress, Raft};
-use crate::wire::{self, Kind, Refusal};
+use crate::wire::{self, Refusal, RequestKind};
 
 /// How long calls in progress may take during shutdown. Raft logs an error for each call that it leaves unanswered.
 const CALLS_BUDGET: Duration = Duration::from_millis(500);
@@ -48,14 +48,14 @@ pub(crate) struct Inner {
     pub(crate) log: LogStore,
     pub(crate) payloads: PayloadStore,
     pub(crate) transport: Arc<dyn Transport>,
-    pub(crate) contact: Arc<Contact>,
+    pub(crate) contact: Arc<LeaderContact>,
     pub(crate) right: Arc<VotingRight>,
     pub(crate) divergence: Arc<Divergence>,
-    pub(crate) published: Arc<Published>,
+    pub(crate) published: Arc<PublishedState>,
     pub(crate) proposer: Proposer,
     pub(crate) raft_server: RaftServer,
     pub(crate) forward_server: ForwardServer,
-    pub(crate) awaited: Arc<Awaited>,
+    pub(crate) awaited: Arc<CommitWaiters>,
     pub(crate) stop: CancellationToken,
     pub(crate) tasks: TaskTracker,
 }
@@ -144,8 +144,8 @@ impl Consensus {
     }
 
     /// Subscribes to changes of term, primary, role and membership.
-    pub fn watch_standing(&self) -> StandingWatch {
-        StandingWatch::new(&self.inner.raft)
+    pub fn watch_role(&self) -> RoleWatch {
+        RoleWatch::new(&self.inner.raft)
     }
 
     /// The reason why this node cannot follow the primary, if any. This happens when the node has applied entries that the primary's log
@@ -161,9 +161,9 @@ impl Consensus {
     }
 
     /// Handles a call from another node. `from` is the caller as authenticated by the mesh.
-    pub async fn handle(&self, from: NodeId, lane: Lane, request: Bytes) -> Bytes {
+    pub async fn handle(&self, from: NodeId, class: TrafficClass, request: Bytes) -> Bytes {
         // Tracked from here on, so that shutdown waits for the call.
-        match self.inner.tasks.track_future(self.answer(from, lane, &request)).await {
+        match self.inner.tasks.track_future(self.answer(from, class, &request)).await {
             Ok(answer) => answer,
             Err(refusal) => {
                 tracing::debug!(%from, reason = refusal.0, "refused a request");
@@ -172,19 +172,21 @@ impl Consensus {
         }
     }
 
-    async fn answer(&self, from: NodeId, lane: Lane, request: &Bytes) -> Result<Bytes, Refusal> {
+    async fn answer(&self, from: NodeId, class: TrafficClass, request: &Bytes) -> Result<Bytes, Refusal> {
         if self.inner.stop.is_cancelled() {
             return Err(Refusal("the node is stopping".to_owned()));
         }
         let (kind, body) = wire::accept_request(request)?;
-        match (lane, kind) {
-            (Lane::Control, Kind::Forward) => self.inner.forward_server.handle(from, body).await,
-            (Lane::Control, Kind::ReadIndex) => read::handle(&self.inner.raft, from, &self.inner.awaited).await,
-            (Lane::Control, Kind::Situation) => {
+        match (class, kind) {
+            (TrafficClass::Control, RequestKind::Forward) => self.inner.forward_server.handle(from, body).await,
+            (TrafficClass::Control, RequestKind::ReadIndex) => {
+                read::handle(&self.inner.raft, from, &self.inner.awaited).await
+            }
+            (TrafficClass::Control, RequestKind::Situation) => {
                 wire::answer(&Situation::of(&self.inner.raft, &self.inner.log.reader(), &self.inner.right))
             }
-            (Lane::Raft, kind) => self.inner.raft_server.handle(from, kind, body).await,
-            (Lane::Control, _) => Err(Refusal("wrong lane".to_owned())),
+            (TrafficClass::Raft, kind) => self.inner.raft_server.handle(from, kind, body).await,
+            (TrafficClass::Control, _) => Err(Refusal("wrong lane".to_owned())),
         }
     }
 

@@ -77,11 +77,11 @@ const LARGE_BYTES: u64 = 8 << 20;
 
 /// Large blobs that an earlier sweep found to be referenced. Their upload is complete, so they need no extra time once they become
 /// unreferenced.
-pub(crate) type Named = Mutex<BTreeSet<BlobId>>;
+pub(crate) type ReferencedBlobs = Mutex<BTreeSet<BlobId>>;
 
 pub(crate) async fn sweep(
     store: &BlobStore,
-    named: &Named,
+    named: &ReferencedBlobs,
     known: impl Fn(BlobId) -> bool,
     grace_ms: u64,
     now_ms: u64,

@@ -1,7 +1,7 @@
-//! The accepting side: accepts connections, admits them, and serves them by lane.
+//! The accepting side: accepts connections, admits them, and serves them by traffic class.
 //!
 //! There are three limits. Handshakes beyond the limit wait in the listen queue. Admitted connections beyond the limit are refused as busy.
-//! Each peer has one connection per request lane: a newer connection replaces the older, which may finish its running requests.
+//! Each peer has one connection per request class: a newer connection replaces the older, which may finish its running requests.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,11 +16,11 @@ use crate::bulk;
 use crate::handler::Handler;
 use crate::handshake::{Admission, Admitted, HandshakeError};
 use crate::identity::PeerIdentity;
-use crate::lane::Lane;
 use crate::network::{BoxedStream, Listener};
 use crate::refusals::Refusals;
-use crate::rpc::{Serving, serve};
+use crate::rpc::{ServeContext, serve};
 use crate::tasks::Tasks;
+use crate::traffic_class::TrafficClass;
 
 /// The pause when file descriptors or memory run out. It gives other tasks time to release some.
 const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(50);
@@ -34,16 +34,16 @@ pub(crate) struct Acceptor {
     handler: Arc<dyn Handler>,
     handshakes: Arc<Semaphore>,
     connections: Arc<Semaphore>,
-    /// The current connection of each peer and request lane, which a newer one replaces.
-    newest: Mutex<HashMap<(NodeId, Lane), Place>>,
+    /// The current connection of each peer and request class, which a newer one replaces.
+    newest: Mutex<HashMap<(NodeId, TrafficClass), ConnectionSlot>>,
     refusals: Refusals,
     /// The tasks of all connections. The mesh waits for them at shutdown.
     tasks: Tasks,
-    signals: Signals,
+    signals: ShutdownSignals,
 }
 
 /// The current connection and its predecessor, which may still be finishing requests.
-struct Place {
+struct ConnectionSlot {
     superseded: CancellationToken,
     expired: CancellationToken,
     former_expired: Option<CancellationToken>,
@@ -51,7 +51,7 @@ struct Place {
 
 /// The signals that end a mesh.
 #[derive(Clone, Default)]
-pub(crate) struct Signals {
+pub(crate) struct ShutdownSignals {
     /// A graceful stop: accept nothing new, finish running requests, and send a goodbye.
     pub(crate) stop: CancellationToken,
     /// An immediate stop.
@@ -59,7 +59,12 @@ pub(crate) struct Signals {
 }
 
 impl Acceptor {
-    pub(crate) fn new(admission: Arc<Admission>, handler: Arc<dyn Handler>, tasks: Tasks, signals: Signals) -> Self {
+    pub(crate) fn new(
+        admission: Arc<Admission>,
+        handler: Arc<dyn Handler>,
+        tasks: Tasks,
+        signals: ShutdownSignals,
+    ) -> Self {
         let handshakes = Arc::new(Semaphore::new(admission.limits.handshakes_max));
         let connections = Arc::new(Semaphore::new(admission.limits.connections_max));
         Self {
@@ -135,35 +140,36 @@ impl Acceptor {
     }
 
     async fn serve(&self, admitted: Admitted) {
-        let PeerIdentity { node_id, lane, .. } = admitted.peer;
+        let PeerIdentity { node_id, class, .. } = admitted.peer;
         if let Some(reason) = admitted.previous_cut {
-            tracing::warn!(peer = node_id.0, ?lane, %reason, "the peer had disconnected this node");
+            tracing::warn!(peer = node_id.0, lane = ?class, %reason, "the peer had disconnected this node");
         }
-        if lane == Lane::Bulk {
+        if class == TrafficClass::Bulk {
             return bulk::serve(admitted, &self.admission, self.handler.clone(), &self.signals.stop).await;
         }
         let (superseded, expired) = (CancellationToken::new(), CancellationToken::new());
-        let place = Place { superseded: superseded.clone(), expired: expired.clone(), former_expired: None };
-        self.take_place(node_id, lane, place);
+        let slot = ConnectionSlot { superseded: superseded.clone(), expired: expired.clone(), former_expired: None };
+        self.take_slot(node_id, class, slot);
         let handler = self.handler.clone();
-        let serving = Serving { handler, stop: self.signals.stop.clone(), superseded: superseded.clone(), expired };
+        let serving =
+            ServeContext { handler, stop: self.signals.stop.clone(), superseded: superseded.clone(), expired };
         let end = serve(admitted, &self.admission, serving).await;
-        tracing::debug!(peer = node_id.0, ?lane, %end, "an accepted connection ended");
+        tracing::debug!(peer = node_id.0, lane = ?class, %end, "an accepted connection ended");
         if !superseded.is_cancelled() {
-            self.newest.lock().remove(&(node_id, lane));
+            self.newest.lock().remove(&(node_id, class));
         }
     }
 
-    /// At most two connections per peer and lane are open: the newest and, briefly, its predecessor.
-    fn take_place(&self, node: NodeId, lane: Lane, mut place: Place) {
+    /// At most two connections per peer and traffic class are open: the newest and, briefly, its predecessor.
+    fn take_slot(&self, node: NodeId, class: TrafficClass, mut slot: ConnectionSlot) {
         let mut newest = self.newest.lock();
-        if let Some(older) = newest.remove(&(node, lane)) {
+        if let Some(older) = newest.remove(&(node, class)) {
             older.superseded.cancel();
             if let Some(former) = older.former_expired {
                 former.cancel();
             }
-            place.former_expired = Some(older.expired);
+            slot.former_expired = Some(older.expired);
         }
-        newest.insert((node, lane), place);
+        newest.insert((node, class), slot);
     }
 }

@@ -33,7 +33,7 @@ use crate::operations::{Keys, Operations};
 use crate::partner_ports::{PartnerPorts, PortParts};
 use crate::removal::Removal;
 use crate::replication::Replication;
-use crate::replication::carried::carried;
+use crate::replication::small_files::carried;
 use crate::rescue::Rescues;
 use crate::standby::standby;
 use crate::wiring::Replicas;

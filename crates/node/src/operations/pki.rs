@@ -12,8 +12,8 @@ use flotilla_pki::{Fingerprint, LocalCertificate, Store};
 use tokio::sync::watch;
 
 use super::Operations;
-use super::approval::Shown;
-use crate::setup::pki::{Surroundings, carry_out};
+use super::approval::PresentedCredentials;
+use crate::setup::pki::{PkiContext, carry_out};
 use crate::tls_ports::PortCredentials;
 
 /// How long to wait for the log to reflect a change, so that the caller sees it. This normally takes milliseconds, but takes longer if
@@ -33,7 +33,7 @@ pub(crate) struct Keys {
 impl Operations {
     pub(super) async fn pki(&self, request: PkiRequest) -> Result<PkiAnswer, NodeProblem> {
         let state = self.consensus.view().state.clone();
-        let deleted = match request.deed() {
+        let deleted = match request.operation() {
             PkiRequest::Delete { alias } => Some(alias.clone()),
             _ => None,
         };
@@ -45,7 +45,7 @@ impl Operations {
             return Err(NodeProblem::with_code(409, "certificate-in-use", problem)
                 .mend("switch the alias first, or renew the certificate"));
         }
-        let is_change = !matches!(request.deed(), PkiRequest::Export { .. } | PkiRequest::Requests);
+        let is_change = !matches!(request.operation(), PkiRequest::Export { .. } | PkiRequest::Requests);
         let answer = self.in_store(request, &state).await?;
         if is_change {
             self.keys.store_changed.send_replace(());
@@ -67,11 +67,12 @@ impl Operations {
 
     async fn in_store(&self, request: PkiRequest, state: &Arc<State>) -> Result<PkiAnswer, NodeProblem> {
         let (node, store, name) = (self.node, self.keys.store.clone(), self.keys.name.clone());
-        let shown = Shown { node, ports: self.keys.ports.clone(), admin_url: self.keys.admin_url.clone() };
+        let shown =
+            PresentedCredentials { node, ports: self.keys.ports.clone(), admin_url: self.keys.admin_url.clone() };
         let uses = TlsPort::ALL.map(|port| (port, alias_in_force(state, node, port)));
         let internal = state.authorities.values().filter(|row| row.node.is_some());
         let internal: Vec<Fingerprint> = internal.filter_map(|row| row.fingerprint.parse().ok()).collect();
-        if let PkiRequest::RenewAuthority(request) = request.deed() {
+        if let PkiRequest::RenewAuthority(request) = request.operation() {
             shown.approve_authority(request, &internal)?;
         }
         let job = move || {
@@ -79,13 +80,8 @@ impl Operations {
                 let is_its = |(port, alias): &(TlsPort, String)| (alias == local.alias.as_str()).then_some(*port);
                 shown.approve(local, &uses.iter().filter_map(is_its).collect::<Vec<_>>())
             };
-            let around = Surroundings {
-                node: Some(node.0),
-                name: Some(name),
-                internal,
-                approve: &approve,
-                now_ms: machine_ms(),
-            };
+            let around =
+                PkiContext { node: Some(node.0), name: Some(name), internal, approve: &approve, now_ms: machine_ms() };
             carry_out(&store, &around, request)
         };
         let done = tokio::task::spawn_blocking(job).await;

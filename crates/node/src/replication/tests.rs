@@ -7,7 +7,7 @@ use std::sync::atomic::AtomicBool;
 use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_consensus::disk::DirectoryDisk;
-use flotilla_consensus::{Config, Lane, PeerAddress, Transport, TransportError};
+use flotilla_consensus::{Config, PeerAddress, TrafficClass, Transport, TransportError};
 use flotilla_files::{
     BlobStore, BlobStoreConfig, ByteRange, ChunkStream, FileService, FilesConfig, ReplicaError, Replicator, Seal,
 };
@@ -29,7 +29,7 @@ struct NoPeers;
 
 #[async_trait]
 impl Transport for NoPeers {
-    async fn call(&self, _: NodeId, _: Lane, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
+    async fn call(&self, _: NodeId, _: TrafficClass, _: Vec<Bytes>, _: Duration) -> Result<Bytes, TransportError> {
         Err(TransportError::Unreachable { reason: "there are no peers".to_owned() })
     }
 }
@@ -137,7 +137,7 @@ impl Scene {
         let consensus = Consensus::start(Config::new(HERE), disk, Arc::new(NoPeers)).await.unwrap();
         let open = |name| BlobStore::open(BlobStoreConfig::new(dir.path().join(name)), Handle::current()).unwrap();
         let peer = Arc::new(Peer { store: open("peer"), is_up: AtomicBool::new(true) });
-        let config = FilesConfig { carried: carried::carried(consensus.clone()), ..FilesConfig::default() };
+        let config = FilesConfig { carried: small_files::carried(consensus.clone()), ..FilesConfig::default() };
         let files = Files::new(HERE, open("here"), peer.clone(), config, Handle::current());
         let replication = Replication { node: HERE, files, consensus, counters: Arc::default() };
         let scene = Self { replication, peer, dir };

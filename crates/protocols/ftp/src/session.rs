@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_credentials::BasicCredentials;
-use flotilla_credentials::Place;
+use flotilla_credentials::PreLoginSlot;
 use flotilla_file_space::partner::Partner;
 use flotilla_file_space::port::LOGIN_TIMEOUT;
 use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
@@ -18,7 +18,7 @@ use zeroize::Zeroizing;
 
 use crate::command::Command;
 use crate::control::{Control, Duplex, Reply};
-use crate::data::Passive;
+use crate::data_connection::Passive;
 use crate::server::Shared;
 
 /// A connection with no commands or transfers is closed after this time.
@@ -34,7 +34,7 @@ pub(crate) struct Session {
     pub(crate) local: SocketAddr,
     pub(crate) is_secure: bool,
     /// The connection's slot among the unauthenticated connections, held until login.
-    place: Option<Place>,
+    login_slot: Option<PreLoginSlot>,
     deadline: Instant,
     user: Option<String>,
     pub(crate) partner: Option<Arc<Partner>>,
@@ -57,7 +57,7 @@ pub(crate) struct Transfer {
 }
 
 /// Events that a session waits for.
-enum Next {
+enum SessionEvent {
     Line(Option<Vec<u8>>),
     Transferred(Reply),
     End(Reply),
@@ -77,7 +77,7 @@ impl Session {
         stream: Box<dyn Duplex>,
         is_secure: bool,
         (client, local): (SocketAddr, SocketAddr),
-        place: Place,
+        login_slot: PreLoginSlot,
     ) -> Self {
         let deadline = Instant::now() + LOGIN_TIMEOUT;
         Self {
@@ -86,7 +86,7 @@ impl Session {
             client,
             local,
             is_secure,
-            place: Some(place),
+            login_slot: Some(login_slot),
             deadline,
             user: None,
             partner: None,
@@ -120,13 +120,13 @@ impl Session {
         self.control.reply(&Reply::new(220, "Flotilla")).await?;
         loop {
             let last = match self.next().await? {
-                Next::Transferred(reply) => {
+                SessionEvent::Transferred(reply) => {
                     self.control.reply(&reply).await?;
                     false
                 }
-                Next::Line(Some(line)) => self.serve(&Command::parse(&line)).await?,
-                Next::Line(None) => true,
-                Next::End(reply) => {
+                SessionEvent::Line(Some(line)) => self.serve(&Command::parse(&line)).await?,
+                SessionEvent::Line(None) => true,
+                SessionEvent::End(reply) => {
                     let _ = timeout(FAREWELL_TIMEOUT, self.control.reply(&reply)).await;
                     true
                 }
@@ -151,16 +151,16 @@ impl Session {
         Err(Problem::new(&codes::UPGRADE_UNFINISHED, "FTPS is unavailable until the cluster upgrade is finished"))
     }
 
-    async fn next(&mut self) -> io::Result<Next> {
+    async fn next(&mut self) -> io::Result<SessionEvent> {
         let Self { control, transfer, shared, deadline, .. } = self;
         let is_idle = transfer.is_none();
         let next = tokio::select! {
             biased;
-            reply = ended(transfer) => Next::Transferred(reply),
-            line = control.line() => Next::Line(line?),
-            () = shared.port.draining.cancelled(), if is_idle => Next::End(Reply::new(421, "the server is stopping: connect again")),
-            () = shared.port.cut.cancelled() => Next::End(Reply::new(421, "the server is stopping: connect again")),
-            () = sleep_until(*deadline), if is_idle => Next::End(Reply::new(421, "the connection was idle for too long")),
+            reply = ended(transfer) => SessionEvent::Transferred(reply),
+            line = control.line() => SessionEvent::Line(line?),
+            () = shared.port.draining.cancelled(), if is_idle => SessionEvent::End(Reply::new(421, "the server is stopping: connect again")),
+            () = shared.port.cut.cancelled() => SessionEvent::End(Reply::new(421, "the server is stopping: connect again")),
+            () = sleep_until(*deadline), if is_idle => SessionEvent::End(Reply::new(421, "the connection was idle for too long")),
         };
         Ok(next)
     }
@@ -271,7 +271,7 @@ impl Session {
         let partner = partner.inspect_err(|problem| partners.activity.refused(&account, client, problem.detail()))?;
         partners.activity.logged_in(&account, client, None);
         self.partner = Some(Arc::new(partner));
-        self.place = None;
+        self.login_slot = None;
         Ok(())
     }
 

@@ -23,7 +23,7 @@ mod local_name;
 mod person;
 
 pub use admission::{AdmissionError, Refusal, Side, Source};
-pub use directories::{Answer, Directories, REFUSALS_MAX};
+pub use directories::{Directories, DirectoryVerdict, REFUSALS_MAX};
 pub use directory::{Directory, DirectoryError};
 pub use local_name::local_name;
 pub use person::Person;

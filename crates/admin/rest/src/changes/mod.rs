@@ -3,7 +3,7 @@
 //! A notification names the kinds of resources to read again, not their new values. The client reads the values through the regular API, so
 //! the usual permissions and formats apply. Only small, constantly changing data is included: the queue's counts and the nodes' status.
 
-mod marks;
+mod digests;
 mod stream;
 
 pub(crate) use stream::{STREAMS_MAX, stream};

@@ -2,9 +2,9 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `own`, `targets` | findings about one node: clock, disk, certificates, names and ports |
+//! | `node_health`, `targets` | findings about one node: clock, disk, certificates, names and ports |
 //! | `storage` | findings about one node: memory, snapshots, files without contents |
-//! | `agreement`, `states`, `chains` | comparisons between nodes |
+//! | `agreement`, `state_digests`, `chains` | comparisons between nodes |
 //! | `public_certificates` | orders from public CAs |
 //! | `copies` | the isolation of a restored copy, and Edges that two clusters connect to |
 //! | `rules` | stored folder rules that have no effect |
@@ -14,12 +14,12 @@
 mod agreement;
 mod chains;
 mod copies;
-mod own;
+mod node_health;
 mod public_certificates;
 mod rules;
 mod schedules;
 mod sites;
-mod states;
+mod state_digests;
 mod storage;
 mod targets;
 
@@ -35,7 +35,7 @@ pub(crate) use sites::site_problems;
 use flotilla_api::nodes::Examination;
 
 /// One node's facts, or the reason why they are missing.
-pub(crate) struct Examined {
+pub(crate) struct NodeExamination {
     pub(crate) node: NodeId,
     pub(crate) found: Result<Examination, String>,
     /// This node's clock at the midpoint of the request. It differs from the time of the response by at most half the round trip.
@@ -46,12 +46,12 @@ pub(crate) struct Examined {
 }
 
 /// Runs all checks. `nodes` holds the examination of every member.
-pub(crate) fn diagnose(nodes: &[Examined]) -> Vec<Finding> {
+pub(crate) fn diagnose(nodes: &[NodeExamination]) -> Vec<Finding> {
     let mut findings = Vec::new();
     for one in nodes {
         match &one.found {
             Ok(found) => {
-                own::judge(one, found, &mut findings);
+                node_health::judge(one, found, &mut findings);
                 storage::judge(one.node, found, &mut findings);
                 targets::judge(one.node, &found.targets, &mut findings);
             }
@@ -65,7 +65,7 @@ pub(crate) fn diagnose(nodes: &[Examined]) -> Vec<Finding> {
     }
     chains::judge(nodes, &mut findings);
     agreement::judge(nodes, &mut findings);
-    states::judge(nodes, &mut findings);
+    state_digests::judge(nodes, &mut findings);
     findings
 }
 

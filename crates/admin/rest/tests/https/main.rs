@@ -3,9 +3,9 @@
 //! | file | subject |
 //! |---|---|
 //! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
-//! | `accounts`, `account_import`, `partner_settings`, `integration_changes`, `account_activity`, `kind_routes`, `rehearsing` | partners, routes and dry runs |
+//! | `accounts`, `account_import`, `partner_settings`, `integration_changes`, `account_activity`, `routes_by_kind`, `dry_runs` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
-//! | `reading`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
+//! | `read_only_endpoints`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
 //! | `audit`, `changes`, `history`, `server_log` | logs and streams |
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
@@ -23,22 +23,22 @@ mod conditions;
 mod consensus;
 mod delegates;
 mod description;
+mod dry_runs;
 mod event_changes;
 mod event_filters;
 mod events;
 mod history;
 mod integration_changes;
 mod joining;
-mod kind_routes;
 mod lanes;
 mod lockout;
 mod parameters;
 mod partner_settings;
-mod reading;
+mod read_only_endpoints;
 mod refusals;
-mod rehearsing;
 mod removals;
 mod requests;
+mod routes_by_kind;
 mod second_factor;
 mod server_log;
 mod sessions;

@@ -4,9 +4,9 @@
 //! The lines come from a `tracing` layer behind the same filter as standard error. Nothing is kept on disk, so they are lost when the
 //! process exits. The service manager keeps the permanent log.
 
-mod allowance;
 mod layer;
 mod line;
+mod rate_limit;
 mod ring;
 mod secrets;
 

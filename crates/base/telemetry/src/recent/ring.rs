@@ -6,8 +6,8 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use parking_lot::Mutex;
 
-use super::allowance::Allowance;
 use super::line::LogLine;
+use super::rate_limit::LineRateLimit;
 
 /// An idle node logs a few lines an hour, and a node with problems logs a few a second, so the ring holds hours of lines in a few
 /// megabytes. When either limit is exceeded, the oldest line is dropped and counted.
@@ -26,7 +26,7 @@ struct Ring {
     bytes: usize,
     lost: u64,
     last_us: u64,
-    of_routes: Allowance,
+    of_routes: LineRateLimit,
 }
 
 /// A range of lines, and the order in which to return them.

@@ -10,8 +10,8 @@ use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::{WriteFailure, write};
-use crate::awaited::Awaited;
 use crate::batch;
+use crate::commit_waiters::CommitWaiters;
 use crate::machine::BatchReply;
 use crate::pieces::Pieces;
 use crate::types::{Payload, Raft};
@@ -32,12 +32,12 @@ pub(crate) enum ForwardReply {
 pub(crate) struct ForwardServer {
     raft: Raft,
     timeout: Duration,
-    awaited: Arc<Awaited>,
+    awaited: Arc<CommitWaiters>,
     slots: Semaphore,
 }
 
 impl ForwardServer {
-    pub(crate) fn new(raft: Raft, timeout: Duration, awaited: Arc<Awaited>) -> Self {
+    pub(crate) fn new(raft: Raft, timeout: Duration, awaited: Arc<CommitWaiters>) -> Self {
         Self { raft, timeout, awaited, slots: Semaphore::new(FORWARDED_MAX) }
     }
 

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::consensus::Consensus;
 use crate::runtime::random_below;
-use crate::transport::{Lane, Transport, TransportError};
+use crate::transport::{TrafficClass, Transport, TransportError};
 
 /// The faults on the link between any two nodes.
 #[derive(Clone, Copy, Debug, Default)]
@@ -28,20 +28,20 @@ pub struct LinkFaults {
 }
 
 #[derive(Default)]
-struct Wires {
+struct NetworkState {
     /// The running nodes, each with its incarnation number.
     nodes: BTreeMap<NodeId, (u64, Consensus)>,
     starts: u64,
     cut: BTreeSet<(NodeId, NodeId)>,
     faults: LinkFaults,
     /// The last request on each route. The next one is not delivered before it, as on a single connection.
-    last: BTreeMap<(NodeId, NodeId, Lane), oneshot::Receiver<()>>,
+    last: BTreeMap<(NodeId, NodeId, TrafficClass), oneshot::Receiver<()>>,
 }
 
 /// The links between all nodes. Clones share the same network.
 #[derive(Clone, Default)]
 pub struct SimNetwork {
-    wires: Arc<Mutex<Wires>>,
+    wires: Arc<Mutex<NetworkState>>,
 }
 
 impl SimNetwork {
@@ -118,10 +118,10 @@ impl SimNetwork {
     }
 
     /// Queues a request after those already sent on this route.
-    fn queue(&self, way: (NodeId, NodeId, Lane)) -> Place {
+    fn queue(&self, way: (NodeId, NodeId, TrafficClass)) -> QueuePosition {
         let (handed_over, next) = oneshot::channel();
         let before = self.wires.lock().last.insert(way, next);
-        Place { before, _handed_over: handed_over }
+        QueuePosition { before, _handed_over: handed_over }
     }
 
     fn running(&self, node: NodeId) -> Option<(u64, Consensus)> {
@@ -135,12 +135,12 @@ impl SimNetwork {
 }
 
 /// A request's position in the queue of its route. Dropping it releases the next request.
-struct Place {
+struct QueuePosition {
     before: Option<oneshot::Receiver<()>>,
     _handed_over: oneshot::Sender<()>,
 }
 
-impl Place {
+impl QueuePosition {
     async fn turn(&mut self) {
         if let Some(before) = self.before.take() {
             // The previous request was either delivered or lost.
@@ -169,7 +169,7 @@ impl Transport for SimTransport {
     async fn call(
         &self,
         to: NodeId,
-        lane: Lane,
+        class: TrafficClass,
         request: Vec<Bytes>,
         deadline: Duration,
     ) -> Result<Bytes, TransportError> {
@@ -184,17 +184,17 @@ impl Transport for SimTransport {
         if !self.network.passes(self.node, to) {
             return silence("the request was lost").await;
         }
-        let mut place = self.network.queue((self.node, to, lane));
+        let mut position = self.network.queue((self.node, to, class));
         sleep(self.network.delay()).await;
-        place.turn().await;
+        position.turn().await;
         let Some((start, peer)) = self.network.running(to) else {
             return Err(unreachable("connection refused"));
         };
         let from = self.node;
         // The peer keeps handling a request even if the caller has stopped waiting.
-        let mut handling = Box::pin(async move { peer.handle(from, lane, request.concat().into()).await });
+        let mut handling = Box::pin(async move { peer.handle(from, class, request.concat().into()).await });
         let first = handling.as_mut().now_or_never();
-        drop(place);
+        drop(position);
         let mut handled = tokio::spawn(async move {
             match first {
                 Some(answer) => answer,

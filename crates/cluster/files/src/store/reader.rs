@@ -8,8 +8,8 @@ use futures::stream;
 
 use super::{
     blob_store::StoreParts,
-    index::{Entry, Place},
-    large_reader::{LargeReader, Purpose, read_ahead},
+    index::{BlobLocation, IndexEntry},
+    large_reader::{LargeReader, ReadPurpose, read_ahead},
     segment::read_payload,
     shared::Shared,
 };
@@ -30,7 +30,7 @@ enum Contents {
 
 impl BlobReader {
     /// This call blocks.
-    pub(crate) fn open(parts: Arc<StoreParts>, blob: BlobId, purpose: Purpose) -> Result<Self, StoreError> {
+    pub(crate) fn open(parts: Arc<StoreParts>, blob: BlobId, purpose: ReadPurpose) -> Result<Self, StoreError> {
         let shared = &parts.shared;
         let mut entry = shared.index.get(blob).ok_or(StoreError::NotFound(blob))?;
         loop {
@@ -39,7 +39,7 @@ impl BlobReader {
                 Err(error) => {
                     // Compaction or repair may have moved the blob since the index was read.
                     let now = shared.index.get(blob).ok_or(StoreError::NotFound(blob))?;
-                    if now.place == entry.place {
+                    if now.location == entry.location {
                         if matches!(error, StoreError::Corrupt { .. }) {
                             shared.found_damaged(blob);
                         }
@@ -78,17 +78,17 @@ impl BlobReader {
 fn open_at(
     shared: &Shared,
     blob: BlobId,
-    entry: &Entry,
-    purpose: Purpose,
+    entry: &IndexEntry,
+    purpose: ReadPurpose,
 ) -> Result<(BlobDigest, Contents), StoreError> {
-    match &entry.place {
-        Place::Segment { number, offset } => {
+    match &entry.location {
+        BlobLocation::Segment { number, offset } => {
             let file = File::open(shared.layout.segment(*number)).map_err(StoreError::io("open a segment"))?;
             let header = shared.record_at(&file, *number, *offset, blob)?;
             let payload = read_payload(&file, (*offset).into(), &header).map_err(StoreError::io("read a blob"))?;
             Ok((header.digest(), Contents::Memory(payload.ok_or(StoreError::Corrupt { blob })?)))
         }
-        Place::Large { sha256 } => {
+        BlobLocation::Large { sha256 } => {
             let digest = BlobDigest { sha256: **sha256, length: entry.length };
             Ok((digest, Contents::File(LargeReader::open(shared, blob, entry, &digest, purpose)?)))
         }

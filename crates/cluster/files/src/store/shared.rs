@@ -15,12 +15,12 @@ use flotilla_model::BlobId;
 use super::{
     damaged::Damaged,
     free_space::FreeSpace,
-    index::{Entry, Index, Place},
+    index::{BlobLocation, Index, IndexEntry},
     layout::Layout,
-    read_lately::ReadLately,
+    recent_reads::RecentReads,
     record::{RECORD_HEADER_BYTES, RecordHeader},
-    removed::Removed,
     segment::read_salt,
+    tombstones::Removed,
 };
 use crate::{BlobDigest, BlobStoreConfig, BufferPool, Counters, StoreError};
 
@@ -30,7 +30,7 @@ pub(crate) struct Shared {
     pub(crate) index: Index,
     pub(crate) removed: Removed,
     pub(crate) damaged: Damaged,
-    pub(crate) read_lately: ReadLately,
+    pub(crate) read_lately: RecentReads,
     pub(crate) space: Arc<FreeSpace>,
     pub(crate) pool: Arc<BufferPool>,
     pub(crate) counters: Arc<Counters>,
@@ -42,11 +42,11 @@ pub(crate) struct Shared {
 
 impl Shared {
     /// Adds a new blob to the index. Adds nothing if a repeated request has already stored the same contents.
-    pub(crate) fn enter_new(&self, blob: BlobId, entry: Entry, digest: &BlobDigest) -> Result<bool, StoreError> {
+    pub(crate) fn enter_new(&self, blob: BlobId, entry: IndexEntry, digest: &BlobDigest) -> Result<bool, StoreError> {
         match self.index.put_new(blob, entry.clone()) {
             // Check after inserting. A removal is recorded before it looks at the index, so at least one side sees the other.
             Ok(()) if self.removed.contains(blob) => {
-                self.index.remove(blob, Some(&entry.place));
+                self.index.remove(blob, Some(&entry.location));
                 Err(StoreError::Removed(blob))
             }
             Ok(()) => Ok(true),
@@ -56,11 +56,11 @@ impl Shared {
     }
 
     /// Replaces a damaged copy in the index.
-    pub(crate) fn enter_replacing(&self, blob: BlobId, entry: Entry) -> bool {
-        let place = entry.place.clone();
+    pub(crate) fn enter_replacing(&self, blob: BlobId, entry: IndexEntry) -> bool {
+        let location = entry.location.clone();
         let replaced = self.index.put(blob, entry);
         self.damaged.forget(blob);
-        if let Some(old) = replaced.filter(|old| old.place != place) {
+        if let Some(old) = replaced.filter(|old| old.location != location) {
             self.discard(blob, &old);
         }
         true
@@ -79,7 +79,7 @@ impl Shared {
     }
 
     /// Marks a blob as damaged after a read, unless that copy has been replaced in the meantime.
-    pub(crate) fn read_damaged(&self, blob: BlobId, entry: &Entry) {
+    pub(crate) fn read_damaged(&self, blob: BlobId, entry: &IndexEntry) {
         if self.index.get(blob).as_ref() == Some(entry) {
             self.found_damaged(blob);
         }
@@ -93,8 +93,8 @@ impl Shared {
     }
 
     /// Frees the disk space of an entry that has left the index. Space in segments is freed by compaction instead.
-    pub(crate) fn discard(&self, blob: BlobId, entry: &Entry) {
-        if let Place::Large { sha256 } = &entry.place {
+    pub(crate) fn discard(&self, blob: BlobId, entry: &IndexEntry) {
+        if let BlobLocation::Large { sha256 } = &entry.location {
             let path = self.layout.large_blob(blob, &BlobDigest { sha256: **sha256, length: entry.length });
             match std::fs::remove_file(&path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
@@ -106,10 +106,10 @@ impl Shared {
     }
 
     /// The checksum that was stored with a blob. Reads the disk for small ones.
-    pub(crate) fn digest_at(&self, blob: BlobId, entry: &Entry) -> Result<BlobDigest, StoreError> {
-        match &entry.place {
-            Place::Large { sha256 } => Ok(BlobDigest { sha256: **sha256, length: entry.length }),
-            Place::Segment { number, offset } => {
+    pub(crate) fn digest_at(&self, blob: BlobId, entry: &IndexEntry) -> Result<BlobDigest, StoreError> {
+        match &entry.location {
+            BlobLocation::Large { sha256 } => Ok(BlobDigest { sha256: **sha256, length: entry.length }),
+            BlobLocation::Segment { number, offset } => {
                 let file = File::open(self.layout.segment(*number)).map_err(StoreError::io("open a segment"))?;
                 Ok(self.record_at(&file, *number, *offset, blob)?.digest())
             }

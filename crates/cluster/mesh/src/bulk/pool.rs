@@ -14,11 +14,11 @@ use crate::bulk::connection::{BulkConnection, KEPT};
 use crate::bulk::upload::UploadStream;
 use crate::error::{CallError, NotSentReason, UnknownReason};
 use crate::handshake::Admission;
-use crate::lane::Lane;
 use crate::link::dial;
 use crate::network::Network;
 use crate::stats::{Stats, Traffic};
-use crate::wire::frame::{Frame, Kind};
+use crate::traffic_class::TrafficClass;
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::refusal::RefusedBody;
 
 pub(crate) struct Pool {
@@ -63,7 +63,7 @@ impl Lease {
 }
 
 impl Pool {
-    /// `traffic` counts the bytes of the whole lane.
+    /// `traffic` counts the bytes of the whole traffic class.
     pub(crate) fn new(
         peer: NodeId,
         address: String,
@@ -86,17 +86,17 @@ impl Pool {
             Some(connection) => connection,
             None => self.connect().await?,
         };
-        Ok(UploadStream::new(connection, lease, Frame::new(Kind::Upload, 0, header)))
+        Ok(UploadStream::new(connection, lease, Frame::new(FrameKind::Upload, 0, header)))
     }
 
     pub(crate) async fn download(&self, header: Bytes) -> Result<(Bytes, ChunkReader), CallError> {
         self.check_header(&header)?;
         let lease = self.lease(&self.shared.downloads).await?;
-        let mut connection = self.ask(&lease, &Frame::new(Kind::Download, 0, header)).await?;
+        let mut connection = self.ask(&lease, &Frame::new(FrameKind::Download, 0, header)).await?;
         let frame = connection.read().await?;
         match frame.kind {
-            Kind::Header => Ok((frame.body, ChunkReader::new(connection, Some(lease)))),
-            Kind::Refused => {
+            FrameKind::Header => Ok((frame.body, ChunkReader::new(connection, Some(lease)))),
+            FrameKind::Refused => {
                 if frame.id == KEPT {
                     lease.give_back(connection);
                 }
@@ -140,7 +140,8 @@ impl Pool {
 
     async fn connect(&self) -> Result<BulkConnection, CallError> {
         let shared = &self.shared;
-        let admitted = dial(&*shared.network, &shared.admission, &shared.address, shared.peer, Lane::Bulk).await;
+        let admitted =
+            dial(&*shared.network, &shared.admission, &shared.address, shared.peer, TrafficClass::Bulk).await;
         let admitted = admitted.map_err(|error| CallError::NotSent(NotSentReason::NotConnected(error.to_string())))?;
         Ok(BulkConnection::new(admitted.stream, &shared.admission.limits, shared.stats.clone()))
     }

@@ -4,7 +4,7 @@
 //! ```text
 //! dialler                         acceptor
 //!    | ---------- TLS 1.3 ----------- |   both certificates verified against the live trust
-//!    | -- Hello (lane, id, proofs) -> |
+//!    | - Hello (class, id, proofs) -> |
 //!    | <- Hello (id, proofs) -------- |   or Refusal(code)
 //!    | -- Accept -------------------> |   or Refusal(code)
 //! ```
@@ -15,7 +15,7 @@
 //! |---|---|
 //! | `dial`, `accept` | the two sides |
 //! | `hello`, `message` | their messages |
-//! | `admission`, `judge` | their credentials, and the decision |
+//! | `admission`, `validation` | their credentials, and the decision |
 //! | `fuzzing` | entry points for the fuzz targets |
 
 mod accept;
@@ -24,10 +24,10 @@ mod dial;
 mod error;
 pub mod fuzzing;
 mod hello;
-mod judge;
 mod message;
 #[cfg(test)]
 mod tests;
+mod validation;
 
 /// How many encrypted bytes TLS buffers before it waits for the connection. This is enough to send a batch of frames in one write.
 const SEND_BYTES: usize = 256 << 10;

@@ -17,11 +17,11 @@ use tokio_util::task::TaskTracker;
 use crate::error::{CallError, NotSentReason, UnknownReason};
 use crate::handler::Body;
 use crate::handshake::{Admission, Admitted, PeerChain};
-use crate::limits::{LaneLimits, Limits};
-use crate::rpc::fair::first_of;
+use crate::limits::{ClassLimits, Limits};
+use crate::rpc::fair_select::first_of;
 use crate::rpc::ping::{ConnectionEnd, farewell, goodbye, keep_alive, linger};
 use crate::stats::Stats;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::outbox::Outbox;
 use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{CutReason, RefusedBody};
@@ -43,7 +43,7 @@ pub(super) struct Shared {
     pub(super) slots: Semaphore,
     /// One permit per byte of the requests in flight.
     pub(super) room: Semaphore,
-    pub(super) lane_limits: LaneLimits,
+    pub(super) class_limits: ClassLimits,
     /// All calls in progress, including those still waiting for capacity.
     pub(super) calls: TaskTracker,
     /// Notified when the peer has a new certificate.
@@ -100,12 +100,12 @@ impl Drop for CloseOnDrop {
 }
 
 impl RequestClient {
-    pub(crate) fn new(lane_limits: LaneLimits) -> Self {
+    pub(crate) fn new(class_limits: ClassLimits) -> Self {
         let shared = Shared {
             outbox: Outbox::default(),
-            slots: Semaphore::new(lane_limits.in_flight_max),
-            room: Semaphore::new(lane_limits.queued_max_bytes),
-            lane_limits,
+            slots: Semaphore::new(class_limits.in_flight_max),
+            room: Semaphore::new(class_limits.queued_max_bytes),
+            class_limits,
             calls: TaskTracker::new(),
             renewal: Notify::new(),
             waiting: Mutex::default(),
@@ -153,7 +153,7 @@ impl RequestClient {
         let _close = CloseOnDrop(shared.clone());
         stats.heard();
         let (read, mut write) = tokio::io::split(admitted.stream);
-        let mut reader = FrameReader::new(read, shared.lane_limits.body_max_bytes, stats.clone());
+        let mut reader = FrameReader::new(read, shared.class_limits.body_max_bytes, stats.clone());
         let limits: &Limits = &admission.limits;
         let end = {
             let writing = write_all(&mut write, &shared.outbox, limits, stats).fuse();
@@ -164,7 +164,7 @@ impl RequestClient {
                 biased;
                 () = stop.cancelled() => ConnectionEnd::Stopped,
                 () = outstayed(admission, &admitted.chain) => ConnectionEnd::Cut(CutReason::Distrusted),
-                end = keep_alive(&shared.outbox, &shared.lane_limits, stats) => end,
+                end = keep_alive(&shared.outbox, &shared.class_limits, stats) => end,
                 end = traffic => end,
             };
             if end.can_be_told() {
@@ -173,7 +173,7 @@ impl RequestClient {
                 }
                 farewell(&mut writing).await;
             } else if let ConnectionEnd::Cut(reason) = &end {
-                admission.remember_cut(admitted.peer.node_id, admitted.peer.lane, *reason);
+                admission.remember_cut(admitted.peer.node_id, admitted.peer.class, *reason);
             }
             end
         };
@@ -203,17 +203,17 @@ async fn read_answers<R: AsyncRead + Unpin>(
             Err(error) => return ConnectionEnd::from(error),
         };
         match frame.kind {
-            Kind::Response => shared.answer(frame.id, Ok(frame.body)),
-            Kind::Refused => shared.answer(frame.id, Err(RefusedBody::decode(frame.body).into())),
+            FrameKind::Response => shared.answer(frame.id, Ok(frame.body)),
+            FrameKind::Refused => shared.answer(frame.id, Err(RefusedBody::decode(frame.body).into())),
             // The id of a ping is its creation time.
-            Kind::Pong => stats.measured(stats.monotonic_us().saturating_sub(frame.id)),
-            Kind::Ping => {
-                if shared.outbox.push_control(Frame::bare(Kind::Pong, frame.id)).is_err() {
+            FrameKind::Pong => stats.measured(stats.monotonic_us().saturating_sub(frame.id)),
+            FrameKind::Ping => {
+                if shared.outbox.push_control(Frame::bare(FrameKind::Pong, frame.id)).is_err() {
                     return ConnectionEnd::Cut(CutReason::Flood);
                 }
             }
-            Kind::Renew => shared.renewal.notify_one(),
-            Kind::Goodbye => return ConnectionEnd::CutByPeer(CutReason::from_code(frame.id)),
+            FrameKind::Renew => shared.renewal.notify_one(),
+            FrameKind::Goodbye => return ConnectionEnd::CutByPeer(CutReason::from_code(frame.id)),
             _ => return ConnectionEnd::Cut(CutReason::Malformed),
         }
     }
@@ -227,7 +227,7 @@ impl RequestClient {
     pub(crate) async fn call(&self, body: Body, deadline: Instant) -> Result<Bytes, CallError> {
         let shared = &self.shared;
         let _on_its_way = shared.calls.token();
-        let limits = &shared.lane_limits;
+        let limits = &shared.class_limits;
         if body.len() > limits.body_max_bytes {
             let reason = NotSentReason::TooLong { length_bytes: body.len(), limit_bytes: limits.body_max_bytes };
             return Err(CallError::NotSent(reason));
@@ -244,11 +244,11 @@ impl RequestClient {
             Ok(Err(_closed)) => return Err(CallError::NotSent(NotSentReason::ConnectionEnded)),
             Ok(Ok(room)) => room,
         };
-        let (mut pending, answer) = Pending::register(shared);
+        let (mut pending, answer) = PendingCall::register(shared);
         let time_left = deadline.saturating_duration_since(Instant::now()).as_millis().min(DEADLINE_MAX_MS);
         let deadline_ms = u32::try_from(time_left).unwrap_or(u32::MAX);
         let Body { first, more } = body;
-        let frame = Frame { kind: Kind::Request, id: pending.id, deadline_ms, body: first, more };
+        let frame = Frame { kind: FrameKind::Request, id: pending.id, deadline_ms, body: first, more };
         if shared.outbox.push(frame, None).is_err() {
             return Err(CallError::NotSent(NotSentReason::ConnectionEnded));
         }
@@ -270,13 +270,13 @@ impl RequestClient {
 }
 
 /// An entry in the table of pending calls. When dropped, it removes itself and cancels an unanswered request on the peer.
-struct Pending<'a> {
+struct PendingCall<'a> {
     shared: &'a Shared,
     id: u64,
     queued: bool,
 }
 
-impl<'a> Pending<'a> {
+impl<'a> PendingCall<'a> {
     fn register(shared: &'a Shared) -> (Self, oneshot::Receiver<Result<Bytes, CallError>>) {
         let (sender, answer) = oneshot::channel();
         let id = shared.register(sender);
@@ -284,11 +284,11 @@ impl<'a> Pending<'a> {
     }
 }
 
-impl Drop for Pending<'_> {
+impl Drop for PendingCall<'_> {
     fn drop(&mut self) {
         if self.shared.forget(self.id) && self.queued && !self.shared.outbox.withdraw(self.id) {
             // Best effort: if the frame cannot be queued, the connection is ending and the peer drops the request anyway.
-            let _ = self.shared.outbox.push_control(Frame::bare(Kind::Cancel, self.id));
+            let _ = self.shared.outbox.push_control(Frame::bare(FrameKind::Cancel, self.id));
         }
     }
 }

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 
-use crate::limits::LaneLimits;
+use crate::limits::ClassLimits;
 use crate::stats::Stats;
-use crate::wire::frame::{Frame, Kind};
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::outbox::Outbox;
 use crate::wire::reader::{FrameReader, ReadError};
 use crate::wire::refusal::CutReason;
@@ -84,7 +84,7 @@ impl From<WriteEnd> for ConnectionEnd {
 
 /// Sends pings until the peer goes silent. Any byte from the peer counts as a response. Two consecutive checks must find silence, because
 /// after this process was paused, the first check only proves that it was not reading.
-pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Stats) -> ConnectionEnd {
+pub(crate) async fn keep_alive(outbox: &Outbox, limits: &ClassLimits, stats: &Stats) -> ConnectionEnd {
     let mut was_silent = false;
     loop {
         let silent = silent_for(stats);
@@ -94,7 +94,7 @@ pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Sta
         }
         was_silent = is_silent;
         // Pings cannot flood the queue: there is one per interval, and the connection ends after the silence timeout.
-        if outbox.push_control(Frame::bare(Kind::Ping, stats.monotonic_us())).is_err() {
+        if outbox.push_control(Frame::bare(FrameKind::Ping, stats.monotonic_us())).is_err() {
             return std::future::pending().await;
         }
         // This side only receives responses, so any traffic proves that the link works in both directions.
@@ -107,7 +107,7 @@ pub(crate) async fn keep_alive(outbox: &Outbox, limits: &LaneLimits, stats: &Sta
 }
 
 /// Waits until the peer, which sends the pings, has been silent for twice its own timeout.
-pub(crate) async fn watch_silence(limits: &LaneLimits, stats: &Stats) -> ConnectionEnd {
+pub(crate) async fn watch_silence(limits: &ClassLimits, stats: &Stats) -> ConnectionEnd {
     let limit = limits.silence_timeout * 2;
     let mut was_silent = false;
     loop {
@@ -142,5 +142,5 @@ pub(crate) async fn linger<R: AsyncRead + Unpin, W: AsyncWrite + Unpin>(reader: 
 
 /// The last frame of a connection.
 pub(crate) fn goodbye(end: &ConnectionEnd) -> Frame {
-    Frame::bare(Kind::Goodbye, end.farewell_reason().code())
+    Frame::bare(FrameKind::Goodbye, end.farewell_reason().code())
 }

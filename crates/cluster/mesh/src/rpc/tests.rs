@@ -18,13 +18,13 @@ use tokio_util::sync::CancellationToken;
 use crate::error::{CODE_BUSY, CallError, NotSentReason, Refusal, UnknownReason};
 use crate::handler::Handler;
 use crate::handshake::{Admission, Admitted};
-use crate::lane::Lane;
 use crate::limits::Limits;
 use crate::network::BoxedStream;
-use crate::rpc::{ConnectionEnd, RequestClient, Serving, serve};
+use crate::rpc::{ConnectionEnd, RequestClient, ServeContext, serve};
 use crate::stats::Stats;
 use crate::testing::admitted_pair;
-use crate::wire::frame::{Frame, Kind};
+use crate::traffic_class::TrafficClass;
+use crate::wire::frame::{Frame, FrameKind};
 use crate::wire::reader::FrameReader;
 use crate::wire::refusal::{CutReason, RefusedBody, RefusedClass};
 
@@ -35,7 +35,7 @@ struct Sized;
 
 #[async_trait]
 impl Handler for Sized {
-    async fn request(&self, _from: NodeId, _lane: Lane, body: Bytes) -> Result<Bytes, Refusal> {
+    async fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
         match String::from_utf8_lossy(&body).parse::<usize>() {
             Ok(length) => Ok(Bytes::from(vec![b'x'; length])),
             Err(_) => std::future::pending().await,
@@ -68,14 +68,14 @@ impl Raw {
     }
 
     fn request(id: u64, body: &'static str) -> Frame {
-        Frame { deadline_ms: 3_600_000, ..Frame::new(Kind::Request, id, Bytes::from(body)) }
+        Frame { deadline_ms: 3_600_000, ..Frame::new(FrameKind::Request, id, Bytes::from(body)) }
     }
 
     /// The next frame that is not a ping or pong.
     async fn next(&mut self) -> Frame {
         loop {
             let frame = self.reader.next().await.unwrap();
-            if !matches!(frame.kind, Kind::Ping | Kind::Pong) {
+            if !matches!(frame.kind, FrameKind::Ping | FrameKind::Pong) {
                 return frame;
             }
         }
@@ -88,7 +88,7 @@ struct Noting(Mutex<Vec<Bytes>>);
 
 #[async_trait]
 impl Handler for Noting {
-    async fn request(&self, _from: NodeId, _lane: Lane, body: Bytes) -> Result<Bytes, Refusal> {
+    async fn request(&self, _from: NodeId, _class: TrafficClass, body: Bytes) -> Result<Bytes, Refusal> {
         self.0.lock().push(body.clone());
         tokio::task::yield_now().await;
         Ok(body)
@@ -101,9 +101,9 @@ async fn served(limits: Limits) -> (Raw, JoinHandle<ConnectionEnd>, Arc<Admissio
 }
 
 async fn served_by(handler: Arc<dyn Handler>, limits: Limits) -> (Raw, JoinHandle<ConnectionEnd>, Arc<Admission>) {
-    let [(_, near), (admission, far)] = admitted_pair(Lane::Control, limits).await;
+    let [(_, near), (admission, far)] = admitted_pair(TrafficClass::Control, limits).await;
     let admission = Arc::new(admission);
-    let serving = Serving {
+    let serving = ServeContext {
         handler,
         stop: CancellationToken::new(),
         superseded: CancellationToken::new(),
@@ -118,7 +118,7 @@ async fn served_by(handler: Arc<dyn Handler>, limits: Limits) -> (Raw, JoinHandl
 
 /// A client with a raw acceptor.
 async fn asking(limits: Limits) -> (RequestClient, JoinHandle<ConnectionEnd>, Raw) {
-    let [(admission, near), (_, far)] = admitted_pair(Lane::Control, limits).await;
+    let [(admission, near), (_, far)] = admitted_pair(TrafficClass::Control, limits).await;
     let client = RequestClient::new(limits.control);
     let task = tokio::spawn({
         let client = client.clone();
@@ -137,13 +137,13 @@ async fn a_peer_that_breaks_the_protocol_is_disconnected_with_a_reason() {
         (&b"\0\0\0\x09\xff\0\0\0\0\0\0\0\0"[..], CutReason::Malformed),
         // A request that is too short to hold its deadline.
         (&b"\0\0\0\x0a\x01\0\0\0\0\0\0\0\x01\0"[..], CutReason::Malformed),
-        // A stream frame is not allowed on this lane.
+        // A stream frame is not allowed on this connection.
         (&b"\0\0\0\x09\x0b\0\0\0\0\0\0\0\0"[..], CutReason::Malformed),
     ] {
         let (mut raw, task, _) = served(Limits::default()).await;
         raw.send_bytes(bytes).await;
         let last = raw.next().await;
-        assert_eq!((last.kind, last.id), (Kind::Goodbye, reason.code()), "{bytes:?}");
+        assert_eq!((last.kind, last.id), (FrameKind::Goodbye, reason.code()), "{bytes:?}");
         assert!(raw.reader.next().await.is_err(), "nothing follows");
         drop(raw);
         assert_eq!(task.await.unwrap(), ConnectionEnd::Cut(reason));
@@ -161,7 +161,7 @@ async fn handlers_start_in_the_order_in_which_requests_arrive() {
     let asking = tokio::spawn(async move {
         for (id, body) in (1..).zip(asked) {
             let mut wire = BytesMut::new();
-            let frame = Frame { deadline_ms: 3_600_000, ..Frame::new(Kind::Request, id, body) };
+            let frame = Frame { deadline_ms: 3_600_000, ..Frame::new(FrameKind::Request, id, body) };
             frame.put_head(&mut wire);
             wire.extend_from_slice(&frame.body);
             writer.write_all(&wire).await.unwrap();
@@ -171,7 +171,7 @@ async fn handlers_start_in_the_order_in_which_requests_arrive() {
     });
     let mut answers = 0;
     while answers < REQUESTS {
-        answers += u64::from(reader.next().await.unwrap().kind == Kind::Response);
+        answers += u64::from(reader.next().await.unwrap().kind == FrameKind::Response);
     }
     assert_eq!(*noting.0.lock(), bodies);
     drop((reader, asking.await.unwrap()));
@@ -182,7 +182,7 @@ async fn handlers_start_in_the_order_in_which_requests_arrive() {
 async fn calls_fail_when_a_server_is_disconnected_for_breaking_the_protocol() {
     let (client, task, mut raw) = asking(Limits::default()).await;
     let call = tokio::spawn(async move { client.call("x".into(), Instant::now() + HOUR).await });
-    assert_eq!(raw.next().await.kind, Kind::Request);
+    assert_eq!(raw.next().await.kind, FrameKind::Request);
     raw.send_bytes(b"\0\0\0\x09\xff\0\0\0\0\0\0\0\0").await;
     assert!(matches!(call.await.unwrap(), Err(CallError::Unknown(UnknownReason::ConnectionEnded(_)))));
     assert_eq!(raw.next().await.id, CutReason::Malformed.code());
@@ -201,14 +201,14 @@ async fn requests_beyond_the_limit_are_refused_as_not_processed() {
     }
     raw.send(Raw::request(8, "0")).await;
     let refused = raw.next().await;
-    assert_eq!((refused.kind, refused.id), (Kind::Refused, 8));
+    assert_eq!((refused.kind, refused.id), (FrameKind::Refused, 8));
     let body = RefusedBody::decode(refused.body);
     assert_eq!((body.class, body.code), (RefusedClass::NotProcessed, CODE_BUSY));
     // A cancellation frees a slot.
-    raw.send(Frame::bare(Kind::Cancel, 3)).await;
+    raw.send(Frame::bare(FrameKind::Cancel, 3)).await;
     raw.send(Raw::request(9, "2")).await;
     let answer = raw.next().await;
-    assert_eq!((answer.kind, answer.id, &answer.body[..]), (Kind::Response, 9, &b"xx"[..]));
+    assert_eq!((answer.kind, answer.id, &answer.body[..]), (FrameKind::Response, 9, &b"xx"[..]));
 }
 
 #[tokio::test]
@@ -221,7 +221,7 @@ async fn requests_that_share_an_id_are_counted_separately() {
     }
     raw.send(Raw::request(2, "0")).await;
     let refused = raw.next().await;
-    assert_eq!((refused.kind, refused.id), (Kind::Refused, 2));
+    assert_eq!((refused.kind, refused.id), (FrameKind::Refused, 2));
 }
 
 #[tokio::test(start_paused = true)]
@@ -236,7 +236,7 @@ async fn a_disconnected_slow_peer_gets_the_reason_in_the_next_hello() {
         loop {
             ticks.tick().await;
             let mut wire = BytesMut::new();
-            Frame::bare(Kind::Ping, 1).put_head(&mut wire);
+            Frame::bare(FrameKind::Ping, 1).put_head(&mut wire);
             if raw.writer.write_all(&wire).await.is_err() || raw.writer.flush().await.is_err() {
                 return;
             }
@@ -245,7 +245,7 @@ async fn a_disconnected_slow_peer_gets_the_reason_in_the_next_hello() {
     assert_eq!(task.await.unwrap(), ConnectionEnd::Cut(CutReason::SlowPeer));
     let limit = Limits::default().write_timeout(2 * 1024 * 1024);
     assert!(started.elapsed() < limit, "{:?}", started.elapsed());
-    assert_eq!(admission.take_untold_cut(NodeId(1), Lane::Control), Some(CutReason::SlowPeer));
+    assert_eq!(admission.take_untold_cut(NodeId(1), TrafficClass::Control), Some(CutReason::SlowPeer));
     keep_pinging.await.unwrap();
 }
 
@@ -314,10 +314,10 @@ async fn pinging_an_active_peer_less_often_does_not_delay_silence_detection() {
         let mut ticks = tokio::time::interval(interval);
         loop {
             tokio::select! {
-                frame = raw.reader.next() => pings += u32::from(frame.unwrap().kind == Kind::Ping),
+                frame = raw.reader.next() => pings += u32::from(frame.unwrap().kind == FrameKind::Ping),
                 _ = ticks.tick() => {
                     let mut wire = BytesMut::new();
-                    Frame::bare(Kind::Pong, 0).put_head(&mut wire);
+                    Frame::bare(FrameKind::Pong, 0).put_head(&mut wire);
                     raw.writer.write_all(&wire).await.unwrap();
                     raw.writer.flush().await.unwrap();
                 }

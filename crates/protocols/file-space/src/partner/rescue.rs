@@ -5,11 +5,11 @@
 
 use std::time::Duration;
 
-use flotilla_files::{Remains, StoredBlob, UploadRequest};
+use flotilla_files::{PartialCopy, StoredBlob, UploadRequest};
 use flotilla_model::{BlobId, LENGTH_UNKNOWN, Member, UploadId};
 
 use super::attempt::rows_of;
-use crate::admission::Copies;
+use crate::admission::ReplicaPlan;
 use crate::authority::Permit;
 use crate::partners::{Partners, new_id, now_ms};
 use crate::problem::Problem;
@@ -29,7 +29,7 @@ pub(super) fn may_be_rescued(permit: &Permit) -> bool {
 }
 
 /// Stores an incomplete copy as the first part of its upload, if the log has a row for it.
-pub async fn rescue(partners: &Partners, remains: Remains) {
+pub async fn rescue(partners: &Partners, remains: PartialCopy) {
     let id = UploadId(remains.blob.0);
     let state = partners.state();
     let row = state.uploads.iter().find(|((_, of), row)| *of == id && row.length == LENGTH_UNKNOWN);
@@ -37,7 +37,7 @@ pub async fn rescue(partners: &Partners, remains: Remains) {
     let Some(((account, _), row)) = row.filter(|((account, _), _)| is_waiting(account)) else { return };
     let (account, path, length) = (account.clone(), row.path.clone(), remains.length);
     let has_room = state.check_target(&account, &path, length);
-    let copies = has_room.map_err(Problem::from).and_then(|_| Copies::plan(&state, partners.node));
+    let copies = has_room.map_err(Problem::from).and_then(|_| ReplicaPlan::plan(&state, partners.node));
     drop(state);
     let stored = async {
         let (blob, copies) = (BlobId(new_id()), copies?);

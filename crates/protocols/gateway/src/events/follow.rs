@@ -15,8 +15,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::context::Context;
 use crate::events::frames;
-use crate::events::standing::Standing;
-use crate::events::wanted::{Piece, Wanted};
+use crate::events::stream_guard::StreamGuard;
+use crate::events::subscription::{JournalChunk, Subscription};
 use crate::metrics::Metrics;
 use flotilla_file_space::Problem;
 use flotilla_file_space::slots::Slot;
@@ -24,8 +24,8 @@ use flotilla_file_space::{OwnedGauge, add};
 
 pub(crate) struct Follower {
     context: Arc<Context>,
-    wanted: Wanted,
-    standing: Standing,
+    subscription: Subscription,
+    guard: StreamGuard,
     client_left: CancellationToken,
     journal: watch::Receiver<EventId>,
     /// The last id sent to the client, which will be its next `Last-Event-ID`.
@@ -46,8 +46,8 @@ enum Stage {
 impl Follower {
     pub(crate) fn new(
         context: Arc<Context>,
-        wanted: Wanted,
-        standing: Standing,
+        subscription: Subscription,
+        guard: StreamGuard,
         slot: Slot,
         client_left: CancellationToken,
     ) -> Self {
@@ -56,12 +56,12 @@ impl Follower {
         journal.mark_changed();
         Self {
             journal,
-            told: wanted.after,
+            told: subscription.after,
             heartbeat_at: Instant::now() + context.config.heartbeat,
             _gauge: OwnedGauge::enter(&context.metrics, |metrics| &metrics.followers),
             context,
-            wanted,
-            standing,
+            subscription,
+            guard,
             client_left,
             stage: Stage::Begin,
             _slot: slot,
@@ -87,7 +87,7 @@ impl Follower {
             Stage::Begin => {
                 self.stage = Stage::Following;
                 // Lets a client that is disconnected before the first event resume from here.
-                return Some(frames::begin(self.wanted.after));
+                return Some(frames::begin(self.subscription.after));
             }
             Stage::Following => {}
             Stage::Over => return None,
@@ -97,11 +97,12 @@ impl Follower {
                 return None;
             }
             // Check here, because a follower that is behind always has something to read and never reaches the wait below.
-            if let Some(problem) = self.standing.lost(&self.context).now_or_never() {
+            if let Some(problem) = self.guard.lost(&self.context).now_or_never() {
                 return self.end(&problem);
             }
-            let Piece { mut frames, count, after, is_at_end } = self.wanted.next(self.context.state()).await;
-            self.wanted.after = after;
+            let JournalChunk { mut frames, count, after, is_at_end } =
+                self.subscription.next(self.context.state()).await;
+            self.subscription.after = after;
             add(&self.context.metrics.events_followed, count);
             let is_at_end = is_at_end.unwrap_or_else(|error| {
                 self.stage = Stage::Over;
@@ -120,10 +121,10 @@ impl Follower {
                 () = self.context.draining.cancelled() => return None,
                 // Otherwise the follower would hold its slot until a heartbeat fails.
                 () = self.client_left.cancelled() => return None,
-                problem = self.standing.lost(&self.context) => return self.end(&problem),
+                problem = self.guard.lost(&self.context) => return self.end(&problem),
                 _ = self.journal.changed() => {}
                 () = sleep_until(self.heartbeat_at) => {
-                    self.told = self.wanted.after;
+                    self.told = self.subscription.after;
                     return Some(frames::heartbeat(self.told));
                 }
             }

@@ -14,11 +14,11 @@ use crate::context::Context;
 use crate::events::event::EventReader;
 use crate::events::follow::Follower;
 use crate::events::head::{check_media_type, trace_id};
-use crate::events::standing::Standing;
 use crate::events::stream::EventStream;
-use crate::events::wanted::Wanted;
+use crate::events::stream_guard::StreamGuard;
+use crate::events::subscription::Subscription;
 use crate::observer::newest;
-use crate::request::head::{Head, text};
+use crate::request::head::{RequestHead, text};
 use crate::server::LongLived;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
@@ -40,16 +40,16 @@ struct FollowQuery {
 
 pub(crate) async fn publisher(
     context: &Arc<Context>,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
     let (account, state) = (caller.account.clone(), context.state());
     check_media_type(head, LINES)?;
     let slot = enter(context, &state, &context.publishers, &account)?;
-    let standing = Standing::new(context, &state, caller);
+    let guard = StreamGuard::new(context, &state, caller);
     let reader = EventReader::new(trace_id(head));
-    let stream = EventStream::new(Arc::clone(context), account, standing, slot, reader, payload);
+    let stream = EventStream::new(Arc::clone(context), account, guard, slot, reader, payload);
     let mut response = HttpResponse::Ok();
     response.content_type(LINES);
     Ok(long_lived(response).streaming(stream.answers()))
@@ -57,7 +57,7 @@ pub(crate) async fn publisher(
 
 pub(crate) async fn follower(
     context: &Arc<Context>,
-    head: Head<'_>,
+    head: RequestHead<'_>,
     client_left: CancellationToken,
 ) -> Result<HttpResponse, Problem> {
     let caller = authenticate(context, head).await?;
@@ -69,8 +69,8 @@ pub(crate) async fn follower(
     let kind = query.kind.as_deref().map(kind_pattern).transpose()?;
     let after = position(context, head, query.after).await?;
     let slot = enter(context, &state, &context.followers, &account)?;
-    let standing = Standing::new(context, &state, caller);
-    let follower = Follower::new(Arc::clone(context), Wanted { account, kind, after }, standing, slot, client_left);
+    let guard = StreamGuard::new(context, &state, caller);
+    let follower = Follower::new(Arc::clone(context), Subscription { account, kind, after }, guard, slot, client_left);
     let mut response = HttpResponse::Ok();
     response.content_type("text/event-stream");
     Ok(long_lived(response).streaming(follower.frames()))
@@ -101,7 +101,7 @@ fn kind_pattern(text: &str) -> Result<KindPattern, Problem> {
 }
 
 /// The follower's starting position: after the last event the client saw, after the requested event, or at the end of the journal.
-async fn position(context: &Context, head: Head<'_>, after: Option<u64>) -> Result<EventId, Problem> {
+async fn position(context: &Context, head: RequestHead<'_>, after: Option<u64>) -> Result<EventId, Problem> {
     let known = *context.observed.journal.borrow();
     // The header that a client sends on reconnecting takes precedence over the position in its URL.
     let last = text(head.headers, LAST_EVENT_ID)?.filter(|last| !last.is_empty());

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use flotilla_credentials::{Place, WaitingRoom};
+use flotilla_credentials::{PreLoginSlot, WaitingRoom};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -24,7 +24,7 @@ struct Inner {
 }
 
 /// One open connection.
-pub(crate) struct Open(Arc<Inner>);
+pub(crate) struct OpenConnection(Arc<Inner>);
 
 impl Connections {
     pub(crate) fn new(metrics: Arc<Metrics>, limit: usize) -> Self {
@@ -34,13 +34,13 @@ impl Connections {
     }
 
     /// Registers a new connection, unless there are too many or the gateway is stopping.
-    pub(crate) fn open(&self) -> Option<Open> {
+    pub(crate) fn open(&self) -> Option<OpenConnection> {
         let inner = &self.0;
         if inner.draining.is_cancelled() {
             return None;
         }
         let before = inner.metrics.connections_open.fetch_add(1, Ordering::AcqRel);
-        let open = Open(Arc::clone(inner));
+        let open = OpenConnection(Arc::clone(inner));
         if before >= inner.limit {
             add(&inner.metrics.connections_refused, 1);
             return None;
@@ -50,13 +50,13 @@ impl Connections {
     }
 
     /// Reserves a slot for an unauthenticated connection, unless the client has too many.
-    pub(crate) fn admit(&self, client: IpAddr) -> Option<Place> {
-        let place = self.0.room.enter_https(client, self.0.limit as usize);
-        if place.is_none() {
+    pub(crate) fn admit(&self, client: IpAddr) -> Option<PreLoginSlot> {
+        let login_slot = self.0.room.enter_https(client, self.0.limit as usize);
+        if login_slot.is_none() {
             add(&self.0.metrics.connections_refused, 1);
             tracing::debug!(%client, "too many unauthenticated connections");
         }
-        place
+        login_slot
     }
 
     /// From now on, each connection closes after its next response.
@@ -88,7 +88,7 @@ impl Connections {
     }
 }
 
-impl Drop for Open {
+impl Drop for OpenConnection {
     fn drop(&mut self) {
         self.0.metrics.connections_open.fetch_sub(1, Ordering::AcqRel);
         self.0.one_ended.notify_waiters();

@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
-use flotilla_file_space::partner::{PAUSE, Shown};
+use flotilla_file_space::partner::{LiveAttributes, PAUSE};
 use flotilla_file_space::{Counters, Problem, add, codes};
 use flotilla_model::FilePath;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use crate::answers::Answers;
-use crate::attributes::Wanted;
+use crate::attributes::RequestedAttributes;
+use crate::responses::ResponseQueue;
 use crate::wire::Write;
 
 /// The limit on bytes buffered out of order. Clients with 64 requests in flight are ahead by a megabyte or two.
@@ -21,7 +21,7 @@ const AHEAD_BYTES_MAX: usize = 8 << 20;
 
 pub(super) enum Message {
     Write(Write, Option<OwnedSemaphorePermit>),
-    Set(Wanted),
+    Set(RequestedAttributes),
     CopyFrom(FilePath),
     Refuse(Problem),
     Close(u32),
@@ -37,7 +37,7 @@ pub(super) enum End {
 }
 
 /// The first message that determines where the file begins.
-pub(super) enum First {
+pub(super) enum FirstMessage {
     Write(Write),
     Close(u32),
     Gone,
@@ -45,9 +45,9 @@ pub(super) enum First {
 
 pub(super) struct Inbox {
     messages: mpsc::UnboundedReceiver<Message>,
-    pub(super) answers: Answers,
+    pub(super) answers: ResponseQueue,
     stop: CancellationToken,
-    shown: Arc<Shown>,
+    live_attributes: Arc<LiveAttributes>,
     counters: Arc<Counters>,
     is_append: bool,
     /// The client's offset of the next byte.
@@ -65,9 +65,9 @@ pub(super) struct Inbox {
 impl Inbox {
     pub(super) fn new(
         messages: mpsc::UnboundedReceiver<Message>,
-        answers: Answers,
+        answers: ResponseQueue,
         stop: CancellationToken,
-        shown: Arc<Shown>,
+        live_attributes: Arc<LiveAttributes>,
         counters: Arc<Counters>,
         is_append: bool,
     ) -> Self {
@@ -75,7 +75,7 @@ impl Inbox {
             messages,
             answers,
             stop,
-            shown,
+            live_attributes,
             counters,
             is_append,
             next: 0,
@@ -92,11 +92,11 @@ impl Inbox {
     /// Sets the offset of the client's first byte, and the number of existing bytes that precede it.
     pub(super) fn begin_at(&mut self, offset: u64, bytes_before: u64) {
         self.next = offset;
-        self.shown.length.store(bytes_before, Ordering::Relaxed);
+        self.live_attributes.length.store(bytes_before, Ordering::Relaxed);
     }
 
     /// Collects the attributes that the client sets until it writes, closes or disconnects.
-    pub(super) async fn first(&mut self) -> Result<First, Problem> {
+    pub(super) async fn first(&mut self) -> Result<FirstMessage, Problem> {
         loop {
             let message = tokio::select! {
                 biased;
@@ -105,10 +105,10 @@ impl Inbox {
             };
             match message {
                 Some(Message::Write(write, _)) if write.length == 0 => self.answers.ok(write.id),
-                Some(Message::Write(write, _)) => return Ok(First::Write(write)),
-                Some(Message::Close(id)) => return Ok(First::Close(id)),
+                Some(Message::Write(write, _)) => return Ok(FirstMessage::Write(write)),
+                Some(Message::Close(id)) => return Ok(FirstMessage::Close(id)),
                 Some(other) => self.set(other)?,
-                None => return Ok(First::Gone),
+                None => return Ok(FirstMessage::Gone),
             }
         }
     }
@@ -168,7 +168,7 @@ impl Inbox {
 
     fn append(&mut self, length: usize, pieces: Vec<Bytes>) {
         self.next += length as u64;
-        self.shown.length.fetch_add(length as u64, Ordering::Relaxed);
+        self.live_attributes.length.fetch_add(length as u64, Ordering::Relaxed);
         self.ready.extend(pieces);
     }
 
@@ -235,7 +235,7 @@ impl Inbox {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::answers::answers;
+    use crate::responses::answers;
 
     fn inbox(is_append: bool) -> (Inbox, mpsc::UnboundedSender<Message>) {
         let (sender, receiver) = mpsc::unbounded_channel();

@@ -1,10 +1,10 @@
 //! The task that receives an open file, from its first byte to its end.
 
-use flotilla_file_space::partner::{Mode, Received, Seen, Upload};
+use flotilla_file_space::partner::{Mode, Received, Upload, VisibleEntry};
 use flotilla_file_space::{Problem, codes};
 use futures::stream;
 
-use crate::upload::inbox::{End, First, Inbox};
+use crate::upload::inbox::{End, FirstMessage, Inbox};
 
 pub(super) struct Receiving {
     pub(super) upload: Upload,
@@ -34,7 +34,7 @@ impl Receiving {
 
     async fn receive(&mut self) -> Result<(), Problem> {
         let bytes_before = match self.inbox.first().await? {
-            First::Write(write) => {
+            FirstMessage::Write(write) => {
                 let started = self.upload.start_at(write.offset).await;
                 let bytes_before = started.inspect_err(|problem| self.inbox.answers.problem(write.id, problem))?;
                 // In a new file, bytes that arrive early wait for the preceding ones.
@@ -43,13 +43,13 @@ impl Receiving {
                 self.inbox.accept(write)?;
                 bytes_before
             }
-            First::Close(id) => {
+            FirstMessage::Close(id) => {
                 self.inbox.end = Some(End::Closed(id));
                 let Some(bytes_before) = self.unwritten().await? else { return Ok(()) };
                 bytes_before
             }
-            First::Gone if self.mode.is_truncate => return self.upload.break_off(None).await.map(drop),
-            First::Gone => return Ok(()),
+            FirstMessage::Gone if self.mode.is_truncate => return self.upload.break_off(None).await.map(drop),
+            FirstMessage::Gone => return Ok(()),
         };
         loop {
             let bytes = stream::unfold(&mut self.inbox, |inbox| async { Some((inbox.next().await?, inbox)) });
@@ -61,9 +61,9 @@ impl Receiving {
             }
             self.inbox.end = None;
             match self.inbox.first().await? {
-                First::Write(write) => self.inbox.accept(write)?,
-                First::Close(id) => self.inbox.end = Some(End::Closed(id)),
-                First::Gone => return self.upload.break_off(None).await.map(drop),
+                FirstMessage::Write(write) => self.inbox.accept(write)?,
+                FirstMessage::Close(id) => self.inbox.end = Some(End::Closed(id)),
+                FirstMessage::Gone => return self.upload.break_off(None).await.map(drop),
             }
         }
     }
@@ -75,12 +75,12 @@ impl Receiving {
         }
         match (self.upload.former(), self.inbox.declared) {
             _ if self.mode.is_truncate => {}
-            (Seen::File(file), Some(length)) if length < file.length => self.upload.shorten_to(length),
-            (Seen::File(file), Some(length)) if length > file.length => {
+            (VisibleEntry::File(file), Some(length)) if length < file.length => self.upload.shorten_to(length),
+            (VisibleEntry::File(file), Some(length)) if length > file.length => {
                 return Err(incomplete(format!("{length} bytes were announced, but {} arrived", file.length)));
             }
-            (Seen::File(_), _) => return self.upload.date(self.inbox.modified_ms).await.map(|()| None),
-            (Seen::Part(part), _) => {
+            (VisibleEntry::File(_), _) => return self.upload.date(self.inbox.modified_ms).await.map(|()| None),
+            (VisibleEntry::Part(part), _) => {
                 return Err(incomplete(format!(
                     "the upload was interrupted after {} bytes: resume it",
                     part.parts_bytes()
@@ -99,7 +99,7 @@ impl Receiving {
                 incomplete(format!("{length} bytes were announced, but {total} arrived"))
             }
             // The client overwrote the start of a longer file, which would leave a mixture of the two.
-            (None, Seen::File(file)) if !self.mode.is_truncate && bytes_before == 0 && file.length > total => {
+            (None, VisibleEntry::File(file)) if !self.mode.is_truncate && bytes_before == 0 && file.length > total => {
                 let detail = format!("{total} bytes arrived, but the existing file is longer: send the whole file");
                 Problem::new(&codes::PARTIAL_PUT, detail)
             }

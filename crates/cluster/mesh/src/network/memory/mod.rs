@@ -2,11 +2,11 @@
 //! that can delay data, hold it back (partition) or drop it (crash). It uses only tokio's clock and its own seeded generator, so it is
 //! deterministic under a paused clock.
 
-mod carrier;
+mod connection;
+mod injector;
 mod listener;
 #[cfg(test)]
 mod tests;
-mod weather;
 
 use std::collections::BTreeMap;
 use std::io;
@@ -20,10 +20,10 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use crate::network::{BoxedStream, Listener, Network};
+use injector::FaultInjector;
 use listener::MemoryListener;
-use weather::Weather;
 
-pub use weather::MemoryFaults;
+pub use injector::MemoryFaults;
 
 /// The limit on connections that are not yet accepted. Further ones are refused, as with a full listen queue.
 const LISTEN_QUEUE_LENGTH: usize = 1024;
@@ -37,7 +37,7 @@ pub struct MemoryNetwork {
 
 struct Shared {
     table: Mutex<Table>,
-    weather: Weather,
+    injector: FaultInjector,
 }
 
 #[derive(Default)]
@@ -71,7 +71,7 @@ impl MemoryNetwork {
 
     /// A network without delays, whose faults are drawn from a generator with this seed.
     pub fn seeded(seed: u64) -> Self {
-        let shared = Shared { table: Mutex::default(), weather: Weather::new(seed) };
+        let shared = Shared { table: Mutex::default(), injector: FaultInjector::new(seed) };
         Self { name: String::new(), shared: Arc::new(shared) }
     }
 
@@ -82,7 +82,7 @@ impl MemoryNetwork {
 
     /// Sets the delays and stalls of all connections, including existing ones.
     pub fn set_faults(&self, faults: MemoryFaults) {
-        self.shared.weather.set_faults(faults);
+        self.shared.injector.set_faults(faults);
     }
 
     /// Holds back all data and new connections between two nodes until [`MemoryNetwork::heal`].
@@ -93,12 +93,12 @@ impl MemoryNetwork {
 
     /// Holds back all data from one node to another, until [`MemoryNetwork::heal`].
     pub fn cut(&self, from: &str, to: &str) {
-        self.shared.weather.cut(from, to);
+        self.shared.injector.cut(from, to);
     }
 
     /// Ends all partitions.
     pub fn heal(&self) {
-        self.shared.weather.heal();
+        self.shared.injector.heal();
     }
 
     /// Breaks all connections between two nodes, like a firewall that has lost its connection state.
@@ -152,13 +152,13 @@ impl MemoryNetwork {
         let refused = || io::Error::from(io::ErrorKind::ConnectionRefused);
         let host = self.shared.table.lock().hosts.get(address).cloned().ok_or_else(refused)?;
         // A host that is cut off cannot refuse a connection, because the refusal would not arrive either.
-        self.shared.weather.joined(&self.name, &host).await;
-        self.shared.weather.joined(&host, &self.name).await;
-        tokio::time::sleep(self.shared.weather.delay()).await;
+        self.shared.injector.joined(&self.name, &host).await;
+        self.shared.injector.joined(&host, &self.name).await;
+        tokio::time::sleep(self.shared.injector.delay()).await;
         let mut table = self.shared.table.lock();
         let entry = table.listeners.get(address).ok_or_else(refused)?;
         let over = CancellationToken::new();
-        let (near, far) = carrier::connect(&self.shared, [&self.name, &host], over.clone());
+        let (near, far) = connection::connect(&self.shared, [&self.name, &host], over.clone());
         entry.connections.try_send((far, self.name.clone())).map_err(|_| refused())?;
         table.connections.retain(|connection| !connection.over.is_cancelled());
         table.connections.push(Connection { ends: [self.name.clone(), host], over });
