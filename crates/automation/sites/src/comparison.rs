@@ -1,5 +1,7 @@
 //! Compares a file at a site with the one that was sent, as far as the server and the settings allow.
 
+use std::sync::Arc;
+
 use futures::TryStreamExt;
 use ring::digest::{Context, SHA256};
 
@@ -76,7 +78,7 @@ impl Session {
     ) -> Result<()> {
         let sent = RemoteFile { path: path.into(), length: delivery.length, modified_ms: None, version: String::new() };
         let advice = "if the site does not allow downloads, set `skip_checksum`";
-        let mut pieces = self.whole(&sent, seen, 0).map_err(|error| error.advising(advice));
+        let mut pieces = self.whole(&sent, seen, 0, Arc::default()).map_err(|error| error.advising(advice));
         let (mut hash, mut length) = (Context::new(&SHA256), 0);
         while length <= delivery.length
             && let Some(piece) = pieces.try_next().await.or_else(|error| match error {

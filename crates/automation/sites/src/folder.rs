@@ -196,7 +196,7 @@ impl SiteProtocol for NodeFolder {
                 Ok((next > offset).then_some((piece, (file, path, next))))
             }
         });
-        Ok(Incoming { pieces: pieces.boxed(), sha256: None, last_version, announced_end: None })
+        Ok(Incoming { last_version, ..Incoming::new(pieces.boxed(), None) })
     }
 
     async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {

@@ -63,3 +63,4 @@ pub use names::readable;
 pub use session::{RemoteFile, Session};
 pub use sftp::fuzzing;
 pub use site::{FurtherSecrets, Site, SiteConfig, Slot};
+pub use whole_file::Download;

@@ -1,6 +1,7 @@
 //! The operations that each kind of site provides. Callers have checked the paths; implementations apply the timeout.
 
 use std::ops::Range;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use async_trait::async_trait;
@@ -44,11 +45,13 @@ pub(crate) struct Incoming {
     pub last_version: Arc<OnceLock<String>>,
     /// The offset at which this download ends, as announced by the server.
     pub announced_end: Option<u64>,
+    /// Set if the pieces end because the file has disappeared, and nothing proves that it had no more bytes.
+    pub is_end_assumed: Arc<AtomicBool>,
 }
 
 impl Incoming {
     pub(crate) fn new(pieces: Pieces, sha256: Option<[u8; 32]>) -> Self {
-        Self { pieces, sha256, last_version: Arc::default(), announced_end: None }
+        Self { pieces, sha256, last_version: Arc::default(), announced_end: None, is_end_assumed: Arc::default() }
     }
 }
 

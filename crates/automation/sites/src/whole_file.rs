@@ -1,6 +1,8 @@
 //! Reads a file until the server reports its end. Sizes and times are only hints, and the file may disappear once it has been opened.
 
 use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use futures::{StreamExt, TryStreamExt, stream};
@@ -13,17 +15,32 @@ use crate::protocol::Incoming;
 use crate::session::Sight;
 use crate::{Chunks, Presence, RemoteFile, Session};
 
+/// The contents of a file on a site.
+pub struct Download {
+    /// Each error wraps a [`SiteError`]. An end without an error means that the file is complete, unless `is_end_assumed` is set by then.
+    pub chunks: Chunks,
+    /// The file disappeared after its listed size, before the server reported its end. A mailbox does that with a complete file, but a
+    /// longer file that is removed during its download looks the same.
+    pub is_end_assumed: Arc<AtomicBool>,
+}
+
 impl Session {
-    /// Reads a listed file, resuming after lost connections. `seen` comes from [`Session::presence`]. Each error wraps a [`SiteError`].
-    ///
-    /// The stream ends without an error only if the file was read completely.
-    pub fn download(&self, listed: &RemoteFile, seen: Option<RemoteFile>) -> Chunks {
+    /// Reads a listed file, resuming after lost connections. `seen` comes from [`Session::presence`].
+    pub fn download(&self, listed: &RemoteFile, seen: Option<RemoteFile>) -> Download {
         let expected = if self.site.config.settings.skip_size { 0 } else { listed.length };
-        self.whole(listed, seen, expected).map_err(io::Error::other).boxed()
+        let is_end_assumed = Arc::default();
+        let chunks = self.whole(listed, seen, expected, Arc::clone(&is_end_assumed)).map_err(io::Error::other).boxed();
+        Download { chunks, is_end_assumed }
     }
 
     /// If the file ends before `expected` bytes, a second request confirms the end.
-    pub(crate) fn whole(&self, listed: &RemoteFile, seen: Option<RemoteFile>, expected: u64) -> Pieces {
+    pub(crate) fn whole(
+        &self,
+        listed: &RemoteFile,
+        seen: Option<RemoteFile>,
+        expected: u64,
+        is_end_assumed: Arc<AtomicBool>,
+    ) -> Pieces {
         let reader = WholeReader {
             session: self.clone(),
             is_seen: seen.is_some(),
@@ -35,6 +52,7 @@ impl Session {
             is_resumed: false,
             incoming: None,
             announced_end: None,
+            is_end_assumed,
             checksum: None,
             retries: Retries::at(0),
         };
@@ -60,6 +78,7 @@ struct WholeReader {
     incoming: Option<Incoming>,
     /// More reliable than a listed size.
     announced_end: Option<u64>,
+    is_end_assumed: Arc<AtomicBool>,
     /// The server's checksum, and the running checksum of the bytes read so far.
     checksum: Option<([u8; 32], Context)>,
     retries: Retries,
@@ -134,11 +153,15 @@ impl WholeReader {
     async fn advance(&mut self) -> Result<Option<Bytes>> {
         let mut incoming = match self.incoming.take() {
             Some(incoming) => incoming,
-            None if self.offset > 0 && self.was_taken_whole().await? => return self.check_sum().map(|()| None),
+            None if self.offset > 0 && self.was_taken_whole().await? => {
+                self.is_end_assumed.store(self.announced_end.is_none(), Ordering::Relaxed);
+                return self.check_sum().map(|()| None);
+            }
             None => self.open().await?,
         };
         let Some(piece) = incoming.pieces.try_next().await? else {
             drop(incoming.pieces);
+            self.is_end_assumed.store(incoming.is_end_assumed.load(Ordering::Relaxed), Ordering::Relaxed);
             self.check_unchanged(incoming.last_version.get()).await?;
             return self.check_sum().map(|()| None);
         };

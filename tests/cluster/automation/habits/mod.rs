@@ -8,11 +8,13 @@
 //! | `harmless` | combinations that must not fail |
 //! | `rule` | the verdict on a case |
 //! | `repeats` | habits that show only over several runs |
+//! | `mailboxes` | messages that look alike, and files that disappear while they are read |
 //! | `logins` | a wrong secret, at servers that lock the account |
 
 mod case;
 mod harmless;
 mod logins;
+mod mailboxes;
 mod repeats;
 mod rule;
 

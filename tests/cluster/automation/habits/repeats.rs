@@ -6,7 +6,7 @@ use flotilla_test_servers::habits::{Fault, FaultAnswer, Habit, HabitServer, Oper
 use crate::common::Scene;
 
 /// Sets up the site and the paused schedule `name`, and puts one file on the server.
-async fn monitor(scene: &Scene, name: &str, habits: &[Habit]) -> Result<HabitServer> {
+pub(super) async fn monitor(scene: &Scene, name: &str, habits: &[Habit]) -> Result<HabitServer> {
     let server = HabitServer::start(ServerKind::Sftp, habits).await?;
     server.put(format!("box/{name}"), name);
     let site = format!("--server {} user={} host_keys={}", server.url(), HabitServer::USER, server.host_keys()[0]);
@@ -16,7 +16,7 @@ async fn monitor(scene: &Scene, name: &str, habits: &[Habit]) -> Result<HabitSer
     Ok(server)
 }
 
-async fn dead_letters(scene: &Scene) -> Result<String> {
+pub(super) async fn dead_letters(scene: &Scene) -> Result<String> {
     scene.drained(0).await?;
     Ok(scene.run("queue list --state dead").await?.to_string())
 }
@@ -52,6 +52,19 @@ async fn a_run_with_a_lost_file_fails_until_the_file_is_provided_again() -> Resu
     scene.run("queue retry --all --yes").await?;
     assert!(!dead_letters(&scene).await?.contains("message"));
     assert_eq!(scene.paths("alice").await?, ["message"]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_listed_file_that_the_server_does_not_find_fails_the_run() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    // A failed `stat` is trusted only after another file has been found. So the name sorts last, and there is no retry without that file.
+    scene.run("param set EventQueue.maxRetryCount 0").await?;
+    let _server = monitor(&scene, "real", &[Habit::ListsPhantom("unfound")]).await?;
+    scene.run("schedule run alice real").await?;
+    let dead = dead_letters(&scene).await?;
+    assert!(dead.contains(r#"\"unfound\" (the server lists it, but does not find it"#), "{dead}");
+    assert_eq!(scene.paths("alice").await?, ["real"]);
     Ok(())
 }
 

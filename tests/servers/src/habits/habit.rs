@@ -49,6 +49,8 @@ pub enum Habit {
     Sizes(Distortion),
     /// SFTP and WebDAV.
     Times(Distortion),
+    /// SFTP and WebDAV: all files have the same, plausible time.
+    FrozenTime,
     /// SFTP: entries have no permissions, and therefore no type.
     OmitsTypes,
     /// SFTP: permissions lack the file type bits.
@@ -79,6 +81,12 @@ pub enum Habit {
     IgnoresOffsets,
     /// SFTP: a mailbox that drops a file as soon as a read reaches its end. Later reads fail.
     VanishesAtLastRead,
+    /// SFTP: a file is removed as soon as a read reaches this offset. Later reads fail.
+    VanishesAtOffset(usize),
+    /// SFTP: each listing also shows a file with this name, which does not exist.
+    ListsPhantom(&'static str),
+    /// SFTP: line feeds in uploads are stored as carriage returns, as in a text mode.
+    ConvertsLineEnds,
     /// SFTP: a file's modification time advances whenever a reader closes it.
     StampsDownloads,
     /// A deletion or rename is confirmed, but not carried out.

@@ -108,6 +108,11 @@ impl HabitServer {
         state.create(path.as_ref(), contents.into());
     }
 
+    /// Queues a message behind the file at this path. The message appears when that file is deleted or renamed.
+    pub fn queue(&self, path: &str, contents: impl Into<Vec<u8>>) {
+        self.state.lock().queued.push((path.into(), contents.into()));
+    }
+
     /// Creates a symbolic link, which is visible only over SFTP.
     pub fn link(&self, path: &str, target: &str) {
         let mut state = self.state.lock();

@@ -178,6 +178,8 @@ impl Turn<'_> {
         self.state.allow(Operation::List, &path)?;
         let mut names = vec![(b".".to_vec(), Entry::Folder), (b"..".to_vec(), Entry::Folder)];
         names.extend(self.state.children(&path).into_iter().map(|(path, entry)| (split(&path).1.to_vec(), entry)));
+        // The phantom borrows the attributes of the first file.
+        names.extend(self.state.phantom().map(|name| (name.into(), Entry::File(0))));
         Ok(self.new_handle(Opened::Folder(names)))
     }
 
@@ -222,11 +224,10 @@ impl Turn<'_> {
         let most = if self.state.has(Habit::ShortReads) { wanted.min(SHORT_READ_BYTES) } else { wanted };
         let offset = if self.state.has(Habit::IgnoresOffsets) { self.state.files[file].position } else { offset };
         self.state.files[file].position = offset + most;
-        if self.state.has(Habit::VanishesAtLastRead) && self.state.path_of(file).is_none() {
-            return Err(SftpStatus::NoSuchFile);
-        }
-        if offset + most >= self.state.files[file].bytes.len() {
-            self.state.hand_out(file, Habit::VanishesAtLastRead);
+        match self.state.vanishing_at(file, offset + most) {
+            Some(_) if self.state.path_of(file).is_none() => return Err(SftpStatus::NoSuchFile),
+            Some((habit, true)) => self.state.hand_out(file, habit),
+            _ => {}
         }
         let rest = self.state.files[file].bytes.get(offset..).filter(|rest| !rest.is_empty());
         let rest = rest.ok_or(SftpStatus::EndOfFile)?;
@@ -235,7 +236,10 @@ impl Turn<'_> {
 
     fn write(&mut self) -> Outcome<()> {
         let Opened::Writing(file) = *self.opened()? else { return Err(SftpStatus::Failure) };
-        let (offset, data) = (self.fields.offset()?, self.fields.string()?);
+        let (offset, mut data) = (self.fields.offset()?, self.fields.string()?.to_vec());
+        if self.state.has(Habit::ConvertsLineEnds) {
+            data.iter_mut().filter(|byte| **byte == b'\n').for_each(|byte| *byte = b'\r');
+        }
         let (bytes, end) = (&mut self.state.files[file].bytes, offset + data.len());
         bytes.resize(bytes.len().max(end), 0);
         bytes[offset..end].copy_from_slice(&data);

@@ -67,6 +67,8 @@ pub(super) struct ServerState {
     habits: Vec<Habit>,
     pub entries: BTreeMap<Vec<u8>, Entry>,
     pub files: Vec<StoredFile>,
+    /// Paths and contents of the messages that wait for their name to become free, oldest first.
+    pub queued: Vec<(Vec<u8>, Vec<u8>)>,
     /// Indexed by upload id. A finished upload is `None`.
     pub uploads: Vec<Option<OpenUpload>>,
     ledger: Ledger,
@@ -103,6 +105,19 @@ impl ServerState {
     pub(super) fn ends_early(&mut self, offset: usize) -> bool {
         let is_due = self.habits.iter().any(|habit| matches!(habit, Habit::EndsEarly(end) if offset >= *end));
         is_due && !std::mem::replace(&mut self.has_ended_early, true)
+    }
+
+    /// The habit that removes a file once a read has reached `end`, and whether it does so now.
+    pub(super) fn vanishing_at(&self, file: usize, end: usize) -> Option<(Habit, bool)> {
+        self.habits.iter().find_map(|habit| match habit {
+            Habit::VanishesAtLastRead => Some((*habit, end >= self.files[file].bytes.len())),
+            Habit::VanishesAtOffset(offset) => Some((*habit, end >= *offset)),
+            _ => None,
+        })
+    }
+
+    pub(super) fn phantom(&self) -> Option<&'static str> {
+        self.habits.iter().find_map(|habit| if let Habit::ListsPhantom(name) = habit { Some(*name) } else { None })
     }
 
     pub(super) fn substitute(&self) -> Option<(u16, &'static str, &'static str)> {
@@ -162,6 +177,7 @@ impl ServerState {
         habits.fold((Some(length), Some(seconds)), |report, habit| match habit {
             Habit::Sizes(distortion) => (distortion.apply(length), report.1),
             Habit::Times(distortion) => (report.0, distortion.apply(seconds)),
+            Habit::FrozenTime => (report.0, Some(FIRST_SECOND)),
             _ => report,
         })
     }
@@ -253,9 +269,18 @@ impl ServerState {
             return Err(Refusal::Forbidden);
         }
         if !self.has(Habit::Pretends(Operation::Delete)) {
-            self.entries.remove(path);
+            self.vacate(path);
         }
         Ok(())
+    }
+
+    /// Removes an entry, and gives its name to the next queued message.
+    fn vacate(&mut self, path: &[u8]) {
+        self.entries.remove(path);
+        if let Some(next) = self.queued.iter().position(|(name, _)| name == path) {
+            let (_, contents) = self.queued.remove(next);
+            self.create(path, contents);
+        }
     }
 
     /// Returns whether the request is answered.
@@ -279,7 +304,7 @@ impl ServerState {
         if !replaces && self.entries.contains_key(to) {
             return Err(Refusal::Exists);
         }
-        self.entries.remove(from);
+        self.vacate(from);
         self.entries.insert(to.to_vec(), Entry::File(file));
         self.arrived(file);
         Ok(())

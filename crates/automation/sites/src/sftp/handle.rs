@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
@@ -12,6 +13,7 @@ use super::entries::version_of;
 use super::packets::{AwaitedAnswer, SftpChannel, SftpRequest};
 use crate::error::{Result, SiteError};
 use crate::flow::Pieces;
+use crate::protocol::Incoming;
 
 /// The size that every server must accept.
 const BLOCK_BYTES: usize = 32 * 1024;
@@ -52,20 +54,15 @@ impl SftpHandle {
     /// Reads a range, or less if the server reports the end earlier.
     pub(super) fn read(self, range: Range<u64>, is_ordered: bool) -> Pieces {
         let expected_end = range.end;
-        Reading { file: self, left: range, expected_end, is_ordered, open: VecDeque::new(), last_version: None }
-            .pieces()
+        Reading::new(self, range, expected_end, is_ordered).pieces()
     }
 
     /// Reads until the server reports the end of the file, then records the file's version and closes it.
-    pub(super) fn read_to_end(
-        self,
-        offset: u64,
-        expected_end: u64,
-        last_version: Arc<OnceLock<String>>,
-        is_ordered: bool,
-    ) -> Pieces {
-        let (left, last_version) = (offset..u64::MAX, Some(last_version));
-        Reading { file: self, left, expected_end, is_ordered, open: VecDeque::new(), last_version }.pieces()
+    pub(super) fn read_to_end(self, offset: u64, expected_end: u64, is_ordered: bool) -> Incoming {
+        let mut reading = Reading::new(self, offset..u64::MAX, expected_end, is_ordered);
+        let last_version = Arc::clone(reading.last_version.insert(Arc::default()));
+        let is_end_assumed = Arc::clone(&reading.is_end_assumed);
+        Incoming { last_version, is_end_assumed, ..Incoming::new(reading.pieces(), None) }
     }
 
     /// Writes the file, syncs it if the server supports that, and closes it.
@@ -109,9 +106,27 @@ struct Reading {
     is_ordered: bool,
     open: VecDeque<(Range<u64>, AwaitedAnswer)>,
     last_version: Option<Arc<OnceLock<String>>>,
+    /// The offset after the first read that returned fewer bytes than requested.
+    first_short_end: Option<u64>,
+    was_last_read_short: bool,
+    is_end_assumed: Arc<AtomicBool>,
 }
 
 impl Reading {
+    fn new(file: SftpHandle, left: Range<u64>, expected_end: u64, is_ordered: bool) -> Self {
+        Self {
+            file,
+            left,
+            expected_end,
+            is_ordered,
+            open: VecDeque::new(),
+            last_version: None,
+            first_short_end: None,
+            was_last_read_short: false,
+            is_end_assumed: Arc::default(),
+        }
+    }
+
     fn pieces(self) -> Pieces {
         stream::try_unfold(self, |mut reading| async move { Ok(reading.next().await?.map(|data| (data, reading))) })
             .boxed()
@@ -124,7 +139,9 @@ impl Reading {
         let horizon = self.expected_end.saturating_add(reached.saturating_sub(self.expected_end).saturating_mul(2));
         let depth = if self.is_ordered { 1 } else { DEPTH_MAX };
         while self.open.len() < depth && !self.left.is_empty() && self.left.start <= horizon {
-            let limit = if self.left.start < self.expected_end { self.expected_end } else { self.left.end };
+            // An ordered read crosses the expected end, so that a short response can prove the end before a mailbox drops the file.
+            let stops_at_expected_end = !self.is_ordered && self.left.start < self.expected_end;
+            let limit = if stops_at_expected_end { self.expected_end } else { self.left.end };
             let end = limit.min(self.left.start.saturating_add(BLOCK_BYTES as u64));
             self.open.push_back(self.file.ask_for(self.left.start..end));
             self.left.start = end;
@@ -140,22 +157,21 @@ impl Reading {
         }
         let data = answer.require(kind::DATA, &self.file.path).and_then(|mut answer| answer.string());
         let is_at_expected_end = block.start == self.expected_end;
+        // Only if no other read was in flight can the previous one have reached an end beyond the listed size.
+        let may_be_end = is_at_expected_end || (self.is_ordered && block.start > self.expected_end);
         let data = match data {
-            // Some servers respond to a read past the last byte with an error or with no data. Mailbox servers have deleted the file by
-            // then.
-            Err(SiteError::Missing(_)) if is_at_expected_end && block.start > 0 => {
+            // A mailbox server deletes a file when a read reaches its end. A file that is removed earlier gets the same response.
+            Err(SiteError::Missing(_)) if may_be_end && block.start > 0 => {
+                self.is_end_assumed.store(!self.short_read_proves_end(block.start), Ordering::Relaxed);
                 return self.finish(block.start).await;
             }
+            // Some servers respond to a read past the last byte with an error or with no data.
             Err(SiteError::Failed(_)) if is_at_expected_end && block.start > 0 => {
                 let behind = self.read_across(&block).await?;
                 if behind.is_empty() {
                     return self.finish(block.start).await;
                 }
                 behind
-            }
-            // No other read was in flight, so the previous one reached the end and caused the mailbox server to delete the file.
-            Err(SiteError::Missing(_)) if self.is_ordered && block.start > self.expected_end => {
-                return self.finish(block.start).await;
             }
             Ok(data) if data.is_empty() && is_at_expected_end => return self.finish(block.start).await,
             data => data?,
@@ -164,10 +180,17 @@ impl Reading {
         if data.is_empty() || end > block.end {
             return Err(SiteError::malformed("SFTP"));
         }
-        if end < block.end {
+        self.was_last_read_short = end < block.end;
+        if self.was_last_read_short {
+            self.first_short_end.get_or_insert(end);
             self.open.push_front(self.file.ask_for(end..block.end));
         }
         Ok(Some(data))
+    }
+
+    /// If the server has also shortened earlier reads, a short read counts only where it agrees with the listed size.
+    fn short_read_proves_end(&self, end: u64) -> bool {
+        self.was_last_read_short && (self.first_short_end == Some(end) || end == self.expected_end)
     }
 
     /// Reads a block together with the preceding byte, to distinguish the real end of a file from a failure at its listed size.

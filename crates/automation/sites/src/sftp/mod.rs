@@ -123,9 +123,7 @@ impl SiteProtocol for SftpClient {
     }
 
     async fn open_to_end(&self, file: &RemoteFile, offset: u64) -> Result<Incoming> {
-        let (handle, last_version) = (self.open_file(&file.path, open::READ).await?, Arc::default());
-        let pieces = handle.read_to_end(offset, file.length, Arc::clone(&last_version), self.ordered_reads);
-        Ok(Incoming { pieces, sha256: None, last_version, announced_end: None })
+        Ok(self.open_file(&file.path, open::READ).await?.read_to_end(offset, file.length, self.ordered_reads))
     }
 
     async fn remove(&self, path: &str) -> Result<()> {

@@ -1,5 +1,7 @@
 //! Combinations of server quirks that could truncate or duplicate a file, and that the random cases rarely hit.
 
+use std::sync::atomic::Ordering;
+
 use anyhow::Result;
 use flotilla_sites::{CommitError, Session, SiteError};
 use flotilla_test_servers::habits::FaultAnswer::{Disconnect, Error};
@@ -33,7 +35,7 @@ async fn download_of(length: usize, kind: ServerKind, habits: &[Habit]) -> Resul
     server.put("box/file", vec![1_u8; length]);
     let session = session(&server, false, false).await?;
     let (listed, seen) = (session.list("", false).await?.remove(0), session.stat("file").await?);
-    Ok(session.download(&listed, seen).try_collect::<Vec<_>>().await?.concat().len())
+    Ok(session.download(&listed, seen).chunks.try_collect::<Vec<_>>().await?.concat().len())
 }
 
 #[tokio::test]
@@ -136,22 +138,55 @@ async fn an_early_end_with_a_failed_close_is_an_error_even_on_a_mailbox_server()
     fails(download(ServerKind::Sftp, &habits).await, "with an error");
 }
 
+/// Downloads a file over SFTP, and checks the bytes received. Returns their number, and whether the end was only assumed.
+async fn ending(length: usize, ordered_reads: bool, habits: &[Habit]) -> Result<(usize, bool)> {
+    let (server, file) = (HabitServer::start(ServerKind::Sftp, habits).await?, TestFile::new("file", length));
+    server.put("box/file", file.bytes.clone());
+    let mut site = config(server.url(), HabitServer::USER, HabitServer::PASSWORD);
+    (site.settings.host_keys, site.settings.ordered_reads) = (server.host_keys(), ordered_reads);
+    let session = connect(site).await?;
+    let (listed, seen) = (session.list("", false).await?.remove(0), session.stat("file").await?);
+    let download = session.download(&listed, seen);
+    let received = download.chunks.try_collect::<Vec<_>>().await?.concat();
+    assert!(file.bytes.starts_with(&received), "{habits:?}");
+    Ok((received.len(), download.is_end_assumed.load(Ordering::Relaxed)))
+}
+
 #[tokio::test]
-async fn ordered_reads_get_the_whole_file_where_reading_ahead_cannot() -> Result<()> {
-    let contents: Vec<u8> = (0..251).cycle().take(100_000).collect();
+async fn ordered_reads_get_the_whole_file_and_prove_its_end() -> Result<()> {
     for habits in [
-        [Habit::VanishesAtLastRead, Habit::ShortReads],
-        [Habit::VanishesAtLastRead, Habit::Sizes(Distortion::Zero)],
-        [Habit::IgnoresOffsets, Habit::ShortReads],
+        &[Habit::VanishesAtLastRead][..],
+        &[Habit::VanishesAtLastRead, Habit::ShortReads],
+        &[Habit::VanishesAtLastRead, Habit::Sizes(Distortion::Zero)],
+        &[Habit::VanishesAtLastRead, TOO_SMALL],
+        &[Habit::IgnoresOffsets, Habit::ShortReads],
     ] {
-        let server = HabitServer::start(ServerKind::Sftp, &habits).await?;
-        server.put("box/file", contents.clone());
-        let mut site = config(server.url(), HabitServer::USER, HabitServer::PASSWORD);
-        (site.settings.host_keys, site.settings.ordered_reads) = (server.host_keys(), true);
-        let session = connect(site).await?;
-        let (listed, seen) = (session.list("", false).await?.remove(0), session.stat("file").await?);
-        assert!(session.download(&listed, seen).try_collect::<Vec<_>>().await?.concat() == contents, "{habits:?}");
+        assert_eq!(ending(100_000, true, habits).await?, (100_000, false), "{habits:?}");
     }
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_end_of_a_file_that_disappears_after_its_listed_size_is_only_assumed() -> Result<()> {
+    let (removed, cut) = (Habit::VanishesAtOffset(50_000), fault(Operation::Read, 2, Disconnect));
+    for (length, ordered_reads, habits, received) in [
+        (100_000, true, &[TOO_SMALL, removed][..], 65_536),
+        (100_000, true, &[TOO_SMALL, removed, Habit::ShortReads], 52_768),
+        (100_000, false, &[TOO_SMALL, removed], 50_000),
+        (131_072, true, &[TOO_SMALL, Habit::VanishesAtOpening, cut], 65_536),
+        // A complete file looks the same if its last read is full.
+        (65_536, true, &[Habit::VanishesAtLastRead], 65_536),
+    ] {
+        assert_eq!(ending(length, ordered_reads, habits).await?, (received, true), "{habits:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_probe_fails_if_the_site_changes_the_contents() -> Result<()> {
+    let server = HabitServer::start(ServerKind::Sftp, &[Habit::ConvertsLineEnds]).await?;
+    fails(session(&server, false, false).await?.learn_habits("", "probe").await, "came back with other contents");
+    assert!(server.ledger().remaining.is_empty(), "the probe file is deleted");
     Ok(())
 }
 

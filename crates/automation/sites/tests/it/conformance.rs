@@ -23,7 +23,7 @@ pub(crate) async fn check(session: &Session, when_staged: Finding) -> Result<()>
             read(session, &remote, remote.length / 3..remote.length / 2).await? == file.bytes[length / 3..length / 2]
         );
         for listed in [0, remote.length / 2, remote.length, remote.length * 2] {
-            let whole = session.download(&RemoteFile { length: listed, ..remote.clone() }, None);
+            let whole = session.download(&RemoteFile { length: listed, ..remote.clone() }, None).chunks;
             assert!(
                 whole.try_collect::<Vec<_>>().await?.concat() == file.bytes,
                 "{path} is listed with {listed} bytes"
@@ -77,7 +77,9 @@ pub(crate) async fn check_cuts(session: &Session, relay: &CuttingRelay, resumes:
     assert!(relay.down.has_cut() && relay.down.bytes.load(SeqCst) < 15_000_000);
 
     relay.down.cut_after(7_000_000);
-    assert!(session.download(&remote, Some(remote.clone())).try_collect::<Vec<_>>().await?.concat() == file.bytes);
+    assert!(
+        session.download(&remote, Some(remote.clone())).chunks.try_collect::<Vec<_>>().await?.concat() == file.bytes
+    );
     assert!(relay.down.has_cut() && relay.down.bytes.load(SeqCst) < 15_000_000);
 
     // Move the cut through a commit's responses until it hits the last one.

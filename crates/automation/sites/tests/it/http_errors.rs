@@ -70,6 +70,17 @@ async fn s3_retries_a_put_unless_the_first_one_succeeded() -> Result<()> {
 }
 
 #[tokio::test]
+async fn s3_retries_a_put_that_kms_has_throttled() -> Result<()> {
+    for code in ["KMS.ThrottlingException", "ThrottlingException", "Throttling"] {
+        let (server, session) = start(S3, &[fault(Write, Error(400, code), 1, false)]).await?;
+        let file = TestFile::new("file", 10);
+        deliver(&session, &file).await?;
+        assert_eq!((copies(&server, &file), server.ledger().requests[&Write]), (1, 2), "{code}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
 async fn a_persistent_s3_error_has_an_unknown_outcome_only_if_lookup_is_denied() -> Result<()> {
     let (file, lasting) = (TestFile::new("file", 10), fault(Write, INTERNAL, ALWAYS, false));
     let (server, session) = start(S3, &[lasting]).await?;

@@ -42,7 +42,7 @@ async fn openssh_conforms_and_transfers_resume() -> Result<()> {
     fails(reading.try_collect::<Vec<_>>().await, "changed");
 
     let file = TestFile::new("rewritten", 100_000).send(&session).await?;
-    let mut reading = session.download(&file, Some(file.clone()));
+    let mut reading = session.download(&file, Some(file.clone())).chunks;
     reading.try_next().await?;
     std::fs::write(server.root.join("rewritten"), vec![0; 100_001])?;
     fails(reading.try_collect::<Vec<_>>().await, "changed");

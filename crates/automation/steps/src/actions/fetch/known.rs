@@ -37,7 +37,7 @@ impl Known {
         Self { source, rows: state.fetched_from(source).collect() }
     }
 
-    /// The row of a file that is already stored and need not be downloaded again.
+    /// The row of a file that is already stored, as far as its name, size and time show.
     pub(super) fn stored(&self, file: &RemoteFile) -> Option<FetchedFile> {
         let row = self.rows.get(&hash(&file.path)).copied();
         row.filter(|row| row.version == listed_version(file) && row.fate != RemoteFate::Deleted)

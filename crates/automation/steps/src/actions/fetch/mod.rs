@@ -5,6 +5,7 @@
 mod choice;
 mod known;
 mod one_file;
+mod removal;
 mod tally;
 
 use std::collections::BTreeMap;
@@ -19,7 +20,7 @@ use flotilla_sites::{Listing, Session, readable};
 
 use self::choice::{Choice, Chosen, count_by_marker, keep_stable};
 use self::known::{Known, hash};
-use self::one_file::{Setback, Taken};
+use self::one_file::{Removal, Setback, Taken};
 use self::tally::Tally;
 use super::{Report, StepFailure, StepRun};
 
@@ -125,23 +126,24 @@ impl Fetching<'_> {
             tally.note(path, "other files have the same name; each run fetches one, and deletes none");
             return Ok(());
         }
-        if !self.step.deletes && self.move_to.is_none() {
+        if !self.removes() {
             return Ok(());
         }
-        let Some(file) = taken.removable else {
-            tally.remark(path, "its time changed during the download, so the next run compares it before removing it");
+        if matches!(taken.removal, Removal::Postponed) {
+            tally.remark(path, "it stays at the site until the next run has compared its contents");
             return Ok(());
-        };
+        }
         // Remove the marker first. If it were left behind, it would mark the next file with that name as complete.
         if let Some((marker, count)) = one.marker.as_ref().and_then(|path| Some((path, waiting.get_mut(path)?))) {
             *count -= 1;
             if *count == 0
-                && let Err(error) = self.clear_away(session, marker).await
+                && let Err(error) = self.remove_marker(session, marker).await
             {
                 self.count(error.into(), marker, "the marker stays at the site: ", tally).await?;
             }
         }
-        match self.dispose(session, &file, taken.blob, tally).await {
+        let Removal::Allowed(file) = taken.removal else { return Ok(()) };
+        match self.remove_file(session, &file, taken.blob, tally).await {
             Ok(()) => Ok(()),
             Err(setback) => self.count(setback, path, "fetched, but it stays at the site: ", tally).await,
         }

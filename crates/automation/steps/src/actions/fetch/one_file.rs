@@ -1,14 +1,15 @@
-//! Fetches one file: downloads it, stores it, and only then deletes or moves it at the site.
+//! Downloads one file, and stores it unless the cluster already has it.
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 
 use flotilla_actors::ports::ProposalError;
 use flotilla_clock::now_ms;
 use flotilla_model::{
-    BlobId, Command, EncodedCommand, Feature, FilePath, FileStored, Protocol, PutCondition, Rejection, RemoteFate,
-    RunChange,
+    BlobId, Command, EncodedCommand, Feature, FetchedFile, FilePath, FileStored, Protocol, PutCondition, Rejection,
+    RemoteFate, RunChange, Sha256,
 };
-use flotilla_sites::{Presence, RemoteFile, Session, SiteError, readable};
+use flotilla_sites::{Download, Presence, RemoteFile, Session, SiteError, readable};
 use futures::{StreamExt, TryStreamExt};
 
 use super::super::StepFailure;
@@ -38,23 +39,34 @@ impl From<StepFailure> for Setback {
 
 /// The effect of a download on the file at the site.
 enum After {
-    /// The size is unchanged, but the time is new. Some servers update the time at each download, so only the contents identify the file.
-    Touched(RemoteFile),
+    /// Only the contents identify the file. Either its time is new, since some servers update it at each download, or the end of the
+    /// download is in doubt.
+    Unproven(RemoteFile),
     Gone,
     Other,
 }
 
 impl After {
-    async fn download(session: &Session, listed: &RemoteFile, seen: Option<&RemoteFile>) -> Self {
-        let Some(seen) = seen else { return Self::Other };
-        match session.stat(&listed.path).await {
-            Ok(None) => Self::Gone,
-            Ok(Some(now))
-                if listed.modified_ms.is_some() && now.length == seen.length && now.modified_ms != seen.modified_ms =>
-            {
-                Self::Touched(now)
+    async fn download(session: &Session, listed: &RemoteFile, seen: Option<&RemoteFile>, is_end_assumed: bool) -> Self {
+        if let Some(seen) = seen {
+            match session.stat(&listed.path).await {
+                Ok(None) => return Self::Gone,
+                Ok(Some(now))
+                    if listed.modified_ms.is_some()
+                        && now.length == seen.length
+                        && now.modified_ms != seen.modified_ms =>
+                {
+                    return Self::Unproven(now);
+                }
+                _ => {}
             }
-            _ => Self::Other,
+        }
+        if !is_end_assumed {
+            return Self::Other;
+        }
+        match session.presence(listed).await {
+            Ok(Presence::Gone) => Self::Gone,
+            _ => Self::Unproven(listed.clone()),
         }
     }
 }
@@ -62,33 +74,47 @@ impl After {
 /// A file that the cluster has stored.
 pub(super) struct Taken {
     pub blob: BlobId,
-    /// The state that the file must still have at the site to be deleted. `None` if only a later run can confirm its contents.
-    pub removable: Option<RemoteFile>,
+    pub removal: Removal,
+}
+
+/// Whether a stored file may be deleted or moved at the site.
+pub(super) enum Removal {
+    /// Holds the state that the file must still have.
+    Allowed(RemoteFile),
+    /// Only a later run can confirm the contents.
+    Postponed,
+    /// The site has dropped the file. Another file with its name, size and time would be the next message of a mailbox.
+    Needless,
 }
 
 impl Fetching<'_> {
     /// Returns `None` if the file was not stored; the tally then has the reason.
+    ///
+    /// A stored file that is still to be removed is read again. An earlier removal may have worked, and exposed a file that looks the same.
     pub(super) async fn take(
         &self,
         session: &Session,
         file: &RemoteFile,
         tally: &mut Tally,
     ) -> Result<Option<Taken>, Setback> {
-        if let Some(row) = self.known.stored(file) {
-            return Ok(Some(Taken { blob: row.blob, removable: Some(file.clone()) }));
+        match (session.presence(file).await?, self.known.stored(file)) {
+            (Presence::Unchanged(seen), _) => return self.read(session, file, seen, tally).await,
+            (Presence::Gone, Some(row)) => return Ok(Some(self.dropped(file, row.blob).await?)),
+            (Presence::Gone, None) => tally.not_found.push(file.path.clone()),
+            (Presence::Changed, _) => tally.note(&file.path, "it is still being written"),
         }
+        Ok(None)
+    }
+
+    /// Like [`Self::take`], for a file that the site has just shown unchanged.
+    pub(super) async fn read(
+        &self,
+        session: &Session,
+        file: &RemoteFile,
+        seen: Option<RemoteFile>,
+        tally: &mut Tally,
+    ) -> Result<Option<Taken>, Setback> {
         let path = self.target(file)?;
-        let seen = match session.presence(file).await? {
-            Presence::Unchanged(seen) => seen,
-            Presence::Changed => {
-                tally.note(&file.path, "it is still being written");
-                return Ok(None);
-            }
-            Presence::Gone => {
-                tally.not_found.push(file.path.clone());
-                return Ok(None);
-            }
-        };
         self.note_download(Some(&file.path)).await?;
         let cause = match self.download(session, file, seen, path, tally).await {
             Ok(taken) => return Ok(taken),
@@ -124,7 +150,7 @@ impl Fetching<'_> {
     }
 
     /// The part of a path below the fetched folder.
-    fn below<'p>(&self, path: &'p str) -> &'p str {
+    pub(super) fn below<'p>(&self, path: &'p str) -> &'p str {
         path.strip_prefix(&self.folder).unwrap_or(path).trim_start_matches('/')
     }
 
@@ -147,7 +173,8 @@ impl Fetching<'_> {
     ) -> Result<Option<Taken>, Setback> {
         let (run, started_ms, site_error) = (self.run, now_ms(), Arc::new(OnceLock::new()));
         let noted = Arc::clone(&site_error);
-        let chunks = session.download(file, seen.clone()).inspect_err(move |error| {
+        let Download { chunks, is_end_assumed } = session.download(file, seen.clone());
+        let chunks = chunks.inspect_err(move |error| {
             if let Some(cause) = error.get_ref().and_then(|cause| cause.downcast_ref::<SiteError>()) {
                 noted.get_or_init(|| cause.clone());
             }
@@ -155,10 +182,10 @@ impl Fetching<'_> {
         let stored = run.store(None, u64::MAX, chunks.boxed()).await;
         let (blob, stored) = stored
             .map_err(|error| site_error.get().cloned().map_or_else(|| Setback::Step(error.into()), Setback::Site))?;
-        let after = After::download(session, file, seen.as_ref()).await;
-        let version = if matches!(after, After::Touched(_)) { stored.sha256 } else { version_of(file, stored.sha256) };
-        let (source, name) = (self.known.source, hash(&file.path));
-        let command = Command::FileStored(FileStored {
+        let is_end_assumed = is_end_assumed.load(Ordering::Relaxed);
+        let after = After::download(session, file, seen.as_ref(), is_end_assumed).await;
+        let version = if matches!(after, After::Unproven(_)) { stored.sha256 } else { version_of(file, stored.sha256) };
+        let contents = FileStored {
             account: run.work.event.account.clone(),
             path,
             blob,
@@ -171,74 +198,88 @@ impl Fetching<'_> {
             condition: PutCondition::Any,
             started_ms,
             now_ms: now_ms(),
-        });
-        let row_with = |version| {
-            let row = run.state().fetched.get(&(source, name)).copied();
-            row.filter(|row| row.version == version && row.fate != RemoteFate::Deleted)
         };
-        let same_contents = row_with(stored.sha256);
-        if same_contents.is_some() {
-            tally.unchanged += 1;
-        } else {
-            let (modified_ms, encoded) = (file.modified_ms, EncodedCommand::new(&command));
-            run.change(RunChange::Fetched { source, name, version, modified_ms, file: encoded }).await?;
-            tally.fetched.push(file.path.clone());
-            if stored.length < file.length {
-                tally.remark(&file.path, "shorter than listed");
-            }
+        let Some(row) = self.record(file, version, contents, tally).await? else {
+            tally.note(&file.path, "another run has fetched it");
+            return Ok(None);
+        };
+        let is_new = row.blob == blob;
+        if is_new && is_end_assumed {
+            tally.doubt(&file.path, "may be incomplete: it disappeared before the site reported its end");
+        } else if is_new && stored.length < file.length {
+            tally.remark(&file.path, "shorter than listed");
         }
-        let Some(row) = same_contents.or_else(|| row_with(version)) else { return Ok(None) };
-        let removable = match after {
-            After::Touched(now) => same_contents.map(|_| now),
-            // In a mailbox, the next message may have the same name, size and time.
-            After::Gone => self.note_deleted(file, row.blob).await.map(|()| Some(file.clone()))?,
-            After::Other => Some(file.clone()),
+        let removal = match after {
+            After::Gone => return Ok(Some(self.dropped(file, row.blob).await?)),
+            After::Unproven(_) if is_new => Removal::Postponed,
+            After::Unproven(now) => Removal::Allowed(now),
+            After::Other => Removal::Allowed(file.clone()),
         };
-        Ok(Some(Taken { blob: row.blob, removable }))
+        Ok(Some(Taken { blob: row.blob, removal }))
     }
 
-    /// Deletes or moves a stored file. A newer file of the same name stays for the next run.
-    pub(super) async fn dispose(
+    /// Stores a download unless the file's row has the same contents. Returns the row, or `None` if another run was faster.
+    async fn record(
         &self,
-        session: &Session,
         file: &RemoteFile,
-        blob: BlobId,
+        mut version: Sha256,
+        contents: FileStored,
         tally: &mut Tally,
-    ) -> Result<(), Setback> {
-        match session.presence(file).await? {
-            Presence::Changed => {
-                tally.remark(&file.path, "changed after the download, so it stays at the site");
-                return Ok(());
-            }
-            Presence::Unchanged(_) => {
-                self.clear_away(session, &file.path).await?;
-                // If the file were recorded as deleted, every run would fetch it again.
-                if matches!(session.presence(file).await, Ok(Presence::Unchanged(_))) {
-                    return Err(SiteError::Failed("the site has confirmed its removal, but still has it".into()).into());
+    ) -> Result<Option<FetchedFile>, StepFailure> {
+        let (blob, sha256, mut may_be_duplicate) = (contents.blob, contents.sha256, false);
+        if let Some(row) = self.row(file).filter(|row| [sha256, version_of(file, sha256)].contains(&row.version)) {
+            let earlier = if row.version == sha256 { Some(sha256) } else { self.checksum_of(row.blob).await? };
+            if earlier == Some(sha256) {
+                if version == sha256 {
+                    tally.unchanged += 1;
+                } else {
+                    tally.remark(&file.path, "its contents are already stored");
                 }
+                // Otherwise a retry would report the removed file as lost.
+                if self.removes() {
+                    self.note_download(None).await?;
+                }
+                return Ok(Some(row));
             }
-            Presence::Gone => {}
+            // The cluster would ignore a second file with the row's version.
+            (version, may_be_duplicate) = (sha256, earlier.is_none());
         }
-        Ok(self.note_deleted(file, blob).await?)
+        let (source, name, modified_ms) = (self.known.source, hash(&file.path), file.modified_ms);
+        let encoded = EncodedCommand::new(&Command::FileStored(contents));
+        self.run.change(RunChange::Fetched { source, name, version, modified_ms, file: encoded }).await?;
+        let Some(row) = self.row(file).filter(|row| row.blob == blob) else { return Ok(None) };
+        tally.fetched.push(file.path.clone());
+        if may_be_duplicate {
+            tally.doubt(&file.path, "may be a duplicate: the checksum of the earlier file is no longer known");
+        }
+        Ok(Some(row))
     }
 
-    async fn note_deleted(&self, file: &RemoteFile, blob: BlobId) -> Result<(), StepFailure> {
-        let (source, name) = (self.known.source, hash(&file.path));
-        if self.run.state().fetched.get(&(source, name)).is_some_and(|row| row.fate == RemoteFate::Deleted) {
+    /// The current row of a file that is not known to be deleted.
+    fn row(&self, file: &RemoteFile) -> Option<FetchedFile> {
+        let row = self.run.state().fetched.get(&(self.known.source, hash(&file.path))).copied();
+        row.filter(|row| row.fate != RemoteFate::Deleted)
+    }
+
+    /// A route may have deleted the stored file, but the transfer log keeps its checksum for a while.
+    async fn checksum_of(&self, blob: BlobId) -> Result<Option<Sha256>, StepFailure> {
+        let searching = self.run.computed(move |state, _| {
+            let logged = || state.transfers.values().rev().find(|row| row.blob == blob).map(|row| row.sha256);
+            Ok(state.blobs.get(&blob).map(|row| row.sha256).or_else(logged))
+        });
+        searching.await
+    }
+
+    async fn dropped(&self, file: &RemoteFile, blob: BlobId) -> Result<Taken, StepFailure> {
+        self.note_deleted(file, blob).await?;
+        Ok(Taken { blob, removal: Removal::Needless })
+    }
+
+    pub(super) async fn note_deleted(&self, file: &RemoteFile, blob: BlobId) -> Result<(), StepFailure> {
+        if self.row(file).is_none() {
             return Ok(());
         }
-        self.run.change(RunChange::SeenAtSite { source, files: vec![(name, blob)], fate: RemoteFate::Deleted }).await
-    }
-
-    pub(super) async fn clear_away(&self, session: &Session, path: &str) -> Result<(), SiteError> {
-        let Some(folder) = &self.move_to else { return session.remove(path).await };
-        let target = format!("{folder}/{}", self.below(path));
-        match session.move_file(path, &target).await {
-            // An earlier file had the same name. A server without `stat` reports only a general failure.
-            Err(SiteError::Exists(_) | SiteError::Failed(_)) => {
-                session.move_file(path, &format!("{target}.{}", now_ms())).await
-            }
-            moved => moved,
-        }
+        let (source, files) = (self.known.source, vec![(hash(&file.path), blob)]);
+        self.run.change(RunChange::SeenAtSite { source, files, fate: RemoteFate::Deleted }).await
     }
 }

@@ -7,6 +7,7 @@ use super::super::listed;
 /// A report is truncated at 2,048 bytes. These limits leave room for its other parts.
 const FAILURES_BYTES_MAX: usize = 1100;
 const NOTES_BYTES_MAX: usize = 400;
+const DOUBTS_BYTES_MAX: usize = 150;
 const REMARKS_BYTES_MAX: usize = 150;
 
 /// Paths grouped by reason, in order of first occurrence.
@@ -56,6 +57,8 @@ pub(super) struct Tally {
     /// Listed files that the server did not find. They become notes or failures at the end.
     pub not_found: Vec<String>,
     pub first_lost: Option<String>,
+    /// Fetched files that may be incomplete or duplicates. They are always logged, because a retry replaces the report.
+    doubts: Reasons,
     /// Remarks about files that were fetched despite an anomaly.
     remarks: Reasons,
     /// Skipped files that need no operator, because a later run will fetch them.
@@ -73,6 +76,10 @@ impl Tally {
 
     pub(super) fn remark(&mut self, path: &str, text: &str) {
         self.remarks.add(path, text.to_owned());
+    }
+
+    pub(super) fn doubt(&mut self, path: &str, text: &str) {
+        self.doubts.add(path, text.to_owned());
     }
 
     pub(super) fn fail(&mut self, path: &str, reason: impl ToString, may_pass: bool) {
@@ -108,6 +115,9 @@ impl Tally {
     /// The remarks at the end of a report.
     pub(super) fn remarks(&self) -> String {
         let mut remarks = String::new();
+        if !self.doubts.0.is_empty() {
+            remarks += &format!("; check: {}", self.doubts.in_words(DOUBTS_BYTES_MAX));
+        }
         if self.unchanged > 0 {
             remarks += &format!("; files without a usable time whose contents are unchanged: {}", self.unchanged);
         }
@@ -126,7 +136,8 @@ impl Tally {
 
     /// Writes the files that need an operator to the server log. Other files are logged only if the report has no room for them.
     pub(super) fn log(&self, site: &str, with_failures: bool) {
-        for (remark, paths) in self.remarks.0.iter().filter(|_| self.remarks.is_cut(REMARKS_BYTES_MAX)) {
+        let cut_remarks = self.remarks.0.iter().filter(|_| self.remarks.is_cut(REMARKS_BYTES_MAX));
+        for (remark, paths) in self.doubts.0.iter().chain(cut_remarks) {
             for paths in paths.chunks(20) {
                 tracing::warn!(site, files = paths.join(", "), remark, "fetched files with anomalies");
             }

@@ -1,0 +1,126 @@
+//! Mailboxes whose messages have the same name, size and time, and files that disappear while they are read.
+
+use anyhow::Result;
+use flotilla_test_servers::habits::{Distortion, Fault, FaultAnswer, Habit, Operation};
+
+use super::repeats::{dead_letters, monitor};
+use crate::common::Scene;
+
+const FAILURE: FaultAnswer = FaultAnswer::Error(0, "");
+
+fn first_fails(operation: Operation, answer: FaultAnswer, takes_effect: bool) -> Habit {
+    Habit::Fault(Fault { operation, after: 0, times: 1, takes_effect, answer })
+}
+
+/// Runs a schedule once, and returns its row.
+async fn run(scene: &Scene, name: &str) -> Result<String> {
+    scene.run(&format!("schedule run alice {name}")).await?;
+    scene.drained(0).await?;
+    Ok(scene.run(&format!("schedule show alice {name}")).await?.to_string())
+}
+
+/// The sorted contents of alice's files.
+async fn contents(scene: &Scene) -> Result<Vec<String>> {
+    let mut all = Vec::new();
+    for path in scene.paths("alice").await? {
+        all.push(String::from_utf8(scene.get(0, "alice", &path).await?.1.to_vec())?);
+    }
+    all.sort();
+    Ok(all)
+}
+
+#[tokio::test]
+async fn queued_messages_that_look_alike_all_arrive_without_a_failure() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let mailbox = monitor(&scene, "one", &[Habit::FrozenTime]).await?;
+    mailbox.queue("box/one", "two");
+    mailbox.queue("box/one", "six");
+    let first = run(&scene, "one").await?;
+    assert!(first.contains("a second file of this name was fetched"), "{first}");
+    for _ in 0..2 {
+        run(&scene, "one").await?;
+    }
+    assert_eq!(contents(&scene).await?, ["one", "six", "two"]);
+    assert!(mailbox.ledger().remaining.is_empty());
+    assert!(!dead_letters(&scene).await?.contains("fetched"));
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_deletion_without_a_response_is_repeated_only_for_the_same_contents() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    for (name, next, takes_effect) in [("a1", "a2", true), ("b1", "b2", false)] {
+        let cut = first_fails(Operation::Delete, FaultAnswer::Disconnect, takes_effect);
+        let mailbox = monitor(&scene, name, &[Habit::FrozenTime, cut]).await?;
+        mailbox.queue(&format!("box/{name}"), next);
+        for _ in 0..3 {
+            run(&scene, name).await?;
+        }
+        assert!(mailbox.ledger().remaining.is_empty(), "{name}");
+    }
+    assert_eq!(contents(&scene).await?, ["a1", "a2", "b1", "b2"]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_failed_move_is_repeated_only_for_the_same_contents() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    for (name, next, takes_effect) in [("a1", "a2", true), ("b1", "b2", false)] {
+        let failure = first_fails(Operation::Rename, FAILURE, takes_effect);
+        let mailbox = monitor(&scene, name, &[Habit::FrozenTime, failure]).await?;
+        mailbox.queue(&format!("box/{name}"), next);
+        let step = format!("fetch site={name} move_to=done stable_for=0s");
+        scene.run(&format!("schedule set alice {name} --every 1m --paused --step '{step}'")).await?;
+        for _ in 0..2 {
+            run(&scene, name).await?;
+        }
+        let moved = mailbox.ledger().remaining.into_keys().filter(|path| path.starts_with(b"box/done/"));
+        assert_eq!(moved.count(), 2, "{name}");
+    }
+    assert_eq!(contents(&scene).await?, ["a1", "a2", "b1", "b2"]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_file_is_stored_again_and_named_only_if_its_checksum_is_forgotten() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    scene.run("param set TransferLog.maxRecords 100").await?;
+    scene.run("route set alice --step 'when metadata=source=kept' --step delete").await?;
+    let _server = monitor(&scene, "kept", &[Habit::Forbids(Operation::Delete)]).await?;
+    run(&scene, "kept").await?;
+    assert!(scene.paths("alice").await?.is_empty(), "only the transfer log has the checksum");
+    let second = run(&scene, "kept").await?;
+    assert!(second.contains("its contents are already stored"), "{second}");
+
+    for number in 0..100 {
+        scene.upload(0, "alice", &format!("other{number}"), vec![1]).await?;
+    }
+    scene.drained(0).await?;
+    let third = run(&scene, "kept").await?;
+    assert!(third.contains("fetched kept") && third.contains("may be a duplicate"), "{third}");
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_mailbox_whose_file_always_has_the_same_time_delivers_each_message() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let mailbox = monitor(&scene, "one", &[Habit::FrozenTime, Habit::VanishesAtClosing]).await?;
+    scene.run("schedule set alice one --every 1m --paused --step 'fetch site=one stable_for=0s'").await?;
+    run(&scene, "one").await?;
+    mailbox.put("box/one", "two");
+    run(&scene, "one").await?;
+    assert_eq!(contents(&scene).await?, ["one", "two"]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn the_result_names_a_file_that_may_be_incomplete() -> Result<()> {
+    let scene = Scene::automated(1, &[]).await?;
+    let server = monitor(&scene, "cut", &[Habit::Sizes(Distortion::TooSmall), Habit::VanishesAtOffset(60_000)]).await?;
+    scene.run("integration change cut ordered_reads=true").await?;
+    server.put("box/cut", vec![b'x'; 100_000]);
+    let result = run(&scene, "cut").await?;
+    assert!(result.contains(r#"check: \"cut\" (may be incomplete"#), "{result}");
+    assert_eq!(contents(&scene).await?[0].len(), 65_536);
+    Ok(())
+}
