@@ -80,7 +80,7 @@ pub(super) fn of_integration(old: Option<&IntegrationRequest>, new: Option<&Inte
 
 fn step_in_words(step: &StepChange) -> String {
     let mut fields: BTreeMap<String, Value> = serde_json::from_value(without_defaults(step)).unwrap_or_default();
-    if let StepChange::Webhook { key: Some(_), .. } = step {
+    if step.webhook().is_some_and(|webhook| webhook.key.is_some()) {
         fields.insert("key".to_owned(), "(secret)".into());
     }
     let kind = fields.remove("type").map(|kind| value_in_words("type", &kind));

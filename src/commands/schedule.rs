@@ -118,8 +118,8 @@ async fn set(arguments: ScheduleArguments, format: Format) -> Result<()> {
         ("paused", paused),
     ];
     let times =
-        Action::from_pairs("schedule", &pairs.map(|(name, value)| (name.to_owned(), value.unwrap_or_default())))?;
-    let steps = [vec![StepChange::Action(Box::new(times))], route::read_steps(&steps)?].concat();
+        StepChange::from_pairs("schedule", &pairs.map(|(name, value)| (name.to_owned(), value.unwrap_or_default())))?;
+    let steps = [vec![times], route::read_steps(&steps)?].concat();
     let change = RouteChange { steps, ..RouteChange::default() };
     let (_, deletes) = route::set(&connect(&schedule.connection)?, &schedule.account, &schedule.kind(), change).await?;
     schedule.show(deletes, format).await

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use anyhow::{Context, Result};
-use flotilla_api::{AccountChange, RouteChange, StepChange};
+use flotilla_api::{AccountChange, ChecksumStep, LogStep, RouteChange, StepChange, WebhookStep};
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::client::{EVENT_KIND, LoadClient};
@@ -79,18 +79,13 @@ pub(crate) async fn clean_up(load: &LoadClient) -> Result<()> {
 
 /// The steps of the load's route.
 fn steps(load: &LoadClient, sink: Option<&str>) -> Vec<StepChange> {
-    let webhook = |url: String, ms: u64, idempotent: bool| StepChange::Webhook {
-        url,
-        key: None,
-        keep_key: false,
-        timeout_ms: ms + WEBHOOK_GRACE_MS,
-        idempotent,
-        ca_pem: None,
+    let webhook = |url: String, ms: u64, idempotent: bool| {
+        StepChange::Webhook(WebhookStep { timeout_ms: ms + WEBHOOK_GRACE_MS, idempotent, ..WebhookStep::new(url) })
     };
     match (load.load.work, load.receiver.get()) {
         (None, _) => Vec::new(),
-        (Some(Work::Log), _) => vec![StepChange::Log { message: LOG_TEXT.to_owned() }],
-        (Some(Work::Checksum), _) => vec![StepChange::Checksum { reads_file: false }],
+        (Some(Work::Log), _) => vec![StepChange::Log(LogStep { message: LOG_TEXT.to_owned() })],
+        (Some(Work::Checksum), _) => vec![StepChange::Checksum(ChecksumStep::default())],
         (Some(Work::WebhookMs(ms)), _) => vec![webhook(sink.unwrap_or_default().to_owned(), ms, true)],
         (Some(Work::Webhooks(plan)), receiver) => {
             let url = |step| receiver.map_or_else(String::new, |receiver| receiver.url(step));

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use flotilla_api::{CommandStep, WebhookStep};
 
 use crate::cli::{ConnectionArguments, units};
 
@@ -77,7 +78,7 @@ pub(crate) enum RouteCommand {
         #[arg(long, conflicts_with = "kind")]
         name: Option<String>,
     },
-    /// Show the step kinds that have settings, or the settings of one kind.
+    /// Show the kinds of steps, or the settings of one kind.
     Steps { kind: Option<String> },
     /// Print routes, schedules, sites, calendars and public keys as TOML, or with --json as JSON. Secrets are left out.
     Export {
@@ -91,8 +92,9 @@ pub(crate) enum RouteCommand {
 /// Steps, in order.
 #[derive(Debug, Args)]
 pub(crate) struct StepArguments {
-    /// A step: `checksum`, `publish=ACCOUNT:FOLDER`, `webhook=URL`, `command=PROGRAM`, `log=TEXT`, or a kind with its settings, such as
-    /// `'send site=bank folder=in'`: see `flotilla route steps`.
+    /// A kind of step with its settings, such as `'send site=bank folder=in'`: see `flotilla route steps`. The short forms are
+    /// `publish=ACCOUNT:FOLDER`, `webhook=URL`, `command=PROGRAM` and `log=TEXT`. The options below apply to all steps of their kind that
+    /// do not have the setting themselves.
     #[arg(long = "step")]
     pub(crate) steps: Vec<String>,
     /// Make `checksum` re-read the stored file and compare. By default it reports the SHA-256 of the upload.
@@ -108,7 +110,7 @@ pub(crate) struct StepArguments {
     #[arg(long, requires = "steps", conflicts_with = "webhook_key_stdin")]
     pub(crate) webhook_keep_key: bool,
     /// Webhook timeout, in milliseconds or with a unit, such as 10s.
-    #[arg(long, default_value_t = 10_000, value_parser = units::milliseconds::<1, 300_000>)]
+    #[arg(long, default_value_t = WebhookStep::default_timeout_ms(), value_parser = units::milliseconds::<1, 300_000>)]
     pub(crate) webhook_timeout: u64,
     /// The receiver ignores duplicates by their idempotency key, so deliveries with an unknown outcome are repeated.
     #[arg(long, requires = "steps")]
@@ -127,7 +129,7 @@ pub(crate) struct CommandArguments {
     #[arg(long = "command-argument", requires = "steps", allow_hyphen_values = true)]
     pub(crate) command_arguments: Vec<String>,
     /// Time after which the commands are killed, in milliseconds or with a unit, such as 5m.
-    #[arg(long, default_value_t = 60_000, value_parser = units::milliseconds::<1, 86_400_000>)]
+    #[arg(long, default_value_t = CommandStep::default_timeout_ms(), value_parser = units::milliseconds::<1, 86_400_000>)]
     pub(crate) command_timeout: u64,
     /// Running the commands twice does no harm, so they are repeated if the outcome is unknown.
     #[arg(long, requires = "steps")]

@@ -9,9 +9,12 @@ use crate::build::built;
 
 const STEPS: &str = "# Steps
 
-The settings of the steps that [select and change files](../how-to/process-files.md). On the command line a step is its kind and its settings,
-such as `--step 'send site=bank folder=in replaces'`. In REST and in exported files it is an object with the kind as `type`.
-For `checksum`, `publish`, `webhook`, `command` and `log`, see [accounts and routes](../how-to/accounts-and-routes.md).
+The settings of the steps of [routes](../how-to/accounts-and-routes.md) and [schedules](../how-to/schedules.md). On the command line a step is its
+kind and its settings, such as `--step 'send site=bank folder=in replaces'`. In REST and in exported files it is an object with the kind as `type`.
+
+- `DURATION` is a number of milliseconds. The command line and the console also accept a unit, such as `10s`.
+- A setting that ends in `…` is repeated for each value: `--step 'command program=scan.sh arguments=--deep arguments=\"a, b\"'`.
+- The command line reads the key of a webhook with `--webhook-key-stdin`. Responses in REST have `has_key` instead of `key` and `keep_key`.
 ";
 
 const SERVICES: &str = "# Services

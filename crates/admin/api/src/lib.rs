@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
-//! | `route`, `action`, `dry_run`, `automation`, `integration`, `integration_change` | file processing |
+//! | `route`, `step`, `action`, `dry_run`, `automation`, `integration`, `integration_change` | file processing |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
 //! | `administrator`, `session`, `api_token` | administrators |
@@ -16,7 +16,7 @@
 //! | `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
 //! | `nodes` | requests from one node to another |
 //! | `join_token`, `sealing`, `webhook` | formats that the admin server and the rest of a node share |
-//! | `settings` | settings of steps and services as users type them |
+//! | `settings`, `argument_lines` | settings of steps and services as users type them |
 //! | `stored_times` | times in stored settings, which release 0.8 reads differently |
 
 mod account;
@@ -26,6 +26,7 @@ mod action;
 mod activity;
 mod administrator;
 mod api_token;
+mod argument_lines;
 mod audit;
 mod authority;
 mod automation;
@@ -62,6 +63,7 @@ pub mod settings;
 mod ssh;
 mod statistics;
 mod status;
+mod step;
 pub mod stored_times;
 mod sync;
 mod time;
@@ -125,7 +127,7 @@ pub use parameter::{
 pub use partner_access::{AccessView, FolderRightsView, SharedFolderView};
 pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
-pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery, StepChange, StepView};
+pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery};
 pub use rule_text::check_rule_folder;
 pub use sealing::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 pub use secret::{RotationFinish, RotationRequest, RotationView, SecretExport, SecretView};
@@ -138,6 +140,7 @@ pub use status::{
     ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GatewayStatus, GmpStatus,
     NodeStatus, PortCertificate, ProcessStatus, ReadyStatus,
 };
+pub use step::{ChecksumStep, CommandStep, LogStep, PublishStep, StepChange, StepView, WebhookStep};
 pub use sync::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verification};
 pub use time::{from_ms, from_us, to_ms, to_us};
 pub use transaction_manager::{ManagerOperation, ManagerState, ManagerView};

@@ -2,13 +2,13 @@
 //!
 //! Both are derived from the REST schemas, so a new setting appears everywhere automatically.
 
-use flotilla_config::{DirectorySettings, Mismatch, PartnerMapping, RoleMapping, SignOnSettings};
+use flotilla_config::{DirectorySettings, Mismatch, PartnerMapping, RoleMapping, SignOnSettings, parse_milliseconds};
 use serde::Serialize;
 use serde_json::{Map, Value, json};
 use utoipa::PartialSchema;
 use utoipa::openapi::{RefOr, Schema};
 
-use crate::{Action, Service};
+use crate::{Action, Service, StepChange, StepView, argument_lines};
 
 /// The settings of one kind of step or service.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,8 +23,11 @@ pub struct Field {
     pub name: String,
     pub help: String,
     pub kind: FieldKind,
+    /// The JSON has no default for this field.
+    is_required: bool,
 }
 
+/// How a setting is entered. The kind follows from the field's type and its `#[schema]` attribute.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum FieldKind {
     Text,
@@ -33,6 +36,19 @@ pub enum FieldKind {
     /// Separated by commas or line breaks.
     List,
     Choice(Vec<String>),
+    /// A number whose name ends in `_ms`. Users may add a unit.
+    Milliseconds,
+    /// `format = "account"`: the name of an account.
+    Account,
+    /// `format = "pem"`: text of several lines, which listings abbreviate.
+    Pem,
+    /// `format = "argument"`: a list of arbitrary strings. A form has one on each line, and the command line one in each word.
+    Arguments,
+    /// `write_only` text. It is not trimmed, and not accepted on the command line, which other users can see.
+    Secret,
+    /// A `write_only` switch `keep_NAME`, which keeps the stored secret. A form offers it only if a secret is stored, and remembers that
+    /// in the hidden field named here.
+    KeepSecret(String),
 }
 
 /// An invalid setting.
@@ -67,37 +83,104 @@ fn text_of(value: &Value) -> String {
     }
 }
 
-impl Field {
+impl FieldKind {
     fn of(name: &str, schema: &Value) -> Self {
-        let kind = match (keyword(schema, "enum").and_then(Value::as_array), text_of(&schema["type"])) {
-            (Some(choices), _) => FieldKind::Choice(choices.iter().map(text_of).collect()),
-            (_, kind) if kind.contains("boolean") => FieldKind::Switch,
-            (_, kind) if kind.contains("integer") => FieldKind::Number,
-            (_, kind) if kind.contains("array") => FieldKind::List,
-            _ => FieldKind::Text,
-        };
-        Self { name: name.to_owned(), help: help_of(schema), kind }
+        if let Some(choices) = keyword(schema, "enum").and_then(Value::as_array) {
+            return Self::Choice(choices.iter().map(text_of).collect());
+        }
+        let is = |wanted: &str| text_of(&schema["type"]).contains(wanted);
+        let is_write_only = schema["writeOnly"] == true;
+        match schema.get("items").unwrap_or(schema)["format"].as_str() {
+            Some("account") => Self::Account,
+            Some("pem") => Self::Pem,
+            Some("argument") => Self::Arguments,
+            _ if is_write_only && is("boolean") => Self::KeepSecret(name.replacen("keep_", "has_", 1)),
+            _ if is_write_only => Self::Secret,
+            _ if is("boolean") => Self::Switch,
+            _ if is("integer") && name.ends_with("_ms") => Self::Milliseconds,
+            _ if is("integer") => Self::Number,
+            _ if is("array") => Self::List,
+            _ => Self::Text,
+        }
+    }
+}
+
+impl Field {
+    /// Removes the surrounding spaces, unless they are part of the value.
+    fn trim<'a>(&self, text: &'a str) -> &'a str {
+        if matches!(self.kind, FieldKind::Secret | FieldKind::Arguments) { text } else { text.trim() }
     }
 
     fn read(&self, text: &str) -> Result<Value, SettingError> {
+        let text = self.trim(text);
         let wrong = |wanted: &str| SettingError::new(&self.name, format!("{text:?} is not {wanted}"));
         match self.kind {
-            FieldKind::Text | FieldKind::Choice(_) => Ok(text.into()),
+            FieldKind::Text | FieldKind::Choice(_) | FieldKind::Account | FieldKind::Pem | FieldKind::Secret => {
+                Ok(text.into())
+            }
             FieldKind::Number => text.parse::<u32>().map(Value::from).map_err(|_| wrong("a whole number")),
+            FieldKind::Milliseconds => {
+                parse_milliseconds(text).map(Value::from).map_err(|error| SettingError::new(&self.name, error))
+            }
             FieldKind::List => Ok(text.split([',', '\n']).map(str::trim).filter(|one| !one.is_empty()).collect()),
-            FieldKind::Switch => match text.to_ascii_lowercase().as_str() {
+            FieldKind::Arguments => argument_lines::read(text).map(Value::from).map_err(|index| {
+                let remedy = r#"write it as in JSON: "two\nlines", "\"quoted\"""#;
+                SettingError::new(&self.name, format!("argument {} is not quoted correctly; {remedy}", index + 1))
+            }),
+            FieldKind::Switch | FieldKind::KeepSecret(_) => match text.to_ascii_lowercase().as_str() {
                 "true" | "yes" | "on" => Ok(true.into()),
                 "false" | "no" | "off" => Ok(false.into()),
                 _ => Err(wrong("true or false")),
             },
         }
     }
+
+    /// The text that [`Field::read`] turns into this value.
+    fn write(&self, value: &Value) -> String {
+        match (&self.kind, value) {
+            (FieldKind::Arguments, Value::Array(values)) => {
+                argument_lines::write(&values.iter().map(text_of).collect::<Vec<_>>())
+            }
+            _ => text_of(value),
+        }
+    }
+
+    /// Converts the text after `=` in a word of the command line, or its absence, into the text of a form field.
+    fn text_of_word(&self, text: Option<&str>) -> Result<String, String> {
+        match (&self.kind, text) {
+            (FieldKind::Secret, _) => Err("a secret must be given on standard input; see --help".to_owned()),
+            (FieldKind::Switch | FieldKind::KeepSecret(_), None) => Ok("true".to_owned()),
+            (_, None) => Err(format!("the value is missing: write {}=VALUE", self.name)),
+            (FieldKind::Arguments, Some(text)) => Ok(argument_lines::write(&[text.to_owned()])),
+            // An unset shell variable must not turn `folder=$DIR` into the top folder.
+            (_, Some(text)) if text.trim().is_empty() => Err("the value is empty".to_owned()),
+            (_, Some(text)) => Ok(text.to_owned()),
+        }
+    }
+
+    /// The value as words of the command line.
+    fn words(&self, value: &Value) -> Vec<String> {
+        match (&self.kind, value) {
+            (FieldKind::Arguments, Value::Array(values)) => {
+                values.iter().map(|value| word(&self.name, &text_of(value))).collect()
+            }
+            (FieldKind::Pem, _) => vec![word(&self.name, "(PEM)")],
+            _ => vec![word(&self.name, &text_of(value))],
+        }
+    }
+}
+
+fn word(name: &str, text: &str) -> String {
+    let needs_quotes = text.is_empty() || text.contains([' ', '"', '\'']) || text.contains(char::is_control);
+    if needs_quotes { format!("{name}={text:?}") } else { format!("{name}={text}") }
 }
 
 impl Settings {
-    /// The settings of a kind of [`Action`] or [`Service`]. The two never share a kind name.
+    /// The settings of a kind of step or [`Service`]. The two never share a kind name.
     pub fn of(kind: &str) -> Option<Self> {
-        Action::schema(kind).or_else(|| Service::settings_schema(kind)).map(|schema| Self::described_by(&schema))
+        StepChange::settings_schema(kind)
+            .or_else(|| Service::settings_schema(kind))
+            .map(|schema| Self::described_by(&schema))
     }
 
     /// The settings of a service, a directory or a provider.
@@ -113,7 +196,13 @@ impl Settings {
     fn described_by(schema: &RefOr<Schema>) -> Self {
         let schema = json!(schema);
         let properties = schema["properties"].as_object().into_iter().flatten();
-        let mut fields: Vec<_> = properties.map(|(name, schema)| Field::of(name, schema)).collect();
+        let field = |(name, property): (&String, &Value)| Field {
+            name: name.clone(),
+            help: help_of(property),
+            kind: FieldKind::of(name, property),
+            is_required: schema["required"].as_array().is_some_and(|names| names.contains(&json!(name))),
+        };
+        let mut fields: Vec<_> = properties.map(field).collect();
         fields.sort_by_key(|field| (!field.help.starts_with("Required"), field.kind == FieldKind::Switch));
         Self { help: help_of(&schema), fields }
     }
@@ -131,7 +220,7 @@ impl Settings {
             let value = match field.name.as_str() {
                 "partners" => json!([text.parse::<PartnerMapping>().map_err(wrong)?]),
                 "roles" => json!([text.parse::<RoleMapping>().map_err(wrong)?]),
-                _ => field.read(text.trim())?,
+                _ => field.read(text)?,
             };
             match (values.get_mut(&field.name), value) {
                 (Some(Value::Array(list)), Value::Array(more)) => list.extend(more),
@@ -144,41 +233,56 @@ impl Settings {
 
     /// Converts words such as `site=bank`, or the bare name of a switch, into pairs.
     pub fn pairs(&self, words: &[String]) -> Result<Vec<(String, String)>, SettingError> {
-        let pair = |word: &String| match word.split_once('=') {
-            // An unset shell variable must not turn `folder=$DIR` into the top folder.
-            Some((name, text)) if text.trim().is_empty() => Err(SettingError::new(name, "the value is empty")),
-            Some((name, text)) => Ok((name.to_owned(), text.to_owned())),
-            None if self.field(word)?.kind == FieldKind::Switch => Ok((word.clone(), "true".to_owned())),
-            None => Err(SettingError::new(word, format!("the value is missing: write {word}=VALUE"))),
+        let pair = |word: &String| {
+            let (name, text) = word.split_once('=').map_or((word.as_str(), None), |(name, text)| (name, Some(text)));
+            let text = self.field(name)?.text_of_word(text).map_err(|message| SettingError::new(name, message))?;
+            Ok((name.to_owned(), text))
         };
         words.iter().map(pair).collect()
     }
 
+    pub(crate) fn names(&self) -> Vec<&str> {
+        self.fields.iter().map(|field| field.name.as_str()).collect()
+    }
+
     fn field(&self, name: &str) -> Result<&Field, SettingError> {
         self.fields.iter().find(|field| field.name == name.replace('-', "_")).ok_or_else(|| {
-            let names: Vec<_> = self.fields.iter().map(|field| field.name.as_str()).collect();
+            let names = self.names();
             let known = if names.is_empty() { "none".to_owned() } else { names.join(", ") };
             SettingError::new(name, format!("there is no such setting; the settings are: {known}"))
         })
     }
 
-    /// `build` is called after each pair, so that an error is attributed to the setting that caused it. Empty values are skipped.
-    fn read<T>(
-        kind: &str,
-        pairs: &[(String, String)],
+    fn of_known(kind: &str) -> Result<Self, SettingError> {
+        Self::of(kind).ok_or_else(|| SettingError::new("type", format!("{kind:?} does not exist")))
+    }
+
+    /// Reads the pairs as JSON values. Empty values and the hidden fields of a form are skipped.
+    fn values(&self, pairs: &[(String, String)]) -> Result<Map<String, Value>, SettingError> {
+        let is_hidden = |name: &String| {
+            self.fields.iter().any(|field| matches!(&field.kind, FieldKind::KeepSecret(hidden) if hidden == name))
+        };
+        let is_given = |(name, text): &&(String, String)| {
+            !is_hidden(name) && !self.field(name).map_or(text.trim(), |field| field.trim(text)).is_empty()
+        };
+        self.patch(&pairs.iter().filter(is_given).cloned().collect::<Vec<_>>(), &[])
+    }
+
+    /// Calls `build` with the required values, and again after adding each other value, so that an error names the setting that caused it.
+    fn build<T>(
+        &self,
+        mut values: Map<String, Value>,
         build: impl Fn(Map<String, Value>) -> serde_json::Result<T>,
     ) -> Result<T, SettingError> {
-        let settings = Self::of(kind).ok_or_else(|| SettingError::new("type", format!("{kind:?} does not exist")))?;
-        let mut values = Map::new();
-        let mut built = build(Map::new()).map_err(|error| SettingError::new("type", error))?;
-        for (name, text) in pairs.iter().filter(|(_, text)| !text.trim().is_empty()) {
-            let field = settings.field(name)?;
-            match (values.get_mut(&field.name), field.read(text.trim())?) {
-                (Some(Value::Array(list)), Value::Array(more)) => list.extend(more),
-                (Some(_), _) => return Err(SettingError::new(name, "the setting is specified twice")),
-                (None, value) => drop(values.insert(field.name.clone(), value)),
-            }
-            built = build(values.clone()).map_err(|error| SettingError::new(&field.name, error))?;
+        let mut accepted = Map::new();
+        for Field { name, .. } in self.fields.iter().filter(|field| field.is_required) {
+            let value = values.remove(name).ok_or_else(|| SettingError::new(name, "a value is required"))?;
+            accepted.insert(name.clone(), value);
+        }
+        let mut built = build(accepted.clone()).map_err(|error| SettingError::new("type", error))?;
+        for (name, value) in values {
+            accepted.insert(self.field(&name)?.name.clone(), value);
+            built = build(accepted.clone()).map_err(|error| SettingError::new(&name, error))?;
         }
         Ok(built)
     }
@@ -206,14 +310,43 @@ fn pairs_of(value: &Value) -> Vec<(String, String)> {
     fields.map(|(name, value)| (name.clone(), text_of(value))).collect()
 }
 
-impl Action {
+impl StepChange {
     pub fn from_pairs(kind: &str, pairs: &[(String, String)]) -> Result<Self, SettingError> {
-        Settings::read(kind, pairs, |mut values| {
-            values.insert("type".to_owned(), kind.into());
-            serde_json::from_value(values.into())
-        })
+        Self::from_values(kind, Settings::of_known(kind)?.values(pairs)?)
     }
 
+    /// Builds a step from the JSON values of its settings.
+    pub fn from_values(kind: &str, values: Map<String, Value>) -> Result<Self, SettingError> {
+        Settings::of_known(kind)?.build(values, |mut fields| {
+            fields.insert("type".to_owned(), kind.into());
+            Self::from_fields(fields)
+        })
+    }
+}
+
+impl StepView {
+    /// The settings that are not unset, off or empty, in the order of the form.
+    fn values(&self) -> impl Iterator<Item = (Field, Value)> {
+        let values = without_defaults(self.as_change());
+        let fields = Settings::of(self.as_change().kind()).into_iter().flat_map(|settings| settings.fields);
+        fields.filter_map(move |field| values.get(&field.name).cloned().map(|value| (field, value)))
+    }
+
+    /// The settings as the fields of a form.
+    pub fn pairs(&self) -> Vec<(String, String)> {
+        self.values().map(|(field, value)| (field.name.clone(), field.write(&value))).collect()
+    }
+
+    /// The settings as they are written on the command line.
+    pub fn in_words(&self) -> String {
+        match self.as_change() {
+            StepChange::Action(action) => action.in_words(),
+            _ => self.values().flat_map(|(field, value)| field.words(&value)).collect::<Vec<_>>().join(" "),
+        }
+    }
+}
+
+impl Action {
     /// The settings that differ from their defaults.
     pub fn pairs(&self) -> Vec<(String, String)> {
         pairs_of(&without_defaults(self))
@@ -221,16 +354,14 @@ impl Action {
 
     /// The settings as they are written on the command line.
     pub fn in_words(&self) -> String {
-        let word = |(name, text): (String, String)| {
-            if text.contains([' ', '\n', '"', '\'']) { format!("{name}={text:?}") } else { format!("{name}={text}") }
-        };
-        self.pairs().into_iter().map(word).collect::<Vec<_>>().join(" ")
+        self.pairs().iter().map(|(name, text)| word(name, text)).collect::<Vec<_>>().join(" ")
     }
 }
 
 impl Service {
     pub fn from_pairs(kind: &str, pairs: &[(String, String)]) -> Result<Self, SettingError> {
-        Settings::read(kind, pairs, |values| serde_json::from_value(json!({ kind: values })))
+        let settings = Settings::of_known(kind)?;
+        settings.build(settings.values(pairs)?, |values| serde_json::from_value(json!({ kind: values })))
     }
 
     /// The settings that differ from their defaults.
@@ -243,18 +374,18 @@ impl Service {
 mod tests {
     use super::*;
 
-    fn read(line: &str) -> Result<Action, SettingError> {
+    fn read(line: &str) -> Result<StepChange, SettingError> {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        Action::from_pairs(&words[0], &Settings::of(&words[0]).unwrap().pairs(&words[1..])?)
+        StepChange::from_pairs(&words[0], &Settings::of(&words[0]).unwrap().pairs(&words[1..])?)
     }
 
     #[test]
     fn settings_round_trip_through_text() {
-        let action = read("fetch site=bank names=*.csv names=*.xml stable-for=2m deletes").unwrap();
+        let step = read("fetch site=bank names=*.csv names=*.xml stable-for=2m deletes").unwrap();
         let expected =
             json!({"type": "fetch", "site": "bank", "names": ["*.csv", "*.xml"], "stable_for": "2m", "deletes": true});
-        assert_eq!(without_defaults(&action), expected);
-        assert_eq!(read(&format!("fetch {}", action.in_words())), Ok(action));
+        assert_eq!(without_defaults(&step), expected);
+        assert_eq!(read(&format!("fetch {}", StepView::from(step.clone()).in_words())), Ok(step));
     }
 
     #[test]
@@ -268,6 +399,8 @@ mod tests {
             ("select recursive=maybe", "recursive"),
             ("compress format=rar", "format"),
             ("decompress max_files=-1", "max_files"),
+            ("webhook url=http://a/ key=hush", "key"),
+            ("webhook idempotent", "url"),
         ] {
             assert_eq!(read(line).unwrap_err().field, field, "{line}");
         }
@@ -275,7 +408,7 @@ mod tests {
 
     #[test]
     fn every_setting_has_help() {
-        for kind in Action::KINDS.iter().chain(&flotilla_model::Integration::SERVICES) {
+        for kind in StepChange::kinds().iter().chain(&flotilla_model::Integration::SERVICES) {
             let settings = Settings::of(kind).unwrap();
             assert!(
                 !settings.help.is_empty() && settings.fields.iter().all(|field| !field.help.is_empty()),

@@ -1,4 +1,4 @@
-//! Form handling: authenticating the sender, reading fields and file uploads (RFC 7578), and the settings fields of actions and services.
+//! Form handling: authenticating the sender, reading fields and file uploads (RFC 7578), and the settings fields of steps and services.
 
 use std::convert::Infallible;
 use std::future::Future;
@@ -205,16 +205,35 @@ impl<'a> SettingsForm<'a> {
         self.settings.as_ref().map_or("", |settings| &settings.help)
     }
 
-    fn value(&self, field: &Field) -> &str {
-        self.values.iter().find(|(name, _)| *name == field.name).map_or("", |(_, value)| value)
+    fn value(&self, name: &str) -> &str {
+        self.values.iter().find(|(field, _)| field == name).map_or("", |(_, value)| value)
     }
 
+    fn is_on(&self, name: &str) -> bool {
+        matches!(self.value(name), "true" | "on")
+    }
+
+    /// Turns `time_zone` into `Time zone`, `ca_pem` into `CA PEM`, and `timeout_ms` into `Timeout`.
     fn label(&self, field: &Field) -> String {
-        field.name[..1].to_uppercase() + &field.name[1..].replace('_', " ")
+        let word =
+            |word: &str| if ["ca", "pem", "url"].contains(&word) { word.to_uppercase() } else { word.to_owned() };
+        let words = field.name.trim_end_matches("_ms").split('_').map(word).collect::<Vec<_>>().join(" ");
+        words[..1].to_uppercase() + &words[1..]
     }
 
     fn has_lines(&self, field: &Field) -> bool {
-        ["body", "public_key", "holidays", "host_keys"].contains(&field.name.as_str())
+        matches!(field.kind, FieldKind::Pem | FieldKind::Arguments)
+            || ["body", "public_key", "holidays", "host_keys"].contains(&field.name.as_str())
+    }
+
+    /// The part of the help that explains how to type the value.
+    fn syntax(&self, field: &Field) -> &'static str {
+        match field.kind {
+            FieldKind::List => " Separate several with commas.",
+            FieldKind::Arguments => " Write one on each line; `\"\"` is an empty argument.",
+            FieldKind::Milliseconds => " In ms, or with a unit: 10 s.",
+            _ => "",
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_api::{RouteChange, StepChange};
+use flotilla_api::{CommandStep, RouteChange, StepChange};
 use flotilla_model::{Account, AccountName, Command, FilePath, FileStored, PutAccount};
 use reqwest::{Response, StatusCode};
 
@@ -205,13 +205,7 @@ async fn saving_an_unedited_route_leaves_it_unchanged() {
     let harness = Harness::start().await;
     add_account(&harness.log, "ann");
     let arguments = ["", "--deep", "two\nlines", "\"quoted\" & <plain>"].map(str::to_owned).to_vec();
-    let step = StepChange::Command {
-        program: "scan.sh".to_owned(),
-        arguments,
-        timeout_ms: 5,
-        idempotent: false,
-        returns_files: false,
-    };
+    let step = StepChange::Command(CommandStep { arguments, timeout_ms: 5, ..CommandStep::new("scan.sh") });
     let route = RouteChange { steps: vec![step], lane: None, priority: None };
     harness.local().put_route("ann", None, &route, None).await.unwrap();
     let steps = || harness.log.state().routes.get(&AccountName::parse("ann").unwrap()).unwrap().steps.clone();

@@ -47,7 +47,6 @@ pub(crate) fn document() -> &'static Document {
     DOCUMENT.get_or_init(|| {
         // Convert to a JSON tree with sorted keys first, so that the output is deterministic.
         let mut tree = serde_json::to_value(describe(operations())).unwrap_or_default();
-        add_actions(&mut tree);
         tell_unsigned(&mut tree);
         let json = serde_json::to_string_pretty(&tree).unwrap_or_default() + "\n";
         Document { tree, json: json.into() }
@@ -58,21 +57,6 @@ fn operations() -> Vec<Operation> {
     let mut routes = Routes::to_describe();
     resources::add(&mut routes);
     routes.into_operations()
-}
-
-/// Adds the actions as further variants of a step, because the derived schemas omit them.
-fn add_actions(tree: &mut Value) {
-    use flotilla_api::Action;
-    for kind in Action::KINDS {
-        let mut schema = serde_json::json!(Action::schema(kind));
-        schema["properties"]["type"] = serde_json::json!({"type": "string", "enum": [kind]});
-        schema["required"] = serde_json::json!(["type"]);
-        for step in ["StepChange", "StepView"] {
-            if let Some(alternatives) = tree["components"]["schemas"][step]["oneOf"].as_array_mut() {
-                alternatives.push(schema.clone());
-            }
-        }
-    }
 }
 
 /// Corrects the schemas of unsigned numbers. The generated formats are signed, so they would reject the upper half of the range.

@@ -245,7 +245,7 @@ async fn keys_kept(
     (account, kind): (&AccountName, &KindPattern),
     expected_version: Option<u64>,
 ) -> Result<Vec<Step>, ApiError> {
-    if !given.iter().any(|step| matches!(step, StepChange::Webhook { keep_key: true, .. })) {
+    if !given.iter().filter_map(StepChange::webhook).any(|webhook| webhook.keep_key) {
         return Ok(Vec::new());
     }
     let state = admin.fresh_view().await?.state;

@@ -1,7 +1,7 @@
 //! Converts route steps from the API form to the stored form, and back without their secrets.
 
 use flotilla_api::settings::SettingError;
-use flotilla_api::{Action, StepChange, StepView};
+use flotilla_api::{Action, ChecksumStep, CommandStep, LogStep, PublishStep, StepChange, StepView, WebhookStep};
 use flotilla_model::{AccountName, Sealed, State, Step, Webhook};
 use flotilla_pki::{Purpose, ReceiverAuthorities, SecretHandle};
 use flotilla_routes::{action_of, check_release, references, step_of};
@@ -42,8 +42,10 @@ pub fn check(change: StepChange, position: usize, secrets: &SecretHandle) -> Res
 fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHandle) -> Result<Step, ApiError> {
     let field = |name: &str| format!("steps[{position}].{name}");
     match change {
-        StepChange::Checksum { reads_file } => Ok(if reads_file { Step::ChecksumOfFile } else { Step::Checksum }),
-        StepChange::Publish { account, folder, replaces } => {
+        StepChange::Checksum(ChecksumStep { reads_file }) => {
+            Ok(if reads_file { Step::ChecksumOfFile } else { Step::Checksum })
+        }
+        StepChange::Publish(PublishStep { account, folder, replaces }) => {
             let account =
                 AccountName::parse(&account).map_err(|error| ApiError::invalid(field("account"), error.to_string()))?;
             // Use the form that earlier releases understand where possible.
@@ -53,17 +55,17 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
                 Step::Publish { account, folder }
             })
         }
-        StepChange::Webhook { url, key, keep_key, timeout_ms, idempotent, ca_pem } => {
+        StepChange::Webhook(WebhookStep { url, key, keep_key, timeout_ms, idempotent, ca_pem }) => {
             check_url(&url).map_err(|detail| {
                 ApiError::invalid(field("url"), detail).mend("use a URL like https://example.org/received")
             })?;
             check_timeout(timeout_ms, TIMEOUT_MS_MAX)
                 .map_err(|detail| ApiError::invalid(field("timeout_ms"), detail))?;
             let key = match key {
-                Some(key) if key.is_empty() || key.len() > KEY_BYTES_MAX => {
+                Some(key) if key.as_str().is_empty() || key.as_str().len() > KEY_BYTES_MAX => {
                     return Err(ApiError::invalid(field("key"), format!("a key must have 1 to {KEY_BYTES_MAX} bytes")));
                 }
-                Some(key) => Some(seal(&key, secrets)?),
+                Some(key) => Some(seal(key.as_str(), secrets)?),
                 None if keep_key => {
                     let error =
                         || ApiError::invalid(field("keep_key"), "the route has no webhook with this URL and a key");
@@ -80,7 +82,7 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
                 Webhook { url: &url, key: key.as_ref(), timeout_ms, idempotent, authorities_pem: ca_pem.as_deref() };
             Ok(webhook.into())
         }
-        StepChange::Command { program, arguments, timeout_ms, idempotent, returns_files } => {
+        StepChange::Command(CommandStep { program, arguments, timeout_ms, idempotent, returns_files }) => {
             check_command(&program, &arguments, timeout_ms, position)?;
             Ok(if returns_files {
                 Step::CommandWithFiles { program, arguments, timeout_ms }
@@ -89,7 +91,7 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
             })
         }
         StepChange::Action(action) => read_action(&action).map_err(|error| at_step(position, error)),
-        StepChange::Log { message } => {
+        StepChange::Log(LogStep { message }) => {
             // A line break would allow a message to forge other log lines.
             if message.is_empty() || message.len() > MESSAGE_BYTES_MAX || message.contains(char::is_control) {
                 let detail = format!("a message must be a single line of 1 to {MESSAGE_BYTES_MAX} bytes");
@@ -144,45 +146,53 @@ pub(super) fn check_new(state: &State, step: &Step) -> Result<(), SettingError> 
 }
 
 pub(super) fn describe(step: &Step) -> StepView {
+    change_of(step).into()
+}
+
+/// The change that saves a step unmodified.
+fn change_of(step: &Step) -> StepChange {
     if let Some(webhook) = step.webhook() {
-        return StepView::Webhook {
+        return StepChange::Webhook(WebhookStep {
             url: webhook.url.to_owned(),
-            has_key: webhook.key.is_some(),
+            key: None,
+            keep_key: webhook.key.is_some(),
             timeout_ms: webhook.timeout_ms,
             idempotent: webhook.idempotent,
             ca_pem: webhook.authorities_pem.map(str::to_owned),
-        };
+        });
     }
     match step {
-        Step::Checksum => StepView::Checksum { reads_file: false },
-        Step::ChecksumOfFile => StepView::Checksum { reads_file: true },
+        Step::Checksum => StepChange::Checksum(ChecksumStep { reads_file: false }),
+        Step::ChecksumOfFile => StepChange::Checksum(ChecksumStep { reads_file: true }),
         Step::Publish { account, folder } => {
-            StepView::Publish { account: account.to_string(), folder: folder.clone(), replaces: false }
+            StepChange::Publish(PublishStep { account: account.to_string(), folder: folder.clone(), replaces: false })
         }
-        Step::PublishWith { account, folder, replaces } => {
-            StepView::Publish { account: account.to_string(), folder: folder.clone(), replaces: *replaces }
-        }
-        Step::Command { program, arguments, timeout_ms, idempotent } => StepView::Command {
+        Step::PublishWith { account, folder, replaces } => StepChange::Publish(PublishStep {
+            account: account.to_string(),
+            folder: folder.clone(),
+            replaces: *replaces,
+        }),
+        Step::Command { program, arguments, timeout_ms, idempotent } => StepChange::Command(CommandStep {
             program: program.clone(),
             arguments: arguments.clone(),
             timeout_ms: *timeout_ms,
             idempotent: *idempotent,
             returns_files: false,
-        },
-        Step::CommandWithFiles { program, arguments, timeout_ms } => StepView::Command {
+        }),
+        Step::CommandWithFiles { program, arguments, timeout_ms } => StepChange::Command(CommandStep {
             program: program.clone(),
             arguments: arguments.clone(),
             timeout_ms: *timeout_ms,
             idempotent: true,
             returns_files: true,
-        },
+        }),
         Step::Action { .. } | Step::When { .. } | Step::Scan { .. } | Step::OnFailure => match action_of(step) {
-            Some(action) => StepView::Action(Box::new(action)),
-            None => {
-                StepView::Log { message: format!("this node cannot read the settings of the step {}", step.kind()) }
-            }
+            Some(action) => StepChange::Action(Box::new(action)),
+            None => StepChange::Log(LogStep {
+                message: format!("this node cannot read the settings of the step {}", step.kind()),
+            }),
         },
-        Step::Log { message } => StepView::Log { message: message.clone() },
+        Step::Log { message } => StepChange::Log(LogStep { message: message.clone() }),
         Step::Webhook { .. } | Step::WebhookWith { .. } => unreachable!("described above"),
     }
 }
@@ -235,6 +245,7 @@ fn check_url(url: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use flotilla_api::Password;
     use flotilla_pki::{ClusterSecret, SecretSet};
 
     use super::*;
@@ -244,8 +255,7 @@ mod tests {
     }
 
     fn webhook(url: &str, key: Option<&str>, timeout_ms: u64) -> StepChange {
-        let (url, key) = (url.to_owned(), key.map(str::to_owned));
-        StepChange::Webhook { url, key, keep_key: false, timeout_ms, idempotent: false, ca_pem: None }
+        StepChange::Webhook(WebhookStep { key: key.map(Password::new), timeout_ms, ..WebhookStep::new(url) })
     }
 
     #[test]
@@ -264,17 +274,21 @@ mod tests {
     fn a_key_is_kept_only_for_the_same_url() {
         let secrets = secrets();
         let former = [read(webhook("https://a.example/", Some("hush hush"), 5), 0, &[], &secrets).unwrap()];
-        let keeping = |url: &str| StepChange::Webhook {
-            url: url.to_owned(),
-            key: None,
-            keep_key: true,
-            timeout_ms: 5,
-            idempotent: false,
-            ca_pem: None,
-        };
+        let keeping =
+            |url: &str| StepChange::Webhook(WebhookStep { keep_key: true, timeout_ms: 5, ..WebhookStep::new(url) });
         assert_eq!(read(keeping("https://a.example/"), 0, &former, &secrets).unwrap(), former[0]);
         let error = read(keeping("https://b.example/"), 0, &former, &secrets).unwrap_err();
         assert_eq!(error.field.as_deref(), Some("steps[0].keep_key"));
+    }
+
+    #[test]
+    fn a_new_key_takes_precedence_over_keeping_the_old_one() {
+        let (secrets, url) = (secrets(), "https://a.example/");
+        let former = [read(webhook(url, Some("old"), 5), 0, &[], &secrets).unwrap()];
+        let both = WebhookStep { key: Some(Password::new("new")), keep_key: true, ..WebhookStep::new(url) };
+        let Sealed(sealed) = key_of(&[read(StepChange::Webhook(both), 0, &former, &secrets).unwrap()], url).unwrap();
+        let key = secrets.current().current().derive(Purpose::SealedValues);
+        assert_eq!(key.open(WEBHOOK_KEY_CONTEXT, &sealed).unwrap().as_slice(), b"new");
     }
 
     /// Made with `openssl req -x509 -newkey ed25519 -nodes -days 36500 -subj "/CN=Company CA"`.
@@ -293,18 +307,13 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
     #[test]
     fn only_certificates_are_kept_from_a_webhook_ca_file() {
         let secrets = secrets();
-        let change = |url: &str, pem: &str| StepChange::Webhook {
-            url: url.to_owned(),
-            key: None,
-            keep_key: false,
-            timeout_ms: 5,
-            idempotent: false,
-            ca_pem: Some(pem.to_owned()),
+        let change = |url: &str, pem: &str| {
+            StepChange::Webhook(WebhookStep { ca_pem: Some(pem.to_owned()), ..WebhookStep::new(url) })
         };
         let key = "-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n";
         let step = read(change("https://a.example/", &format!("{key}{COMPANY_CA}")), 0, &[], &secrets).unwrap();
         assert_eq!(step.webhook().unwrap().authorities_pem, Some(COMPANY_CA));
-        assert!(matches!(describe(&step), StepView::Webhook { ca_pem: Some(pem), .. } if pem == COMPANY_CA));
+        assert_eq!(describe(&step).as_change(), &change("https://a.example/", COMPANY_CA));
         for (url, pem) in [
             ("http://a.example/", COMPANY_CA),
             ("https://a.example/", ""),
@@ -319,17 +328,11 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
 
     fn command(program: &str, arguments: &[&str], timeout_ms: u64) -> StepChange {
         let arguments = arguments.iter().map(|argument| (*argument).to_owned()).collect();
-        StepChange::Command {
-            program: program.to_owned(),
-            arguments,
-            timeout_ms,
-            idempotent: false,
-            returns_files: false,
-        }
+        StepChange::Command(CommandStep { arguments, timeout_ms, ..CommandStep::new(program) })
     }
 
     fn log(message: &str) -> StepChange {
-        StepChange::Log { message: message.to_owned() }
+        StepChange::Log(LogStep { message: message.to_owned() })
     }
 
     #[test]
@@ -349,7 +352,8 @@ AQH/BAUwAwEB/zAFBgMrZXADQQBTeOotrvKf3ygyJUSf27SRo43PSkxGe6V9iOGl
     #[test]
     fn errors_in_steps_name_their_field() {
         let long = format!("https://example.org/{}", "x".repeat(URL_BYTES_MAX));
-        let publish = StepChange::Publish { account: "a b".to_owned(), folder: String::new(), replaces: false };
+        let publish =
+            StepChange::Publish(PublishStep { account: "a b".to_owned(), folder: String::new(), replaces: false });
         for (change, field) in [
             (webhook("ftp://example.org", None, 5), "steps[3].url"),
             (webhook("file:///etc/passwd", None, 5), "steps[3].url"),

@@ -1,6 +1,8 @@
 //! Accounts and their routes.
 
-use flotilla_api::{AccountChange, AdministratorChange, RouteChange, StepChange, StepView};
+use flotilla_api::{
+    AccountChange, AdministratorChange, ChecksumStep, Password, PublishStep, RouteChange, StepChange, WebhookStep,
+};
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_model::AccountName;
 
@@ -98,29 +100,32 @@ async fn a_route_round_trips_without_its_key_and_can_be_removed() {
         client.put_account(name, &with_password("good password"), None).await.unwrap();
     }
     assert_eq!(code(client.route("ann", None).await), "not-found");
-    let webhook = StepChange::Webhook {
-        url: "https://example.org/received".to_owned(),
-        key: Some("hush hush".to_owned()),
-        keep_key: false,
+    let webhook = StepChange::Webhook(WebhookStep {
+        key: Some(Password::new("hush hush")),
         timeout_ms: 1000,
         idempotent: true,
-        ca_pem: None,
-    };
-    let publish = StepChange::Publish { account: "bob".to_owned(), folder: "in".to_owned(), replaces: false };
+        ..WebhookStep::new("https://example.org/received")
+    });
+    let publish =
+        StepChange::Publish(PublishStep { account: "bob".to_owned(), folder: "in".to_owned(), replaces: false });
     let change = RouteChange {
-        steps: vec![StepChange::Checksum { reads_file: false }, publish, webhook],
+        steps: vec![StepChange::Checksum(ChecksumStep::default()), publish, webhook],
         ..RouteChange::default()
     };
     let done = client.put_route("ann", None, &change, None).await.unwrap();
     let route = client.route("ann", None).await.unwrap();
     assert_eq!(route.version, done.version.unwrap());
-    assert_eq!(route.steps[0], StepView::Checksum { reads_file: false });
-    assert!(matches!(&route.steps[2], StepView::Webhook { has_key: true, timeout_ms: 1000, .. }));
+    assert_eq!(route.steps[0].as_change(), &StepChange::Checksum(ChecksumStep::default()));
+    assert!(matches!(
+        route.steps[2].as_change(),
+        StepChange::Webhook(WebhookStep { key: None, keep_key: true, timeout_ms: 1000, .. })
+    ));
     assert_eq!(client.routes(None).await.unwrap(), [route]);
 
-    let stranger = StepChange::Publish { account: "carl".to_owned(), folder: String::new(), replaces: false };
+    let stranger =
+        StepChange::Publish(PublishStep { account: "carl".to_owned(), folder: String::new(), replaces: false });
     let wrong =
-        RouteChange { steps: vec![StepChange::Checksum { reads_file: false }, stranger], ..RouteChange::default() };
+        RouteChange { steps: vec![StepChange::Checksum(ChecksumStep::default()), stranger], ..RouteChange::default() };
     let error = client.put_route("ann", None, &wrong, None).await;
     assert_eq!(error.unwrap_err().problem().unwrap().field.as_deref(), Some("steps[1].account"));
     assert_eq!(code(client.put_route("carl", None, &change, None).await), "not-found");

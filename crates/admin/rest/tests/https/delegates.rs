@@ -1,7 +1,8 @@
 //! The permissions of delegates: they see and change the resources of their own accounts, and nothing else.
 
 use flotilla_api::{
-    AccountChange, AdministratorChange, ApiTokenRequest, EventQuery, StatisticsQuery, StepChange, TransferQuery,
+    AccountChange, AdministratorChange, ApiTokenRequest, ChecksumStep, EventQuery, StatisticsQuery, StepChange,
+    TransferQuery,
 };
 use flotilla_model::{AccountName, AdministratorRole, Command, TransferId};
 
@@ -60,7 +61,7 @@ async fn delegates_control_only_the_events_of_their_accounts() {
     assert_eq!((refused.changed, refused.refused[0].code.as_str()), (0, "not-found"), "as of several");
     assert_eq!(code(dora.cancel_event(2).await), "not-found");
     assert_eq!(
-        code(dora.retry_events(&[1], Some(vec![StepChange::Checksum { reads_file: false }])).await),
+        code(dora.retry_events(&[1], Some(vec![StepChange::Checksum(ChecksumStep::default())])).await),
         "forbidden",
         "a route of their own"
     );

@@ -1,6 +1,6 @@
 //! Manual operations on events, singly and in bulk.
 
-use flotilla_api::{EventQuery, Resolution, ResolveRequest, StepChange};
+use flotilla_api::{EventQuery, Password, PublishStep, Resolution, ResolveRequest, StepChange, WebhookStep};
 use flotilla_model::{EventId, Step, WorkEnd};
 
 use crate::harness::{Harness, PASSWORD, code};
@@ -18,14 +18,12 @@ async fn three_dead_letters() -> Harness {
 }
 
 fn another_webhook() -> StepChange {
-    StepChange::Webhook {
-        url: "https://example.org/repaired".to_owned(),
-        key: Some("hush hush".to_owned()),
-        keep_key: false,
+    StepChange::Webhook(WebhookStep {
+        key: Some(Password::new("hush hush")),
         timeout_ms: 1000,
         idempotent: true,
-        ca_pem: None,
-    }
+        ..WebhookStep::new("https://example.org/repaired")
+    })
 }
 
 #[actix_web::test]
@@ -76,7 +74,8 @@ async fn retrying_with_other_steps_requires_an_administrator() {
     let steps = || Some(vec![another_webhook()]);
     assert_eq!(code(operator.retry_events(&[1], steps()).await), "forbidden");
     assert_eq!(code(root.retry_events(&[1], Some(vec![])).await), "invalid-value");
-    let nobody = StepChange::Publish { account: "nobody".to_owned(), folder: String::new(), replaces: false };
+    let nobody =
+        StepChange::Publish(PublishStep { account: "nobody".to_owned(), folder: String::new(), replaces: false });
     let error = root.retry_events(&[1], Some(vec![another_webhook(), nobody])).await.unwrap_err();
     assert_eq!(error.problem().unwrap().field.as_deref(), Some("steps[1].account"));
     assert_eq!(operator.event(1).await.unwrap().state, "dead", "nothing was changed by what was refused");

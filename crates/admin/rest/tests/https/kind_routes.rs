@@ -2,17 +2,10 @@
 
 use crate::harness::{Harness, code};
 use crate::queue::{account, add_account};
-use flotilla_api::{RouteChange, StepChange, StepView};
+use flotilla_api::{ChecksumStep, PublishStep, RouteChange, StepChange, WebhookStep};
 
 fn webhook() -> StepChange {
-    StepChange::Webhook {
-        url: "https://example.org/".to_owned(),
-        key: None,
-        keep_key: false,
-        timeout_ms: 1000,
-        idempotent: true,
-        ca_pem: None,
-    }
+    StepChange::Webhook(WebhookStep { timeout_ms: 1000, idempotent: true, ..WebhookStep::new("https://example.org/") })
 }
 
 fn change() -> RouteChange {
@@ -26,7 +19,7 @@ async fn an_account_has_separate_routes_for_files_and_event_kinds() {
     for name in ["bob", "ann"] {
         add_account(&harness.log, name);
     }
-    let files = RouteChange { steps: vec![StepChange::Checksum { reads_file: false }], ..RouteChange::default() };
+    let files = RouteChange { steps: vec![StepChange::Checksum(ChecksumStep::default())], ..RouteChange::default() };
     client.put_route("ann", None, &files, None).await.unwrap();
     client.put_route("ann", Some("order.*"), &change(), None).await.unwrap();
     client.put_route("ann", Some("order.created"), &change(), None).await.unwrap();
@@ -34,7 +27,7 @@ async fn an_account_has_separate_routes_for_files_and_event_kinds() {
 
     let shown = client.route("ann", Some("order.*")).await.unwrap();
     assert_eq!((shown.lane.as_deref(), shown.priority, shown.kind.as_str()), (Some("bulk"), Some(7), "order.*"));
-    assert_eq!(client.route("ann", None).await.unwrap().steps, [StepView::Checksum { reads_file: false }]);
+    assert_eq!(client.route("ann", None).await.unwrap().steps, [StepChange::Checksum(ChecksumStep::default()).into()]);
     assert_eq!(client.route("ann", Some("file.received")).await.unwrap().kind, "file.received");
     let all = client.routes(None).await.unwrap();
     let listed: Vec<_> = all.iter().map(|route| (route.account.as_str(), route.kind.as_str())).collect();
@@ -72,9 +65,10 @@ async fn invalid_routes_are_refused_with_the_field_name() {
     let client = harness.local();
     add_account(&harness.log, "ann");
     let with = |step| RouteChange { steps: vec![webhook(), step], ..RouteChange::default() };
-    let publish = StepChange::Publish { account: "ann".to_owned(), folder: String::new(), replaces: false };
+    let publish =
+        StepChange::Publish(PublishStep { account: "ann".to_owned(), folder: String::new(), replaces: false });
     for (kind, change, field) in [
-        (Some("order.*"), with(StepChange::Checksum { reads_file: false }), "steps[1].type"),
+        (Some("order.*"), with(StepChange::Checksum(ChecksumStep::default())), "steps[1].type"),
         (Some("order.*"), with(publish), "steps[1].type"),
         (Some("file.removed"), change(), "kind"),
         (Some("file.*"), change(), "kind"),

@@ -1,6 +1,6 @@
 //! Dry runs of routes, and resubmission of transfers.
 
-use flotilla_api::{DryRunRequest, StepChange};
+use flotilla_api::{ChecksumStep, DryRunRequest, Password, PublishStep, StepChange, WebhookStep};
 use flotilla_model::{
     AccountName, BlobId, Command, FilePath, FileStored, NodeId, Outcome, Protocol, PutCondition, Sha256, Step,
     TransferId,
@@ -56,16 +56,13 @@ async fn a_dry_run_describes_each_step_and_predicts_failures() {
     assert!(found.steps.iter().all(|step| step.problem.is_none() && step.is_repeatable), "{found:?}");
 
     let steps = vec![
-        StepChange::Webhook {
-            url: "https://example.org/".to_owned(),
-            key: Some("hush".to_owned()),
-            keep_key: false,
+        StepChange::Webhook(WebhookStep {
+            key: Some(Password::new("hush")),
             timeout_ms: 1000,
-            idempotent: false,
-            ca_pem: None,
-        },
-        StepChange::Publish { account: "bob".to_owned(), folder: "a/../b".to_owned(), replaces: false },
-        StepChange::Checksum { reads_file: true },
+            ..WebhookStep::new("https://example.org/")
+        }),
+        StepChange::Publish(PublishStep { account: "bob".to_owned(), folder: "a/../b".to_owned(), replaces: false }),
+        StepChange::Checksum(ChecksumStep { reads_file: true }),
     ];
     let found = client.dry_run_route("ann", &DryRunRequest { steps: Some(steps), ..on(transfer) }).await.unwrap();
     let sends = found.steps[0].sends.clone().unwrap_or_default();

@@ -1,6 +1,6 @@
 //! Selection in a state with the 0.8 formats, where a move can create paths of any length.
 
-use flotilla_api::Action;
+use flotilla_api::StepChange;
 use flotilla_api::settings::Settings;
 use flotilla_model::{
     AdmitMember, Authority, Command, FileStored, MemberRole, MoveEntry, NodeId, Protocol, PutAccount, PutCondition,
@@ -110,7 +110,8 @@ fn deleted(state: &State, steps: &str) -> Option<String> {
     let step = |text: &str| {
         let words: Vec<_> = text.split(' ').map(str::to_owned).collect();
         let pairs = Settings::of(&words[0]).unwrap().pairs(&words[1..]).unwrap();
-        crate::step_of(&Action::from_pairs(&words[0], &pairs).unwrap()).unwrap()
+        let Ok(StepChange::Action(action)) = StepChange::from_pairs(&words[0], &pairs) else { panic!("{words:?}") };
+        crate::step_of(&action).unwrap()
     };
     let steps: Vec<_> = steps.split("; ").map(step).collect();
     crate::deletions(state, &ann(), &steps, 86_400_000).map(|count| count.to_string())

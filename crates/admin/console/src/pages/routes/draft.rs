@@ -1,14 +1,12 @@
 //! The draft of a route in the form. It holds the user's input, valid or not, until the route is saved.
 
-use flotilla_api::{Action, RouteView, StepChange, StepView};
-use flotilla_config::parse_milliseconds;
+use flotilla_api::{RouteView, StepChange, StepView};
 
-use super::arguments;
 use crate::error::ApiError;
 use crate::form::{SettingsForm, filled};
 use crate::resources::steps::at_step;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Default)]
 pub(super) struct Draft {
     pub(super) account: String,
     pub(super) kind: String,
@@ -19,35 +17,11 @@ pub(super) struct Draft {
     pub(super) steps: Vec<DraftStep>,
 }
 
-/// The fields of all step kinds; each kind uses only some of them.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Default)]
 pub(super) struct DraftStep {
     pub(super) kind: String,
-    pub(super) account: String,
-    pub(super) folder: String,
-    pub(super) replaces: bool,
-    /// A checksum step reads the file again.
-    pub(super) reads_file: bool,
-    pub(super) url: String,
-    pub(super) key: String,
-    /// The existing route has a key for this URL.
-    pub(super) has_key: bool,
-    pub(super) keep_key: bool,
-    /// The CA certificates that are trusted for this receiver only.
-    pub(super) ca_pem: String,
-    pub(super) timeout_ms: String,
-    pub(super) idempotent: bool,
-    pub(super) program: String,
-    /// In the format of [`arguments`].
-    pub(super) arguments: String,
-    pub(super) message: String,
-    pub(super) returns_files: bool,
-    /// The settings of an action.
+    /// The fields as the user typed them. They may include a new key, so a draft does not implement `Debug`.
     settings: Vec<(String, String)>,
-}
-
-pub(super) fn kinds() -> impl Iterator<Item = &'static str> {
-    StepChange::BASIC_KINDS.into_iter().chain(Action::KINDS.iter().copied())
 }
 
 /// The maximum number of steps in a route.
@@ -55,8 +29,7 @@ const STEPS_MAX: usize = 32;
 
 impl DraftStep {
     pub(super) fn new(kind: &str) -> Self {
-        let timeout_ms = if kind == "command" { "60000" } else { "10000" };
-        Self { kind: kind.to_owned(), timeout_ms: timeout_ms.to_owned(), ..Self::default() }
+        Self { kind: kind.to_owned(), settings: Vec::new() }
     }
 
     pub(super) fn form(&self, place: &usize) -> SettingsForm<'_> {
@@ -64,93 +37,18 @@ impl DraftStep {
     }
 
     fn of_view(view: &StepView) -> Self {
-        let (kind, _) = view.summary();
-        let plain = Self::new(kind);
-        match view.clone() {
-            StepView::Checksum { reads_file } => Self { reads_file, ..plain },
-            StepView::Publish { account, folder, replaces } => Self { account, folder, replaces, ..plain },
-            StepView::Webhook { url, has_key, timeout_ms, idempotent, ca_pem } => {
-                let (timeout_ms, ca_pem) = (timeout_ms.to_string(), ca_pem.unwrap_or_default());
-                Self { url, has_key, keep_key: has_key, timeout_ms, idempotent, ca_pem, ..plain }
-            }
-            StepView::Command { program, arguments, timeout_ms, idempotent, returns_files } => {
-                let (arguments, timeout_ms) = (arguments::write(&arguments), timeout_ms.to_string());
-                Self { program, arguments, timeout_ms, idempotent, returns_files, ..plain }
-            }
-            StepView::Log { message } => Self { message, ..plain },
-            StepView::Action(action) => Self { settings: action.pairs(), ..plain },
-        }
+        Self { kind: view.as_change().kind().to_owned(), settings: view.pairs() }
     }
 
     fn set(&mut self, field: &str, value: String) {
         match field {
             "kind" => self.kind = value,
-            // The kind is the first field of each step.
-            _ if Action::KINDS.contains(&self.kind.as_str()) => self.settings.push((field.to_owned(), value)),
-            "returns_files" => self.returns_files = true,
-            "account" => self.account = value,
-            "folder" => self.folder = value,
-            "replaces" => self.replaces = true,
-            "reads_file" => self.reads_file = true,
-            "url" => self.url = value,
-            "key" => self.key = value,
-            "has_key" => self.has_key = true,
-            "keep_key" => self.keep_key = true,
-            "ca_pem" => self.ca_pem = value,
-            "timeout_ms" => self.timeout_ms = value,
-            "idempotent" => self.idempotent = true,
-            "program" => self.program = value,
-            "arguments" => self.arguments = value,
-            "message" => self.message = value,
-            _ => {}
+            _ => self.settings.push((field.to_owned(), value)),
         }
     }
 
     pub(super) fn change(&self, position: usize) -> Result<StepChange, ApiError> {
-        let timeout_ms = || {
-            let field = format!("steps[{position}].timeout_ms");
-            parse_milliseconds(&self.timeout_ms)
-                .map_err(|error| ApiError::invalid(field, error.message).mend(error.mend))
-        };
-        let text = |text: &str| text.trim().to_owned();
-        Ok(match self.kind.as_str() {
-            "checksum" => StepChange::Checksum { reads_file: self.reads_file },
-            "publish" => StepChange::Publish {
-                account: text(&self.account),
-                folder: text(&self.folder),
-                replaces: self.replaces,
-            },
-            "webhook" => {
-                let key = Some(self.key.clone()).filter(|key| !key.is_empty());
-                StepChange::Webhook {
-                    url: text(&self.url),
-                    keep_key: key.is_none() && self.keep_key,
-                    key,
-                    timeout_ms: timeout_ms()?,
-                    idempotent: self.idempotent,
-                    ca_pem: filled(&self.ca_pem),
-                }
-            }
-            "command" => StepChange::Command {
-                program: text(&self.program),
-                arguments: arguments::read(&self.arguments).map_err(|wrong| {
-                    let field = format!("steps[{position}].arguments[{wrong}]");
-                    ApiError::invalid(field, "the closing quotation mark is missing")
-                        .mend(r#"write it as in JSON: "two\nlines", "\"quoted\"""#)
-                })?,
-                timeout_ms: timeout_ms()?,
-                idempotent: self.idempotent,
-                returns_files: self.returns_files,
-            },
-            kind if Action::KINDS.contains(&kind) => StepChange::Action(Box::new(
-                Action::from_pairs(kind, &self.settings).map_err(|error| at_step(position, error))?,
-            )),
-            "log" => StepChange::Log { message: text(&self.message) },
-            kind => {
-                let detail = format!("unknown step kind {kind:?}");
-                return Err(ApiError::invalid(format!("steps[{position}].type"), detail));
-            }
-        })
+        StepChange::from_pairs(&self.kind, &self.settings).map_err(|error| at_step(position, error))
     }
 }
 
@@ -195,7 +93,7 @@ impl Draft {
     /// Applies a form button that changes only the draft: `add webhook`, `up 2`, `down 2`, `drop 2`.
     pub(super) fn rearrange(&mut self, deed: &str) {
         let (deed, on) = deed.split_once(' ').unwrap_or((deed, ""));
-        if deed == "add" && kinds().any(|kind| kind == on) && self.steps.len() < STEPS_MAX {
+        if deed == "add" && StepChange::kinds().contains(&on) && self.steps.len() < STEPS_MAX {
             let place = if matches!(on, "when" | "schedule") { 0 } else { self.steps.len() };
             self.steps.insert(place, DraftStep::new(on));
         }
@@ -226,6 +124,9 @@ impl Draft {
 
 #[cfg(test)]
 mod tests {
+    use flotilla_api::settings::{FieldKind, Settings};
+    use flotilla_api::{CommandStep, LogStep, Password, WebhookStep};
+
     use super::*;
 
     fn fields(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
@@ -249,14 +150,8 @@ mod tests {
             ("url.99", "beyond"),
         ]));
         let arguments = vec!["--deep".to_owned(), "a b".to_owned()];
-        let command = StepChange::Command {
-            program: "scan.sh".to_owned(),
-            arguments,
-            timeout_ms: 5,
-            idempotent: false,
-            returns_files: false,
-        };
-        let log = StepChange::Log { message: "came in".to_owned() };
+        let command = StepChange::Command(CommandStep { arguments, timeout_ms: 5, ..CommandStep::new("scan.sh") });
+        let log = StepChange::Log(LogStep { message: "came in".to_owned() });
         assert_eq!(draft.changes(), Ok(vec![command, log]));
         draft.rearrange("add webhook");
         draft.rearrange("up 1");
@@ -268,18 +163,79 @@ mod tests {
         assert_eq!(kinds(&draft), ["command", "webhook"]);
     }
 
+    /// The fields that a browser submits for the form of the first step.
+    fn submitted(step: &DraftStep) -> Vec<(String, String)> {
+        fn between<'a>(text: &'a str, start: &str, end: char) -> Option<&'a str> {
+            text.split_once(start)?.1.split(end).next()
+        }
+        let html = step.form(&0).to_string();
+        let controls = html.split(" name=\"").skip(1).filter_map(|control| {
+            let (name, tag) = (control.split('"').next()?, control.split('>').next()?);
+            let value = if control.contains("</textarea>") {
+                between(control, ">", '<')?.replace('\n', "\r\n")
+            } else if control.contains("</select>") {
+                between(control, " selected>", '<').unwrap_or_default().to_owned()
+            } else {
+                between(tag, " value=\"", '"')?.to_owned()
+            };
+            let is_unchecked = value == "true" && !tag.ends_with(" checked");
+            (!is_unchecked).then(|| (name.to_owned(), value.replace("&#34;", "\"").replace("&#39;", "'")))
+        });
+        [("kind.0".to_owned(), step.kind.clone())].into_iter().chain(controls).collect()
+    }
+
     #[test]
-    fn a_key_is_kept_unless_a_new_one_is_entered() {
-        let key = |key: &str| {
-            let step = DraftStep { key: key.to_owned(), has_key: true, keep_key: true, ..DraftStep::new("webhook") };
-            match step.change(0).unwrap() {
-                StepChange::Webhook { key, keep_key, .. } => (key, keep_key),
-                other => panic!("{other:?}"),
-            }
-        };
-        assert_eq!(key(""), (None, true));
-        assert_eq!(key("new"), (Some("new".to_owned()), false));
-        let wrong = DraftStep { timeout_ms: "soon".to_owned(), ..DraftStep::new("webhook") }.change(3).unwrap_err();
-        assert_eq!(wrong.field.as_deref(), Some("steps[3].timeout_ms"));
+    fn every_kind_of_step_round_trips_through_its_form() {
+        for kind in StepChange::kinds() {
+            let samples = Settings::of(kind).unwrap().fields.into_iter().map(|field| {
+                let text = match &field.kind {
+                    FieldKind::Switch | FieldKind::KeepSecret(_) => "true",
+                    FieldKind::Number | FieldKind::Milliseconds => "7",
+                    FieldKind::Choice(choices) => &choices[1],
+                    FieldKind::Arguments => " a, 'b' \n\"\"\n\"\\\"two\\nlines\\\"\"",
+                    FieldKind::Secret => "",
+                    _ if field.name.ends_with("size") => "7MB",
+                    _ => "7s",
+                };
+                (field.name.clone(), text.to_owned())
+            });
+            let step = StepChange::from_pairs(kind, &samples.collect::<Vec<_>>()).unwrap();
+            let sent = submitted(&DraftStep::of_view(&step.clone().into()));
+            assert_eq!(Draft::of_fields(&sent).changes(), Ok(vec![step]));
+        }
+    }
+
+    #[test]
+    fn keeping_a_key_is_offered_only_if_one_is_stored() {
+        let offers = |step: &DraftStep| step.form(&0).to_string().contains("name=\"keep_key.0\"");
+        assert!(!offers(&DraftStep::new("webhook")));
+        let signed = WebhookStep { key: Some(Password::new("hush")), ..WebhookStep::new("http://a/") };
+        let step = DraftStep::of_view(&StepChange::Webhook(signed).into());
+        assert!(offers(&step) && !step.form(&0).to_string().contains("hush"));
+
+        let mut sent = submitted(&step);
+        sent.retain(|(name, _)| name != "keep_key.0");
+        let unchecked = Draft::of_fields(&sent);
+        assert!(offers(&unchecked.steps[0]), "the user cannot change their mind");
+        assert_eq!(unchecked.changes(), Ok(vec![StepChange::Webhook(WebhookStep::new("http://a/"))]));
+    }
+
+    #[test]
+    fn certificates_keep_their_lines_in_the_form() {
+        let webhook = WebhookStep { ca_pem: Some("one\ntwo".to_owned()), ..WebhookStep::new("https://a/") };
+        let sent = submitted(&DraftStep::of_view(&StepChange::Webhook(webhook).into()));
+        assert!(sent.contains(&("ca_pem.0".to_owned(), "one\r\ntwo".to_owned())), "{sent:?}");
+    }
+
+    #[test]
+    fn an_error_names_its_step_and_setting() {
+        let draft = Draft::of_fields(&fields(&[
+            ("kind.0", "checksum"),
+            ("reads_file.0", "on"),
+            ("kind.1", "webhook"),
+            ("url.1", "http://a/"),
+            ("timeout_ms.1", "soon"),
+        ]));
+        assert_eq!(draft.changes().unwrap_err().field.as_deref(), Some("steps[1].timeout_ms"));
     }
 }

@@ -10,7 +10,7 @@ use flotilla_api::{
 use flotilla_model::{EventId, EventKind, KindPattern, TransferId};
 use serde::Deserialize;
 
-use super::draft::{Draft, DraftStep, kinds};
+use super::draft::{Draft, DraftStep};
 use crate::error::ApiError;
 use crate::form::{Checks, filled};
 use crate::pages::accounts::quota::read_megabytes;
@@ -53,7 +53,7 @@ impl RoutePage {
     /// The step kinds that apply to this route.
     fn kinds_to_add(&self) -> impl Iterator<Item = &'static str> {
         let has = |kind: &str| self.draft.steps.iter().any(|step| step.kind == kind);
-        kinds().filter(move |kind| match *kind {
+        StepChange::kinds().into_iter().filter(move |kind| match *kind {
             "when" => self.is_of_files() && !has(kind),
             "schedule" => self.schedule().is_some() && !has(kind),
             "on-failure" => !has(kind),

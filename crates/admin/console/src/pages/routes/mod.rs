@@ -1,6 +1,5 @@
 //! *Routes*: the processing steps for each account's files and events.
 
-mod arguments;
 mod draft;
 mod editor;
 

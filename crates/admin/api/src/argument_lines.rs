@@ -2,7 +2,7 @@
 //! or begins with a quotation mark.
 
 /// Formats the arguments so that [`read`] returns them unchanged.
-pub(super) fn write(arguments: &[String]) -> String {
+pub(crate) fn write(arguments: &[String]) -> String {
     let line = |argument: &String| {
         let is_plain = !argument.is_empty() && !argument.starts_with('"') && !argument.contains(char::is_control);
         if is_plain { argument.clone() } else { serde_json::Value::from(argument.as_str()).to_string() }
@@ -11,7 +11,7 @@ pub(super) fn write(arguments: &[String]) -> String {
 }
 
 /// On failure, returns the index of the argument that cannot be parsed.
-pub(super) fn read(text: &str) -> Result<Vec<String>, usize> {
+pub(crate) fn read(text: &str) -> Result<Vec<String>, usize> {
     let argument = |(place, line): (usize, &str)| {
         if line.starts_with('"') { serde_json::from_str(line).map_err(|_| place) } else { Ok(line.to_owned()) }
     };
