@@ -11,7 +11,7 @@
 //! | `servers` | the `servers` file |
 //! | `parameters` | the catalogue of the cluster's parameters |
 //! | `directory`, `edge`, `services` | settings of integrations |
-//! | `text`, `toml_text`, `duration`, `size`, `quantity` | user-supplied text, durations and sizes |
+//! | `text`, `toml_text`, `duration`, `size`, `quantity`, `network` | user-supplied text, durations, sizes and networks |
 //! | `problem` | error reports |
 
 mod directory;
@@ -19,6 +19,7 @@ mod duration;
 mod edge;
 mod host;
 mod layers;
+mod network;
 mod node_config;
 mod node_file;
 mod node_keys;
@@ -38,6 +39,7 @@ pub use directory::{
 pub use duration::{has_months, parse_duration, parse_milliseconds, parse_seconds};
 pub use edge::{EdgeNetwork, EdgePort, EdgeService, EdgeSettings};
 pub use host::{HostPort, check_host, check_https_url};
+pub use network::parse_network;
 pub use node_config::{
     AdminSection, ClusterSection, FtpsSection, GatewaySection, LimitsSection, LogSection, NodeConfig, NodeSection,
     SftpSection, TelemetrySection,

@@ -2,11 +2,12 @@
 
 use anyhow::{Result, ensure};
 use clap::{Args, Subcommand};
+use flotilla_api::account_settings::HasSettings;
 use flotilla_api::{AccountChange, AccountView};
 use flotilla_client::Client;
 
+use super::account_settings::{SettingArguments, describe};
 use super::added::Added;
-use super::partner_access::{AccessArguments, describe, list as list_of, words};
 use super::{account_activity, account_import, call, ssh_keys};
 use crate::cli::{ConnectionArguments, WatchArguments, units};
 use crate::commands::account_activity::{AccountSessionCommand, AccountUploadCommand};
@@ -93,21 +94,13 @@ pub(crate) struct AccountArguments {
     /// Maximum number of files; with 0, Files.maxPerAccount applies.
     #[arg(long)]
     pub(crate) quota_files: Option<u64>,
-    /// The contact person for this partner.
-    #[arg(long)]
-    pub(crate) contact: Option<String>,
-    #[arg(long)]
-    pub(crate) notes: Option<String>,
-    /// Group whose settings apply where the account has none of its own; may be repeated. `none` removes the account from all groups.
-    #[arg(long = "group", value_name = "NAME")]
-    pub(crate) groups: Vec<String>,
     #[command(flatten)]
-    pub(crate) access: AccessArguments,
+    pub(crate) settings: SettingArguments<AccountChange>,
 }
 
 fn change(name: &str, arguments: &AccountArguments) -> Result<AccountChange> {
     let quota = |limit: Option<u64>| limit.map(|limit| (limit > 0).then_some(limit));
-    let access = arguments.access.read()?;
+    let settings = arguments.settings.read()?;
     Ok(AccountChange {
         password: if arguments.password_stdin { Some(read_new_password(name)?) } else { None },
         password_hash: if arguments.password_hash_stdin {
@@ -115,21 +108,9 @@ fn change(name: &str, arguments: &AccountArguments) -> Result<AccountChange> {
         } else {
             None
         },
-        is_enabled: None,
         quota_bytes: quota(arguments.quota_bytes),
         quota_files: quota(arguments.quota_files),
-        contact: arguments.contact.clone(),
-        notes: arguments.notes.clone(),
-        groups: list_of("--group", "none", &arguments.groups, words)?,
-        expires_at: access.expires_at,
-        networks: access.networks,
-        protocols: access.protocols,
-        rights: access.rights,
-        sessions_max: access.sessions_max,
-        hold_until_scanned: access.hold_until_scanned,
-        bytes_per_second: access.bytes_per_second,
-        code_protocols: access.code_protocols,
-        is_keys_only: access.is_keys_only,
+        ..settings
     })
 }
 
@@ -230,10 +211,9 @@ fn one(row: &AccountView) -> String {
         ),
         ("version", row.version.to_string()),
     ];
-    let texts = [("contact", row.contact.clone()), ("notes", row.notes.clone()), ("groups", row.groups.join(" "))];
-    lines.extend(texts.into_iter().filter(|(_, text)| !text.is_empty()));
-    lines.extend(describe(&row.in_force).into_iter().filter(|(name, _)| *name != "quota"));
-    lines.iter().map(|(name, text)| format!("{name:<10}{text}")).collect::<Vec<_>>().join("\n")
+    lines.extend(describe(row.values().into_iter().filter(|(setting, _)| !setting.in_force)));
+    lines.extend(describe(row.in_force.values()));
+    lines.iter().map(|(name, text)| format!("{name:<9} {text}")).collect::<Vec<_>>().join("\n")
 }
 
 fn quota(limit: Option<impl ToString>) -> String {

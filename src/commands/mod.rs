@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `node`, `token`, `servers`, `primary`, `upgrade`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run` |
-//! | `account`, `account_import`, `account_activity`, `group`, `partner_access`, `ssh_keys`, `files`, `quarantine` | partners and their files |
+//! | `account`, `account_import`, `account_activity`, `account_settings`, `group`, `ssh_keys`, `files`, `quarantine` | partners and their files |
 //! | `route`, `schedule`, `integration`, `service`, `pgp` | file processing |
 //! | `queue`, `manager` | events; `manager` is `tm` |
 //! | `transfers`, `activity`, `audit`, `audit_chain`, `tracking`, `log` | logs |
@@ -16,6 +16,7 @@
 pub(crate) mod account;
 mod account_activity;
 pub(crate) mod account_import;
+mod account_settings;
 pub(crate) mod acme;
 pub(crate) mod activity;
 mod added;
@@ -41,7 +42,6 @@ mod member;
 pub(crate) mod metrics;
 pub(crate) mod node;
 pub(crate) mod parameter;
-pub(crate) mod partner_access;
 pub(crate) mod pgp;
 pub(crate) mod primary;
 pub(crate) mod profile;

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 
 use flotilla_api::AccountChange;
+use flotilla_config::parse_network;
 use flotilla_credentials::{check_hash, check_password};
 use flotilla_model::AccountName;
-use flotilla_ssh_keys::{network, parse_authorized_keys};
+use flotilla_ssh_keys::parse_authorized_keys;
 
 use super::{key_file, sftpgo, spreadsheet};
 
@@ -61,7 +62,7 @@ fn check(record: &mut Record, problems: &mut Vec<String>) {
         record.change.password_hash = None;
         record.remarks.push(format!("{error}: send the partner the new password"));
     }
-    for text in record.change.networks.iter().flatten().filter(|text| network(text).is_none()) {
+    for text in record.change.networks.iter().flatten().filter(|text| parse_network(text).is_none()) {
         problems.push(format!("{place}: networks: {text:?} is neither an address nor a network"));
     }
     for key in parse_authorized_keys(&record.public_keys.join("\n")) {

@@ -1,10 +1,11 @@
 //! The output of an import or its dry run.
 
+use flotilla_api::account_settings::HasSettings;
 use flotilla_api::{AccessView, ImportResult, ImportedAccount, LoginState};
 use serde::Serialize;
 
 use super::records::Record;
-use crate::commands::partner_access::describe;
+use crate::commands::account_settings::{describe, describe_quotas};
 use crate::output::{or_dash, table};
 
 const WOULD_BE_CREATED: &str = "would be created";
@@ -67,7 +68,8 @@ impl Imported {
         let mut parts = Vec::new();
         parts.extend((self.state != LoginState::Enabled).then(|| self.state.to_string()));
         parts.extend((!self.groups.is_empty()).then(|| format!("groups {}", self.groups.join(" "))));
-        let limits = describe(&self.in_force);
+        let mut limits = describe(self.in_force.values());
+        limits.extend(describe_quotas(self.in_force.quota_files, self.in_force.quota_bytes));
         parts.extend(limits.is_empty().then(|| "no limits".to_owned()));
         parts.extend(limits.iter().map(|(name, text)| format!("{name} {text}")));
         parts.join("; ")

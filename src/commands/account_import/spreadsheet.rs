@@ -1,33 +1,15 @@
 //! Reads accounts from a CSV table as saved by a spreadsheet.
 
-use flotilla_api::{AccountChange, FolderRightsView};
+use flotilla_api::AccountChange;
+use flotilla_api::account_settings::{HasSettings, ValueKind, yes_or_no};
 use flotilla_config::parse_size;
 
 use super::cells::{self, Row};
 use super::records::Record;
-use crate::commands::partner_access::{Expiry, protocols, words};
 
-const COLUMNS: [&str; 15] = [
-    "name",
-    "password",
-    "password_hash",
-    "quota_bytes",
-    "quota_files",
-    "enabled",
-    "ssh_keys",
-    "keys_only",
-    "contact",
-    "notes",
-    "groups",
-    "expires",
-    "networks",
-    "protocols",
-    "rights",
-];
-/// Columns whose values may contain the separator.
-const LISTS: [&str; 4] = ["groups", "networks", "protocols", "rights"];
-/// Columns that accept any text.
-const TEXTS: [&str; 4] = ["password", "password_hash", "contact", "notes"];
+/// The columns that are not in the table of settings.
+const OWN_COLUMNS: [&str; 7] =
+    ["name", "password", "password_hash", "quota_bytes", "quota_files", "enabled", "ssh_keys"];
 /// Names that spreadsheets give to a final totals row.
 const SUMS: [&str; 5] = ["total", "totals", "sum", "summe", "gesamt"];
 
@@ -61,9 +43,11 @@ pub(super) fn rows(text: &str) -> (Vec<Record>, Vec<String>) {
 
 fn header_problems(header: &[String], line: u64) -> Vec<String> {
     let mut problems = Vec::new();
+    let columns: Vec<_> =
+        OWN_COLUMNS.into_iter().chain(AccountChange::settings().filter_map(|setting| setting.column)).collect();
     for (index, name) in header.iter().enumerate().filter(|(_, name)| !name.is_empty()) {
-        if !COLUMNS.contains(&name.as_str()) {
-            problems.push(format!("line {line}: the column {name:?} is unknown: use {}", COLUMNS.join(", ")));
+        if !columns.contains(&name.as_str()) {
+            problems.push(format!("line {line}: the column {name:?} is unknown: use {}", columns.join(", ")));
         } else if header[..index].contains(name) {
             problems.push(format!("line {line}: the column {name:?} appears twice: merge the two"));
         }
@@ -87,11 +71,11 @@ fn check_shape(header: &[String], row: &Row<'_>) -> Result<(), String> {
     {
         return Err(format!("column {} has a value but no name: name the column, or {ADVICE}", index + 1));
     }
-    let is_of = |index: usize, kinds: [&str; 4]| kinds.contains(&header[index].as_str()) && is_filled(&index);
+    let is_of = |index: usize, is_kind: fn(&str) -> bool| is_kind(&header[index]) && is_filled(&index);
     let is_short = header.iter().skip(cells.len()).any(|name| !name.is_empty());
     // The second half of an unquoted list would be read as the following text column, and would push an empty cell past the last column.
     let may_be_shifted =
-        cells.len() > columns && (1..columns).any(|index| is_of(index - 1, LISTS) && is_of(index, TEXTS));
+        cells.len() > columns && (1..columns).any(|index| is_of(index - 1, is_list) && is_of(index, is_free_text));
     if is_short || may_be_shifted {
         return Err(format!(
             "the row has {} cells for {columns} columns: give each column one cell, and {ADVICE}",
@@ -101,20 +85,26 @@ fn check_shape(header: &[String], row: &Row<'_>) -> Result<(), String> {
     Ok(())
 }
 
+fn kind_of(column: &str) -> Option<ValueKind> {
+    AccountChange::settings().find(|setting| setting.column == Some(column)).map(|setting| setting.kind)
+}
+
+/// Whether the column's values may contain the separator.
+fn is_list(column: &str) -> bool {
+    kind_of(column).is_some_and(ValueKind::is_list)
+}
+
+fn is_free_text(column: &str) -> bool {
+    matches!(column, "password" | "password_hash")
+        || matches!(kind_of(column), Some(ValueKind::Text | ValueKind::Paragraph))
+}
+
 fn is_sum(record: &Record) -> bool {
     let AccountChange { quota_bytes, quota_files, .. } = record.change;
     let only_numbers = AccountChange { quota_bytes, quota_files, ..AccountChange::default() };
     SUMS.contains(&record.name.to_lowercase().as_str())
         && record.change == only_numbers
         && record.public_keys.is_empty()
-}
-
-fn yes_or_no(text: &str) -> Result<bool, String> {
-    match text.to_lowercase().as_str() {
-        "yes" | "true" | "1" | "enabled" => Ok(true),
-        "no" | "false" | "0" | "disabled" => Ok(false),
-        _ => Err("expected yes or no".to_owned()),
-    }
 }
 
 fn record(place: String, header: &[String], row: &Row<'_>) -> Result<Record, Vec<String>> {
@@ -136,25 +126,19 @@ fn record(place: String, header: &[String], row: &Row<'_>) -> Result<Record, Vec
     let quota_bytes = checked.read("quota_bytes", |text| parse_size(text).map_err(|error| error.to_string()));
     let quota_files =
         checked.read("quota_files", |text| text.parse::<u64>().map_err(|_| "this is not a number".to_owned()));
-    let change = AccountChange {
-        password,
-        password_hash: text("password_hash"),
-        is_enabled: checked.read("enabled", yes_or_no).filter(|is_enabled| !is_enabled),
-        is_keys_only: checked.read("keys_only", yes_or_no).filter(|is_keys_only| *is_keys_only),
-        quota_bytes: quota_bytes.filter(|bytes| *bytes > 0).map(Some),
-        quota_files: quota_files.filter(|files| *files > 0).map(Some),
-        contact: text("contact"),
-        notes: text("notes"),
-        groups: checked.read("groups", words),
-        expires_at: checked.read("expires", |text| text.parse::<Expiry>().map(|Expiry(at)| at)),
-        networks: checked.read("networks", words),
-        protocols: checked.read("protocols", protocols),
-        rights: checked.read("rights", FolderRightsView::parse_list),
-        ..AccountChange::default()
-    };
+    let is_enabled = checked.read("enabled", yes_or_no).filter(|is_enabled| !is_enabled);
+    let settings = checked.settings().map_err(|error| vec![format!("{place}: {error}")])?;
     if !problems.is_empty() {
         return Err(problems);
     }
+    let change = AccountChange {
+        password,
+        password_hash: text("password_hash"),
+        is_enabled,
+        quota_bytes: quota_bytes.filter(|bytes| *bytes > 0).map(Some),
+        quota_files: quota_files.filter(|files| *files > 0).map(Some),
+        ..settings
+    };
     let keys = value("ssh_keys").unwrap_or_default().lines().map(str::trim).filter(|line| !line.is_empty());
     let public_keys = keys.map(str::to_owned).collect();
     Ok(Record { name: text("name").unwrap_or_default(), change, public_keys, remarks, place })
@@ -173,11 +157,22 @@ impl<'a, V: Fn(&str) -> Option<&'a str>> Checked<'_, V> {
         let wrong = |error| self.problems.push(format!("{}: {column}: {text:?}: {error}", self.place));
         read(text).map_err(wrong).ok()
     }
+
+    /// Reads the columns of the table of settings. A switch that is off counts as an empty cell.
+    fn settings(&mut self) -> serde_json::Result<AccountChange> {
+        AccountChange::from_values(AccountChange::settings().filter_map(|setting| {
+            let value = self.read(setting.column?, |text| setting.kind.parse(text))?;
+            (value != false).then_some((setting, value))
+        }))
+    }
 }
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::super::records::read;
+    use super::{AccountChange, HasSettings};
 
     const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAILM+rvN+ot98qgEN796jTiQfZfG1KaT0PtFDJ/XFSqti";
 
@@ -214,7 +209,15 @@ mod tests {
     }
 
     #[test]
-    fn a_table_can_set_every_account_setting() {
+    fn every_account_setting_has_a_column() {
+        for setting in AccountChange::settings() {
+            let records = read(&format!("name,{}\nann,\"{}\"\n", setting.column.unwrap(), setting.example)).unwrap();
+            assert_eq!(json!(records[0].change), json!({setting.name: setting.kind.parse(setting.example).unwrap()}));
+        }
+    }
+
+    #[test]
+    fn one_row_can_hold_several_settings_and_lists() {
         let text = "name;contact;groups;expires;networks;protocols;rights\n\
             ann;Ann Lee;banks edi;2027-12-31T00:00:00Z;10.0.0.0/8, 192.0.2.7;sftp;\"in=upload-only;/out=list,read\"\n";
         let records = read(text).unwrap();

@@ -34,6 +34,7 @@ pub(crate) fn docs(check: bool) -> Result<()> {
         ("docs/reference/parameters.md", marked(&parameters::page())),
         ("docs/reference/node-file.md", marked(&node_file::page())),
         ("docs/reference/problems.md", marked(&rest::problems()?)),
+        ("docs/reference/account-settings.md", marked(&rest::account_settings()?)),
         ("docs/reference/steps.md", marked(&settings::steps()?)),
         ("docs/reference/services.md", marked(&settings::services()?)),
         (licences::PAGE, marked(&licences::page()?)),

@@ -1,4 +1,4 @@
-//! Generates the OpenAPI document and the page of REST problems from the server's own definitions.
+//! Generates the OpenAPI document and the pages of REST problems and account settings from the server's own definitions.
 
 use std::process::Command;
 
@@ -15,6 +15,11 @@ pub(super) fn openapi() -> Result<String> {
 /// The page that lists the problems.
 pub(super) fn problems() -> Result<String> {
     printed("problems")
+}
+
+/// The page that lists the settings of accounts and groups.
+pub(super) fn account_settings() -> Result<String> {
+    printed("account-settings")
 }
 
 fn printed(page: &str) -> Result<String> {

@@ -16,11 +16,13 @@
 //! | `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
 //! | `nodes` | requests from one node to another |
 //! | `join_token`, `sealing`, `webhook` | formats that the admin server and the rest of a node share |
+//! | `account_settings` | the table of the settings of accounts and groups |
 //! | `settings` | settings of steps and services as users type them |
 //! | `stored_times` | times in stored settings, which release 0.8 reads differently |
 
 mod account;
 mod account_import;
+pub mod account_settings;
 mod acme;
 mod action;
 mod activity;

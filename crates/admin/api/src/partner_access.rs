@@ -1,9 +1,10 @@
 //! A partner's access limits: networks, expiry, protocols and folder rights.
 
-use flotilla_model::{Protocol, Right};
-use jiff::Timestamp;
+use flotilla_model::{AccountName, Right, State};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
+
+use super::account_settings::with_settings;
 
 /// The rights on a folder, and on all subfolders that have no rights of their own.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -16,38 +17,20 @@ pub struct FolderRightsView {
     pub rights: Vec<Right>,
 }
 
-/// The effective limits of an account, from its own settings or those of its groups.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct AccessView {
-    pub expires_at: Option<Timestamp>,
-    /// The allowed addresses and networks. Empty allows all.
-    pub networks: Vec<String>,
-    /// The allowed protocols. Empty allows all.
-    #[schema(value_type = Vec<super::schemas::Protocol>)]
-    pub protocols: Vec<Protocol>,
-    /// Rights by folder. Empty grants all rights everywhere.
-    pub rights: Vec<FolderRightsView>,
-    pub quota_bytes: Option<u64>,
-    pub quota_files: Option<u64>,
-    /// The maximum combined number of concurrent SFTP connections and HTTPS transfers, per node.
-    #[serde(default)]
-    pub sessions_max: Option<u32>,
-    /// The scanner that must release each upload before anyone can access it.
-    #[serde(default)]
-    pub hold_until_scanned: Option<String>,
-    /// The maximum number of bytes per second in each direction, per node.
-    #[serde(default)]
-    pub bytes_per_second: Option<u64>,
-    /// Protocols that require a one-time code. Empty means SFTP, if the account has a second factor.
-    #[serde(default)]
-    #[schema(value_type = Vec<super::schemas::Protocol>)]
-    pub code_protocols: Vec<Protocol>,
-    /// Only SSH keys can log in; no protocol accepts a password.
-    #[serde(default)]
-    pub is_keys_only: bool,
-    /// Folders of other accounts that are shared with this account.
-    #[serde(default)]
-    pub shared_folders: Vec<SharedFolderView>,
+with_settings! { view of in_force {
+    /// The effective limits of an account, from its own settings or those of its groups.
+    #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+    pub struct AccessView {
+        pub quota_bytes: Option<u64>,
+        pub quota_files: Option<u64>,
+    }
+}}
+
+impl AccessView {
+    pub fn of_account(state: &State, account: &AccountName) -> Self {
+        let (quota_bytes, quota_files) = (state.quota_bytes(account), state.quota_files(account));
+        Self { quota_bytes, quota_files, ..Self::of_options(state.options_of(account)) }
+    }
 }
 
 /// A folder of one account that is shared with other accounts.

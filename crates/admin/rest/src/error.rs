@@ -4,6 +4,7 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{self, HeaderValue};
 use actix_web::{HttpResponse, ResponseError};
 use flotilla_api::Problem;
+use flotilla_api::account_settings::InvalidSetting;
 use flotilla_config::parameters::ParameterError;
 use flotilla_credentials::CredentialError;
 use flotilla_model::Rejection;
@@ -95,6 +96,12 @@ impl ResponseError for ApiError {
             response.insert_header((header::RETRY_AFTER, "1"));
         }
         response.body(body)
+    }
+}
+
+impl From<InvalidSetting> for ApiError {
+    fn from(InvalidSetting { field, detail, mend }: InvalidSetting) -> Self {
+        Self { mend: mend.map(str::to_owned), ..Self::invalid(field, detail) }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Parses OpenSSH's `authorized_keys`, for migrating partners from another server.
 
-use ipnet::IpNet;
+use flotilla_config::parse_network;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 
@@ -82,7 +82,7 @@ fn parse_line(line: usize, text: &str) -> Result<AuthorizedKey, LineError> {
             ("expiry-time", _) if found.expires_ms.is_some() => return Err(repeated()),
             ("from", Some(patterns)) => {
                 for pattern in patterns.split(',').map(str::trim) {
-                    let network = network(pattern);
+                    let network = parse_network(pattern);
                     found.networks.push(network.ok_or_else(|| LineError::From { line, pattern: pattern.to_owned() })?);
                 }
             }
@@ -149,22 +149,6 @@ fn split_options(text: &str) -> Option<(Options<'_>, &str)> {
         }
     };
     Some((marks.windows(2).map(option).collect(), text[end..].trim_start()))
-}
-
-/// Parses an address, a network, or an address that ends in `*` wildcards.
-pub fn network(pattern: &str) -> Option<String> {
-    if pattern.parse::<std::net::IpAddr>().is_ok() || pattern.parse::<IpNet>().is_ok() {
-        return Some(pattern.to_owned());
-    }
-    let numbers: Vec<&str> = pattern.split('.').collect();
-    let fixed = numbers.iter().take_while(|number| **number != "*").count();
-    let is_network = numbers.len() <= 4 && fixed < numbers.len() && numbers[fixed..].iter().all(|part| *part == "*");
-    if !is_network {
-        return None;
-    }
-    let fixed_numbers: Vec<&str> = numbers[..fixed].iter().copied().chain(std::iter::repeat("0")).take(4).collect();
-    let network = format!("{}/{}", fixed_numbers.join("."), fixed * 8);
-    network.parse::<IpNet>().ok().map(|_| network)
 }
 
 /// Parses `YYYYMMDD`, optionally followed by `HHMM` or `HHMMSS` and a Z, as UTC.

@@ -1,8 +1,9 @@
 //! Public keys to be added to an account.
 
+use flotilla_config::parse_network;
 use flotilla_model::SshKey;
 
-use crate::authorized_keys::{AuthorizedKey, LineError, network, parse_authorized_keys};
+use crate::authorized_keys::{AuthorizedKey, LineError, parse_authorized_keys};
 use crate::public::{PublicKeyError, parse_public_key};
 
 /// The keys as text, and the default restrictions for lines that specify none.
@@ -37,7 +38,7 @@ impl NewKeys<'_> {
         // A list with only blank entries must be an error. Otherwise it would remove the restriction that it was meant to set.
         let has_one = self.networks.iter().any(|text| !text.trim().is_empty());
         for text in self.networks.iter().map(|text| text.trim()).filter(|text| !text.is_empty() || !has_one) {
-            networks.push(network(text).ok_or_else(|| NewKeysError::Network(text.to_owned()))?);
+            networks.push(parse_network(text).ok_or_else(|| NewKeysError::Network(text.to_owned()))?);
         }
         // A single key may span several lines, so its errors have no line number.
         let lines = match parse_public_key(self.text) {

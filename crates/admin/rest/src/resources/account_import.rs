@@ -3,14 +3,13 @@
 use std::collections::BTreeSet;
 
 use actix_web::web;
-use flotilla_api::{AccountImport, AccountToImport, ImportResult, ImportedAccount, Page};
+use flotilla_api::{AccessView, AccountImport, AccountToImport, ImportResult, ImportedAccount, Page};
 use flotilla_credentials::{PasswordRules, random_bytes};
 use flotilla_model::{Account, AccountName, Command, EncodedCommand, NewAccount, Protocol, PutAccount, State};
 use flotilla_replicated_log::ProposalError;
 use flotilla_ssh_keys::NewKeys;
 
-use super::accounts::{check_brought_hash, read_options};
-use super::partner_access::in_force;
+use super::accounts::check_brought_hash;
 use super::{login_state, name_in_path, new_password};
 use crate::Admin;
 use crate::error::ApiError;
@@ -134,7 +133,7 @@ fn read(given: &AccountToImport, added_by: &str, now_ms: u64) -> Result<NewAccou
         enabled: settings.is_enabled.unwrap_or(true),
         quota_bytes: settings.quota_bytes.flatten(),
         quota_files: settings.quota_files.flatten(),
-        options: read_options(settings)?,
+        options: settings.options()?,
         keys: keys.map_err(|error| ApiError::invalid("public_keys", error.to_string()))?,
     })
 }
@@ -170,7 +169,7 @@ fn existing(
 }
 
 fn describe(state: &State, row: &Account, result: ImportResult) -> ImportedAccount {
-    let (in_force, ssh_keys) = (in_force(state, &row.name), state.ssh_keys_of(&row.name).count() as u64);
+    let (in_force, ssh_keys) = (AccessView::of_account(state, &row.name), state.ssh_keys_of(&row.name).count() as u64);
     let allows_sftp = in_force.protocols.is_empty() || in_force.protocols.contains(&Protocol::Sftp);
     let obstacles = [(ssh_keys == 0, "has no key"), (!allows_sftp, "may not use SFTP")];
     let obstacles = obstacles.into_iter().filter(|(applies, _)| *applies && in_force.is_keys_only);

@@ -1,12 +1,12 @@
 //! `accounts`: the partners.
 
 use actix_web::web;
-use flotilla_api::{AccountChange, AccountView, AccountsQuery, Done, Page, from_ms};
+use flotilla_api::account_settings::HasSettings;
+use flotilla_api::{AccessView, AccountChange, AccountView, AccountsQuery, Done, Page, from_ms};
 use flotilla_credentials::check_hash;
 use flotilla_model::{Account, AccountName, AccountOption, Command, EncodedCommand, PutAccount, State, VersionedRow};
 
 use super::new_password::hash_chosen;
-use super::partner_access::{AccessChange, in_force, show_rights};
 use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_path, page_size};
 use crate::Admin;
 use crate::error::ApiError;
@@ -94,7 +94,7 @@ pub async fn change(
     let name = name_in_path(&name)?;
     require(&scope, &name, &change)?;
     let password_hash = hash(&admin, &change).await?;
-    let options = read_options(&change)?;
+    let options = change.options()?;
     let command = command(name, change, password_hash, options, expected_version);
     Ok(changed(&admin.change(&caller, command).await?))
 }
@@ -108,7 +108,7 @@ async fn patch(
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
     require(&scope, &name, &change)?;
-    let (password_hash, options) = (hash(&admin, &change).await?, read_options(&change)?);
+    let (password_hash, options) = (hash(&admin, &change).await?, change.options()?);
     let make = |state: &State| {
         let version = find(state, &name)?.version;
         let (name, change) = (name.clone(), change.clone());
@@ -131,8 +131,10 @@ fn require(scope: &Scope, name: &AccountName, change: &AccountChange) -> Result<
 }
 
 impl Patch for AccountChange {
-    const REMOVABLE: &'static [&'static str] =
-        &["quota_bytes", "quota_files", "expires_at", "sessions_max", "bytes_per_second", "hold_until_scanned"];
+    fn is_removable(member: &str) -> bool {
+        ["quota_bytes", "quota_files"].contains(&member)
+            || Self::settings().any(|setting| setting.name == member && setting.kind.is_nullable())
+    }
 }
 
 async fn hash(admin: &Admin, change: &AccountChange) -> Result<Option<String>, ApiError> {
@@ -151,30 +153,6 @@ pub(super) fn check_brought_hash(change: &AccountChange) -> Result<(), ApiError>
             Err(ApiError::invalid("password_hash", "give either a password or a password hash, not both"))
         }
     }
-}
-
-/// Reads the settings that later releases added to accounts.
-pub(super) fn read_options(change: &AccountChange) -> Result<Vec<AccountOption>, ApiError> {
-    let access = AccessChange {
-        expires_at: change.expires_at,
-        networks: change.networks.clone(),
-        protocols: change.protocols.clone(),
-        rights: change.rights.clone(),
-        sessions_max: change.sessions_max,
-        hold_until_scanned: change.hold_until_scanned.clone(),
-        bytes_per_second: change.bytes_per_second,
-        code_protocols: change.code_protocols.clone(),
-        is_keys_only: change.is_keys_only,
-    };
-    let mut options = access.into_options()?;
-    options.extend(change.contact.clone().map(AccountOption::Contact));
-    options.extend(change.notes.clone().map(AccountOption::Notes));
-    if let Some(groups) = &change.groups {
-        let name = |text: &String| AccountName::parse(text.trim()).map_err(|error| format!("{text:?}: {error}"));
-        let groups: Result<Vec<_>, _> = groups.iter().map(name).collect();
-        options.push(AccountOption::Groups(groups.map_err(|error| ApiError::invalid("groups", error))?));
-    }
-    Ok(options)
 }
 
 fn command(
@@ -228,20 +206,9 @@ fn describe(account: &Account, state: &State) -> AccountView {
         used_files: usage.files,
         created_at: from_ms(account.created_ms),
         version: account.version,
-        contact: options.contact().unwrap_or_default().to_owned(),
-        notes: options.notes().unwrap_or_default().to_owned(),
-        groups: options.groups().iter().map(AccountName::to_string).collect(),
-        expires_at: options.expires_ms().map(from_ms),
-        networks: options.networks().to_vec(),
-        protocols: options.protocols().to_vec(),
-        rights: show_rights(options),
-        sessions_max: options.sessions_max(),
-        hold_until_scanned: options.hold_until_scanned().map(ToString::to_string),
-        bytes_per_second: options.bytes_per_second(),
-        code_protocols: options.code_protocols().to_vec(),
-        is_keys_only: options.is_keys_only(),
         source: Some(login_state::source(state, &account.password_hash)),
         state: Some(login_state::of_account(state, account, now_ms())),
-        in_force: in_force(state, &account.name),
+        in_force: AccessView::of_account(state, &account.name),
+        ..AccountView::of_options(options)
     }
 }

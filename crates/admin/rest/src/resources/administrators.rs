@@ -128,7 +128,9 @@ async fn change_row(
 }
 
 impl Patch for AdministratorChange {
-    const REMOVABLE: &'static [&'static str] = &[];
+    fn is_removable(_: &str) -> bool {
+        false
+    }
 }
 
 /// Everyone may change their own password; other changes require the administrator role. A user with a temporary password must replace it

@@ -1,10 +1,10 @@
 //! `groups`: settings that several partners share.
 
 use actix_web::web;
-use flotilla_api::{Done, GroupChange, GroupView, Page, from_ms};
-use flotilla_model::{AccountName, AccountOption, Command, PartnerGroup, PutPartnerGroup, State};
+use flotilla_api::account_settings::use_stored_spelling;
+use flotilla_api::{Done, GroupChange, GroupView, Page};
+use flotilla_model::{AccountName, Command, PartnerGroup, PutPartnerGroup, State};
 
-use super::partner_access::{AccessChange, read_shared_folders, show_rights, show_shared_folder};
 use super::{changed, done, mappings, name_in_path};
 use crate::Admin;
 use crate::error::ApiError;
@@ -51,22 +51,10 @@ pub async fn change(
     Body(change): Body<GroupChange>,
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
-    let GroupChange { notes, quota_bytes, quota_files, shared_folders, .. } = change;
-    let access = AccessChange {
-        expires_at: change.expires_at,
-        networks: change.networks,
-        protocols: change.protocols,
-        rights: change.rights,
-        sessions_max: change.sessions_max,
-        hold_until_scanned: change.hold_until_scanned,
-        bytes_per_second: change.bytes_per_second,
-        code_protocols: change.code_protocols,
-        is_keys_only: change.is_keys_only,
-    };
-    let mut options = access.into_options()?;
-    options.extend(notes.map(AccountOption::Notes));
-    if let Some(folders) = shared_folders {
-        options.push(read_shared_folders(&admin.fresh_view().await?.state, folders)?);
+    let GroupChange { quota_bytes, quota_files, .. } = change;
+    let mut options = change.options()?;
+    if change.shared_folders.is_some() {
+        use_stored_spelling(&admin.fresh_view().await?.state, &mut options)?;
     }
     let command = Command::PutPartnerGroup(PutPartnerGroup {
         name,
@@ -97,23 +85,12 @@ pub async fn remove(
 }
 
 fn describe(state: &State, name: &AccountName, group: &PartnerGroup) -> GroupView {
-    let options = state.options_of_group(group);
     GroupView {
         name: name.to_string(),
-        notes: options.notes().unwrap_or_default().to_owned(),
         quota_bytes: group.quota_bytes,
         quota_files: group.quota_files,
-        expires_at: options.expires_ms().map(from_ms),
-        networks: options.networks().to_vec(),
-        protocols: options.protocols().to_vec(),
-        rights: show_rights(options),
-        sessions_max: options.sessions_max(),
-        hold_until_scanned: options.hold_until_scanned().map(ToString::to_string),
-        bytes_per_second: options.bytes_per_second(),
-        code_protocols: options.code_protocols().to_vec(),
-        is_keys_only: options.is_keys_only(),
-        shared_folders: options.own_shared_folders().iter().map(show_shared_folder).collect(),
         accounts: state.accounts_in(name).map(AccountName::to_string).collect(),
         version: group.version,
+        ..GroupView::of_options(state.options_of_group(group))
     }
 }

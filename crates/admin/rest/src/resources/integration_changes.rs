@@ -17,7 +17,9 @@ use crate::problems::Code;
 use crate::server::{Administer, Body, IfMatch, MergePatch, Patch, Precondition, Versioned, now_ms};
 
 impl Patch for IntegrationPatch {
-    const REMOVABLE: &'static [&'static str] = &["authorities_pem"];
+    fn is_removable(member: &str) -> bool {
+        member == "authorities_pem"
+    }
 }
 
 pub(super) async fn patch(

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `accounts`, `account_import`, `groups`, `partner_access`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
+//! | `accounts`, `account_import`, `groups`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_probe`, `mappings` | file processing |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
@@ -53,7 +53,6 @@ mod mappings;
 mod metrics;
 mod new_password;
 pub mod parameters;
-mod partner_access;
 pub(crate) mod partner_factor;
 pub mod primary;
 pub mod quarantine;

@@ -158,7 +158,9 @@ async fn patch(
 }
 
 impl Patch for RoutePatch {
-    const REMOVABLE: &'static [&'static str] = &["lane", "priority"];
+    fn is_removable(member: &str) -> bool {
+        ["lane", "priority"].contains(&member)
+    }
 }
 
 fn lane_of(text: &str) -> Result<LaneName, ApiError> {

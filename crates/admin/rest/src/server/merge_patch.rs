@@ -17,8 +17,8 @@ use crate::problems::Code;
 
 /// A document that a merge patch changes.
 pub(crate) trait Patch: DeserializeOwned + ToSchema + 'static {
-    /// The members that can be removed; all others must have a value.
-    const REMOVABLE: &'static [&'static str];
+    /// Whether the member can be removed; all others must have a value.
+    fn is_removable(member: &str) -> bool;
 }
 
 pub(crate) struct MergePatch<T>(pub(crate) T);
@@ -41,7 +41,7 @@ impl<T: Patch> Input for MergePatch<T> {
 
 fn parse<T: Patch>(body: &[u8]) -> Result<T, ApiError> {
     let patch: serde_json::Map<String, Value> = body::parse(body)?;
-    let kept = patch.iter().find(|(name, value)| value.is_null() && !T::REMOVABLE.contains(&name.as_str()));
+    let kept = patch.iter().find(|(name, value)| value.is_null() && !T::is_removable(name));
     if let Some((name, _)) = kept {
         let detail = format!("{name} cannot be removed");
         return Err(ApiError::invalid(name, detail).mend("omit it to leave it unchanged"));

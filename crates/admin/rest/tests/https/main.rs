@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
-//! | `accounts`, `account_import`, `partner_settings`, `integration_changes`, `account_activity`, `kind_routes`, `rehearsing` | partners, routes and dry runs |
+//! | `accounts`, `account_import`, `account_settings`, `partner_settings`, `integration_changes`, `account_activity`, `kind_routes`, `rehearsing` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
 //! | `reading`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
 //! | `audit`, `changes`, `history`, `server_log` | logs and streams |
@@ -13,6 +13,7 @@
 mod access;
 mod account_activity;
 mod account_import;
+mod account_settings;
 mod accounts;
 mod api_tokens;
 mod audit;

@@ -1,0 +1,123 @@
+//! Validates the values of a request, and converts them to the types that the model stores.
+
+use flotilla_config::parse_network;
+use flotilla_model::{AccountName, Protocol};
+use jiff::Timestamp;
+
+use crate::to_ms;
+
+const ASK_FOR_CODES: [Protocol; 2] = [Protocol::Https, Protocol::Sftp];
+/// Nodes abort an upload after 30 s without data, and some clients send 256 KiB at a time.
+const BYTES_PER_SECOND_MIN: u64 = 20_000;
+const REMOVE_THE_LIMIT: &str = "to remove the limit, send null in REST or leave the field blank";
+
+/// A value that cannot be stored.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{field}: {detail}")]
+pub struct InvalidSetting {
+    /// The name of the JSON field.
+    pub field: &'static str,
+    pub detail: String,
+    pub mend: Option<&'static str>,
+}
+
+impl InvalidSetting {
+    /// The table adds the field, because several settings can share a check.
+    pub(super) fn new(detail: impl Into<String>) -> Self {
+        Self { field: "", detail: detail.into(), mend: None }
+    }
+
+    pub(super) fn at(self, field: &'static str) -> Self {
+        Self { field, ..self }
+    }
+
+    pub(super) fn mend(self, mend: &'static str) -> Self {
+        Self { mend: Some(mend), ..self }
+    }
+}
+
+pub(super) fn time(at: Option<Timestamp>) -> Result<Option<u64>, InvalidSetting> {
+    Ok(at.map(to_ms))
+}
+
+pub(super) fn name(name: Option<String>) -> Result<Option<AccountName>, InvalidSetting> {
+    name.as_deref().map(AccountName::parse).transpose().map_err(|error| InvalidSetting::new(error.to_string()))
+}
+
+pub(super) fn names(names: Vec<String>) -> Result<Vec<AccountName>, InvalidSetting> {
+    names.iter().map(|text| listed_name(text)).collect()
+}
+
+/// Parses one of several names. The error quotes it, so that the user can find it.
+pub(super) fn listed_name(text: &str) -> Result<AccountName, InvalidSetting> {
+    AccountName::parse(text.trim()).map_err(|error| InvalidSetting::new(format!("{text:?}: {error}")))
+}
+
+pub(super) fn networks(networks: Vec<String>) -> Result<Vec<String>, InvalidSetting> {
+    let read = |text: &String| {
+        let wrong = || InvalidSetting::new(format!("{text:?} is neither an address nor a network"));
+        parse_network(text.trim()).ok_or_else(|| wrong().mend("use a value like 192.0.2.7 or 192.0.2.0/24"))
+    };
+    // A list of only blank entries must be an error, or it would remove the limit that it was meant to set.
+    let has_one = networks.iter().any(|text| !text.trim().is_empty());
+    networks.iter().filter(|text| !text.trim().is_empty() || !has_one).map(read).collect()
+}
+
+pub(super) fn protocols(mut protocols: Vec<Protocol>) -> Result<Vec<Protocol>, InvalidSetting> {
+    if protocols.contains(&Protocol::Webdav) {
+        return Err(InvalidSetting::new("WebDAV is part of https").mend("write https"));
+    }
+    if protocols.contains(&Protocol::Fetch) {
+        return Err(InvalidSetting::new("partners do not connect by fetch"));
+    }
+    protocols.sort_by_key(|protocol| protocol.name());
+    protocols.dedup();
+    Ok(protocols)
+}
+
+pub(super) fn code_protocols(given: Vec<Protocol>) -> Result<Vec<Protocol>, InvalidSetting> {
+    if let Some(other) = given.iter().find(|protocol| !ASK_FOR_CODES.contains(protocol)) {
+        let detail = format!("{} does not support one-time codes", other.name());
+        return Err(InvalidSetting::new(detail).mend("use https or sftp"));
+    }
+    protocols(given)
+}
+
+pub(super) fn sessions(limit: Option<u32>) -> Result<Option<u32>, InvalidSetting> {
+    if limit == Some(0) {
+        return Err(InvalidSetting::new("a limit of 0 would block all connections").mend(REMOVE_THE_LIMIT));
+    }
+    Ok(limit)
+}
+
+pub(super) fn bandwidth(limit: Option<u64>) -> Result<Option<u64>, InvalidSetting> {
+    if limit.is_some_and(|limit| limit < BYTES_PER_SECOND_MIN) {
+        let detail = format!("transfers would time out: allow at least {BYTES_PER_SECOND_MIN} bytes per second");
+        return Err(InvalidSetting::new(detail).mend(REMOVE_THE_LIMIT));
+    }
+    Ok(limit)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use crate::AccountChange;
+
+    #[test]
+    fn an_error_names_the_json_field() {
+        for (field, value) in [
+            ("groups", json!(["no such name"])),
+            ("networks", json!([" "])),
+            ("protocols", json!(["webdav"])),
+            ("code_protocols", json!(["ftps"])),
+            ("rights", json!([{"folder": "in/*", "rights": []}])),
+            ("sessions_max", json!(0)),
+            ("hold_until_scanned", json!("")),
+            ("bytes_per_second", json!(19_999)),
+        ] {
+            let change: AccountChange = serde_json::from_value(json!({field: value})).unwrap();
+            assert_eq!(change.options().unwrap_err().field, field);
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Rights on folders and shared folders, converted between their JSON form and the model.
+
+use flotilla_model::{AccountName, AccountOption, FilePath, FolderRights, SharedFolder, State};
+use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
+
+use super::check::{InvalidSetting, listed_name};
+use crate::{FolderRightsView, SharedFolderView, check_rule_folder};
+
+pub(super) fn show_rights(row: &FolderRights) -> FolderRightsView {
+    FolderRightsView { folder: row.folder.clone(), rights: row.rights.clone() }
+}
+
+pub(super) fn show_share(row: &SharedFolder) -> SharedFolderView {
+    let SharedFolder { name, owner, folder, rights } = row;
+    let [name, account, folder] = [name.as_str(), owner.as_str(), folder.as_str()].map(str::to_owned);
+    SharedFolderView { name, account, folder, rights: rights.clone() }
+}
+
+pub(super) fn check_rights(folders: Vec<FolderRightsView>) -> Result<Vec<FolderRights>, InvalidSetting> {
+    let mut read: Vec<FolderRights> = Vec::new();
+    for FolderRightsView { folder, mut rights } in folders {
+        let folder = composed(folder.trim_matches('/'));
+        check_rule_folder(&folder).map_err(InvalidSetting::new)?;
+        if !folder.is_empty() {
+            path(&folder)?;
+        }
+        if read.iter().any(|other| other.folder == folder) {
+            let detail = format!("the folder /{folder} is listed twice");
+            return Err(InvalidSetting::new(detail).mend("give all rights on a folder in one place"));
+        }
+        rights.sort_unstable();
+        rights.dedup();
+        read.push(FolderRights { folder, rights });
+    }
+    read.sort_by(|one, other| one.folder.cmp(&other.folder));
+    Ok(read)
+}
+
+pub(super) fn check_shares(folders: Vec<SharedFolderView>) -> Result<Vec<SharedFolder>, InvalidSetting> {
+    let mut read: Vec<SharedFolder> = Vec::new();
+    for SharedFolderView { name, account, folder, mut rights } in folders {
+        check_rule_folder(&name).and(check_rule_folder(&folder)).map_err(InvalidSetting::new)?;
+        let name = path(&composed(name.trim()))?;
+        if name.as_str().contains('/') {
+            let detail = format!("{:?} has a slash", name.as_str());
+            return Err(InvalidSetting::new(detail).mend("use a plain name such as prices"));
+        }
+        if read.iter().any(|other| other.name == name) {
+            return Err(InvalidSetting::new(format!("the name {:?} appears twice", name.as_str())));
+        }
+        rights.sort_unstable();
+        rights.dedup();
+        read.push(SharedFolder {
+            name,
+            owner: listed_name(&account)?,
+            folder: path(folder.trim_matches('/'))?,
+            rights,
+        });
+    }
+    Ok(read)
+}
+
+/// Spells each shared folder as its owner has stored it, so that a share does not duplicate a folder whose name has another Unicode
+/// normalisation.
+pub fn use_stored_spelling(state: &State, options: &mut [AccountOption]) -> Result<(), InvalidSetting> {
+    for option in options {
+        let AccountOption::SharedFolders(shares) = option else { continue };
+        for share in shares {
+            let stored = as_stored(state, &share.owner, share.folder.as_str());
+            share.folder = path(&stored).map_err(|error| error.at("shared_folders"))?;
+        }
+    }
+    Ok(())
+}
+
+fn as_stored(state: &State, owner: &AccountName, path: &str) -> String {
+    let mut names: Vec<String> = Vec::new();
+    for name in path.split('/') {
+        let above: String = names.iter().flat_map(|name| [name.as_str(), "/"]).collect();
+        let decomposed = DecomposingNormalizerBorrowed::new_nfd().normalize(name).into_owned();
+        let mut forms = [name.to_owned(), composed(name), decomposed].into_iter();
+        let stored = forms.find(|form| state.entry(owner, &format!("{above}{form}")).is_some());
+        names.push(stored.unwrap_or_else(|| composed(name)));
+    }
+    names.join("/")
+}
+
+/// Normalises a name to NFC, the form in which new names are stored.
+fn composed(name: &str) -> String {
+    ComposingNormalizerBorrowed::new_nfc().normalize(name).into_owned()
+}
+
+fn path(text: &str) -> Result<FilePath, InvalidSetting> {
+    FilePath::parse(text).map_err(|error| InvalidSetting::new(format!("{text:?}: {error}")))
+}

@@ -1,0 +1,198 @@
+//! The kinds of value that settings have, and how users type and read them.
+
+use flotilla_config::parse_size;
+use flotilla_model::Protocol;
+use jiff::civil::{DateTime, Time};
+use jiff::tz::TimeZone;
+use jiff::{Timestamp, ToSpan};
+use serde::de::DeserializeOwned;
+use serde_json::{Value, json};
+
+use crate::{FolderRightsView, SharedFolderView};
+
+/// The protocols that an account can allow, with their labels.
+pub const PROTOCOLS: [(Protocol, &str); 4] = [
+    (Protocol::Https, "HTTPS and WebDAV"),
+    (Protocol::Sftp, "SFTP"),
+    (Protocol::Ftps, "FTPS"),
+    (Protocol::Ftp, "FTP without encryption"),
+];
+
+/// The kind of a setting's value. Each variant names the type that the JSON field must have.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ValueKind {
+    /// `String`: one line.
+    Text,
+    /// `String`: any number of lines.
+    Paragraph,
+    /// `bool`. The flag `off_flag` turns the setting off, and `shown` describes it while it is on.
+    Switch { off_flag: &'static str, shown: &'static str },
+    /// `Option<u32>`
+    Count,
+    /// `Option<u64>`, in bytes per second.
+    Rate,
+    /// `Option<String>`: the name of another resource.
+    Name,
+    /// `Option<Timestamp>`
+    Expiry,
+    /// `Vec<String>`. On the command line, `keyword` stands for the empty list.
+    Words { keyword: &'static str },
+    /// `Vec<Protocol>`
+    Protocols,
+    /// `Vec<Protocol>`, limited to those that can ask for a one-time code.
+    CodeProtocols,
+    /// `Vec<FolderRightsView>`
+    Rights,
+    /// `Vec<SharedFolderView>`
+    Shares,
+}
+
+impl ValueKind {
+    pub fn is_list(self) -> bool {
+        matches!(self, Self::Words { .. } | Self::Protocols | Self::CodeProtocols | Self::Rights | Self::Shares)
+    }
+
+    /// Whether `null` removes the setting.
+    pub fn is_nullable(self) -> bool {
+        matches!(self, Self::Count | Self::Rate | Self::Name | Self::Expiry)
+    }
+
+    /// The value of the flag that removes the setting.
+    pub fn keyword(self) -> Option<&'static str> {
+        match self {
+            Self::Text | Self::Paragraph | Self::Switch { .. } => None,
+            Self::Count | Self::Rate => Some("0"),
+            Self::Name | Self::Shares => Some("none"),
+            Self::Expiry => Some("never"),
+            Self::Words { keyword } => Some(keyword),
+            Self::Protocols | Self::Rights => Some("all"),
+            Self::CodeProtocols => Some("default"),
+        }
+    }
+
+    /// Explains how to type a value, if that is not obvious.
+    pub fn syntax(self) -> Option<&'static str> {
+        match self {
+            Self::Rate => Some("Give a size, such as 5MB."),
+            Self::Expiry => Some("Give the last day, such as 2027-12-31, or a time such as 2027-12-31T18:00:00Z."),
+            Self::Rights => Some(
+                "Give rules such as `out=list,read`, `in=upload-only` or `/=download-only`, separated by `,` or `;`. Put a folder name \
+                that contains one of these in double quotes.",
+            ),
+            Self::Shares => Some(
+                "Give the name that the accounts see, the owner and folder, and the rights, such as \
+                `prices=bank/out/prices=download-only`.",
+            ),
+            _ => None,
+        }
+    }
+
+    /// Parses the value of a flag or a cell. A list is never empty, since that would remove the limit that the text was meant to set.
+    pub fn parse(self, text: &str) -> Result<Value, String> {
+        Ok(match self {
+            Self::Text | Self::Paragraph => json!(text),
+            Self::Switch { .. } => json!(yes_or_no(text)?),
+            Self::Name | Self::Expiry if self.keyword() == Some(text) => Value::Null,
+            Self::Name => json!(text),
+            Self::Expiry => json!(expiry(text)?),
+            Self::Count => limit(text.parse::<u32>().map_err(|error| error.to_string())?.into()),
+            Self::Rate => limit(parse_size(text).map_err(|error| error.to_string())?),
+            Self::Words { .. } => json!(words(text)?),
+            Self::Protocols | Self::CodeProtocols => json!(protocols(text)?),
+            Self::Rights => json!(FolderRightsView::parse_list(text)?),
+            Self::Shares => json!(SharedFolderView::parse_list(text)?),
+        })
+    }
+
+    /// Formats a value, with one line for each rule or share. A setting that is not set has no lines.
+    pub fn lines(self, value: &Value) -> Vec<String> {
+        let line = match (self, value) {
+            (Self::Rights, _) => return entries::<FolderRightsView>(value),
+            (Self::Shares, _) => return entries::<SharedFolderView>(value),
+            (_, Value::Null | Value::Bool(false)) => String::new(),
+            (Self::Switch { shown, .. }, _) => shown.to_owned(),
+            (_, Value::Array(_)) => entries::<String>(value).join(" "),
+            (_, Value::String(text)) => text.clone(),
+            _ => value.to_string(),
+        };
+        if line.is_empty() { Vec::new() } else { vec![line] }
+    }
+}
+
+fn entries<T: DeserializeOwned + ToString>(list: &Value) -> Vec<String> {
+    serde_json::from_value::<Vec<T>>(list.clone()).unwrap_or_default().iter().map(T::to_string).collect()
+}
+
+/// 0 means no limit.
+fn limit(number: u64) -> Value {
+    json!((number > 0).then_some(number))
+}
+
+/// Parses a switch as spreadsheets write it.
+pub fn yes_or_no(text: &str) -> Result<bool, String> {
+    match text.to_lowercase().as_str() {
+        "yes" | "true" | "1" | "enabled" => Ok(true),
+        "no" | "false" | "0" | "disabled" => Ok(false),
+        _ => Err("expected yes or no".to_owned()),
+    }
+}
+
+fn words(text: &str) -> Result<Vec<&str>, String> {
+    let words = text.split(|character: char| character.is_whitespace() || matches!(character, ',' | ';'));
+    let words: Vec<&str> = words.filter(|word| !word.is_empty()).collect();
+    if words.is_empty() { Err(format!("{text:?} names nothing")) } else { Ok(words) }
+}
+
+fn protocols(text: &str) -> Result<Vec<Protocol>, String> {
+    let protocol = |word: &str| match word.to_ascii_lowercase().as_str() {
+        "webdav" => Ok(Protocol::Https),
+        "scp" => Ok(Protocol::Sftp),
+        name => {
+            let known = PROTOCOLS.map(|(protocol, _)| protocol);
+            let wrong = || format!("{word:?} is not a protocol: use one of {}", known.map(Protocol::name).join(", "));
+            known.into_iter().find(|protocol| protocol.name() == name).ok_or_else(wrong)
+        }
+    };
+    words(text)?.into_iter().map(protocol).collect()
+}
+
+/// Parses a time, or a last day in the user's time zone.
+fn expiry(text: &str) -> Result<Timestamp, String> {
+    // Spreadsheets write a date as midnight of that day. Any other time is taken literally.
+    let end = |at: DateTime| {
+        let at = if at.time() == Time::midnight() { at.checked_add(1.day())? } else { at };
+        at.to_zoned(TimeZone::system()).map(|end| end.timestamp())
+    };
+    let end = text.parse::<Timestamp>().or_else(|_| text.parse::<DateTime>().and_then(end));
+    end.map_err(|_| format!("\"{text}\" is not a date: use a date such as 2027-12-31, or never"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::account_settings::{ALL, HasSettings};
+    use crate::{AccountChange, GroupChange};
+
+    #[test]
+    fn an_expiry_date_includes_the_whole_day() {
+        let end = jiff::civil::date(2028, 1, 1).to_zoned(TimeZone::system()).unwrap().timestamp();
+        assert_eq!(expiry("2027-12-31"), Ok(end));
+        assert_eq!(expiry("2027-12-31 00:00:00"), Ok(end));
+        assert_eq!(expiry("2027-12-31 18:00"), Ok(end - 6.hours()));
+        assert_eq!(expiry("2027-12-31T00:00:00Z").ok(), "2027-12-31T00:00:00Z".parse().ok());
+        assert!(expiry("soon").is_err());
+    }
+
+    #[test]
+    fn null_removes_a_nullable_setting_and_leaves_any_other_unchanged() {
+        for setting in ALL {
+            let null = [(setting, Value::Null)];
+            let change = match setting.accounts {
+                true => json!(AccountChange::from_values(null).unwrap()),
+                false => json!(GroupChange::from_values(null).unwrap()),
+            };
+            let expected = if setting.kind.is_nullable() { json!({setting.name: null}) } else { json!({}) };
+            assert_eq!(change, expected, "{}", setting.name);
+        }
+    }
+}

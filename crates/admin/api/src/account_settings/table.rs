@@ -1,0 +1,235 @@
+//! The table of settings. An entry begins with the help text and the JSON field; `as` names another type for the OpenAPI document.
+//!
+//! `load` reads the value from the model. `store` names the variant of [`AccountOption`], and the function that validates and converts
+//! the value; `Ok` accepts it as it is. [`AccountSetting`] describes the other keys. Types are written with their full paths, because the
+//! fields are inserted into other modules.
+
+use flotilla_model::{AccountOption, AccountOptions};
+
+use super::macros::account_settings;
+use super::{AccountSetting, FormField, InvalidSetting, ValueKind, check, folders};
+use crate::from_ms;
+
+account_settings! {
+    /// The contact person for the partner.
+    contact: String {
+        accounts: true, groups: false, in_force: false,
+        load: |options| options.contact().unwrap_or_default().to_owned(),
+        store: Contact(Ok),
+        kind: ValueKind::Text,
+        example: "Ann Lee",
+        flag: "--contact CONTACT",
+        line: "contact",
+        column: Some("contact"),
+        form: FormField { name: "contact", before: None, label: "Contact", hint: "Whom to ask about this partner." },
+    }
+
+    /// Notes for administrators.
+    notes: String {
+        accounts: true, groups: true, in_force: false,
+        load: |options| options.notes().unwrap_or_default().to_owned(),
+        store: Notes(Ok),
+        kind: ValueKind::Paragraph,
+        example: "contract 1234",
+        flag: "--notes NOTES",
+        line: "notes",
+        column: Some("notes"),
+        form: FormField { name: "notes", before: None, label: "Notes", hint: "" },
+    }
+
+    /// Groups whose settings apply where the account has none of its own. The first group with a value wins.
+    groups: Vec<String> {
+        accounts: true, groups: false, in_force: false,
+        load: |options| options.groups().iter().map(ToString::to_string).collect(),
+        store: Groups(check::names),
+        kind: ValueKind::Words { keyword: "none" },
+        example: "banks",
+        flag: "--group NAME",
+        line: "groups",
+        column: Some("groups"),
+        form: FormField {
+            name: "groups",
+            before: None,
+            label: "Groups",
+            hint: "A group's settings apply where the fields below are blank.",
+        },
+    }
+
+    /// The end of the partner's access: later logins are refused.
+    expires_at: Option<jiff::Timestamp> {
+        accounts: true, groups: true, in_force: true,
+        load: |options| options.expires_ms().map(from_ms),
+        store: ExpiresMs(check::time),
+        kind: ValueKind::Expiry,
+        example: "2028-01-01T00:00:00Z",
+        flag: "--expires DAY",
+        line: "expires",
+        column: Some("expires"),
+        form: FormField { name: "last_day", before: Some("last_day_before"), label: "Last day of access (UTC)", hint: "" },
+    }
+
+    /// Addresses and networks from which the partner may log in. Default: all.
+    networks: Vec<String> {
+        accounts: true, groups: true, in_force: true,
+        load: |options| options.networks().to_vec(),
+        store: Networks(check::networks),
+        kind: ValueKind::Words { keyword: "anywhere" },
+        example: "192.0.2.0/24 198.51.100.7",
+        flag: "--from NETWORK",
+        line: "from",
+        column: Some("networks"),
+        form: FormField {
+            name: "networks",
+            before: None,
+            label: "Accepted from",
+            hint: "Addresses and networks, such as 192.0.2.0/24. Leave blank to allow all.",
+        },
+    }
+
+    /// The allowed protocols: `https`, `sftp`, `ftps`, or `ftp` without TLS. Default: all except `ftp`.
+    protocols: Vec<flotilla_model::Protocol> as Vec<crate::schemas::Protocol> {
+        accounts: true, groups: true, in_force: true,
+        load: |options| options.protocols().to_vec(),
+        store: Protocols(check::protocols),
+        kind: ValueKind::Protocols,
+        example: "https sftp",
+        flag: "--protocol PROTOCOL",
+        line: "protocols",
+        column: Some("protocols"),
+        form: FormField {
+            name: "protocol",
+            before: None,
+            label: "Protocols",
+            hint: "If nothing is selected, all encrypted protocols are allowed.",
+        },
+    }
+
+    /// Only SSH keys can log in; no protocol accepts a password. This applies if it is set on the account or on any of its groups.
+    is_keys_only: bool {
+        accounts: true, groups: true, in_force: true,
+        load: |options| options.is_keys_only(),
+        store: KeysOnly(Ok),
+        kind: ValueKind::Switch { off_flag: "--allow-passwords", shown: "keys only" },
+        example: "yes",
+        flag: "--keys-only",
+        line: "login",
+        column: Some("keys_only"),
+        form: FormField {
+            name: "keys_only",
+            before: Some("keys_only_before"),
+            label: "SSH keys only: no protocol accepts a password",
+            hint: "",
+        },
+    }
+
+    /// Protocols that require a one-time code: `https` or `sftp`. Default: SFTP, if the account has a second factor.
+    code_protocols: Vec<flotilla_model::Protocol> as Vec<crate::schemas::Protocol> {
+        accounts: true, groups: true, in_force: true,
+        load: |options| options.code_protocols().to_vec(),
+        store: CodeProtocols(check::code_protocols),
+        kind: ValueKind::CodeProtocols,
+        example: "https",
+        flag: "--code-for PROTOCOL",
+        line: "code for",
+        column: Some("code_protocols"),
+        form: FormField {
+            name: "code_for",
+            before: None,
+            label: "One-time codes",
+            hint: "Over HTTPS, partners set up their app at the next login. Programs cannot log in with a password then.",
+        },
+    }
+
+    /// Rights on folders and everything below them. Default: all rights everywhere.
+    rights: Vec<crate::FolderRightsView> {
+        accounts: true, groups: true, in_force: true,
+        load: |options| options.rights().iter().map(folders::show_rights).collect(),
+        store: Rights(folders::check_rights),
+        kind: ValueKind::Rights,
+        example: "in=upload-only; out=download-only",
+        flag: "--rights FOLDER=RIGHTS",
+        line: "rights",
+        column: Some("rights"),
+        form: FormField {
+            name: "rights",
+            before: None,
+            label: "Rights on folders",
+            hint: "One folder on each line: `/out=download-only`, `/in=upload-only`, `/=none`, or some of list, read, write, delete, \
+                rename. Put a name with a comma in double quotes. Leave blank to allow everything.",
+        },
+    }
+
+    /// Folders of other accounts that a group shares with its accounts. A folder that does not exist is created.
+    shared_folders: Vec<crate::SharedFolderView> {
+        accounts: false, groups: true, in_force: true,
+        // A group has only shares of its own, and an account only those of its groups.
+        load: |options| options.own_shared_folders().iter().chain(options.shared_folders()).map(folders::show_share).collect(),
+        store: SharedFolders(folders::check_shares),
+        kind: ValueKind::Shares,
+        example: "prices=bank/out/prices=download-only",
+        flag: "--share NAME=ACCOUNT/FOLDER=RIGHTS",
+        line: "shared",
+        column: None,
+        form: FormField {
+            name: "shared_folders",
+            before: None,
+            label: "Shared folders",
+            hint: "Folders of another account that all accounts in the group see among their own. One on each line: \
+                `prices=bank/out/prices=download-only` is the folder /out/prices of the account bank.",
+        },
+    }
+
+    /// The maximum combined number of concurrent SFTP connections, FTPS connections and HTTPS transfers, per node.
+    sessions_max: Option<u32> {
+        accounts: true, groups: true, in_force: true,
+        load: |options| options.sessions_max(),
+        store: SessionsMax(check::sessions),
+        kind: ValueKind::Count,
+        example: "5",
+        flag: "--sessions COUNT",
+        line: "sessions",
+        column: Some("sessions_max"),
+        form: FormField {
+            name: "sessions",
+            before: None,
+            label: "Maximum number of connections and transfers at a time",
+            hint: "On each node.",
+        },
+    }
+
+    /// The scanner that must release each upload before anyone can access it.
+    hold_until_scanned: Option<String> {
+        accounts: true, groups: true, in_force: true,
+        load: |options| options.hold_until_scanned().map(ToString::to_string),
+        store: HoldUntilScanned(check::name),
+        kind: ValueKind::Name,
+        example: "clamav",
+        flag: "--hold-until-scanned SCANNER",
+        line: "scanner",
+        column: Some("hold_until_scanned"),
+        form: FormField {
+            name: "hold_until_scanned",
+            before: Some("scanner_before"),
+            label: "Hold uploads until scanned by",
+            hint: "The name of a virus scanner among the integrations.",
+        },
+    }
+
+    /// The maximum number of bytes per second in each direction, per node.
+    bytes_per_second: Option<u64> {
+        accounts: true, groups: true, in_force: true,
+        load: |options| options.bytes_per_second(),
+        store: BytesPerSecond(check::bandwidth),
+        kind: ValueKind::Rate,
+        example: "10MB",
+        flag: "--bandwidth SIZE",
+        line: "bandwidth",
+        column: Some("bytes_per_second"),
+        form: FormField {
+            name: "bandwidth",
+            before: None,
+            label: "Bandwidth (MB per second)",
+            hint: "In each direction, on each node.",
+        },
+    }
+}
