@@ -9,6 +9,7 @@ use actix_web::http::{Method, StatusCode};
 use actix_web::middleware::Next;
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, ResponseError};
 use askama::Template;
+use flotilla_api::account_settings;
 
 use super::assets::{ASSETS, Assets};
 use super::{Frame, LOGIN_PATH, PASSWORD_PATH, Section, Visitor, filters, see_other};
@@ -152,13 +153,11 @@ pub(super) fn html(status: StatusCode, template: &impl Template) -> HttpResponse
 #[derive(Clone, Default)]
 pub(super) struct SentFields(pub(super) Vec<(String, String)>);
 
-/// REST field names and their form equivalents, where the two differ.
-const NAMES_IN_FORMS: [(&str, &str); 8] = [
+/// REST field names and their form equivalents, where the two differ. The table of account settings has its own.
+const NAMES_IN_FORMS: [(&str, &str); 6] = [
     ("urls", "address"),
     ("urls", "issuer"),
     ("password", "code"),
-    ("sessions_max", "sessions"),
-    ("bytes_per_second", "bandwidth"),
     ("quota_bytes", "quota_mb"),
     ("lifetime_s", "days"),
     ("lifetime_s", "hours"),
@@ -188,7 +187,9 @@ impl SentFields {
     fn field_of(&self, error: &ApiError) -> Option<String> {
         let field = error.field.as_deref()?;
         let words = std::iter::once(field).chain(field.rsplit(['.', '[']));
-        let renamed = |word| NAMES_IN_FORMS.iter().filter(move |(name, _)| *name == word).map(|(_, name)| *name);
+        let settings = account_settings::ALL.iter().map(|setting| (setting.name, setting.form.name));
+        let pairs = NAMES_IN_FORMS.into_iter().chain(settings);
+        let renamed = |word| pairs.clone().filter(move |(name, _)| *name == word).map(|(_, name)| name);
         let mut names = words.flat_map(|word| std::iter::once(word).chain(renamed(word)));
         Some(names.find(|name| self.has(name)).unwrap_or(field).to_owned())
     }
@@ -253,11 +254,14 @@ mod tests {
 
     #[test]
     fn rest_errors_are_mapped_to_form_fields() {
-        let sent = SentFields(["issuer", "rights", "base_dn", "hours"].map(|name| (name.into(), String::new())).into());
+        let sent = SentFields(
+            ["issuer", "rights", "base_dn", "hours", "bandwidth"].map(|name| (name.into(), String::new())).into(),
+        );
         for (field, expected) in [
             ("rights[2].folder", "rights"),
             ("directory.base_dn", "base_dn"),
             ("urls[0]", "issuer"),
+            ("bytes_per_second", "bandwidth"),
             ("lifetime_s", "hours"),
             ("other", "other"),
         ] {

@@ -2,10 +2,10 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{GroupChange, GroupView, SharedFolderView};
+use flotilla_api::{GroupChange, GroupView};
 use serde::Deserialize;
 
-use super::accounts::{Limits, last_day, lines, quota, read_rules};
+use super::accounts::{SentSettings, SettingInputs, quota};
 use crate::form::{Checks, ONLY_NEW, name_taken};
 use crate::listed::{ListRequest, Pager, table};
 use crate::listing::{SortKey, select};
@@ -64,9 +64,7 @@ async fn add(Form { visitor, fields }: Form<Addition>) -> Answer {
 struct GroupPage {
     frame: Frame,
     group: GroupView,
-    last_day: String,
-    rights: String,
-    shared_folders: String,
+    settings: SettingInputs,
 }
 
 impl GroupPage {
@@ -78,44 +76,25 @@ impl GroupPage {
 async fn show(visitor: Visitor, name: web::Path<String>) -> Answer {
     let group = groups::show(visitor.admin.clone(), visitor.read()?, name).await?.document;
     let frame = visitor.frame(group.name.clone(), Section::Accounts);
-    let (rights, shared_folders) = (lines(&group.rights), lines(&group.shared_folders));
-    Ok(page(&GroupPage { frame, last_day: last_day(group.expires_at), rights, shared_folders, group }))
+    Ok(page(&GroupPage { frame, settings: SettingInputs::of(&group), group }))
 }
 
 #[derive(Deserialize)]
 struct Change {
     version: u64,
-    notes: String,
     quota_mb: String,
     quota_files: String,
-    shared_folders: String,
     #[serde(flatten)]
-    limits: Limits,
+    settings: SentSettings,
 }
 
 async fn change(Form { visitor, fields }: Form<Change>, name: web::Path<String>) -> Answer {
     let mut checks = Checks::default();
-    let limits = fields.limits.read(&mut checks);
+    let settings = fields.settings.read(&mut checks)?;
     let quota_bytes = checks.take(quota::read_megabytes("quota_mb", &fields.quota_mb));
     let quota_files = checks.take(quota::read_count("quota_files", &fields.quota_files));
-    let shared_folders =
-        checks.take(read_rules("shared_folders", &fields.shared_folders, SharedFolderView::parse_list));
     checks.end()?;
-    let change = GroupChange {
-        notes: Some(fields.notes.trim().to_owned()),
-        quota_bytes,
-        quota_files,
-        expires_at: limits.expires_at,
-        networks: limits.networks,
-        protocols: limits.protocols,
-        rights: limits.rights,
-        sessions_max: limits.sessions_max,
-        hold_until_scanned: limits.hold_until_scanned,
-        bytes_per_second: limits.bytes_per_second,
-        code_protocols: limits.code_protocols,
-        is_keys_only: limits.is_keys_only,
-        shared_folders,
-    };
+    let change = GroupChange { quota_bytes, quota_files, ..settings };
     let path = format!("{PATH}/{name}?done=group-saved");
     let expected = Precondition(Some(fields.version));
     groups::change(visitor.admin.clone(), visitor.administer()?, name, expected, Body(change)).await?;

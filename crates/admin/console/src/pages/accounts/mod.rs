@@ -4,6 +4,7 @@ mod access;
 mod add;
 mod one;
 pub(super) mod quota;
+mod settings;
 
 use actix_web::web;
 use askama::Template;
@@ -14,7 +15,8 @@ use crate::listed::{ListRequest, Pager, table};
 use crate::resources::accounts;
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 
-pub(super) use access::{Limits, last_day, lines, read_rules, words};
+pub(super) use access::words;
+pub(super) use settings::{SentSettings, SettingInputs};
 
 const PATH: &str = "/console/accounts";
 

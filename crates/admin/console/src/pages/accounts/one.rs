@@ -9,7 +9,7 @@ use flotilla_api::{
 use serde::Deserialize;
 
 use super::access::read_words;
-use super::{PATH, last_day, lines, of_name, quota};
+use super::{PATH, SettingInputs, of_name, quota};
 use crate::chart::{Chart, Period};
 use crate::form::{Checks, filled, new_password};
 use crate::listed::{ListRequest, Pager, table};
@@ -102,12 +102,8 @@ impl AccountPage {
         self.account.quota_bytes.map_or_else(String::new, quota::megabytes)
     }
 
-    fn last_day(&self) -> String {
-        last_day(self.account.expires_at)
-    }
-
-    fn rights(&self) -> String {
-        lines(&self.account.rights)
+    fn settings(&self) -> SettingInputs {
+        SettingInputs::of(&self.account)
     }
 }
 

@@ -9,11 +9,6 @@ const MEGABYTE: u64 = 1_000_000;
 /// The number of decimal places; more would represent fractions of a byte.
 const DIGITS: usize = 6;
 
-/// A variant for templates, which pass values by reference.
-pub(in crate::pages) fn megabytes_of(bytes: &Option<u64>) -> String {
-    bytes.map_or_else(String::new, megabytes)
-}
-
 /// `1500`, `0.25`
 pub(in crate::pages) fn megabytes(bytes: u64) -> String {
     let (whole, rest) = (bytes / MEGABYTE, bytes % MEGABYTE);
