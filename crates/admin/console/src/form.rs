@@ -229,7 +229,7 @@ impl<'a> SettingsForm<'a> {
     /// The part of the help that explains how to type the value.
     fn syntax(&self, field: &Field) -> &'static str {
         match field.kind {
-            FieldKind::List => " Separate several with commas.",
+            FieldKind::List => " Separate multiple values with commas.",
             FieldKind::Arguments => " Write one on each line; `\"\"` is an empty argument.",
             FieldKind::Milliseconds => " In ms, or with a unit: 10 s.",
             _ => "",
