@@ -4,7 +4,7 @@
 
 mod health;
 
-use flotilla_model::AccountName;
+use flotilla_model::IntegrationName;
 
 pub use health::{Check, Health, HealthOfAll};
 

@@ -1,7 +1,9 @@
 //! Validates the values of a request, and converts them to the types that the model stores.
 
+use std::str::FromStr;
+
 use flotilla_config::parse_network;
-use flotilla_model::{AccountName, Protocol};
+use flotilla_model::{NameError, Protocol};
 use jiff::Timestamp;
 
 use crate::to_ms;
@@ -40,17 +42,17 @@ pub(super) fn time(at: Option<Timestamp>) -> Result<Option<u64>, InvalidSetting>
     Ok(at.map(to_ms))
 }
 
-pub(super) fn name(name: Option<String>) -> Result<Option<AccountName>, InvalidSetting> {
-    name.as_deref().map(AccountName::parse).transpose().map_err(|error| InvalidSetting::new(error.to_string()))
+pub(super) fn name<N: FromStr<Err = NameError>>(name: Option<String>) -> Result<Option<N>, InvalidSetting> {
+    name.as_deref().map(N::from_str).transpose().map_err(|error| InvalidSetting::new(error.to_string()))
 }
 
-pub(super) fn names(names: Vec<String>) -> Result<Vec<AccountName>, InvalidSetting> {
+pub(super) fn names<N: FromStr<Err = NameError>>(names: Vec<String>) -> Result<Vec<N>, InvalidSetting> {
     names.iter().map(|text| listed_name(text)).collect()
 }
 
 /// Parses one of several names. The error quotes it, so that the user can find it.
-pub(super) fn listed_name(text: &str) -> Result<AccountName, InvalidSetting> {
-    AccountName::parse(text.trim()).map_err(|error| InvalidSetting::new(format!("{text:?}: {error}")))
+pub(super) fn listed_name<N: FromStr<Err = NameError>>(text: &str) -> Result<N, InvalidSetting> {
+    N::from_str(text.trim()).map_err(|error| InvalidSetting::new(format!("{text:?}: {error}")))
 }
 
 pub(super) fn networks(networks: Vec<String>) -> Result<Vec<String>, InvalidSetting> {

@@ -3,7 +3,7 @@
 
 use std::collections::HashMap;
 
-use flotilla_model::{ApiToken, Password, Sha256, Table};
+use flotilla_model::{ApiToken, Sha256, Table};
 use parking_lot::Mutex;
 
 /// Holds at most twice as many entries as there are tokens.

@@ -4,9 +4,7 @@ use actix_web::web;
 use flotilla_api::account_settings::HasSettings;
 use flotilla_api::{AccessView, AccountChange, AccountView, AccountsQuery, Done, Page, from_ms};
 use flotilla_credentials::check_hash;
-use flotilla_model::{
-    Account, AccountName, AccountOption, Command, GroupName, Password, PutAccount, State, VersionedRow,
-};
+use flotilla_model::{Account, AccountName, AccountOption, Command, Password, PutAccount, State, VersionedRow};
 
 use super::new_password::hash_chosen;
 use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_path, page_size};

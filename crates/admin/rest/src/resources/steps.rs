@@ -42,9 +42,7 @@ pub fn check(change: StepChange, position: usize, secrets: &SecretHandle) -> Res
 fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHandle) -> Result<Step, ApiError> {
     let field = |name: &str| format!("steps[{position}].{name}");
     match change {
-        StepChange::Checksum(ChecksumStep { reads_file }) => {
-            Ok(Step::Checksum { reads_file })
-        }
+        StepChange::Checksum(ChecksumStep { reads_file }) => Ok(Step::Checksum { reads_file }),
         StepChange::Publish(PublishStep { account, folder, replaces }) => {
             let account =
                 AccountName::parse(&account).map_err(|error| ApiError::invalid(field("account"), error.to_string()))?;
@@ -142,7 +140,9 @@ pub(super) fn describe(step: &Step) -> StepView {
 fn change_of(step: &Step) -> StepChange {
     match step.clone() {
         Step::Checksum { reads_file } => StepChange::Checksum(ChecksumStep { reads_file }),
-        Step::Publish { account, folder, replaces } => StepChange::Publish(PublishStep { account: account.to_string(), folder, replaces }),
+        Step::Publish { account, folder, replaces } => {
+            StepChange::Publish(PublishStep { account: account.to_string(), folder, replaces })
+        }
         Step::Webhook(Webhook { url, key, timeout_ms, idempotent, authorities_pem: ca_pem }) => {
             StepChange::Webhook(WebhookStep { url, key: None, keep_key: key.is_some(), timeout_ms, idempotent, ca_pem })
         }

@@ -12,8 +12,8 @@ use futures::{StreamExt, TryStreamExt, stream};
 use super::entries::version_of;
 use super::packets::{AwaitedAnswer, SftpChannel, SftpRequest};
 use crate::error::{Result, SiteError};
-use crate::throttle::Pieces;
 use crate::protocol::Incoming;
+use crate::throttle::Pieces;
 
 /// The block size that every server must accept.
 const BLOCK_BYTES: usize = 32 * 1024;
