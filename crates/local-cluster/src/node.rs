@@ -140,28 +140,28 @@ impl LocalNode {
 
     /// Silently disconnects the node from everything else: no connection is reset. Not available on loopback.
     pub fn cut(&self) -> Result<()> {
-        self.network.namespaces()?.cut(self.number)
+        self.network.require_namespaces()?.cut(self.number)
     }
 
     /// Reconnects the node.
     pub fn join(&self) -> Result<()> {
-        self.network.namespaces()?.join(self.number)
+        self.network.require_namespaces()?.join(self.number)
     }
 
     /// Silently drops packets between the node and the other nodes; `None` removes the block. Programs on this machine still reach the
     /// node. Not available on loopback.
     pub fn block(&self, packets: Option<Packets>) -> Result<()> {
-        self.network.namespaces()?.block(self.number, packets)
+        self.network.require_namespaces()?.block(self.number, packets)
     }
 
     /// Drops a percentage of the packets to and from the node. Not available on loopback.
     pub fn lose_packets(&self, percent: u8) -> Result<()> {
-        self.network.namespaces()?.lose(self.number, percent)
+        self.network.require_namespaces()?.lose(self.number, percent)
     }
 
     /// Changes the node's name servers. Available only in [`NodeNetwork::named_namespaces`].
     pub fn resolve_through(&self, servers: NameServers) -> Result<()> {
-        self.network.namespaces()?.resolve_through(self.number, servers)
+        self.network.require_namespaces()?.resolve_through(self.number, servers)
     }
 
     /// Sets the binary for the next start.

@@ -77,7 +77,7 @@ impl NodeNetwork {
     }
 
     /// The nodes' network, for injecting faults.
-    pub(crate) fn namespaces(&self) -> Result<&Namespaces> {
+    pub(crate) fn require_namespaces(&self) -> Result<&Namespaces> {
         match self {
             Self::Loopback => bail!("the nodes share the loopback interface, so none of them can be disconnected"),
             Self::Namespaces(namespaces) => Ok(namespaces),

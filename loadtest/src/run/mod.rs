@@ -87,7 +87,7 @@ struct RawResults {
     nodes: Vec<NodeRecord>,
     marks: Vec<Mark>,
     /// The result of the timeline.
-    deeds: Result<()>,
+    timeline: Result<()>,
 }
 
 /// Runs the scenario, writes the report, and fails if any check failed.
@@ -159,7 +159,7 @@ async fn measure(
     let before = target.ask(Client::event_statistics).await?;
 
     let driven = drive(site, scenario, loads).await?;
-    let (drain_s, mut checks) = verify_all(scenario, &target, loads, &before, driven.deeds).await?;
+    let (drain_s, mut checks) = verify_all(scenario, &target, loads, &before, driven.timeline).await?;
     checks.extend(loads.iter().flat_map(|load| verify::expectations(&load.client, &load.recorder)));
     let program =
         target.ask(Client::cluster).await?.nodes.first().map_or_else(String::new, |node| node.version.clone());
@@ -212,11 +212,11 @@ async fn drive(site: &RunCluster, scenario: &Scenario, loads: &[RunningLoad]) ->
     let programs = (site.binary.clone(), site.previous.clone());
     let action_runner = ActionRunner::new(Arc::clone(&site.target), site.cluster.clone(), programs, clients, begun);
     let (stop_waiting, mut done) = watch::channel(!scenario.until_done);
-    let deeds = async {
-        let deeds = action_runner.run(&scenario.timeline, issue).await;
+    let timeline = async {
+        let timeline = action_runner.run(&scenario.timeline, issue).await;
         // The receiver is gone if the load is over.
         let _ = stop_waiting.send(true);
-        deeds
+        timeline
     };
     let asked = Arc::clone(&site.target);
     let sampler = tokio::spawn(sampler::sample(Arc::clone(&site.processes), asked, begun, watching.clone()));
@@ -247,7 +247,7 @@ async fn drive(site: &RunCluster, scenario: &Scenario, loads: &[RunningLoad]) ->
         }
         anyhow::Ok((duration, pressed))
     };
-    let ((mut marks, done), load) = tokio::join!(deeds, load);
+    let ((mut marks, done), load) = tokio::join!(timeline, load);
     let (duration, pressed) = load?;
     if pressed {
         marks.push(Mark { at_s: duration.as_secs_f64(), until_s: None, text: "stopped by Ctrl-C".to_owned() });
@@ -258,7 +258,7 @@ async fn drive(site: &RunCluster, scenario: &Scenario, loads: &[RunningLoad]) ->
     progress.await?;
     primary.await?;
     balancer.await?;
-    Ok(RawResults { duration, nodes, marks, deeds: done })
+    Ok(RawResults { duration, nodes, marks, timeline: done })
 }
 
 async fn look_for_primary(target: Arc<Target>, mut stop: watch::Receiver<bool>) {
@@ -292,10 +292,10 @@ async fn verify_all(
     target: &Target,
     loads: &[RunningLoad],
     before: &EventStatistics,
-    deeds: Result<()>,
+    timeline: Result<()>,
 ) -> Result<(Option<f64>, Vec<Check>)> {
     let mut checks = Vec::new();
-    if let Err(error) = deeds {
+    if let Err(error) = timeline {
         let name = "all actions of the scenario were performed".to_owned();
         checks.push(Check { name, passed: false, detail: format!("{error:#}") });
     }

@@ -119,7 +119,7 @@ impl Recorder {
         let failed = refused + unknown + not_begun;
         let is_last = |interval: &&Interval| interval.at_s as u64 + 1 == now.as_secs();
         let last = state.intervals.last().filter(is_last);
-        last.map_or(ProgressSnapshot { failed, ..Glance::default() }, |last| ProgressSnapshot {
+        last.map_or(ProgressSnapshot { failed, ..ProgressSnapshot::default() }, |last| ProgressSnapshot {
             rate: last.acknowledged,
             p99_ms: last.p99_ms,
             failed,

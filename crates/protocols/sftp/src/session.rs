@@ -402,7 +402,7 @@ impl Session {
         self.check_room()?;
         let path = self.settled(raw).await?;
         let listing = self.partner.list(&path).await?;
-        self.add(id, OpenHandle { listing: Some(listing), ..Open::default() });
+        self.add(id, OpenHandle { listing: Some(listing), ..OpenHandle::default() });
         Ok(())
     }
 

@@ -127,7 +127,7 @@ pub(crate) struct OutcomeCounts {
 
 impl BatchResults {
     pub(crate) fn tally(&self) -> OutcomeCounts {
-        let mut tally = OutcomeCounts { refused: self.refused.len() as u64, ..Tally::default() };
+        let mut tally = OutcomeCounts { refused: self.refused.len() as u64, ..OutcomeCounts::default() };
         match &self.publications {
             Ok(publications) => publications.iter().for_each(|publication| match publication {
                 Publication::New(_) => tally.published += 1,

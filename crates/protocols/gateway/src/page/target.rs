@@ -87,7 +87,7 @@ mod tests {
             uri: &path.parse::<Uri>().unwrap(),
             headers: &headers,
             peer: None,
-            place: None,
+            login_slot: None,
         })
     }
 

@@ -247,7 +247,7 @@ mod tests {
             uri: ALL.get_or_init(|| Uri::from_static("/uploads")),
             headers,
             peer: None,
-            place: None,
+            login_slot: None,
         }
     }
 

@@ -117,8 +117,8 @@ async fn dispatch(
         "PROPFIND" => webdav::propfind(context, head, &mut payload).await,
         "PROPPATCH" => webdav::proppatch(context, head, &mut payload).await,
         "MKCOL" => files::make_folder(context, head).await,
-        "MOVE" => files::login_slot(context, head, MoveOrCopy::Move).await,
-        "COPY" => files::login_slot(context, head, MoveOrCopy::Copy).await,
+        "MOVE" => files::place(context, head, MoveOrCopy::Move).await,
+        "COPY" => files::place(context, head, MoveOrCopy::Copy).await,
         "LOCK" => webdav::lock(context, head, &mut payload).await,
         "UNLOCK" => webdav::unlock(context, head).await,
         other => {

@@ -30,8 +30,13 @@ pub fn read_if_header(lines: &[&[u8]], state: &State, account: &AccountName) -> 
     for line in lines {
         headers.append(header::HeaderName::from_static("if"), HeaderValue::from_bytes(line).ok()?);
     }
-    let head =
-        RequestHead { method: &Method::PUT, uri: &Uri::from_static(ROOT), headers: &headers, peer: None, place: None };
+    let head = RequestHead {
+        method: &Method::PUT,
+        uri: &Uri::from_static(ROOT),
+        headers: &headers,
+        peer: None,
+        login_slot: None,
+    };
     let header = IfHeader::parse(head).ok()?;
     Some((header.tokens().collect(), header.holds(state, account, "")))
 }
