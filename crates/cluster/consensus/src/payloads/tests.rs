@@ -60,7 +60,7 @@ impl Bench {
             account: account(),
             kind: KindPattern::parse("order").unwrap(),
             steps: vec![Step::Log { message: "came in".to_owned() }],
-            class: None,
+            lane: None,
             priority: None,
             expected_version: None,
         };

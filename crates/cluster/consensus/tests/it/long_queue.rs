@@ -36,7 +36,7 @@ async fn prepare(cluster: &Cluster) {
         account: self::account(),
         kind: KindPattern::parse("order.*").unwrap(),
         steps: vec![Step::Log { message: "came in".to_owned() }],
-        class: None,
+        lane: None,
         priority: None,
         expected_version: None,
     };
