@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 use toml::{Table, Value};
 
-use super::{File, Finding};
+use super::{SourceFile, Finding};
 
 const BASE: &str = "crates/base/";
 const MODEL: &str = "crates/cluster/model";
@@ -114,7 +114,7 @@ fn breaches<'a>(folder: &str, dependencies: impl Iterator<Item = &'a str>) -> Ve
 }
 
 /// Finds code in the node that uses the admin server outside its folder. Types that both need belong in `flotilla_api` or lower.
-pub(super) fn stray_administration(files: &[File<'_>]) -> Vec<Finding> {
+pub(super) fn stray_administration(files: &[SourceFile<'_>]) -> Vec<Finding> {
     let (crates, folder) = ADMINISTRATION;
     let mut found = Vec::new();
     for file in files.iter().filter(|file| file.path.starts_with(NODE) && !file.path.starts_with(folder)) {
@@ -151,7 +151,7 @@ mod tests {
 
     #[test]
     fn only_one_folder_of_the_node_may_use_the_admin_server() {
-        let count = |path, source| stray_administration(&[File::new(path, source)]).len();
+        let count = |path, source| stray_administration(&[SourceFile::new(path, source)]).len();
         let import = "use flotilla_rest::NodeFacts;";
         assert_eq!(count("crates/node/src/history/mod.rs", import), 1);
         assert_eq!(count("crates/node/src/history/mod.rs", "// See flotilla_rest."), 0);

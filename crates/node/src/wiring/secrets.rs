@@ -6,7 +6,7 @@ use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
 use flotilla_integration_core::secret_context;
 use flotilla_model::{
-    AcmeChange, Command, EventKind, KindPattern, Password, Route, Sealed, SecretRotation, SshAccessChange,
+    AcmeChange, Command, EventKind, KindPattern, Route, Sealed, SecretRotation, SshAccessChange,
     SshHostKeyChange, State, Step, Webhook,
 };
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
