@@ -66,7 +66,7 @@ impl FromStr for RoleMapping {
     type Err = Mismatch;
 
     fn from_str(text: &str) -> Result<Self, Mismatch> {
-        let wrong = || Mismatch::new(format!("\"{text}\" must name both a role and a group"), ROLE_MEND);
+        let wrong = || Mismatch::new(format!("\"{text}\" must name both a role and a group"), ROLE_REMEDY);
         let (role, dn) = text.split_once("=>").ok_or_else(wrong)?;
         Ok(Self { members_of: dn.trim().to_owned(), role: role.trim().to_owned() })
     }
@@ -78,7 +78,7 @@ impl fmt::Display for RoleMapping {
     }
 }
 
-const ROLE_MEND: &str = "write something like operator => CN=ops,DC=example,DC=org";
+const ROLE_REMEDY: &str = "write something like operator => CN=ops,DC=example,DC=org";
 
 /// Checks that the text is a DN: a comma-separated list of `name=value` pairs.
 pub fn check_dn(dn: &str) -> Result<(), Mismatch> {
@@ -153,8 +153,8 @@ impl FromStr for DirectoryServer {
     type Err = Mismatch;
 
     fn from_str(text: &str) -> Result<Self, Mismatch> {
-        const MEND: &str = "write something like ldaps://dc1.example.org, or ldap:// for a server that uses StartTLS";
-        let wrong = |what: &str| Mismatch::new(format!("\"{text}\" {what}"), MEND);
+        const REMEDY: &str = "write something like ldaps://dc1.example.org, or ldap:// for a server that uses StartTLS";
+        let wrong = |what: &str| Mismatch::new(format!("\"{text}\" {what}"), REMEDY);
         let (scheme, authority) = text.trim().split_once("://").ok_or_else(|| wrong("is not a URL"))?;
         let begins_with_tls = match scheme.to_ascii_lowercase().as_str() {
             "ldaps" => true,
@@ -166,7 +166,7 @@ impl FromStr for DirectoryServer {
             return Err(wrong("must contain only a host and a port"));
         }
         let address = check_authority(authority, if begins_with_tls { 636 } else { 389 });
-        Ok(Self { address: address.map_err(|mismatch| Mismatch::new(mismatch.message, MEND))?, begins_with_tls })
+        Ok(Self { address: address.map_err(|mismatch| Mismatch::new(mismatch.message, REMEDY))?, begins_with_tls })
     }
 }
 

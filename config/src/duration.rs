@@ -9,13 +9,13 @@ use jiff::{Span, SpanRelativeTo, Timestamp, tz::TimeZone};
 
 use crate::Mismatch;
 
-const MEND: &str = "write a number and its unit, such as 90s, 2m, 1h30m, 7d, 2 weeks, 3 months or 1 year";
+const REMEDY: &str = "write a number and its unit, such as 90s, 2m, 1h30m, 7d, 2 weeks, 3 months or 1 year";
 const DAY_S: u64 = 86_400;
 
 /// Parses a duration. The unit is required.
 pub fn parse_duration(text: &str) -> Result<Duration, Mismatch> {
     check_unambiguous(text)?;
-    read(text).and_then(length).ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a duration"), MEND))
+    read(text).and_then(length).ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a duration"), REMEDY))
 }
 
 /// Whether a duration includes months or years, whose length depends on the date.
@@ -52,7 +52,7 @@ pub fn parse_seconds(text: &str) -> Result<u64, Mismatch> {
     if duration.subsec_nanos() == 0 {
         return Ok(duration.as_secs());
     }
-    Err(Mismatch::new(format!("\"{text}\" is not a whole number of seconds"), MEND))
+    Err(Mismatch::new(format!("\"{text}\" is not a whole number of seconds"), REMEDY))
 }
 
 /// Parses whole milliseconds. A number without a unit means milliseconds.
@@ -64,7 +64,7 @@ pub fn parse_milliseconds(text: &str) -> Result<u64, Mismatch> {
     let milliseconds = u64::try_from(duration.as_millis()).ok();
     milliseconds
         .filter(|_| duration.subsec_nanos() % 1_000_000 == 0)
-        .ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a whole number of milliseconds"), MEND))
+        .ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a whole number of milliseconds"), REMEDY))
 }
 
 fn number(text: &str) -> Option<u64> {
@@ -152,7 +152,7 @@ mod tests {
             "9999999999999999999d",
         ] {
             let refused = parse_seconds(text).unwrap_err();
-            assert!(refused.mend.contains("1h30m"), "{text}: {refused}");
+            assert!(refused.remedy.contains("1h30m"), "{text}: {refused}");
         }
         assert!(parse_milliseconds("1.5ms").is_err());
         assert!(parse_duration("90").is_err(), "no unit is implied");

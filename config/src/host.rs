@@ -28,17 +28,17 @@ impl FromStr for HostPort {
     type Err = Mismatch;
 
     fn from_str(text: &str) -> Result<Self, Mismatch> {
-        const MEND: &str = "write a host name or IP address and a port, such as node-1.example.org:44431";
+        const REMEDY: &str = "write a host name or IP address and a port, such as node-1.example.org:44431";
         let (host, port) =
-            text.rsplit_once(':').ok_or_else(|| Mismatch::new(format!("\"{text}\" has no port"), MEND))?;
+            text.rsplit_once(':').ok_or_else(|| Mismatch::new(format!("\"{text}\" has no port"), REMEDY))?;
         let port = port
             .parse::<u16>()
             .ok()
             .filter(|port| *port != 0)
-            .ok_or_else(|| Mismatch::new(format!("\"{port}\" is not a port from 1 to 65535"), MEND))?;
+            .ok_or_else(|| Mismatch::new(format!("\"{port}\" is not a port from 1 to 65535"), REMEDY))?;
         let host = match host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')) {
             Some(inside) if inside.parse::<Ipv6Addr>().is_ok() => inside,
-            Some(inside) => return Err(Mismatch::new(format!("\"{inside}\" is not an IPv6 address"), MEND)),
+            Some(inside) => return Err(Mismatch::new(format!("\"{inside}\" is not an IPv6 address"), REMEDY)),
             None if host.contains(':') => {
                 return Err(Mismatch::new(
                     format!("the IPv6 address \"{host}\" is not in brackets"),
@@ -59,24 +59,25 @@ pub(crate) fn bracketed(host: &str) -> String {
 
 /// Whether `host` is a DNS name or an IP address (without brackets or port) that another host can dial.
 pub fn check_host(host: &str) -> Result<(), Mismatch> {
-    const MEND: &str = "write the name or IP address at which other nodes reach this host, such as node-1.example.org";
+    const REMEDY: &str =
+        "write the name or IP address at which other nodes reach this host, such as node-1.example.org";
     if let Ok(address) = host.parse::<IpAddr>() {
         if address.is_unspecified() {
             return Err(Mismatch::new(
                 format!("{address} is a wildcard address, so no other host can connect to it"),
-                MEND,
+                REMEDY,
             ));
         }
         return Ok(());
     }
     if host.is_empty() || host.len() > HOST_LENGTH_MAX {
-        return Err(Mismatch::new(format!("a host name must have 1 to {HOST_LENGTH_MAX} characters"), MEND));
+        return Err(Mismatch::new(format!("a host name must have 1 to {HOST_LENGTH_MAX} characters"), REMEDY));
     }
     let labels: Vec<&str> = host.strip_suffix('.').unwrap_or(host).split('.').collect();
     // A name that consists only of digits and dots is a mistyped IP address (RFC 3696, section 2).
     let numeric = labels.last().is_some_and(|label| label.bytes().all(|byte| byte.is_ascii_digit()));
     if numeric || !labels.iter().all(|label| is_label(label)) {
-        return Err(Mismatch::new(format!("\"{host}\" is neither a host name nor an IP address"), MEND));
+        return Err(Mismatch::new(format!("\"{host}\" is neither a host name nor an IP address"), REMEDY));
     }
     Ok(())
 }
@@ -91,15 +92,15 @@ fn is_label(label: &str) -> bool {
 
 /// Checks `https://host[:port]` and returns it without a trailing slash. Anything after the port is rejected.
 pub fn check_https_url(text: &str) -> Result<String, Mismatch> {
-    const MEND: &str = "write https://, a host and a port, such as https://node-1.example.org:8444";
+    const REMEDY: &str = "write https://, a host and a port, such as https://node-1.example.org:8444";
     let trimmed = text.strip_suffix('/').unwrap_or(text);
     let Some(authority) = trimmed.strip_prefix("https://") else {
-        return Err(Mismatch::new(format!("\"{text}\" does not start with https://"), MEND));
+        return Err(Mismatch::new(format!("\"{text}\" does not start with https://"), REMEDY));
     };
     if authority.contains(['/', '?', '#', '@']) {
-        return Err(Mismatch::new(format!("\"{text}\" must contain only a host and a port"), MEND));
+        return Err(Mismatch::new(format!("\"{text}\" must contain only a host and a port"), REMEDY));
     }
-    check_authority(authority, 443).map_err(|mismatch| Mismatch::new(mismatch.message, MEND))?;
+    check_authority(authority, 443).map_err(|mismatch| Mismatch::new(mismatch.message, REMEDY))?;
     Ok(trimmed.to_owned())
 }
 

@@ -31,8 +31,8 @@ pub(crate) fn merge(
     environment: impl IntoIterator<Item = (String, String)>,
 ) -> Layers {
     let mut layers = Layers::default();
-    if let Err(TomlProblem { message, mend }) = parse_toml(file_text) {
-        layers.problems.push(Problem::new(file_name, message, mend));
+    if let Err(TomlProblem { message, remedy }) = parse_toml(file_text) {
+        layers.problems.push(Problem::new(file_name, message, remedy));
         return layers;
     }
     let variables = known_variables(environment, &mut layers.problems);
@@ -68,14 +68,14 @@ fn known_variables(
                 known.insert(name, value);
             }
             VariableKind::Slip(near) => {
-                let mend = match near {
+                let remedy = match near {
                     Some(near) => format!("did you mean {}? otherwise unset it", node_keys::environment_name(near)),
                     None => "unset it".to_owned(),
                 };
                 problems.push(Problem::new(
                     name,
                     "this environment variable does not match any key in the node file",
-                    mend,
+                    remedy,
                 ));
             }
             VariableKind::Unknown | VariableKind::Other => {}
@@ -150,9 +150,9 @@ fn is_section(name: &str) -> bool {
 
 fn unknown(key: &str) -> Problem {
     let sections = KEYS.iter().filter_map(|key| key.name.split_once('.').map(|(section, _)| section));
-    let mend = match problem::nearest(key, KEYS.iter().map(|key| key.name).chain(sections)) {
+    let remedy = match problem::nearest(key, KEYS.iter().map(|key| key.name).chain(sections)) {
         Some(near) => format!("did you mean {near}? otherwise remove it"),
         None => "remove it".to_owned(),
     };
-    Problem::new(key, "this key does not exist", mend)
+    Problem::new(key, "this key does not exist", remedy)
 }

@@ -302,15 +302,15 @@ impl ValueParser {
             if node_keys::find(key).is_some_and(|key| key.absent == WhenUnset::Required) && !self.has_problem(key) {
                 let example = node_keys::find(key).map_or("", |key| key.example);
                 let variable = node_keys::environment_name(key);
-                let mend = format!("set a value such as \"{example}\" in the file or in {variable}");
-                self.0.problems.push(Problem::new(key, "a value is missing", mend));
+                let remedy = format!("set a value such as \"{example}\" in the file or in {variable}");
+                self.0.problems.push(Problem::new(key, "a value is missing", remedy));
             }
             return derive();
         };
         match parse(text) {
             Ok(value) => Some(value),
             Err(mismatch) => {
-                self.0.problems.push(Problem::new(key, mismatch.message, mismatch.mend));
+                self.0.problems.push(Problem::new(key, mismatch.message, mismatch.remedy));
                 None
             }
         }
@@ -351,14 +351,14 @@ fn parse_path(text: &str) -> Result<PathBuf, Mismatch> {
 }
 
 fn parse_socket(text: &str) -> Result<SocketAddr, Mismatch> {
-    const MEND: &str = "write an IP address and a port, such as 0.0.0.0:8443 or [::]:8443";
+    const REMEDY: &str = "write an IP address and a port, such as 0.0.0.0:8443 or [::]:8443";
     let address = text
         .parse::<SocketAddr>()
-        .map_err(|_| Mismatch::new(format!("\"{text}\" is not an IP address with a port"), MEND))?;
+        .map_err(|_| Mismatch::new(format!("\"{text}\" is not an IP address with a port"), REMEDY))?;
     if address.port() == 0 {
         return Err(Mismatch::new(
             "port 0 would select a different port at each start, so clients could not find it",
-            MEND,
+            REMEDY,
         ));
     }
     Ok(address)
@@ -394,8 +394,8 @@ fn parse_networks(text: &str) -> Result<Vec<IpNet>, Mismatch> {
     let parse = |word: &str| {
         let network = word.parse::<IpNet>().ok().or_else(|| word.parse::<IpAddr>().ok().map(IpNet::from));
         network.ok_or_else(|| {
-            let mend = "write addresses or networks, such as 192.0.2.7 or 10.0.0.0/8, separated by spaces";
-            Mismatch::new(format!("\"{word}\" is neither an IP address nor a network"), mend)
+            let remedy = "write addresses or networks, such as 192.0.2.7 or 10.0.0.0/8, separated by spaces";
+            Mismatch::new(format!("\"{word}\" is neither an IP address nor a network"), remedy)
         })
     };
     words.map(parse).collect()

@@ -6,18 +6,18 @@ use std::fmt;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mismatch {
     pub message: String,
-    pub mend: String,
+    pub remedy: String,
 }
 
 impl Mismatch {
-    pub fn new(message: impl Into<String>, mend: impl Into<String>) -> Self {
-        Self { message: message.into(), mend: mend.into() }
+    pub fn new(message: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self { message: message.into(), remedy: remedy.into() }
     }
 }
 
 impl fmt::Display for Mismatch {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}; {}", self.message, self.mend)
+        write!(formatter, "{}; {}", self.message, self.remedy)
     }
 }
 
@@ -26,18 +26,18 @@ impl fmt::Display for Mismatch {
 pub struct Problem {
     pub key: String,
     pub message: String,
-    pub mend: String,
+    pub remedy: String,
 }
 
 impl Problem {
-    pub(crate) fn new(key: impl Into<String>, message: impl Into<String>, mend: impl Into<String>) -> Self {
-        Self { key: key.into(), message: message.into(), mend: mend.into() }
+    pub(crate) fn new(key: impl Into<String>, message: impl Into<String>, remedy: impl Into<String>) -> Self {
+        Self { key: key.into(), message: message.into(), remedy: remedy.into() }
     }
 }
 
 impl fmt::Display for Problem {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}: {}\n    fix: {}", self.key, self.message, self.mend)
+        write!(formatter, "{}: {}\n    fix: {}", self.key, self.message, self.remedy)
     }
 }
 

@@ -27,7 +27,7 @@ pub struct LineProblem {
     /// The line number, starting at 1; 0 refers to the whole file.
     pub line: usize,
     pub message: String,
-    pub mend: String,
+    pub remedy: String,
 }
 
 /// All mistakes in a `servers` file.
@@ -39,10 +39,10 @@ pub struct ServersError {
 impl fmt::Display for ServersError {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "the servers list is not usable")?;
-        for LineProblem { line, message, mend } in &self.problems {
+        for LineProblem { line, message, remedy } in &self.problems {
             match line {
-                0 => write!(formatter, "\n  {message}\n    fix: {mend}")?,
-                line => write!(formatter, "\n  line {line}: {message}\n    fix: {mend}")?,
+                0 => write!(formatter, "\n  {message}\n    fix: {remedy}")?,
+                line => write!(formatter, "\n  line {line}: {message}\n    fix: {remedy}")?,
             }
         }
         Ok(())
@@ -69,7 +69,7 @@ pub fn parse(text: &str) -> Result<Vec<Server>, ServersError> {
         }
         match parse_line(line).and_then(|server| check_duplicate(server, number, &mut first_lines)) {
             Ok(server) => servers.push(server),
-            Err(Mismatch { message, mend }) => problems.push(LineProblem { line: number, message, mend }),
+            Err(Mismatch { message, remedy }) => problems.push(LineProblem { line: number, message, remedy }),
         }
     }
     if servers.len() > SERVERS_MAX {
@@ -90,11 +90,11 @@ pub fn render(servers: &[Server]) -> String {
 }
 
 fn parse_line(line: &str) -> Result<Server, Mismatch> {
-    const MEND: &str = "write <host> TAB <admin URL>, such as node-1.example.org<TAB>https://node-1.example.org:8444";
+    const REMEDY: &str = "write <host> TAB <admin URL>, such as node-1.example.org<TAB>https://node-1.example.org:8444";
     let fields: Vec<&str> = line.split_whitespace().collect();
     let [host, url] = fields.as_slice() else {
         let count = fields.len();
-        return Err(Mismatch::new(format!("expected 2 fields, but this line has {count}"), MEND));
+        return Err(Mismatch::new(format!("expected 2 fields, but this line has {count}"), REMEDY));
     };
     let host = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).unwrap_or(host);
     check_host(host)?;
@@ -111,8 +111,8 @@ fn check_duplicate(server: Server, line: usize, first_lines: &mut HashMap<String
     Ok(server)
 }
 
-fn whole(message: String, mend: &str) -> ServersError {
-    ServersError { problems: vec![LineProblem { line: 0, message, mend: mend.to_owned() }] }
+fn whole(message: String, remedy: &str) -> ServersError {
+    ServersError { problems: vec![LineProblem { line: 0, message, remedy: remedy.to_owned() }] }
 }
 
 #[cfg(test)]

@@ -8,12 +8,12 @@ use crate::Mismatch;
 /// The maximum number of decimal places. Further digits would amount to less than a byte.
 const FRACTION_DIGITS_MAX: usize = 15;
 
-const MEND: &str =
+const REMEDY: &str =
     "write a number of bytes, or a size such as 500MB, 10 GB or 1.5GiB (GB is 1000^3, GiB and G are 1024^3)";
 
 /// Parses a size in bytes.
 pub fn parse_size(text: &str) -> Result<u64, Mismatch> {
-    bytes(text.trim()).ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a size"), MEND))
+    bytes(text.trim()).ok_or_else(|| Mismatch::new(format!("\"{text}\" is not a size"), REMEDY))
 }
 
 /// Parses a rate in bytes per second: a size, optionally followed by `/s`.
@@ -114,7 +114,7 @@ mod tests {
             "99999999999999999999999999999999999999999 GB",
         ] {
             let refused = parse_size(text).unwrap_err();
-            assert!(refused.mend.contains("10 GB"), "{text}: {refused}");
+            assert!(refused.remedy.contains("10 GB"), "{text}: {refused}");
         }
     }
 }

@@ -10,21 +10,22 @@ const TRACES_PATH: &str = "/v1/traces";
 
 /// The base URL of an OTLP receiver, without a trailing slash.
 pub(crate) fn parse_otlp_endpoint(text: &str) -> Result<String, Mismatch> {
-    const MEND: &str = "write http:// or https://, a host, a port and an optional path, such as http://127.0.0.1:4318";
+    const REMEDY: &str =
+        "write http:// or https://, a host, a port and an optional path, such as http://127.0.0.1:4318";
     // The URL may contain a password, so this error does not quote it.
     if text.contains(['?', '#', '@']) {
-        return Err(Mismatch::new("the URL must contain only a host, a port and a path", MEND));
+        return Err(Mismatch::new("the URL must contain only a host, a port and a path", REMEDY));
     }
     let trimmed = text.trim_end_matches('/');
     let (rest, port) = match (trimmed.strip_prefix("http://"), trimmed.strip_prefix("https://")) {
         (Some(rest), _) => (rest, 80),
         (_, Some(rest)) => (rest, 443),
-        _ => return Err(Mismatch::new(format!("\"{text}\" starts with neither http:// nor https://"), MEND)),
+        _ => return Err(Mismatch::new(format!("\"{text}\" starts with neither http:// nor https://"), REMEDY)),
     };
     let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
-    check_authority(authority, port).map_err(|mismatch| Mismatch::new(mismatch.message, MEND))?;
+    check_authority(authority, port).map_err(|mismatch| Mismatch::new(mismatch.message, REMEDY))?;
     if !path.bytes().all(|byte| byte.is_ascii_graphic()) {
-        return Err(Mismatch::new(format!("\"{text}\" contains characters that are not allowed in a URL"), MEND));
+        return Err(Mismatch::new(format!("\"{text}\" contains characters that are not allowed in a URL"), REMEDY));
     }
     match trimmed.strip_suffix(TRACES_PATH) {
         Some(base) => {

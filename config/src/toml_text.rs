@@ -8,12 +8,12 @@ use std::fmt;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TomlProblem {
     pub message: String,
-    pub mend: String,
+    pub remedy: String,
 }
 
 impl fmt::Display for TomlProblem {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{}; {}", self.message, self.mend)
+        write!(formatter, "{}; {}", self.message, self.remedy)
     }
 }
 
@@ -47,33 +47,33 @@ pub(crate) fn typed(text: &str) -> Cow<'_, str> {
 fn problem_of(text: &str, error: &toml::de::Error) -> TomlProblem {
     let Some(span) = error.span() else {
         let message = format!("the file is not valid TOML: {}", message_of(error));
-        return TomlProblem { message, mend: MEND.to_owned() };
+        return TomlProblem { message, remedy: REMEDY.to_owned() };
     };
     let number = text.get(..span.start).unwrap_or(text).matches('\n').count();
     let line = text.lines().nth(number).unwrap_or_default();
     let number = number + 1;
     if line.trim_start().starts_with("```") {
         let message = format!("line {number} is a Markdown fence (```)");
-        return TomlProblem { message, mend: "keep only the lines between the fences".to_owned() };
+        return TomlProblem { message, remedy: "keep only the lines between the fences".to_owned() };
     }
     let last = line.trim_end().chars().next_back();
     let bare = bare_characters(line).map(|(_, character)| character);
     if let Some(quote) = bare.chain(last).find(|character| is_typographic_quote(*character)) {
         let message = format!("line {number} has the typographic quotation mark {quote}");
-        return TomlProblem { message, mend: "use straight quotation marks: \"".to_owned() };
+        return TomlProblem { message, remedy: "use straight quotation marks: \"".to_owned() };
     }
-    let mend = match text.get(span) {
+    let remedy = match text.get(span) {
         Some(name) if error.message().starts_with("duplicate key") => {
             format!(
                 "{name} is already defined above: write each key once, and keep all keys of a section under a single heading"
             )
         }
-        _ => MEND.to_owned(),
+        _ => REMEDY.to_owned(),
     };
-    TomlProblem { message: format!("line {number} is not valid TOML: {}", message_of(error)), mend }
+    TomlProblem { message: format!("line {number} is not valid TOML: {}", message_of(error)), remedy }
 }
 
-const MEND: &str = "write one key = value per line, with strings in quotes";
+const REMEDY: &str = "write one key = value per line, with strings in quotes";
 
 fn message_of(error: &toml::de::Error) -> String {
     error.message().trim_end().replace('\n', ", ")

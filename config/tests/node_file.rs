@@ -102,7 +102,7 @@ fn the_error_for_a_missing_file_explains_how_to_create_one() {
     let error = NodeConfig::load_with(Path::new("/nonexistent/flotilla.toml"), []).unwrap_err();
     assert_eq!(error.problems.len(), 1);
     assert_eq!(error.problems[0].key, "/nonexistent/flotilla.toml");
-    assert!(error.problems[0].mend.contains("flotilla init"));
+    assert!(error.problems[0].remedy.contains("flotilla init"));
 }
 
 #[test]

@@ -42,8 +42,8 @@ fn text(found: &Diagnosis) -> String {
     for finding in &found.items {
         let (level, check) = (finding.level.name(), finding.check.as_str());
         lines += &format!("{level:<8} node {:<3} {check:<13} {}\n", finding.node.0, finding.detail);
-        if let Some(mend) = &finding.mend {
-            lines += &format!("{:31}fix: {mend}\n", "");
+        if let Some(remedy) = &finding.remedy {
+            lines += &format!("{:31}fix: {remedy}\n", "");
         }
     }
     lines + &format!("\n{} failed, {} warnings", found.failed, found.warnings)

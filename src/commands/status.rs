@@ -199,9 +199,9 @@ fn certificate_warnings(cluster: &ClusterStatus, node: &NodeStatus) -> String {
         text.push_str(&format!("\ncertificate {}: refused by the CA: {reason}", view.alias));
     }
     for warning in &node.certificate.warnings {
-        let mend = if warning.is_renewable { "the node will renew it" } else { "it is not renewed automatically" };
+        let remedy = if warning.is_renewable { "the node will renew it" } else { "it is not renewed automatically" };
         text.push_str(&format!(
-            "\ncertificate {} of node {} expires at {}; {mend}",
+            "\ncertificate {} of node {} expires at {}; {remedy}",
             warning.name, node.node, warning.expires_at
         ));
     }

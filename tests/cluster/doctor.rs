@@ -39,7 +39,7 @@ async fn the_doctor_checks_the_cluster_from_every_node() -> Result<()> {
     let (found, code) = doctor(&scene, 2, &[])?;
     assert_eq!((code, found.failed), (Some(1), 3), "from every node: {found:?}");
     let item = found.items.iter().find(|item| item.level == FindingLevel::Failed).context("nothing failed")?;
-    assert!(item.detail.contains("integration 127.0.0.1:9") && item.mend.is_some(), "{item:?}");
+    assert!(item.detail.contains("integration 127.0.0.1:9") && item.remedy.is_some(), "{item:?}");
     scene.cluster.command(0, &["route", "remove", "alice"]).await?;
 
     scene.cluster.nodes[2].kill()?;
@@ -108,8 +108,8 @@ async fn the_doctor_finds_a_revoked_certificate_and_suggests_a_working_fix() -> 
     })
     .await?;
     assert!(item.check == "certificates" && item.detail.contains("is revoked"), "{item:?}");
-    let mend = item.mend.context("no mend is told")?;
-    let words: Vec<_> = mend.split(' ').skip(1).collect();
+    let remedy = item.remedy.context("there is no remedy")?;
+    let words: Vec<_> = remedy.split(' ').skip(1).collect();
     scene.cluster.command(0, &words).await?;
     wait_until("the doctor passes again", DEADLINE, async || Ok((doctor(&scene, 0, &[])?.1 == Some(0)).then_some(())))
         .await

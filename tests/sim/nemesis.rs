@@ -53,7 +53,7 @@ async fn mishap(world: &Arc<World>) {
             world.wires.cut(node, other);
         }
         8 => {
-            world.note("all is mended");
+            world.note("all faults are repaired");
             world.calm();
         }
         9 => {

@@ -76,7 +76,7 @@ async fn live(world: &Arc<World>) {
     tasks.push(tokio::spawn(clients::read(Arc::clone(world), stop.clone())));
 
     nemesis::rage(world, Duration::from_millis(3000 + random_below(3000))).await;
-    mend(world).await;
+    remedy(world).await;
     let lost = NODES[random_below(NODES.len() as u64) as usize];
     if world.violation().is_none() {
         world.check("members", members::settle(world, &NODES, CONVERGENCE).await);
@@ -97,8 +97,8 @@ async fn live(world: &Arc<World>) {
 }
 
 /// Repairs all faults, and restarts dead nodes as their supervisor would.
-async fn mend(world: &Arc<World>) {
-    world.note("everything is mended for good");
+async fn remedy(world: &Arc<World>) {
+    world.note("all faults have ended");
     world.calm();
     // Give a log that has already failed time to end its process.
     sleep(Duration::from_millis(50)).await;

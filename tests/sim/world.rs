@@ -191,7 +191,7 @@ impl World {
     /// Restores normal delays, no losses, and healthy disks.
     pub(crate) fn calm(&self) {
         let delays = (Duration::from_micros(100), Duration::from_millis(2));
-        self.wires.mend();
+        self.wires.remedy();
         self.wires.set_faults(LinkFaults { delay_min: delays.0, delay_max: delays.1, losses_per_mille: 0 });
         let faults = DiskFaults { latency_max: Duration::from_millis(5), ..DiskFaults::default() };
         self.disks.values().for_each(|disk| disk.set_faults(faults.clone()));

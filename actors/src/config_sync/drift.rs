@@ -109,7 +109,7 @@ mod tests {
         assert_eq!(detector.drifts(), [drift]);
         detector.on_own(checkpoint(300, 1));
         detector.on_other(NodeId(3), checkpoint(300, 1));
-        assert_eq!(detector.drifts(), [], "mended");
+        assert_eq!(detector.drifts(), [], "repaired");
     }
 
     #[test]

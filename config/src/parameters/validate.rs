@@ -29,11 +29,11 @@ impl fmt::Display for Value {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
-#[error("{name}: {problem} ({mend})")]
+#[error("{name}: {problem} ({remedy})")]
 pub struct ParameterError {
     pub name: String,
     pub problem: String,
-    pub mend: String,
+    pub remedy: String,
     /// Whether the name is unknown, as opposed to the value being invalid.
     pub is_unknown: bool,
 }
@@ -44,13 +44,13 @@ pub fn validate(name: &str, text: &str) -> Result<Value, ParameterError> {
     if matches!(parameter.unit, Unit::Seconds | Unit::Milliseconds)
         && let Err(ambiguity) = check_unambiguous(&shortened(text))
     {
-        let (problem, mend) = (ambiguity.message, ambiguity.mend);
-        return Err(ParameterError { name: name.to_owned(), problem, mend, is_unknown: false });
+        let (problem, remedy) = (ambiguity.message, ambiguity.remedy);
+        return Err(ParameterError { name: name.to_owned(), problem, remedy, is_unknown: false });
     }
     parse(parameter, text.trim()).ok_or_else(|| ParameterError {
         name: name.to_owned(),
         problem: format!("\"{}\" is not accepted", shortened(text)),
-        mend: match (parameter.name, text.trim()) {
+        remedy: match (parameter.name, text.trim()) {
             (keys::CLUSTER_MODE, "passive_legacy") => {
                 "passive_legacy let each node keep a configuration of its own, which breaks clusters: write passive"
                     .to_owned()
@@ -138,14 +138,14 @@ fn is_origin(text: &str) -> bool {
 }
 
 fn unknown(name: &str) -> ParameterError {
-    let mend = match problem::nearest(name, catalogue::names()) {
+    let remedy = match problem::nearest(name, catalogue::names()) {
         Some(near) => format!("did you mean {near}?"),
         None => "flotilla param list shows all parameters".to_owned(),
     };
     ParameterError {
         name: shortened(name),
         problem: "this parameter does not exist".to_owned(),
-        mend,
+        remedy,
         is_unknown: true,
     }
 }
@@ -195,7 +195,7 @@ mod tests {
 
     #[test]
     fn errors_for_invalid_values_state_the_range() {
-        for (name, text, mend) in [
+        for (name, text, remedy) in [
             (THREADS, "0", "write 1 to 1000"),
             (THREADS, "1001", "write 1 to 1000"),
             (THREADS, "-4", "write 1 to 1000"),
@@ -211,22 +211,22 @@ mod tests {
             ("Cluster.failback", "yes", "write manual or auto"),
         ] {
             let error = validate(name, text).unwrap_err();
-            assert_eq!((error.mend.as_str(), error.is_unknown), (mend, false), "{name}");
+            assert_eq!((error.remedy.as_str(), error.is_unknown), (remedy, false), "{name}");
         }
     }
 
     #[test]
     fn passive_legacy_is_refused_with_the_reason() {
         let error = validate("Cluster.mode", "passive_legacy").unwrap_err();
-        assert!(error.mend.contains("configuration of its own") && error.mend.contains("write passive"), "{error}");
+        assert!(error.remedy.contains("configuration of its own") && error.remedy.contains("write passive"), "{error}");
     }
 
     #[test]
     fn unknown_names_get_a_suggestion() {
         let error = validate("maxthreads", "5").unwrap_err();
-        assert_eq!(error.mend, format!("did you mean {THREADS}?"));
+        assert_eq!(error.remedy, format!("did you mean {THREADS}?"));
         assert!(error.is_unknown);
         let error = validate(&"x".repeat(5000), "5").unwrap_err();
-        assert!(error.name.len() < 100 && error.mend.contains("param list"));
+        assert!(error.name.len() < 100 && error.remedy.contains("param list"));
     }
 }

@@ -22,8 +22,8 @@ pub(in crate::commands) enum PkiTarget {
 
 /// Turns a refusal into an error that includes the remedy.
 fn refused(problem: NodeProblem) -> anyhow::Error {
-    match &problem.mend {
-        Some(mend) => coded(CHECK_FAILED, format!("{}: {mend}", problem.detail)),
+    match &problem.remedy {
+        Some(remedy) => coded(CHECK_FAILED, format!("{}: {remedy}", problem.detail)),
         None => coded(CHECK_FAILED, problem.detail),
     }
 }

@@ -199,7 +199,7 @@ fn problems_are_shown_first() {
         check: "clock".to_owned(),
         level,
         detail: detail.to_owned(),
-        mend: None,
+        remedy: None,
     };
     let items = vec![finding(FindingLevel::Ok, "all is well"), finding(FindingLevel::Failed, "9 s ahead\u{1b}[2J")];
     let found = Diagnosis { failed: 1, warnings: 0, items };

@@ -1,6 +1,6 @@
 //! The table of rules: its rows, and the expected response of each access method under each rule.
 
-use flotilla_model::{AccountOption, Right};
+use flotilla_model::{Right, StoredSetting};
 
 use super::access_methods::Way;
 use super::clients::Status::{self, Broken, Ftp, Http, NoLogin, Sftp};
@@ -122,14 +122,14 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
         Right::Rename => of_right(Right::Rename),
     });
     let spelled = |rule, request| limit(Limit::Spelled { rule, request }, &[Account]);
-    let of_options: Vec<Vec<_>> = for_every!(AccountOption {
-        AccountOption::Contact(_) | AccountOption::Notes(_) => [change(Change::Notes, &[Account, Group])],
-        AccountOption::ExpiresMs(_) =>
+    let of_settings: Vec<Vec<_>> = for_every!(StoredSetting {
+        StoredSetting::Contact(_) | StoredSetting::Notes(_) => [change(Change::Notes, &[Account, Group])],
+        StoredSetting::ExpiresMs(_) =>
             [change(Change::Expired, &[Account, Group]), change(Change::ExpiryReached, &[Group])],
-        AccountOption::Networks(_) => [change(Change::OtherNetwork, &[Account, Group])],
-        AccountOption::Protocols(_) => [change(Change::OtherProtocols, &[Account, Group])],
-        AccountOption::CodeProtocols(_) => [change(Change::CodeForHttps, &[Account, Group])],
-        AccountOption::Rights(_) => rights.into_iter().chain([
+        StoredSetting::Networks(_) => [change(Change::OtherNetwork, &[Account, Group])],
+        StoredSetting::Protocols(_) => [change(Change::OtherProtocols, &[Account, Group])],
+        StoredSetting::CodeProtocols(_) => [change(Change::CodeForHttps, &[Account, Group])],
+        StoredSetting::Rights(_) => rights.into_iter().chain([
             limit(Limit::NoRights, &[Account]),
             limit(Limit::TemporaryName, &[Account]),
             spelled(Spelling::Composed, Spelling::Composed),
@@ -138,17 +138,17 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
             spelled(Spelling::Decomposed, Spelling::Decomposed),
             change(Change::RightsWithdrawn, &[Account]),
         ]),
-        AccountOption::Groups(_) => [change(Change::RightsWithdrawn, &[Group])],
-        AccountOption::SharedFolders(_) => [
+        StoredSetting::Groups(_) => [change(Change::RightsWithdrawn, &[Group])],
+        StoredSetting::SharedFolders(_) => [
             limit(Limit::NoRights, &[Share]),
             limit(Limit::TemporaryName, &[Share]),
             change(Change::RightsWithdrawn, &[Share]),
         ],
-        AccountOption::KeysOnly(_) =>
+        StoredSetting::KeysOnly(_) =>
             [change(Change::KeysOnly, &[Account, Group]), change(Change::KeysOnlyWithKey, &[Account])],
-        AccountOption::SessionsMax(_) => [limit(Limit::Sessions, &[Account])],
-        AccountOption::BytesPerSecond(_) => [limit(Limit::Bandwidth, &[Account])],
-        AccountOption::HoldUntilScanned(_) => [limit(Limit::Held, &[Account, Share]), limit(Limit::Unscanned, &[Share])],
+        StoredSetting::SessionsMax(_) => [limit(Limit::Sessions, &[Account])],
+        StoredSetting::BytesPerSecond(_) => [limit(Limit::Bandwidth, &[Account])],
+        StoredSetting::HoldUntilScanned(_) => [limit(Limit::Held, &[Account, Share]), limit(Limit::Unscanned, &[Share])],
     });
     let of_accounts_and_files = [
         limit(Limit::QuotaBytes, &[Account, Share, Member]),
@@ -161,7 +161,7 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
         change(Change::NewPassword, &[Account]),
         change(Change::KeyRemoved, &[Account]),
     ];
-    of_options.into_iter().chain(of_accounts_and_files).flatten().collect()
+    of_settings.into_iter().chain(of_accounts_and_files).flatten().collect()
 }
 
 pub(super) fn expected(rule: Rule, source: Source, way: Way) -> Expected {

@@ -59,9 +59,9 @@ impl Wires for DirectWires {
     /// There are no connections that could break.
     fn reset(&self, _first: NodeId, _second: NodeId) {}
 
-    fn mend(&self) {
+    fn remedy(&self) {
         self.network.heal();
-        self.liveness.note_mended();
+        self.liveness.note_repaired();
     }
 
     fn set_faults(&self, faults: LinkFaults) {

@@ -81,7 +81,7 @@ impl Liveness {
         }
     }
 
-    pub(super) fn note_mended(&self) {
+    pub(super) fn note_repaired(&self) {
         self.known.lock().cut.clear();
         self.tell_changes();
     }

@@ -82,7 +82,7 @@ impl Wires for MeshWires {
         self.network.reset(&name(first), &name(second));
     }
 
-    fn mend(&self) {
+    fn remedy(&self) {
         self.network.heal();
     }
 

@@ -35,14 +35,14 @@ pub(crate) trait Wires: Send + Sync {
     /// Disconnects a dying process. Messages in flight to and from it are lost.
     fn unplug(&self, node: NodeId);
 
-    /// Blocks traffic from one node to another until [`Self::mend`] is called.
+    /// Blocks traffic from one node to another until [`Self::remedy`] is called.
     fn cut(&self, from: NodeId, to: NodeId);
 
     /// Breaks all connections between two nodes. New ones can be opened.
     fn reset(&self, first: NodeId, second: NodeId);
 
     /// Ends all cuts.
-    fn mend(&self);
+    fn remedy(&self);
 
     /// Sets delays and losses.
     fn set_faults(&self, faults: LinkFaults);

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result};
 use toml::{Table, Value};
 
-use super::{SourceFile, Finding};
+use super::{Finding, SourceFile};
 
 const BASE: &str = "crates/base/";
 const MODEL: &str = "crates/cluster/model";

@@ -37,7 +37,8 @@ pub struct Finding {
     pub detail: String,
     /// The command or action that fixes the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mend: Option<String>,
+    #[serde(rename = "mend")]
+    pub remedy: Option<String>,
 }
 
 /// Response of `GET doctor`.

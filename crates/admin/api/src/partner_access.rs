@@ -29,7 +29,7 @@ with_settings! { view of in_force {
 impl AccessView {
     pub fn of_account(state: &State, account: &AccountName) -> Self {
         let (quota_bytes, quota_files) = (state.quota_bytes(account), state.quota_files(account));
-        Self { quota_bytes, quota_files, ..Self::of_options(state.options_of(account)) }
+        Self { quota_bytes, quota_files, ..Self::of_settings(state.settings_of(account)) }
     }
 }
 

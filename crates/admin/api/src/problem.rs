@@ -22,7 +22,8 @@ pub struct Problem {
     pub field: Option<String>,
     /// Advice on how to fix the problem.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mend: Option<String>,
+    #[serde(rename = "mend")]
+    pub remedy: Option<String>,
 }
 
 impl Problem {

@@ -91,8 +91,8 @@ impl ParameterFile {
                     }
                 }
                 (other, _) => {
-                    let mend = "put cluster parameters under [cluster], and those of one node under [node.ID]";
-                    return Err(problem(&format!("{other:?} is outside [cluster] and [node.ID]"), mend));
+                    let remedy = "put cluster parameters under [cluster], and those of one node under [node.ID]";
+                    return Err(problem(&format!("{other:?} is outside [cluster] and [node.ID]"), remedy));
                 }
             }
         }
@@ -147,8 +147,8 @@ fn values(table: toml::Table) -> Result<Values, TomlProblem> {
     Ok(values)
 }
 
-fn problem(message: &str, mend: &str) -> TomlProblem {
-    TomlProblem { message: message.to_owned(), mend: mend.to_owned() }
+fn problem(message: &str, remedy: &str) -> TomlProblem {
+    TomlProblem { message: message.to_owned(), remedy: remedy.to_owned() }
 }
 
 fn planned(

@@ -111,7 +111,7 @@ pub(super) fn name_taken(error: ApiError) -> ApiError {
         return error;
     }
     let taken = ApiError::new(Code::NameTaken, "this name already exists");
-    taken.at("name").mend("choose another name, or open the existing entry from its list")
+    taken.at("name").remedy("choose another name, or open the existing entry from its list")
 }
 
 /// Decodes an uploaded file as text.
@@ -130,7 +130,7 @@ pub(super) fn new_password(text: String) -> Result<String, ApiError> {
 
 /// Parses a duration into seconds. A number without a unit is in the unit that the form shows.
 pub(super) fn seconds(field: &str, text: &str, unit_s: u64) -> Result<u64, ApiError> {
-    let wrong = |error: Mismatch| ApiError::invalid(field, error.message).mend(error.mend);
+    let wrong = |error: Mismatch| ApiError::invalid(field, error.message).remedy(error.remedy);
     let count = parse_seconds(text).map_err(wrong)?;
     if !text.trim().bytes().all(|byte| byte.is_ascii_digit()) {
         return Ok(count);

@@ -8,20 +8,20 @@
 //! | `pages` | one file per page |
 //! | `frame`, `health`, `visitor`, `assets` | the parts that all pages share |
 //! | `form`, `refusal`, `notice`, `shown_once` | forms and their responses |
-//! | `listed`, `download` | lists and downloads |
-//! | `filters`, `tone`, `deeds`, `chart` | the display of values, states, audit log rows and time series |
+//! | `pagination`, `download` | lists and downloads |
+//! | `filters`, `tone`, `audit_text`, `chart` | the display of values, states, audit log rows and time series |
 
 mod assets;
+mod audit_text;
 mod chart;
-mod deeds;
 mod download;
 mod filters;
 mod form;
 mod frame;
 mod health;
-mod listed;
 mod notice;
 mod pages;
+mod pagination;
 mod refusal;
 mod shown_once;
 mod tone;

@@ -124,7 +124,7 @@ pub(super) fn in_words(error: &ApiError) -> ApiError {
     match error.code {
         Code::VersionConflict => {
             let detail = "Somebody else has changed this in the meantime, so your change was not saved";
-            ApiError::new(error.code, detail).mend("reload the page and repeat your change")
+            ApiError::new(error.code, detail).remedy("reload the page and repeat your change")
         }
         _ => error.clone(),
     }

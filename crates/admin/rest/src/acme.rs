@@ -24,7 +24,7 @@ fn stored_address(mut directory_url: reqwest::Url, profile: Option<&str>) -> Res
     let Some(profile) = profile else { return Ok(directory_url.to_string()) };
     if !(1..=PROFILE_BYTES_MAX).contains(&profile.len()) || !profile.bytes().all(|byte| byte.is_ascii_graphic()) {
         return Err(ApiError::invalid("profile", format!("{profile:?} is not a valid profile name"))
-            .mend("use a profile that the CA lists, such as shortlived"));
+            .remedy("use a profile that the CA lists, such as shortlived"));
     }
     Ok(format!("{directory_url}{ACME_PROFILE_MARK}{profile}"))
 }
@@ -39,7 +39,7 @@ pub(crate) fn settings(
     let directory_url = directory_url.filter(|url| url.scheme() == "https" && url.username().is_empty());
     let directory_url = directory_url.ok_or_else(|| {
         ApiError::invalid("directory_url", format!("{:?} is not an https:// address", request.directory_url))
-            .mend("use the URL of the CA's directory, such as https://acme-v02.api.letsencrypt.org/directory")
+            .remedy("use the URL of the CA's directory, such as https://acme-v02.api.letsencrypt.org/directory")
     })?;
     let mut names = request.names.iter().map(|name| checked_name(name)).collect::<Result<Vec<_>, _>>()?;
     names.sort();
@@ -77,7 +77,7 @@ fn checked_name(text: &str) -> Result<String, ApiError> {
             "names",
             format!("{name}: a wildcard certificate requires a DNS challenge, which is not supported"),
         )
-        .mend("list each host, or import a certificate that was ordered elsewhere: flotilla cert import"));
+        .remedy("list each host, or import a certificate that was ordered elsewhere: flotilla cert import"));
     }
     if let Ok(address) = name.parse::<IpAddr>() {
         return Ok(address.to_string());
@@ -90,7 +90,7 @@ fn checked_name(text: &str) -> Result<String, ApiError> {
     };
     if name.len() > 253 || !name.split('.').all(is_label) {
         return Err(ApiError::invalid("names", format!("{text:?} is neither a DNS name nor an address"))
-            .mend("use the name that partners connect to, such as files.example.org; give international names in their xn-- form"));
+            .remedy("use the name that partners connect to, such as files.example.org; give international names in their xn-- form"));
     }
     Ok(name)
 }
@@ -102,7 +102,7 @@ fn sealed(
 ) -> Result<AcmeExternalAccount, ApiError> {
     let invalid = || {
         ApiError::invalid("external_account", "the key is not in base64url")
-            .mend("copy the key exactly as the CA shows it")
+            .remedy("copy the key exactly as the CA shows it")
     };
     // Some CAs show the key in the standard base64 alphabet, or with padding.
     let text = external.key.as_str().trim().trim_end_matches('=').replace('+', "-").replace('/', "_");

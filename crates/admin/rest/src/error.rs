@@ -19,13 +19,13 @@ pub struct ApiError {
     pub code: Code,
     pub detail: String,
     pub field: Option<String>,
-    pub mend: Option<String>,
+    pub remedy: Option<String>,
 }
 
 impl ApiError {
     /// Creates an error with the code's default status.
     pub fn new(code: Code, detail: impl Into<String>) -> Self {
-        Self { status: code.status(), code, detail: detail.into(), field: None, mend: None }
+        Self { status: code.status(), code, detail: detail.into(), field: None, remedy: None }
     }
 
     /// Overrides the status with another one that the code allows.
@@ -44,7 +44,7 @@ impl ApiError {
     }
 
     pub fn internal(detail: impl Into<String>) -> Self {
-        Self::new(Code::Internal, detail).mend("no change is known to have been made; see this node's log")
+        Self::new(Code::Internal, detail).remedy("no change is known to have been made; see this node's log")
     }
 
     pub fn at(mut self, field: impl Into<String>) -> Self {
@@ -52,8 +52,8 @@ impl ApiError {
         self
     }
 
-    pub fn mend(mut self, mend: impl Into<String>) -> Self {
-        self.mend = Some(mend.into());
+    pub fn remedy(mut self, remedy: impl Into<String>) -> Self {
+        self.remedy = Some(remedy.into());
         self
     }
 
@@ -65,7 +65,7 @@ impl ApiError {
             code: self.code.name().to_owned(),
             detail: self.detail.clone(),
             field: self.field.clone(),
-            mend: self.mend.clone(),
+            remedy: self.remedy.clone(),
         }
     }
 }
@@ -100,8 +100,8 @@ impl ResponseError for ApiError {
 }
 
 impl From<InvalidSetting> for ApiError {
-    fn from(InvalidSetting { field, detail, mend }: InvalidSetting) -> Self {
-        Self { mend: mend.map(str::to_owned), ..Self::invalid(field, detail) }
+    fn from(InvalidSetting { field, detail, remedy }: InvalidSetting) -> Self {
+        Self { remedy: remedy.map(str::to_owned), ..Self::invalid(field, detail) }
     }
 }
 
@@ -110,9 +110,9 @@ impl From<ProposalError> for ApiError {
         match error {
             ProposalError::Rejected(rejection) => rejection.into(),
             ProposalError::NotDone { .. } => Self::new(Code::Unavailable, error.to_string())
-                .mend("nothing was changed; try again, or use another node"),
+                .remedy("nothing was changed; try again, or use another node"),
             ProposalError::Unknown { .. } => Self::new(Code::OutcomeUnknown, error.to_string())
-                .mend("read the resource to see whether the change was made before repeating it"),
+                .remedy("read the resource to see whether the change was made before repeating it"),
         }
     }
 }
@@ -184,29 +184,29 @@ impl From<Rejection> for ApiError {
         let error = Self::new(code_of(&rejection), rejection.to_string());
         match rejection {
             R::OnlyHolder { .. } => {
-                error.mend("if the node does not come back, 'flotilla files list --unavailable' shows which files were lost with it")
+                error.remedy("if the node does not come back, 'flotilla files list --unavailable' shows which files were lost with it")
             }
             R::NoSuchScanner { .. } => error.at("hold_until_scanned"),
             R::PasswordMissing => error.at("password"),
             R::RequestKeyReused => error.at("Idempotency-Key"),
             R::TooManySteps { .. } => error.at("steps"),
-            R::TooManyLanes { .. } => error.at("lane").mend("use an existing lane: see lanes"),
+            R::TooManyLanes { .. } => error.at("lane").remedy("use an existing lane: see lanes"),
             R::LaneWeight { .. } => error.at("weight"),
-            R::TooManyRoutes { .. } => error.at("kind").mend("one route can match many kinds: order.*"),
+            R::TooManyRoutes { .. } => error.at("kind").remedy("one route can match many kinds: order.*"),
             R::TooManyEvents { .. } => error.at("ids"),
             R::StepPath { step, .. } => error.at(format!("steps[{step}].folder")),
             R::StepAccount { step, .. } => error.at(format!("steps[{step}].account")),
             R::MemberNameTaken { .. } | R::ApiTokenNameTaken { .. } => error.at("name"),
             R::TooManyDelegatedAccounts { .. } => error.at("accounts"),
             R::CertificateRegistered { .. } => error.at("certificate_pem"),
-            R::ApiTokenRole { .. } => error.at("role").mend("give it a lower role"),
+            R::ApiTokenRole { .. } => error.at("role").remedy("give it a lower role"),
             R::VersionConflict { expected: 0, .. } => Self { detail: "it already exists".to_owned(), ..error }
                 .at("If-None-Match")
-                .mend("omit the precondition to change the existing resource"),
+                .remedy("omit the precondition to change the existing resource"),
             R::VersionConflict { expected, actual } => {
                 Self { detail: format!("the version is {actual}, not {expected}"), ..error }
                     .at("If-Match")
-                    .mend("read the resource again and repeat the change")
+                    .remedy("read the resource again and repeat the change")
             }
             _ => error,
         }
@@ -217,11 +217,11 @@ impl From<CredentialError> for ApiError {
     fn from(error: CredentialError) -> Self {
         match error {
             CredentialError::TooLong | CredentialError::TooShort(_) | CredentialError::TooUniform(_) => {
-                Self::invalid("password", error.to_string()).mend("choose another one")
+                Self::invalid("password", error.to_string()).remedy("choose another one")
             }
             CredentialError::HashNotTaken(_) => Self::invalid("password_hash", error.to_string())
-                .mend("provide an Argon2, bcrypt, PBKDF2, yescrypt or SHA-256/SHA-512 crypt hash, or set a password"),
-            error if error.is_retryable() => Self::new(Code::Unavailable, error.to_string()).mend("try again"),
+                .remedy("provide an Argon2, bcrypt, PBKDF2, yescrypt or SHA-256/SHA-512 crypt hash, or set a password"),
+            error if error.is_retryable() => Self::new(Code::Unavailable, error.to_string()).remedy("try again"),
             error => Self::internal(error.to_string()),
         }
     }
@@ -231,7 +231,7 @@ impl From<ParameterError> for ApiError {
     fn from(error: ParameterError) -> Self {
         let detail = format!("{}: {}", error.name, error.problem);
         let base = if error.is_unknown { Self::not_found(detail).at("name") } else { Self::invalid("value", detail) };
-        base.mend(error.mend)
+        base.remedy(error.remedy)
     }
 }
 

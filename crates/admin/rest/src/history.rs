@@ -12,14 +12,14 @@ const MEANS_MAX: u64 = 1000;
 
 /// Selects the samples to return.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Wanted {
+pub enum HistoryRange {
     /// Individual samples from the last hour, after the given time.
     Samples { since_ms: Option<u64> },
     /// Averages over longer intervals.
     Means { since_ms: u64, every_ms: u64 },
 }
 
-impl Wanted {
+impl HistoryRange {
     /// Requests averages since a given time, at the finest resolution that fits in a response.
     pub fn means(since_ms: u64, every_ms: u64, now_ms: u64) -> Self {
         Self::Means { since_ms, every_ms: every_ms.max(now_ms.saturating_sub(since_ms) / MEANS_MAX) }
@@ -41,7 +41,7 @@ impl Wanted {
 }
 
 /// The history of the given nodes. For a node that does not respond, the entry holds the error.
-pub async fn of_nodes(admin: &Admin, nodes: Vec<(NodeId, String)>, wanted: Wanted) -> History {
+pub async fn of_nodes(admin: &Admin, nodes: Vec<(NodeId, String)>, wanted: HistoryRange) -> History {
     let ask = |(node, name): (NodeId, String)| async move {
         let (samples, failure) = match admin.ask_patiently(node, wanted.request()).await {
             Ok(NodeAnswer::History(samples)) => (samples, None),
@@ -73,4 +73,4 @@ pub async fn longest(admin: &Admin) -> Vec<Sample> {
 }
 
 const HOUR_MS: u64 = 3_600_000;
-const ALL: Wanted = Wanted::Samples { since_ms: None };
+const ALL: HistoryRange = HistoryRange::Samples { since_ms: None };

@@ -12,8 +12,8 @@ impl From<NodeProblem> for ApiError {
             Some(code) => Self::new(code, problem.detail),
             None => Self::internal(problem.detail),
         };
-        match problem.mend {
-            Some(mend) => error.mend(mend),
+        match problem.remedy {
+            Some(remedy) => error.remedy(remedy),
             None => error,
         }
     }
@@ -25,11 +25,11 @@ mod tests {
 
     #[test]
     fn a_problem_from_another_node_keeps_its_code() {
-        let problem = NodeProblem::wrong_state("it is not the primary").mend("ask the primary");
+        let problem = NodeProblem::wrong_state("it is not the primary").remedy("ask the primary");
         let sent: NodeProblem = serde_json::from_slice(&serde_json::to_vec(&problem).unwrap()).unwrap();
         let error = ApiError::from(sent);
         assert_eq!(
-            (error.status.as_u16(), error.code.name(), error.mend.as_deref()),
+            (error.status.as_u16(), error.code.name(), error.remedy.as_deref()),
             (409, "wrong-state", Some("ask the primary"))
         );
         let newer = NodeProblem { status: 999, code: "of a newer version".to_owned(), ..problem };

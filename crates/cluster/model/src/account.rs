@@ -4,7 +4,7 @@ use std::ops::Deref;
 
 use serde::{Deserialize, Serialize};
 
-use crate::account_option::AccountOption;
+use crate::account_settings::StoredSetting;
 use crate::names::AccountName;
 use crate::password::Password;
 use crate::state::State;
@@ -23,9 +23,9 @@ pub struct Account {
     /// The limit on the number of the account's files.
     #[serde(default, skip_serializing_if = "crate::named::is_default")]
     pub quota_files: Option<u64>,
-    /// In the order in which they were set. [`State::options_of`] also finds those of the account's groups.
+    /// In the order in which they were set. [`State::settings_of`] also finds those of the account's groups.
     #[serde(default, skip_serializing_if = "crate::named::is_default")]
-    pub options: Vec<AccountOption>,
+    pub settings: Vec<StoredSetting>,
     /// In the log's time.
     pub created_ms: u64,
     /// Incremented by every change, which invalidates logins cached for older versions.
@@ -39,38 +39,38 @@ impl Account {
         self.created_ms <= published_ms
     }
 
-    fn options_digest(&self) -> u64 {
-        if self.options.is_empty() { 0 } else { row_digest(&self.name, &self.options) }
+    fn settings_digest(&self) -> u64 {
+        if self.settings.is_empty() { 0 } else { row_digest(&self.name, &self.settings) }
     }
 }
 
-/// The table of accounts. It keeps a second digest for their options, because earlier releases hold those in a table of their own.
+/// The table of accounts. It keeps a second digest for their settings, because earlier releases hold those in a table of their own.
 #[derive(Clone, Default)]
 pub struct Accounts {
     rows: Table<AccountName, Account>,
-    options_digest: u64,
+    settings_digest: u64,
 }
 
 impl Accounts {
     /// Inserts an account, replacing any account with the same name.
     pub(crate) fn insert(&mut self, account: Account) {
-        let former = self.rows.get(&account.name).map_or(0, Account::options_digest);
-        self.options_digest = self.options_digest.wrapping_sub(former).wrapping_add(account.options_digest());
+        let former = self.rows.get(&account.name).map_or(0, Account::settings_digest);
+        self.settings_digest = self.settings_digest.wrapping_sub(former).wrapping_add(account.settings_digest());
         self.rows.insert(account.name.clone(), account);
     }
 
     pub(crate) fn remove(&mut self, name: &AccountName) {
-        let former = self.rows.remove(name).map_or(0, |account| account.options_digest());
-        self.options_digest = self.options_digest.wrapping_sub(former);
+        let former = self.rows.remove(name).map_or(0, |account| account.settings_digest());
+        self.settings_digest = self.settings_digest.wrapping_sub(former);
     }
 
-    pub(crate) fn options_digest(&self) -> u64 {
-        self.options_digest
+    pub(crate) fn settings_digest(&self) -> u64 {
+        self.settings_digest
     }
 
-    /// Computes from scratch the value that [`Accounts::options_digest`] must have.
-    pub(crate) fn recomputed_options_digest(&self) -> u64 {
-        self.rows.values().map(Account::options_digest).fold(0, u64::wrapping_add)
+    /// Computes from scratch the value that [`Accounts::settings_digest`] must have.
+    pub(crate) fn recomputed_settings_digest(&self) -> u64 {
+        self.rows.values().map(Account::settings_digest).fold(0, u64::wrapping_add)
     }
 }
 

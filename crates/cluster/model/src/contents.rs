@@ -178,14 +178,14 @@ impl Deref for Contents {
 }
 
 /// The replication requirement for a file's contents.
-struct Wanted {
+struct CopyRequirement {
     /// Full members that are running and not leaving. A node that is down may never return with its copies.
     running: Vec<NodeId>,
     /// The number of copies that a new file needs.
     needed: usize,
 }
 
-impl Wanted {
+impl CopyRequirement {
     fn of(state: &State) -> Self {
         let is_counted = |member: &&Member| member.is_full() && member.is_up() && state.keeps_contents(member.id);
         let running = state.members.values().filter(is_counted).map(|member| member.id).collect();
@@ -211,19 +211,19 @@ impl State {
     /// Whether a blob has fewer copies than `Files.replicas` requires, although the running nodes could hold more. Copies on nodes that are
     /// down or about to be removed do not count, and witnesses hold none.
     pub fn is_short_of_copies(&self, content: &BlobRecord) -> bool {
-        Wanted::of(self).is_short(&content.holders)
+        CopyRequirement::of(self).is_short(&content.holders)
     }
 
     /// How many blobs are [short of copies](Self::is_short_of_copies), including parts of unfinished uploads.
     pub fn contents_short_of_copies(&self) -> u64 {
-        let wanted = Wanted::of(self);
+        let wanted = CopyRequirement::of(self);
         self.blobs.count(|holders| wanted.is_short(holders))
     }
 
     /// How many blobs would be short of copies without this member. If there are none, every blob still has `Files.replicas` copies after
     /// the removal, or one copy per remaining node if there are fewer nodes than that.
     pub fn contents_in_need_of(&self, leaving: NodeId) -> u64 {
-        let wanted = Wanted::of(self);
+        let wanted = CopyRequirement::of(self);
         let runs = |node: &NodeId| self.members.get(node).is_some_and(Member::is_up);
         self.blobs.count(|holders| {
             if !holders.contains(&leaving) {
@@ -239,7 +239,7 @@ impl State {
     /// Counts the blobs that have no copy on another node that is running and not leaving. `apply` is less strict, so that a dead node can
     /// be removed: it only rejects a removal if a blob has no other copy at all.
     pub fn contents_only_on(&self, node: NodeId) -> u64 {
-        let wanted = Wanted::of(self);
+        let wanted = CopyRequirement::of(self);
         let is_elsewhere = |other: &NodeId| *other != node && wanted.running.contains(other);
         self.blobs.count(|holders| holders.contains(&node) && !holders.iter().any(is_elsewhere))
     }

@@ -5,18 +5,18 @@ use serde::{Deserialize, Serialize};
 use crate::feed::SentFile;
 use crate::ids::EventId;
 use crate::names::{AccountName, FilePath};
-use crate::standing::TransferNotes;
 use crate::transfer::Transfer;
+use crate::transfer_status::TransferNotes;
 
 /// An additional name of a transfer's file, or the name of a file derived from it.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct KnownName {
     pub path: FilePath,
-    pub place: NamePlace,
+    pub place: NameScope,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-pub enum NamePlace {
+pub enum NameScope {
     Account(AccountName),
     /// `sent_ms` is `None` until the file is known to have arrived.
     Site {
@@ -50,15 +50,15 @@ impl NameBound {
 
 impl KnownName {
     pub(crate) fn in_account(account: &AccountName, path: &FilePath) -> Self {
-        Self { path: path.clone(), place: NamePlace::Account(account.clone()) }
+        Self { path: path.clone(), place: NameScope::Account(account.clone()) }
     }
 
     fn open_delivery(&self) -> Option<DeliveryId> {
-        if let NamePlace::Site { delivery, sent_ms: None, .. } = self.place { Some(delivery) } else { None }
+        if let NameScope::Site { delivery, sent_ms: None, .. } = self.place { Some(delivery) } else { None }
     }
 
     fn is_at_site(&self) -> bool {
-        matches!(self.place, NamePlace::Site { .. })
+        matches!(self.place, NameScope::Site { .. })
     }
 }
 
@@ -102,7 +102,7 @@ impl TransferNotes {
     /// Records that a file has arrived at its site.
     pub(crate) fn note_sent(&mut self, id: DeliveryId, at_ms: u64) -> Option<SentFile> {
         let KnownName { path, place } = self.names.iter_mut().find(|name| name.open_delivery() == Some(id))?;
-        let NamePlace::Site { site, sent_ms, .. } = place else { return None };
+        let NameScope::Site { site, sent_ms, .. } = place else { return None };
         *sent_ms = Some(at_ms);
         Some(SentFile { site: site.clone(), path: path.clone() })
     }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::file::{FileRecord, Usage};
-use crate::folder::{Entry, Extent, Folder, FolderRecord, Keeping, Walk};
+use crate::folder::{Entry, Extent, Folder, FolderMode, FolderRecord, Walk};
 use crate::ids::{BlobId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::ordered_map::OrderedMap;
@@ -102,11 +102,11 @@ impl FileTree {
         account: &AccountName,
         path: &str,
         entry: Option<Entry>,
-        keeping: Keeping,
+        keeping: FolderMode,
     ) -> Option<Entry> {
         let new = entry.as_ref().and_then(Entry::file).map_or(0, |file| flat_digest(account, path, file));
         let former = self.change(account, |top| top.replace(path, entry, keeping));
-        if keeping == Keeping::ByFiles {
+        if keeping == FolderMode::ByFiles {
             let old = former.as_ref().and_then(Entry::file).map_or(0, |file| flat_digest(account, path, file));
             self.flat_digest = self.flat_digest.wrapping_add(new).wrapping_sub(old);
         }

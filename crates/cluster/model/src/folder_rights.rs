@@ -5,7 +5,7 @@ use std::borrow::Cow;
 use icu_normalizer::ComposingNormalizerBorrowed;
 use serde::{Deserialize, Serialize};
 
-use crate::account_option::AccountOptions;
+use crate::account_settings::AccountSettings;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -45,7 +45,7 @@ impl Right {
     }
 }
 
-impl<'a> AccountOptions<'a> {
+impl<'a> AccountSettings<'a> {
     /// Whether the partner has the right on the entry. The nearest folder with rights decides; if there is none, everything is allowed.
     pub fn allows(self, right: Right, path: &str) -> bool {
         if self.rights().is_empty() {
@@ -89,21 +89,21 @@ fn is_within(path: &str, folder: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::account_option::AccountOption;
+    use crate::account_settings::StoredSetting;
 
     #[test]
     fn the_nearest_folder_with_rights_determines_access() {
         let folder =
             |folder: &str, rights: &[Right]| FolderRights { folder: folder.to_owned(), rights: rights.to_vec() };
-        let rights = AccountOption::Rights(vec![
+        let rights = StoredSetting::Rights(vec![
             folder("", &[Right::List]),
             folder("in", &Right::ALL),
             folder("in/sealed", &[]),
             folder("out", &[Right::List, Right::Read]),
             folder("out/Vertra\u{308}ge", &[]),
         ]);
-        let options = [rights];
-        let options = AccountOptions::own(&options);
+        let settings = [rights];
+        let settings = AccountSettings::own(&settings);
         for (right, path, is_allowed, is_allowed_within) in [
             (Right::List, "", true, false),
             (Right::Write, "a.txt", false, false),
@@ -117,9 +117,9 @@ mod tests {
             (Right::Read, "out", true, false),
             (Right::Delete, "out/2026/a.txt", false, false),
         ] {
-            assert_eq!(options.allows(right, path), is_allowed, "{right:?} {path}");
-            assert_eq!(options.allows_within(right, path), is_allowed_within, "{right:?} within {path}");
+            assert_eq!(settings.allows(right, path), is_allowed, "{right:?} {path}");
+            assert_eq!(settings.allows_within(right, path), is_allowed_within, "{right:?} within {path}");
         }
-        assert!(AccountOptions::default().allows_within(Right::Delete, "a"));
+        assert!(AccountSettings::default().allows_within(Right::Delete, "a"));
     }
 }

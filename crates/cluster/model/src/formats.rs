@@ -9,7 +9,7 @@
 
 use std::fmt;
 
-use crate::account_option::AccountOption;
+use crate::account_settings::StoredSetting;
 use crate::activity::ActivityKind;
 use crate::command::{
     ChangeRun, Command, EventAction, OpenUpload, PutAccount, PutCondition, PutPartnerGroup, StoreFile,
@@ -50,11 +50,11 @@ pub enum Feature {
     CarriedContents,
     /// A [`Step::Checksum`] that reads the file.
     ChecksumOfFile,
-    /// Options of accounts, and groups.
-    AccountOptions,
+    /// Settings of accounts, and groups.
+    AccountSettings,
     /// [`Command::PutIntegration`], [`Command::DirectoryAnswered`], and their tables.
     Integrations,
-    /// [`AccountOption::SharedFolders`], and the options that came with it.
+    /// [`StoredSetting::SharedFolders`], and the settings that came with it.
     SharedFolders,
     /// [`Protocol::Ftps`](crate::Protocol::Ftps) and plain FTP in the log.
     Ftps,
@@ -69,7 +69,7 @@ pub enum Feature {
     RefusedLogins,
     /// Every node identifies its cluster to an Edge, so the Edge rejects nodes that do not.
     NamedClusters,
-    /// [`AccountOption::KeysOnly`].
+    /// [`StoredSetting::KeysOnly`].
     KeysOnly,
     /// [`Command::StageAccounts`] and [`Command::ImportAccounts`].
     AccountImports,
@@ -79,7 +79,7 @@ pub enum Feature {
     SiteStates,
     /// [`Transfer::notes`](crate::Transfer::notes), [`RunChange::NameAtSite`] and [`EventAction::RetryWithCurrentRoute`].
     TransferNotes,
-    /// Fields of edited rows that only the [named encoding](crate::named) can hold, and options that were added with it.
+    /// Fields of edited rows that only the [named encoding](crate::named) can hold, and settings that were added with it.
     NamedFields,
 }
 
@@ -94,7 +94,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::CarriedContents, Release::new(0, 5), "small files carried in the log"),
     (Feature::ChecksumOfFile, Release::new(0, 5), "checksum steps that read the file again"),
     (Feature::Integrations, Release::new(0, 6), "directories"),
-    (Feature::AccountOptions, Release::new(0, 6), "groups, expiry, networks, protocols and rights of partners"),
+    (Feature::AccountSettings, Release::new(0, 6), "groups, expiry, networks, protocols and rights of partners"),
     (Feature::SharedFolders, Release::new(0, 7), "shared folders, and limits on sessions and bandwidth"),
     (Feature::Ftps, Release::new(0, 7), "FTPS"),
     (Feature::Automation, Release::new(0, 8), "sites, schedules, steps that change files, scanning and tracking"),
@@ -285,11 +285,11 @@ impl Command {
             | Self::RemoveIntegration { .. }
             | Self::SealIntegration { .. }
             | Self::DirectoryAnswered { .. } => Some(Feature::Integrations),
-            Self::PutAccount(PutAccount { options, .. }) => latest(options.iter().map(AccountOption::feature)),
-            Self::PutPartnerGroup(PutPartnerGroup { options, .. }) => {
-                latest(options.iter().map(AccountOption::feature).chain([Feature::AccountOptions]))
+            Self::PutAccount(PutAccount { settings, .. }) => latest(settings.iter().map(StoredSetting::feature)),
+            Self::PutPartnerGroup(PutPartnerGroup { settings, .. }) => {
+                latest(settings.iter().map(StoredSetting::feature).chain([Feature::AccountSettings]))
             }
-            Self::RemovePartnerGroup { .. } => Some(Feature::AccountOptions),
+            Self::RemovePartnerGroup { .. } => Some(Feature::AccountSettings),
             Self::RecordActivity { rows, .. } if rows.iter().any(|row| row.owner().is_none()) => {
                 Some(Feature::RefusedLogins)
             }

@@ -82,7 +82,7 @@ impl State {
             ensure(self.accounts.contains(owner), || format!("a {row} belongs to {owner}, which is not an account"))?;
         }
         for group in self.partner_groups.values() {
-            for shared in self.options_of_group(group).own_shared_folders() {
+            for shared in self.settings_of_group(group).own_shared_folders() {
                 let entry = self.files.top(&shared.owner).and_then(|top| top.entry(shared.folder.as_str()));
                 ensure(entry.and_then(Entry::folder).is_some(), || {
                     format!("shared path {} is not a folder", shared.folder)
@@ -155,8 +155,8 @@ impl State {
             site_states,
             downloads
         );
-        ensure(self.accounts.options_digest() == self.accounts.recomputed_options_digest(), || {
-            "the running digest of the accounts' options differs from their rows".to_owned()
+        ensure(self.accounts.settings_digest() == self.accounts.recomputed_settings_digest(), || {
+            "the running digest of the accounts' settings differs from their rows".to_owned()
         })?;
         let passes = self.queue.lines.passes();
         ensure(passes.digest() == passes.recomputed_digest(), || {
@@ -210,7 +210,7 @@ impl State {
         ensure(of_partners.all(|owner| self.accounts.contains(owner)), || "an SSH key has no account".to_owned())?;
         let mut with_factor = self.partner_factors.iter().map(|(owner, _)| owner);
         ensure(with_factor.all(|owner| self.accounts.contains(owner)), || "a second factor has no account".to_owned())?;
-        let mut grouped = self.accounts.values().flat_map(|row| self.options_of(&row.name).groups());
+        let mut grouped = self.accounts.values().flat_map(|row| self.settings_of(&row.name).groups());
         ensure(grouped.all(|group| self.partner_groups.contains(group)), || {
             "an account is in a group that does not exist".to_owned()
         })?;

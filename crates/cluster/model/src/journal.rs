@@ -5,11 +5,11 @@ use std::ops::Bound;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::event::{EventTable, OfEvent, Run};
+use crate::event::{EventTable, KeyedByEvent, Run};
 use crate::ids::EventId;
+use crate::interned::Shared;
 use crate::names::{AccountName, KindName};
 use crate::payload::Payload;
-use crate::shared::Shared;
 
 /// How an event ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -59,7 +59,7 @@ impl std::ops::Deref for JournalEntry {
     }
 }
 
-impl OfEvent for JournalEntry {
+impl KeyedByEvent for JournalEntry {
     fn event(&self) -> EventId {
         self.id
     }

@@ -6,21 +6,21 @@
 //! | file | subject |
 //! |---|---|
 //! | `command`, `outcome`, `apply` | commands, their results, and their effects |
-//! | `state`, `table`, `ordered_map`, `shared`, `added`, `named`, `legacy`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
+//! | `state`, `table`, `ordered_map`, `interned`, `added`, `named`, `legacy`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
 //! | `member`, `trust`, `acme` | members and their certificates |
 //! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |
-//! | `account`, `account_option`, `folder_rights`, `partner_group`, `administrator`, `password`, `route`, `parameter`, `sealed`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
+//! | `account`, `account_settings`, `folder_rights`, `partner_group`, `administrator`, `password`, `route`, `parameter`, `sealed`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
 //! | `login`, `access`, `request` | administrators' logins and requests |
 //! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the namespace |
 //! | `contents`, `recount` | contents and their copies |
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
 //! | `work`, `route_run`, `action`, `selector` | steps and their runs |
-//! | `transfer`, `standing`, `file_names`, `activity`, `audit`, `audit_chain`, `feed` | logs |
+//! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `feed` | logs |
 //! | `ids`, `names`, `mix`, `planted` | identifiers, validated names, hash mixing, planted bugs for the simulation |
 
 mod access;
 mod account;
-mod account_option;
+mod account_settings;
 mod acme;
 mod action;
 mod activity;
@@ -44,6 +44,7 @@ mod formats;
 mod former_cluster;
 mod ids;
 mod integration;
+mod interned;
 mod invariants;
 mod isolation;
 mod journal;
@@ -74,16 +75,15 @@ mod route;
 mod route_run;
 mod sealed;
 mod selector;
-mod shared;
 mod shared_folder;
 mod site_state;
 mod snapshot;
 mod ssh;
-mod standing;
 mod state;
 mod table;
 mod temporary_names;
 mod transfer;
+mod transfer_status;
 mod trust;
 mod upload;
 mod work;
@@ -92,7 +92,7 @@ pub use access::AdministratorCertificate;
 pub use access::ApiToken;
 pub use access::Delegation;
 pub use account::{Account, Accounts};
-pub use account_option::{AccountOption, AccountOptions};
+pub use account_settings::{AccountSettings, StoredSetting};
 pub use acme::{
     AcmeAnswer, AcmeCertificate, AcmeChallenge, AcmeChange, AcmeExternalAccount, AcmeFailure, AcmeIssue, AcmeSettings,
 };
@@ -114,11 +114,12 @@ pub use command::{
 pub use contents::{CarriedContent, Contents};
 pub use deduplication::RememberedKey;
 pub use event::{
-    EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject, Lease, OfEvent, Subject,
+    EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject, KeyedByEvent, Lease,
+    Subject,
 };
 pub use feed::{FeedEntry, FeedFact, SentFile, TransferChange};
 pub use file::{BlobRecord, FileRecord, Properties, TIME_MAX_MS, Usage};
-pub use file_names::{DeliveryId, KnownName, NamePlace};
+pub use file_names::{DeliveryId, KnownName, NameScope};
 pub use file_tree::FileTree;
 pub use folder::{Entry, Folder, FolderRecord};
 pub use folder_rights::{FolderRights, Right};
@@ -158,11 +159,11 @@ pub use shared_folder::SharedFolder;
 pub use site_state::{SiteFailure, SiteNews, SiteState};
 pub use snapshot::{PlacePayload, SnapshotError};
 pub use ssh::{PartnerFactor, SshAccessChange, SshHostKey, SshHostKeyChange, SshKey};
-pub use standing::{Standing, TransferNotes};
 pub use state::{State, parameter_names};
 pub use table::Table;
 pub use temporary_names::TemporaryNames;
 pub use transfer::{Protocol, Transfer, TransferState};
+pub use transfer_status::{TransferNotes, TransferStatus};
 pub use trust::{CertificateRecord, Revocation, SecretRotation, StoppedTm};
 pub use upload::{LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart};
 pub use work::{StepReport, StepResult, WorkEnd, WorkItem, WorkResult};

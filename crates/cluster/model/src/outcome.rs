@@ -280,7 +280,7 @@ pub enum Rejection {
     #[error("the last host key cannot be removed: add another one first")]
     LastSshHostKey,
     #[error("the contact, notes, networks and rights exceed {limit} bytes in total")]
-    AccountOptionsTooLong { limit: u64 },
+    AccountSettingsTooLong { limit: u64 },
     #[error("an account named {name} already exists: names must differ by more than case")]
     SimilarAccount { name: AccountName },
     #[error("there is no integration {name}")]

@@ -2,16 +2,16 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::account_option::{AccountOption, AccountOptions};
+use crate::account_settings::{AccountSettings, StoredSetting};
 use crate::names::{AccountName, GroupName};
 use crate::state::State;
 
-/// Options and quotas that several accounts share.
+/// Settings and quotas that several accounts share.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PartnerGroup {
     #[serde(default, skip_serializing_if = "crate::named::is_default")]
-    pub(crate) options: Vec<AccountOption>,
+    pub(crate) settings: Vec<StoredSetting>,
     #[serde(default, skip_serializing_if = "crate::named::is_default")]
     pub quota_bytes: Option<u64>,
     #[serde(default, skip_serializing_if = "crate::named::is_default")]
@@ -23,7 +23,7 @@ pub struct PartnerGroup {
 impl State {
     /// The accounts that are in the group.
     pub fn accounts_in<'a>(&'a self, group: &'a GroupName) -> impl Iterator<Item = &'a AccountName> {
-        let members = self.accounts.values().filter(|row| AccountOptions::own(&row.options).groups().contains(group));
+        let members = self.accounts.values().filter(|row| AccountSettings::own(&row.settings).groups().contains(group));
         members.map(|row| &row.name)
     }
 }

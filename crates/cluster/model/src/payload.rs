@@ -22,11 +22,11 @@ pub struct Payload {
 }
 
 struct Data {
-    place: RwLock<Place>,
+    place: RwLock<PayloadStorage>,
     length: u32,
 }
 
-enum Place {
+enum PayloadStorage {
     /// Usually a slice of the buffer in which the event arrived.
     Memory(Bytes),
     File(Arc<dyn PayloadFile>, u64),
@@ -76,8 +76,8 @@ impl Payload {
     /// Returns the bytes. If they are not in memory, they are read from the file, which may block, and checked against their hash.
     pub fn read(&self) -> io::Result<Bytes> {
         let (file, offset) = match &*self.data.place.read() {
-            Place::Memory(bytes) => return Ok(bytes.clone()),
-            Place::File(file, offset) => (Arc::clone(file), *offset),
+            PayloadStorage::Memory(bytes) => return Ok(bytes.clone()),
+            PayloadStorage::File(file, offset) => (Arc::clone(file), *offset),
         };
         let mut bytes = vec![0; self.len()];
         file.read(offset, &mut bytes)?;
@@ -90,7 +90,7 @@ impl Payload {
 
     /// Whether [`Payload::read`] reads from memory.
     pub fn is_in_memory(&self) -> bool {
-        matches!(&*self.data.place.read(), Place::Memory(_))
+        matches!(&*self.data.place.read(), PayloadStorage::Memory(_))
     }
 
     /// Switches this payload and all its clones to reading the same bytes from `offset` in `file`.
@@ -122,7 +122,7 @@ impl Payload {
 impl From<Bytes> for Payload {
     fn from(bytes: Bytes) -> Self {
         let (length, hash) = (bytes.len() as u32, hash_of(&bytes));
-        Self { data: Arc::new(Data { place: RwLock::new(Place::Memory(bytes)), length }), length, hash }
+        Self { data: Arc::new(Data { place: RwLock::new(PayloadStorage::Memory(bytes)), length }), length, hash }
     }
 }
 
@@ -145,23 +145,23 @@ impl WeakPayload {
     /// Like [`WeakPayload::move_to`], but only if the payload is still in memory.
     pub fn leave_memory(&self, file: &Arc<dyn PayloadFile>, offset: u64) {
         if let Some(data) = self.0.upgrade() {
-            data.move_to(file, offset, |place| matches!(place, Place::Memory(_)));
+            data.move_to(file, offset, |place| matches!(place, PayloadStorage::Memory(_)));
         }
     }
 }
 
 impl Data {
-    fn move_to(&self, file: &Arc<dyn PayloadFile>, offset: u64, shall_move: impl FnOnce(&Place) -> bool) {
+    fn move_to(&self, file: &Arc<dyn PayloadFile>, offset: u64, shall_move: impl FnOnce(&PayloadStorage) -> bool) {
         let mut place = self.place.write();
         if shall_move(&place) {
             file.hold(self.length);
             place.release(self.length);
-            *place = Place::File(Arc::clone(file), offset);
+            *place = PayloadStorage::File(Arc::clone(file), offset);
         }
     }
 }
 
-impl Place {
+impl PayloadStorage {
     fn release(&self, bytes: u32) {
         if let Self::File(file, _) = self {
             file.release(bytes);

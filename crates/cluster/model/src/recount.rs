@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use crate::folder::{Dismantling, Entry, Folder, Walk};
+use crate::folder::{Entry, Folder, OwnedBlobWalk, Walk};
 use crate::ids::BlobId;
 use crate::outcome::Rejection;
 use crate::state::State;
@@ -44,7 +44,7 @@ pub(crate) struct Bulk {
 
 #[derive(Clone)]
 enum Source {
-    Tree(Dismantling),
+    Tree(OwnedBlobWalk),
     List(Arc<[BlobId]>),
 }
 
@@ -55,7 +55,7 @@ impl Bulk {
 
     fn of(folder: &Folder) -> Self {
         let usage = folder.usage();
-        Self { left: usage.files, folders: usage.folders, source: Source::Tree(Dismantling::of(folder)) }
+        Self { left: usage.files, folders: usage.folders, source: Source::Tree(OwnedBlobWalk::of(folder)) }
     }
 }
 

@@ -29,12 +29,12 @@ pub struct SharedFolder {
 
 /// The real location of an entry: the owning account and the path in it. The path is empty for the top folder.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Place<'a> {
+pub(crate) struct OwnedPath<'a> {
     pub(crate) owner: AccountName,
     pub(crate) path: Cow<'a, str>,
 }
 
-impl Place<'_> {
+impl OwnedPath<'_> {
     /// Whether this place is `other` or is below it.
     pub(crate) fn is_within(&self, other: &Self) -> bool {
         self.owner == other.owner && is_within(&self.path, &other.path)
@@ -65,7 +65,7 @@ impl State {
             return None;
         }
         let (name, rest) = path.split_once('/').unwrap_or((path, ""));
-        let folder = self.options_of(account).shared_folders().find(|folder| folder.name.as_str() == name)?;
+        let folder = self.settings_of(account).shared_folders().find(|folder| folder.name.as_str() == name)?;
         (!self.has_own(account, name)).then_some((folder, rest))
     }
 
@@ -73,10 +73,10 @@ impl State {
         self.files.top(account).is_some_and(|top| top.entry(name).is_some())
     }
 
-    pub(crate) fn place<'p>(&self, account: &AccountName, path: &'p str) -> Place<'p> {
+    pub(crate) fn place<'p>(&self, account: &AccountName, path: &'p str) -> OwnedPath<'p> {
         match self.shared_at(account, path) {
-            None => Place { owner: account.clone(), path: Cow::Borrowed(path) },
-            Some((folder, rest)) => Place { owner: folder.owner.clone(), path: Cow::Owned(folder.place_of(rest)) },
+            None => OwnedPath { owner: account.clone(), path: Cow::Borrowed(path) },
+            Some((folder, rest)) => OwnedPath { owner: folder.owner.clone(), path: Cow::Owned(folder.place_of(rest)) },
         }
     }
 
@@ -90,7 +90,7 @@ impl State {
         self.place(account, path) == other.place(account, path)
     }
 
-    pub(crate) fn entry_at(&self, at: &Place<'_>) -> Option<&Entry> {
+    pub(crate) fn entry_at(&self, at: &OwnedPath<'_>) -> Option<&Entry> {
         self.files.top(&at.owner)?.entry(&at.path)
     }
 
@@ -99,7 +99,8 @@ impl State {
         if self.partner_groups.is_empty() {
             return Vec::new();
         }
-        let folders = self.options_of(account).shared_folders().filter(|row| !self.has_own(account, row.name.as_str()));
+        let folders =
+            self.settings_of(account).shared_folders().filter(|row| !self.has_own(account, row.name.as_str()));
         let entry =
             |row: &'a SharedFolder| Some((row.name.as_str(), self.files.top(&row.owner)?.entry(row.folder.as_str())?));
         let mut entries: Vec<_> = folders.filter_map(entry).collect();
@@ -111,12 +112,12 @@ impl State {
 
     /// Whether the partner has the right on the entry, under both the account's settings and those of any shared folder.
     pub fn allows(&self, account: &AccountName, right: Right, path: &str) -> bool {
-        self.options_of(account).allows(right, path) && self.is_shared_for(account, right, path)
+        self.settings_of(account).allows(right, path) && self.is_shared_for(account, right, path)
     }
 
     /// Whether the partner has the right on the entry and on everything that could be below it.
     pub fn allows_within(&self, account: &AccountName, right: Right, path: &str) -> bool {
-        self.options_of(account).allows_within(right, path) && self.is_shared_for(account, right, path)
+        self.settings_of(account).allows_within(right, path) && self.is_shared_for(account, right, path)
     }
 
     fn is_shared_for(&self, account: &AccountName, right: Right, path: &str) -> bool {
@@ -124,11 +125,11 @@ impl State {
     }
 
     /// Prevents moving or removing a folder that a group shares.
-    pub(crate) fn check_unshared(&self, at: &Place<'_>) -> Result<(), Rejection> {
+    pub(crate) fn check_unshared(&self, at: &OwnedPath<'_>) -> Result<(), Rejection> {
         for (group, row) in self.partner_groups.iter() {
             let is_meant =
                 |folder: &&SharedFolder| folder.owner == at.owner && is_within(folder.folder.as_str(), &at.path);
-            if let Some(folder) = self.options_of_group(row).own_shared_folders().iter().find(is_meant) {
+            if let Some(folder) = self.settings_of_group(row).own_shared_folders().iter().find(is_meant) {
                 return Err(Rejection::FolderShared { folder: folder.folder.clone(), group: group.clone() });
             }
         }
@@ -140,7 +141,7 @@ impl State {
         &'a self,
         account: &'a AccountName,
     ) -> impl Iterator<Item = (&'a AccountName, LockToken, Lock)> {
-        let folders = if self.locks.is_empty() { None } else { Some(self.options_of(account).shared_folders()) };
+        let folders = if self.locks.is_empty() { None } else { Some(self.settings_of(account).shared_folders()) };
         let folders = folders.into_iter().flatten().filter(|row| !self.has_own(account, row.name.as_str()));
         folders.flat_map(|folder| {
             let locks = self.own_locks_of(&folder.owner);

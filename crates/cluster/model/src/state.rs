@@ -366,7 +366,7 @@ impl State {
             self.partner_factors.digest(),
             self.ssh_host_keys.digest(),
             self.blobs.carried().digest(),
-            self.accounts.options_digest(),
+            self.accounts.settings_digest(),
             self.partner_groups.digest(),
             self.integrations.digest(),
             self.directory_refusals.digest(),

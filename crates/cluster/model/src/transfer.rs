@@ -5,7 +5,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use crate::added::{Added, OptionWith};
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId, WorkerId};
 use crate::names::{AccountName, FilePath};
-use crate::standing::TransferNotes;
+use crate::transfer_status::TransferNotes;
 use crate::work::{StepReport, StepResult};
 
 /// How a file arrived.

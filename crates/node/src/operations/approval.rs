@@ -46,7 +46,7 @@ impl PresentedCredentials {
         }
         let problem = "browsers do not support Ed25519, and would refuse the certificates that this CA issues next";
         Err(NodeProblem::wrong_state(problem)
-            .mend("use a different key type, or set Admin.Crypto.Alias and Gateway.Crypto.Alias to certificates from another CA"))
+            .remedy("use a different key type, or set Admin.Crypto.Alias and Gateway.Crypto.Alias to certificates from another CA"))
     }
 
     fn credentials(&self, local: &LocalCertificate, ports: &[TlsPort]) -> Result<Credentials, NodeProblem> {
@@ -60,7 +60,7 @@ impl PresentedCredentials {
         Credentials::new(parts).map_err(|error| {
             let problem = format!("{error}; node {} would be cut off by this certificate", self.node);
             NodeProblem::with_code(409, "certificate-untrusted", problem)
-                .mend("make the cluster trust its CA first: flotilla ca import")
+                .remedy("make the cluster trust its CA first: flotilla ca import")
         })
     }
 
@@ -81,13 +81,13 @@ impl PresentedCredentials {
         };
         if now.is_for_browsers() && !next.is_for_browsers() {
             let reason = "the new one has an Ed25519 key or signature, which browsers do not support".to_owned();
-            return Err(refused(reason).mend("use a different key type, for both the certificate and its CA"));
+            return Err(refused(reason).remedy("use a different key type, for both the certificate and its CA"));
         }
         let url = Url::parse(&self.admin_url).ok().filter(|_| port == TlsPort::Administration);
         match url.as_ref().and_then(Url::host_str) {
             Some(host) if now.is_for_host(host) && !next.is_for_host(host) => {
                 let reason = format!("the new one does not name {host}, which operators use to reach the node");
-                Err(refused(reason).mend(format!("add that name: --san {host}")))
+                Err(refused(reason).remedy(format!("add that name: --san {host}")))
             }
             _ => Ok(()),
         }

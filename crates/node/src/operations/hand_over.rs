@@ -18,7 +18,7 @@ impl Operations {
         let status = self.consensus.status();
         if status.role != Role::Primary {
             return Err(
-                NodeProblem::unavailable(format!("node {} is no longer the primary", self.node)).mend("try again")
+                NodeProblem::unavailable(format!("node {} is no longer the primary", self.node)).remedy("try again")
             );
         }
         let state = self.consensus.view().state.clone();
@@ -58,7 +58,7 @@ impl Operations {
 /// Whether a node can become the primary now.
 fn may_lead(to: NodeId, own: NodeId, status: &Status, state: &State) -> Result<(), NodeProblem> {
     let Some(member) = state.members.get(&to) else {
-        return Err(NodeProblem::not_found(format!("there is no member {to}")).mend("see flotilla servers list"));
+        return Err(NodeProblem::not_found(format!("there is no member {to}")).remedy("see flotilla servers list"));
     };
     if to == own {
         return Err(NodeProblem::wrong_state(format!("node {to} is already the primary")));
@@ -78,7 +78,7 @@ fn may_lead(to: NodeId, own: NodeId, status: &Status, state: &State) -> Result<(
     let has = status.peers.get(&to).and_then(|peer| peer.matched_index).unwrap_or(0);
     if has + LAG_MAX < last {
         let detail = format!("node {to} is {} entries behind", last - has);
-        return Err(NodeProblem::wrong_state(detail).mend("wait until it has caught up: flotilla status"));
+        return Err(NodeProblem::wrong_state(detail).remedy("wait until it has caught up: flotilla status"));
     }
     Ok(())
 }

@@ -43,7 +43,7 @@ impl Operations {
             let parameter = self.parameter_of(&state, port);
             let problem = format!("node {} presents the certificate {alias}: {parameter} selects it", self.node);
             return Err(NodeProblem::with_code(409, "certificate-in-use", problem)
-                .mend("switch the alias first, or renew the certificate"));
+                .remedy("switch the alias first, or renew the certificate"));
         }
         let is_change = !matches!(request.operation(), PkiRequest::Export { .. } | PkiRequest::Requests);
         let answer = self.in_store(request, &state).await?;

@@ -16,12 +16,12 @@ impl Operations {
     pub(super) async fn rebuild(&self, from: NodeId) -> Result<NodeAnswer, NodeProblem> {
         if self.consensus.status().role == Role::Primary {
             return Err(NodeProblem::wrong_state(format!("node {} is the primary", self.node))
-                .mend("make another node primary first: flotilla primary handover"));
+                .remedy("make another node primary first: flotilla primary handover"));
         }
         let (index, state) = self.fetch(from).await?;
         let at = self.consensus.replace_state(index, state).await.map_err(|error| match error {
             ReplaceError::Purged(_) | ReplaceError::Behind { .. } | ReplaceError::Shutdown => {
-                NodeProblem::unavailable(error.to_string()).mend("try again")
+                NodeProblem::unavailable(error.to_string()).remedy("try again")
             }
             ReplaceError::Log(_) => NodeProblem::internal(error.to_string()),
         })?;

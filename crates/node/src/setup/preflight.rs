@@ -24,7 +24,7 @@ const FREE_MIN_BYTES: u64 = 256 << 20;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Obstacle {
     pub what: String,
-    pub mend: &'static str,
+    pub remedy: &'static str,
 }
 
 /// All problems that were found.
@@ -34,8 +34,8 @@ pub struct Obstacles(pub Vec<Obstacle>);
 impl fmt::Display for Obstacles {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "nothing was created, because")?;
-        for Obstacle { what, mend } in &self.0 {
-            write!(formatter, "\n  {what}\n    fix: {mend}")?;
+        for Obstacle { what, remedy } in &self.0 {
+            write!(formatter, "\n  {what}\n    fix: {remedy}")?;
         }
         Ok(())
     }
@@ -69,7 +69,7 @@ async fn look_up_name(place: &NodeLocation) -> (NodeLocation, Option<Obstacle>) 
     place.listen_where_found(found.as_deref().unwrap_or_default());
     let obstacle = found.err().map(|reason| Obstacle {
         what: format!("{} does not resolve: {reason}", place.name),
-        mend: "add the name to DNS or to /etc/hosts, on this host and on the others",
+        remedy: "add the name to DNS or to /etc/hosts, on this host and on the others",
     });
     (place, obstacle)
 }
@@ -93,7 +93,7 @@ fn same_ports(place: &NodeLocation) -> Vec<Obstacle> {
     let same = pairs.filter(|((port, _), (other, _))| port == other && *port != 0);
     same.map(|((port, one), (_, other))| Obstacle {
         what: format!("{one} and {other} are both {port}"),
-        mend: "give each its own port",
+        remedy: "give each its own port",
     })
     .collect()
 }
@@ -107,7 +107,7 @@ fn ports(place: &NodeLocation) -> Vec<Obstacle> {
         if error.kind() != ErrorKind::PermissionDenied {
             found.push(Obstacle {
                 what: format!("{option}: cannot listen on {address}: {error}"),
-                mend: "stop the program that listens there, or choose another port or --bind address",
+                remedy: "stop the program that listens there, or choose another port or --bind address",
             });
         }
     }
@@ -118,7 +118,7 @@ async fn primary_answers(primary: &str, tls: &rustls::ClientConfig) -> Option<Ob
     let unreached = |reason: String| {
         Some(Obstacle {
             what: format!("the primary {primary} cannot be reached: {reason}"),
-            mend: "use the admin URL that 'flotilla token create' printed, and allow this host to reach port 8444 in the firewall",
+            remedy: "use the admin URL that 'flotilla token create' printed, and allow this host to reach port 8444 in the firewall",
         })
     };
     let Some((host, port)) = place_of(primary) else { return unreached("this is not a URL".to_owned()) };
@@ -138,7 +138,7 @@ async fn primary_answers(primary: &str, tls: &rustls::ClientConfig) -> Option<Ob
                 what: format!(
                     "{primary} presents a certificate from a CA other than the one that this host was told to trust"
                 ),
-                mend: "a token is valid only at the member that created it: use the admin URL that 'flotilla token create' printed with it; to \
+                remedy: "a token is valid only at the member that created it: use the admin URL that 'flotilla token create' printed with it; to \
                        join by hand, import that member's CA first",
             });
         }
@@ -163,7 +163,7 @@ fn skew(theirs: SystemTime, ours: SystemTime) -> Option<Obstacle> {
     let skew_s = seconds(theirs).abs_diff(seconds(ours));
     (skew_s > SKEW_MAX_S).then(|| Obstacle {
         what: format!("this host's clock differs from the primary's by {skew_s} s"),
-        mend: "run chrony or another NTP client on both",
+        remedy: "run chrony or another NTP client on both",
     })
 }
 
@@ -175,7 +175,7 @@ fn space(dir: &Path) -> Option<Obstacle> {
     let free = disk.f_bavail * disk.f_frsize;
     (free < FREE_MIN_BYTES).then(|| Obstacle {
         what: format!("only {} MiB are free for {}", free >> 20, dir.display()),
-        mend: "free up space, or choose another --dir: log and snapshots alone need 256 MiB",
+        remedy: "free up space, or choose another --dir: log and snapshots alone need 256 MiB",
     })
 }
 

@@ -48,19 +48,19 @@ pub(super) async fn ask_other(mesh: &Mesh, node: NodeId, request: &NodeRequest) 
 fn problem(node: NodeId, error: &CallError) -> NodeProblem {
     match error {
         CallError::NotSent(_) => NodeProblem::unavailable(format!("node {node} cannot be reached: {error}"))
-            .mend("see flotilla status; if only this node cannot reach it, ask it directly"),
+            .remedy("see flotilla status; if only this node cannot reach it, ask it directly"),
         CallError::Unknown(_) => NodeProblem::unknown(format!("node {node} did not respond: {error}"))
-            .mend("check what it did before trying again"),
+            .remedy("check what it did before trying again"),
         CallError::Refused(refusal) if refusal.code == CODE_STARTING => {
-            NodeProblem::unavailable(format!("node {node} is starting")).mend("try again in a moment")
+            NodeProblem::unavailable(format!("node {node} is starting")).remedy("try again in a moment")
         }
         CallError::Refused(refusal) if refusal.code == CODE_MALFORMED => {
             NodeProblem::internal(format!("node {node} did not understand the request: {}", refusal.text))
-                .mend("upgrade it to the version of the other nodes")
+                .remedy("upgrade it to the version of the other nodes")
         }
         CallError::Refused(refusal) => {
             NodeProblem::internal(format!("node {node} did not carry out the request: {}", refusal.text))
-                .mend("see its log")
+                .remedy("see its log")
         }
     }
 }
@@ -92,11 +92,11 @@ mod tests {
             (refused(CODE_MALFORMED), 500, "did not understand the request: unknown variant", "version"),
             (refused(CODE_FAILED), 500, "did not carry out the request", "its log"),
         ];
-        for (error, status, detail, mend) in cases {
+        for (error, status, detail, remedy) in cases {
             let told = problem(NodeId(3), &error);
             assert_eq!(told.status, status, "{told:?}");
             assert!(told.detail.contains("node 3") && told.detail.contains(detail), "{told:?}");
-            assert!(told.mend.as_deref().unwrap_or_default().contains(mend), "{told:?}");
+            assert!(told.remedy.as_deref().unwrap_or_default().contains(remedy), "{told:?}");
         }
     }
 }

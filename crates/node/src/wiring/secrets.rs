@@ -6,8 +6,8 @@ use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
 use flotilla_integration_core::secret_context;
 use flotilla_model::{
-    AcmeChange, Command, EventKind, KindPattern, Route, Sealed, SecretRotation, SshAccessChange,
-    SshHostKeyChange, State, Step, Webhook,
+    AcmeChange, Command, EventKind, KindPattern, Route, Sealed, SecretRotation, SshAccessChange, SshHostKeyChange,
+    State, Step, Webhook,
 };
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
 use flotilla_ssh_keys::{host_key_context, partner_factor_context};
@@ -292,6 +292,6 @@ mod tests {
         let opened = new.derive(Purpose::SealedValues).open(WEBHOOK_KEY_CONTEXT, &sealed.0).unwrap();
         assert_eq!(opened.as_slice(), b"hush");
         assert_eq!(steps_anew(&webhook(seal(&new)), &set), Ok(None));
-        assert_eq!(steps_anew(&webhook(seal(&strange)), &set), Ok(None), "it cannot be mended here");
+        assert_eq!(steps_anew(&webhook(seal(&strange)), &set), Ok(None), "it cannot be repaired here");
     }
 }

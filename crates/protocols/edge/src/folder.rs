@@ -213,8 +213,8 @@ impl Folder {
         let is_right =
             |secret: &String| pairing.is_some_and(|shown| constant_time_eq(shown.as_bytes(), secret.as_bytes()));
         if !self.saved.pairing.as_ref().is_some_and(is_right) {
-            let mend = "run 'flotilla edge init' there, and add it with the new code";
-            return Err(format!("this Edge belongs to another cluster, or its code was used: {mend}"));
+            let remedy = "run 'flotilla edge init' there, and add it with the new code";
+            return Err(format!("this Edge belongs to another cluster, or its code was used: {remedy}"));
         }
         self.save(EdgeFile { owner: Some(certificate), pairing: None, ..self.saved.clone() })
             .map_err(|error| error.to_string())

@@ -9,13 +9,13 @@ pub struct Code {
     pub status: StatusCode,
     pub title: &'static str,
     /// The advice to the client.
-    pub mend: &'static str,
+    pub remedy: &'static str,
 }
 
 macro_rules! codes {
-    ($($name:ident = $status:ident, $code:literal, $title:literal, $mend:literal;)*) => {
+    ($($name:ident = $status:ident, $code:literal, $title:literal, $remedy:literal;)*) => {
         $(pub static $name: Code =
-            Code { code: $code, status: StatusCode::$status, title: $title, mend: $mend };)*
+            Code { code: $code, status: StatusCode::$status, title: $title, remedy: $remedy };)*
 
         /// All codes, for the test that checks the documentation.
         #[cfg(test)]

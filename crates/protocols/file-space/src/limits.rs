@@ -60,7 +60,7 @@ impl Limits {
 impl Partners {
     /// Registers a connection or transfer, and refuses it if the account is at its limit.
     pub fn enter(&self, state: &State, account: &AccountName) -> Result<Presence, Problem> {
-        self.limits.enter(account, state.options_of(account).sessions_max()).map_err(|limit| {
+        self.limits.enter(account, state.settings_of(account).sessions_max()).map_err(|limit| {
             let detail = format!("this account may have {limit} connections and transfers at a time on one node");
             Problem::new(&codes::SESSIONS_FULL, detail).retry_after_s(RETRY_AFTER_S)
         })
@@ -68,7 +68,7 @@ impl Partners {
 
     /// Waits until the account may transfer `bytes` more bytes.
     pub(crate) async fn keep_pace(&self, account: &AccountName, direction: Direction, bytes: usize) {
-        let Some(limit) = self.state().options_of(account).bytes_per_second() else { return };
+        let Some(limit) = self.state().settings_of(account).bytes_per_second() else { return };
         let pace = Arc::clone(self.limits.paces.lock().entry((account.clone(), direction)).or_default());
         pace.acquire(bytes as u64, limit).await;
     }

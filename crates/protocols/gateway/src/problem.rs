@@ -14,7 +14,8 @@ struct Document<'a> {
     detail: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
     field: Option<&'a str>,
-    mend: &'a str,
+    #[serde(rename = "mend")]
+    remedy: &'a str,
 }
 
 /// The short form of an error, used within a list of results.
@@ -54,7 +55,7 @@ pub(crate) fn response(problem: &Problem) -> HttpResponse {
         code: code.code,
         detail: problem.detail(),
         field: problem.field_name(),
-        mend: code.mend,
+        remedy: code.remedy,
     };
     let mut response = HttpResponse::build(code.status);
     if let Some(seconds) = problem.seconds_to_retry() {

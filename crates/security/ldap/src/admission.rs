@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use flotilla_clock::now_ms;
 use flotilla_config::{PartnerMapping, RoleMapping};
 use flotilla_model::{
-    Account, AccountName, AccountOption, Administrator, AdministratorRole, Command, DirectoryPerson, EncodedCommand,
-    GroupName, IntegrationName, Origin, Password, PutAccount, Rejection, SshAccessChange, SshKey, State, VersionedRow,
+    Account, AccountName, Administrator, AdministratorRole, Command, DirectoryPerson, EncodedCommand, GroupName,
+    IntegrationName, Origin, Password, PutAccount, Rejection, SshAccessChange, SshKey, State, StoredSetting,
+    VersionedRow,
 };
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
 use flotilla_ssh_keys::NewKeys;
@@ -144,9 +145,9 @@ impl Source<'_> {
         };
         let mut commands = Vec::new();
         let password = self.password(person);
-        let has_groups = state.options_of(&name).groups() == groups;
+        let has_groups = state.settings_of(&name).groups() == groups;
         if row.is_none_or(|row| row.password != password) || !has_groups {
-            let command = put_account(&name, row, password, vec![AccountOption::Groups(groups)]);
+            let command = put_account(&name, row, password, vec![StoredSetting::Groups(groups)]);
             commands.push(self.attributed(&command));
         }
         commands.extend(self.keys(state, &name, person));
@@ -276,10 +277,10 @@ fn gone(person: &DirectoryPerson) -> Password {
     Password::Directory(DirectoryPerson { is_gone: true, ..person.clone() })
 }
 
-fn put_account(name: &AccountName, row: Option<&Account>, password: Password, options: Vec<AccountOption>) -> Command {
+fn put_account(name: &AccountName, row: Option<&Account>, password: Password, settings: Vec<StoredSetting>) -> Command {
     Command::PutAccount(PutAccount {
         password: Some(password),
-        options,
+        settings,
         expected_version: Some(row.map_or(0, |row| row.version)),
         ..PutAccount::new(name.clone(), now_ms())
     })
@@ -351,7 +352,7 @@ mod tests {
 
         log.apply(Command::PutPartnerGroup(flotilla_model::PutPartnerGroup {
             name: banks.clone(),
-            options: Vec::new(),
+            settings: Vec::new(),
             quota_bytes: None,
             quota_files: None,
             expected_version: None,
@@ -359,7 +360,7 @@ mod tests {
         }));
         admit(Some("banks"), &format!("from=\"192.0.2.7\" {KEY}")).await.unwrap();
         let state = log.state();
-        assert_eq!((is_gone(), state.options_of(&ann).groups()), (false, &[banks][..]));
+        assert_eq!((is_gone(), state.settings_of(&ann).groups()), (false, &[banks][..]));
         assert_eq!(state.ssh_keys_of(&ann).next().unwrap().networks, ["192.0.2.7"]);
     }
 }

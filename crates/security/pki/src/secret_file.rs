@@ -26,7 +26,7 @@ const FILE_MAX_BYTES: u64 = 16 * 1024;
 #[derive(Debug, thiserror::Error)]
 pub enum SecretFileError {
     /// The file is missing or unreadable.
-    #[error("cluster secret {path:?} cannot be read: {source}; {mend}", path = .path, mend = mend_of(.source))]
+    #[error("cluster secret {path:?} cannot be read: {source}; {remedy}", path = .path, remedy = remedy_for(.source))]
     Read { path: PathBuf, source: io::Error },
     /// The file is readable by users other than its owner.
     #[error("cluster secret {path:?} may be read by others (mode {mode:o}); run `chmod 600` on it")]
@@ -55,7 +55,7 @@ pub enum SecretFileError {
     Write { path: PathBuf, source: io::Error },
 }
 
-fn mend_of(error: &io::Error) -> &'static str {
+fn remedy_for(error: &io::Error) -> &'static str {
     match error.kind() {
         io::ErrorKind::PermissionDenied => "use `chown` to make the node's user its owner",
         _ => "copy the file from a member, or let the node join again",

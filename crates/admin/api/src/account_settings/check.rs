@@ -20,21 +20,21 @@ pub struct InvalidSetting {
     /// The name of the JSON field.
     pub field: &'static str,
     pub detail: String,
-    pub mend: Option<&'static str>,
+    pub remedy: Option<&'static str>,
 }
 
 impl InvalidSetting {
     /// The table adds the field, because several settings can share a check.
     pub(super) fn new(detail: impl Into<String>) -> Self {
-        Self { field: "", detail: detail.into(), mend: None }
+        Self { field: "", detail: detail.into(), remedy: None }
     }
 
     pub(super) fn at(self, field: &'static str) -> Self {
         Self { field, ..self }
     }
 
-    pub(super) fn mend(self, mend: &'static str) -> Self {
-        Self { mend: Some(mend), ..self }
+    pub(super) fn remedy(self, remedy: &'static str) -> Self {
+        Self { remedy: Some(remedy), ..self }
     }
 }
 
@@ -58,7 +58,7 @@ pub(super) fn listed_name<N: FromStr<Err = NameError>>(text: &str) -> Result<N, 
 pub(super) fn networks(networks: Vec<String>) -> Result<Vec<String>, InvalidSetting> {
     let read = |text: &String| {
         let wrong = || InvalidSetting::new(format!("{text:?} is neither an address nor a network"));
-        parse_network(text.trim()).ok_or_else(|| wrong().mend("use a value like 192.0.2.7 or 192.0.2.0/24"))
+        parse_network(text.trim()).ok_or_else(|| wrong().remedy("use a value like 192.0.2.7 or 192.0.2.0/24"))
     };
     // A list of only blank entries must be an error, or it would remove the limit that it was meant to set.
     let has_one = networks.iter().any(|text| !text.trim().is_empty());
@@ -67,7 +67,7 @@ pub(super) fn networks(networks: Vec<String>) -> Result<Vec<String>, InvalidSett
 
 pub(super) fn protocols(mut protocols: Vec<Protocol>) -> Result<Vec<Protocol>, InvalidSetting> {
     if protocols.contains(&Protocol::Webdav) {
-        return Err(InvalidSetting::new("WebDAV is part of https").mend("write https"));
+        return Err(InvalidSetting::new("WebDAV is part of https").remedy("write https"));
     }
     if protocols.contains(&Protocol::Fetch) {
         return Err(InvalidSetting::new("partners do not connect by fetch"));
@@ -80,14 +80,14 @@ pub(super) fn protocols(mut protocols: Vec<Protocol>) -> Result<Vec<Protocol>, I
 pub(super) fn code_protocols(given: Vec<Protocol>) -> Result<Vec<Protocol>, InvalidSetting> {
     if let Some(other) = given.iter().find(|protocol| !ASK_FOR_CODES.contains(protocol)) {
         let detail = format!("{} does not support one-time codes", other.name());
-        return Err(InvalidSetting::new(detail).mend("use https or sftp"));
+        return Err(InvalidSetting::new(detail).remedy("use https or sftp"));
     }
     protocols(given)
 }
 
 pub(super) fn sessions(limit: Option<u32>) -> Result<Option<u32>, InvalidSetting> {
     if limit == Some(0) {
-        return Err(InvalidSetting::new("a limit of 0 would block all connections").mend(REMOVE_THE_LIMIT));
+        return Err(InvalidSetting::new("a limit of 0 would block all connections").remedy(REMOVE_THE_LIMIT));
     }
     Ok(limit)
 }
@@ -95,7 +95,7 @@ pub(super) fn sessions(limit: Option<u32>) -> Result<Option<u32>, InvalidSetting
 pub(super) fn bandwidth(limit: Option<u64>) -> Result<Option<u64>, InvalidSetting> {
     if limit.is_some_and(|limit| limit < BYTES_PER_SECOND_MIN) {
         let detail = format!("transfers would time out: allow at least {BYTES_PER_SECOND_MIN} bytes per second");
-        return Err(InvalidSetting::new(detail).mend(REMOVE_THE_LIMIT));
+        return Err(InvalidSetting::new(detail).remedy(REMOVE_THE_LIMIT));
     }
     Ok(limit)
 }

@@ -1,6 +1,6 @@
 //! Rights on folders and shared folders, converted between their JSON form and the model.
 
-use flotilla_model::{AccountName, AccountOption, FilePath, FolderRights, SharedFolder, State};
+use flotilla_model::{AccountName, FilePath, FolderRights, SharedFolder, State, StoredSetting};
 use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
 
 use super::check::{InvalidSetting, listed_name};
@@ -26,7 +26,7 @@ pub(super) fn check_rights(folders: Vec<FolderRightsView>) -> Result<Vec<FolderR
         }
         if read.iter().any(|other| other.folder == folder) {
             let detail = format!("the folder /{folder} is listed twice");
-            return Err(InvalidSetting::new(detail).mend("give all rights on a folder in one place"));
+            return Err(InvalidSetting::new(detail).remedy("give all rights on a folder in one place"));
         }
         rights.sort_unstable();
         rights.dedup();
@@ -43,7 +43,7 @@ pub(super) fn check_shares(folders: Vec<SharedFolderView>) -> Result<Vec<SharedF
         let name = path(&composed(name.trim()))?;
         if name.as_str().contains('/') {
             let detail = format!("{:?} has a slash", name.as_str());
-            return Err(InvalidSetting::new(detail).mend("use a plain name such as prices"));
+            return Err(InvalidSetting::new(detail).remedy("use a plain name such as prices"));
         }
         if read.iter().any(|other| other.name == name) {
             return Err(InvalidSetting::new(format!("the name {:?} appears twice", name.as_str())));
@@ -62,9 +62,9 @@ pub(super) fn check_shares(folders: Vec<SharedFolderView>) -> Result<Vec<SharedF
 
 /// Spells each shared folder as its owner has stored it, so that a share does not duplicate a folder whose name has another Unicode
 /// normalisation.
-pub fn use_stored_spelling(state: &State, options: &mut [AccountOption]) -> Result<(), InvalidSetting> {
-    for option in options {
-        let AccountOption::SharedFolders(shares) = option else { continue };
+pub fn use_stored_spelling(state: &State, settings: &mut [StoredSetting]) -> Result<(), InvalidSetting> {
+    for setting in settings {
+        let StoredSetting::SharedFolders(shares) = setting else { continue };
         for share in shares {
             let stored = as_stored(state, &share.owner, share.folder.as_str());
             share.folder = path(&stored).map_err(|error| error.at("shared_folders"))?;

@@ -33,17 +33,17 @@ macro_rules! account_settings {
         pub(crate) mod load {
             use super::*;
 
-            $(pub(crate) fn $field(options: AccountOptions<'_>) -> $type {
-                let load: fn(AccountOptions<'_>) -> $type = $load;
-                load(options)
+            $(pub(crate) fn $field(settings: AccountSettings<'_>) -> $type {
+                let load: fn(AccountSettings<'_>) -> $type = $load;
+                load(settings)
             })+
         }
 
         pub(crate) mod store {
             use super::*;
 
-            $(pub(crate) fn $field(value: $type) -> Result<AccountOption, InvalidSetting> {
-                $check(value).map(AccountOption::$variant).map_err(|error: InvalidSetting| error.at(stringify!($field)))
+            $(pub(crate) fn $field(value: $type) -> Result<StoredSetting, InvalidSetting> {
+                $check(value).map(StoredSetting::$variant).map_err(|error: InvalidSetting| error.at(stringify!($field)))
             })+
         }
 
@@ -88,8 +88,8 @@ macro_rules! view {
 
         impl $name {
             /// A view of the stored settings. All other fields have their defaults.
-            pub fn of_options(options: flotilla_model::AccountOptions<'_>) -> Self {
-                Self { $(#[cfg($has)] $field: crate::account_settings::load::$field(options),)+ ..Self::default() }
+            pub fn of_settings(settings: flotilla_model::AccountSettings<'_>) -> Self {
+                Self { $(#[cfg($has)] $field: crate::account_settings::load::$field(settings),)+ ..Self::default() }
             }
         }
 
@@ -122,9 +122,9 @@ macro_rules! change {
 
         impl $name {
             /// Validates the settings that the request changes, and returns them as the model stores them.
-            pub fn options(&self) -> Result<Vec<flotilla_model::AccountOption>, crate::account_settings::InvalidSetting> {
-                let options = [$(#[cfg($has)] self.$field.clone().map(crate::account_settings::store::$field),)+];
-                options.into_iter().flatten().collect()
+            pub fn stored_settings(&self) -> Result<Vec<flotilla_model::StoredSetting>, crate::account_settings::InvalidSetting> {
+                let settings = [$(#[cfg($has)] self.$field.clone().map(crate::account_settings::store::$field),)+];
+                settings.into_iter().flatten().collect()
             }
         }
 

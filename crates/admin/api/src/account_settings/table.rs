@@ -1,10 +1,10 @@
 //! The table of settings. An entry begins with the help text and the JSON field; `as` names another type for the OpenAPI document.
 //!
-//! `load` reads the value from the model. `store` names the variant of [`AccountOption`], and the function that validates and converts
+//! `load` reads the value from the model. `store` names the variant of [`StoredSetting`], and the function that validates and converts
 //! the value; `Ok` accepts it as it is. [`AccountSetting`] describes the other keys. Types are written with their full paths, because the
 //! fields are inserted into other modules.
 
-use flotilla_model::{AccountOption, AccountOptions};
+use flotilla_model::{AccountSettings, StoredSetting};
 
 use super::macros::account_settings;
 use super::{AccountSetting, FormField, InvalidSetting, ValueKind, check, folders};
@@ -14,7 +14,7 @@ account_settings! {
     /// The contact person for the partner.
     contact: String {
         accounts: true, groups: false, in_force: false,
-        load: |options| options.contact().unwrap_or_default().to_owned(),
+        load: |settings| settings.contact().unwrap_or_default().to_owned(),
         store: Contact(Ok),
         kind: ValueKind::Text,
         example: "Ann Lee",
@@ -27,7 +27,7 @@ account_settings! {
     /// Notes for administrators.
     notes: String {
         accounts: true, groups: true, in_force: false,
-        load: |options| options.notes().unwrap_or_default().to_owned(),
+        load: |settings| settings.notes().unwrap_or_default().to_owned(),
         store: Notes(Ok),
         kind: ValueKind::Paragraph,
         example: "contract 1234",
@@ -40,7 +40,7 @@ account_settings! {
     /// Groups whose settings apply where the account has none of its own. The first group with a value wins.
     groups: Vec<String> {
         accounts: true, groups: false, in_force: false,
-        load: |options| options.groups().iter().map(ToString::to_string).collect(),
+        load: |settings| settings.groups().iter().map(ToString::to_string).collect(),
         store: Groups(check::names),
         kind: ValueKind::Words { keyword: "none" },
         example: "banks",
@@ -58,7 +58,7 @@ account_settings! {
     /// The end of the partner's access: later logins are refused.
     expires_at: Option<jiff::Timestamp> {
         accounts: true, groups: true, in_force: true,
-        load: |options| options.expires_ms().map(from_ms),
+        load: |settings| settings.expires_ms().map(from_ms),
         store: ExpiresMs(check::time),
         kind: ValueKind::Expiry,
         example: "2028-01-01T00:00:00Z",
@@ -71,7 +71,7 @@ account_settings! {
     /// Addresses and networks from which the partner may log in. Default: all.
     networks: Vec<String> {
         accounts: true, groups: true, in_force: true,
-        load: |options| options.networks().to_vec(),
+        load: |settings| settings.networks().to_vec(),
         store: Networks(check::networks),
         kind: ValueKind::Words { keyword: "anywhere" },
         example: "192.0.2.0/24 198.51.100.7",
@@ -89,7 +89,7 @@ account_settings! {
     /// The allowed protocols: `https`, `sftp`, `ftps`, or `ftp` without TLS. Default: all except `ftp`.
     protocols: Vec<flotilla_model::Protocol> as Vec<crate::schemas::Protocol> {
         accounts: true, groups: true, in_force: true,
-        load: |options| options.protocols().to_vec(),
+        load: |settings| settings.protocols().to_vec(),
         store: Protocols(check::protocols),
         kind: ValueKind::Protocols,
         example: "https sftp",
@@ -107,7 +107,7 @@ account_settings! {
     /// Only SSH keys can log in; no protocol accepts a password. This applies if it is set on the account or on any of its groups.
     is_keys_only: bool {
         accounts: true, groups: true, in_force: true,
-        load: |options| options.is_keys_only(),
+        load: |settings| settings.is_keys_only(),
         store: KeysOnly(Ok),
         kind: ValueKind::Switch { off_flag: "--allow-passwords", shown: "keys only" },
         example: "yes",
@@ -125,7 +125,7 @@ account_settings! {
     /// Protocols that require a one-time code: `https` or `sftp`. Default: SFTP, if the account has a second factor.
     code_protocols: Vec<flotilla_model::Protocol> as Vec<crate::schemas::Protocol> {
         accounts: true, groups: true, in_force: true,
-        load: |options| options.code_protocols().to_vec(),
+        load: |settings| settings.code_protocols().to_vec(),
         store: CodeProtocols(check::code_protocols),
         kind: ValueKind::CodeProtocols,
         example: "https",
@@ -143,7 +143,7 @@ account_settings! {
     /// Rights on folders and everything below them. Default: all rights everywhere.
     rights: Vec<crate::FolderRightsView> {
         accounts: true, groups: true, in_force: true,
-        load: |options| options.rights().iter().map(folders::show_rights).collect(),
+        load: |settings| settings.rights().iter().map(folders::show_rights).collect(),
         store: Rights(folders::check_rights),
         kind: ValueKind::Rights,
         example: "in=upload-only; out=download-only",
@@ -163,7 +163,7 @@ account_settings! {
     shared_folders: Vec<crate::SharedFolderView> {
         accounts: false, groups: true, in_force: true,
         // A group has only shares of its own, and an account only those of its groups.
-        load: |options| options.own_shared_folders().iter().chain(options.shared_folders()).map(folders::show_share).collect(),
+        load: |settings| settings.own_shared_folders().iter().chain(settings.shared_folders()).map(folders::show_share).collect(),
         store: SharedFolders(folders::check_shares),
         kind: ValueKind::Shares,
         example: "prices=bank/out/prices=download-only",
@@ -182,7 +182,7 @@ account_settings! {
     /// The maximum combined number of concurrent SFTP connections, FTPS connections and HTTPS transfers, per node.
     sessions_max: Option<u32> {
         accounts: true, groups: true, in_force: true,
-        load: |options| options.sessions_max(),
+        load: |settings| settings.sessions_max(),
         store: SessionsMax(check::sessions),
         kind: ValueKind::Count,
         example: "5",
@@ -200,7 +200,7 @@ account_settings! {
     /// The scanner that must release each upload before anyone can access it.
     hold_until_scanned: Option<String> {
         accounts: true, groups: true, in_force: true,
-        load: |options| options.hold_until_scanned().map(ToString::to_string),
+        load: |settings| settings.hold_until_scanned().map(ToString::to_string),
         store: HoldUntilScanned(check::name),
         kind: ValueKind::Name,
         example: "clamav",
@@ -218,7 +218,7 @@ account_settings! {
     /// The maximum number of bytes per second in each direction, per node.
     bytes_per_second: Option<u64> {
         accounts: true, groups: true, in_force: true,
-        load: |options| options.bytes_per_second(),
+        load: |settings| settings.bytes_per_second(),
         store: BytesPerSecond(check::bandwidth),
         kind: ValueKind::Rate,
         example: "10MB",

@@ -11,12 +11,13 @@ pub struct NodeProblem {
     pub code: String,
     pub detail: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub mend: Option<String>,
+    #[serde(rename = "mend")]
+    pub remedy: Option<String>,
 }
 
 impl NodeProblem {
     fn new(status: u16, code: &str, detail: impl Into<String>) -> Self {
-        Self { status, code: code.to_owned(), detail: detail.into(), mend: None }
+        Self { status, code: code.to_owned(), detail: detail.into(), remedy: None }
     }
 
     /// The operation was not performed and may be retried.
@@ -52,7 +53,7 @@ impl NodeProblem {
     }
 
     #[must_use]
-    pub fn mend(self, mend: impl Into<String>) -> Self {
-        Self { mend: Some(mend.into()), ..self }
+    pub fn remedy(self, remedy: impl Into<String>) -> Self {
+        Self { remedy: Some(remedy.into()), ..self }
     }
 }

@@ -85,9 +85,9 @@ fn describe(problem: &Problem) -> String {
     if problem.code == CODE_OF_PARTNERS_PORT {
         return text + "; this is the partner port: use the URL of the admin port (8444 by default)";
     }
-    if let Some(mend) = &problem.mend {
+    if let Some(remedy) = &problem.remedy {
         text.push_str("; ");
-        text.push_str(mend);
+        text.push_str(remedy);
     }
     text
 }

@@ -48,13 +48,13 @@ pub(super) struct Chart {
     subject: Subject,
     end: f64,
     is_bars: bool,
-    lines: Vec<Drawn>,
+    lines: Vec<RenderedLine>,
     /// The start time of each step, and the value of every line in that step.
     rows: Vec<(Timestamp, Vec<String>)>,
 }
 
 /// One rendered line.
-struct Drawn {
+struct RenderedLine {
     name: String,
     path: String,
     /// The last value of a line or the sum of the bars, formatted for display.
@@ -92,7 +92,7 @@ impl Chart {
         };
         let end = end.unwrap_or_else(|| subject.unit.end(most));
         let mut below = vec![0.0; subject.period.steps()];
-        let drawn = lines.iter().zip(&steps).map(|(line, values)| Drawn {
+        let drawn = lines.iter().zip(&steps).map(|(line, values)| RenderedLine {
             name: line.name.clone(),
             path: if is_bars { bar_path(values, &mut below, end) } else { line_path(values, end) },
             last: told(values, is_bars).map(|value| subject.unit.text(value)),

@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::time;
 use crate::form::filled;
-use crate::listed::{ListRequest, Pager, table};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::activity;
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 

@@ -6,8 +6,8 @@ use flotilla_api::{CauseView, to_ms};
 
 pub(super) use super::bulk::digest;
 use crate::error::ApiError;
-use crate::listed::{ListRequest, Pager, table};
 use crate::listing::{Found, Part, SortKey, select};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::causes;
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 

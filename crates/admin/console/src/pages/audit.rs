@@ -7,9 +7,9 @@ use serde::Deserialize;
 
 use super::time;
 use crate::form::filled;
-use crate::listed::{ListRequest, Pager, table};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::audit;
-use crate::{Answer, Frame, Section, Visitor, deeds, filters, page};
+use crate::{Answer, Frame, Section, Visitor, audit_text, filters, page};
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/audit").get(list));
@@ -36,12 +36,12 @@ struct AuditPage {
 
 impl AuditPage {
     fn deed(&self, row: &AuditView) -> String {
-        deeds::deed(row)
+        audit_text::deed(row)
     }
 
     /// The noun part of every operation name, for a drop-down list. Selecting a noun matches all operations with that noun.
     fn nouns(&self) -> Vec<&'static str> {
-        let mut nouns: Vec<_> = deeds::operations().filter_map(|name| Some(name.split_once('.')?.0)).collect();
+        let mut nouns: Vec<_> = audit_text::operations().filter_map(|name| Some(name.split_once('.')?.0)).collect();
         nouns.sort_unstable();
         nouns.dedup();
         nouns

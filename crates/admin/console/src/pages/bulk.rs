@@ -26,7 +26,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum Deed {
+enum BulkAction {
     Retry,
     CurrentRoute,
     Discard,
@@ -35,7 +35,7 @@ enum Deed {
     DoItAgain,
 }
 
-impl Deed {
+impl BulkAction {
     fn name(self) -> &'static str {
         match self {
             Self::Retry => "retry",
@@ -97,7 +97,7 @@ impl Deed {
 /// A bulk action and the filter that selects its events.
 #[derive(Deserialize)]
 struct Selection {
-    deed: Deed,
+    deed: BulkAction,
     #[serde(default)]
     state: String,
     #[serde(default)]
@@ -160,7 +160,7 @@ struct BulkPage {
 #[template(path = "bulk_done.html")]
 struct DonePage {
     frame: Frame,
-    deed: Deed,
+    deed: BulkAction,
     state: String,
     changed: u64,
     refused: u64,
@@ -238,20 +238,20 @@ async fn act(Form { visitor, fields: selection }: Form<Selection>) -> Answer {
     }))
 }
 
-async fn change(visitor: &Visitor, deed: Deed, part: &[u64]) -> Result<EventsChanged, ApiError> {
+async fn change(visitor: &Visitor, deed: BulkAction, part: &[u64]) -> Result<EventsChanged, ApiError> {
     let ids = part.iter().copied().map(flotilla_model::EventId).collect();
     let (admin, operate) = (visitor.admin.clone(), visitor.operate_of()?);
     let done = match deed {
-        Deed::Retry | Deed::CurrentRoute => {
-            let request = RetryManyRequest { ids, steps: None, current_route: deed == Deed::CurrentRoute };
+        BulkAction::Retry | BulkAction::CurrentRoute => {
+            let request = RetryManyRequest { ids, steps: None, current_route: deed == BulkAction::CurrentRoute };
             event_operations::retry_many(admin, operate, Body(request)).await
         }
-        Deed::Happened | Deed::DoItAgain => {
-            let answer = if deed == Deed::Happened { Resolution::Happened } else { Resolution::DoItAgain };
+        BulkAction::Happened | BulkAction::DoItAgain => {
+            let answer = if deed == BulkAction::Happened { Resolution::Happened } else { Resolution::DoItAgain };
             event_operations::resolve_many(admin, operate, Body(ResolveManyRequest { ids, answer })).await
         }
-        Deed::Discard => event_operations::discard_many(admin, operate, Body(EventSelection { ids })).await,
-        Deed::Cancel => event_operations::cancel_many(admin, operate, Body(EventSelection { ids })).await,
+        BulkAction::Discard => event_operations::discard_many(admin, operate, Body(EventSelection { ids })).await,
+        BulkAction::Cancel => event_operations::cancel_many(admin, operate, Body(EventSelection { ids })).await,
     };
     Ok(done?.into_inner())
 }

@@ -63,7 +63,7 @@ fn indented(data: &str) -> String {
 
 #[derive(Clone, Copy, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum Deed {
+enum EventButton {
     Retry,
     Discard,
     Cancel,
@@ -72,22 +72,22 @@ enum Deed {
 }
 
 #[derive(Deserialize)]
-struct Act {
-    deed: Deed,
+struct EventForm {
+    deed: EventButton,
 }
 
-async fn act(Form { visitor, fields }: Form<Act>, id: web::Path<u64>) -> Answer {
+async fn act(Form { visitor, fields }: Form<EventForm>, id: web::Path<u64>) -> Answer {
     let (admin, operate, event) = (visitor.admin.clone(), visitor.operate_of()?, *id);
     // Read the event first, because it may finish soon; the file's page then shows the outcome.
     let found = events::show(admin.clone(), visitor.read_of()?, web::Path::from(event)).await?;
     let transfer = found.transfer;
     let resolve = |answer| Body(ResolveRequest { answer });
     match fields.deed {
-        Deed::Retry => event_operations::retry(admin, operate, id).await?,
-        Deed::Discard => event_operations::discard(admin, operate, id).await?,
-        Deed::Cancel => event_operations::cancel(admin, operate, id).await?,
-        Deed::Happened => event_operations::resolve(admin, operate, id, resolve(Resolution::Happened)).await?,
-        Deed::DoItAgain => event_operations::resolve(admin, operate, id, resolve(Resolution::DoItAgain)).await?,
+        EventButton::Retry => event_operations::retry(admin, operate, id).await?,
+        EventButton::Discard => event_operations::discard(admin, operate, id).await?,
+        EventButton::Cancel => event_operations::cancel(admin, operate, id).await?,
+        EventButton::Happened => event_operations::resolve(admin, operate, id, resolve(Resolution::Happened)).await?,
+        EventButton::DoItAgain => event_operations::resolve(admin, operate, id, resolve(Resolution::DoItAgain)).await?,
     };
     Ok(see_other(&match transfer {
         Some(transfer) => format!("/console/files/{transfer}"),

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use super::time;
 use crate::error::ApiError;
 use crate::form::filled;
-use crate::listed::{ListRequest, Pager, table};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::transfers;
 use crate::server::now_ms;
 use crate::{Answer, Frame, Section, Tone, Visitor, filters, page};

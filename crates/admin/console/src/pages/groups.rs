@@ -7,8 +7,8 @@ use serde::Deserialize;
 
 use super::accounts::{SentSettings, SettingInputs, quota};
 use crate::form::{Checks, ONLY_NEW, name_taken};
-use crate::listed::{ListRequest, Pager, table};
 use crate::listing::{SortKey, select};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::groups;
 use crate::server::{Body, IfMatch, Precondition};
 use crate::{Answer, Form, Frame, Section, Visitor, page, see_other};

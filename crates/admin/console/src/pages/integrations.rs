@@ -202,7 +202,7 @@ struct Settings {
 
 fn read_lines<T: FromStr<Err = Mismatch>>(field: &str, text: &str) -> Result<Vec<T>, ApiError> {
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty());
-    let wrong = |error: Mismatch| ApiError::invalid(field, error.message).mend(error.mend);
+    let wrong = |error: Mismatch| ApiError::invalid(field, error.message).remedy(error.remedy);
     lines.map(str::parse).collect::<Result<_, _>>().map_err(wrong)
 }
 

@@ -93,7 +93,7 @@ fn time(field: &'static str, text: &str) -> Result<Option<Timestamp>, ApiError> 
         Ok(at.to_zoned(TimeZone::UTC)?.timestamp())
     });
     let wrong =
-        |_: jiff::Error| ApiError::invalid(field, "this is not a valid time").mend("use the format 2026-11-27T08:00");
+        |_: jiff::Error| ApiError::invalid(field, "this is not a valid time").remedy("use the format 2026-11-27T08:00");
     parsed.map(Some).map_err(wrong)
 }
 

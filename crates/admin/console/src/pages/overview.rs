@@ -13,12 +13,12 @@ use super::statistics::{arrival_lines, node_lines};
 use crate::chart::{Chart, Period, Subject, Unit};
 use crate::error::ApiError;
 use crate::health::Health;
-use crate::history::{self, Wanted};
+use crate::history::{self, HistoryRange};
 use crate::listing::Part;
 use crate::resources::{administrators, audit, cluster, statistics, transfers};
 use crate::server::now_ms;
 use crate::statuses;
-use crate::{Answer, DELEGATES_START_PATH, Frame, Section, Tone, Visitor, deeds, filters, page, see_other};
+use crate::{Answer, DELEGATES_START_PATH, Frame, Section, Tone, Visitor, audit_text, filters, page, see_other};
 
 const CAUSES_SHOWN: usize = 4;
 const ROWS_SHOWN: usize = 6;
@@ -70,11 +70,11 @@ struct Load {
     bytes: u64,
     failed: u64,
     arrivals: Chart,
-    ships: Vec<Ship>,
+    ships: Vec<NodeTile>,
 }
 
 /// One entry in the row of nodes.
-struct Ship {
+struct NodeTile {
     node: ClusterNode,
     name: String,
     /// How long the node has been down.
@@ -93,7 +93,7 @@ struct Latest {
 
 impl Latest {
     fn deed(&self, row: &AuditView) -> String {
-        deeds::deed(row)
+        audit_text::deed(row)
     }
 }
 
@@ -186,7 +186,7 @@ async fn load(visitor: &Visitor) -> Result<Load, ApiError> {
     let sum = |value: fn(&crate::statistics::Arrivals) -> u64| arrivals.iter().map(|(_, one)| value(one)).sum::<u64>();
     let (failed, others, bytes) = (sum(|one| one.failed), sum(|one| one.others), sum(|one| one.bytes));
     let subject = Subject { title: "Files", unit: Unit::Count, period, now };
-    let samples = history::of_nodes(admin, admin.named_nodes(None), Wanted::Samples { since_ms: None }).await;
+    let samples = history::of_nodes(admin, admin.named_nodes(None), HistoryRange::Samples { since_ms: None }).await;
     Ok(Load {
         files: failed + others,
         bytes,
@@ -196,7 +196,7 @@ async fn load(visitor: &Visitor) -> Result<Load, ApiError> {
     })
 }
 
-fn ships(visitor: &Visitor, history: &History, statuses: &[NodeStatus], now: Timestamp) -> Vec<Ship> {
+fn ships(visitor: &Visitor, history: &History, statuses: &[NodeStatus], now: Timestamp) -> Vec<NodeTile> {
     let cluster = cluster::status(&visitor.admin);
     let subject = Subject { title: "Traffic", unit: Unit::BytesPerSecond, period: Period::HOUR, now };
     let lines = node_lines(history, |sample| Some(sample.bytes_in_per_s + sample.bytes_out_per_s));
@@ -215,7 +215,7 @@ fn ships(visitor: &Visitor, history: &History, statuses: &[NodeStatus], now: Tim
         };
         let is_down = !node.is_up || node.role == NodeRole::Down;
         let place = charts.iter().position(|(id, _)| *id == node.node);
-        Ship {
+        NodeTile {
             name,
             down_for: node.changed_at.filter(|_| is_down).map(|since| span(since, now)),
             traffic: place.map(|place| charts.swap_remove(place).1),

@@ -5,8 +5,8 @@ use askama::Template;
 use flotilla_api::{QuarantineView, to_ms};
 use serde::Deserialize;
 
-use crate::listed::{ListRequest, Pager, table};
 use crate::listing::{SortKey, select};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::quarantine;
 use crate::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
 

@@ -10,8 +10,8 @@ use super::statistics::{points, wanted};
 use crate::chart::{Chart, Line, PERIODS, Period, Subject, Unit};
 use crate::error::ApiError;
 use crate::form::filled;
-use crate::history::{self, Wanted};
-use crate::listed::{ListRequest, Pager, table};
+use crate::history::{self, HistoryRange};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::{events, lanes};
 use crate::server::{Body, IfMatch, now_ms};
 use crate::{Answer, Form, Frame, QUEUE_PATH, Section, Visitor, filters, page, see_other};
@@ -140,7 +140,7 @@ impl Charts {
 async fn draw(visitor: &Visitor, period: Period) -> Result<Charts, ApiError> {
     visitor.read()?;
     let samples = match wanted(period) {
-        Wanted::Samples { .. } => history::longest(&visitor.admin).await,
+        HistoryRange::Samples { .. } => history::longest(&visitor.admin).await,
         means => {
             let own = visitor.admin.parts().facts.status().node;
             let found = history::of_nodes(&visitor.admin, visitor.admin.named_nodes(Some(own)), means).await;

@@ -7,8 +7,8 @@ use serde::Deserialize;
 
 use super::routes::steps_text;
 use crate::error::ApiError;
-use crate::listed::{ListRequest, Pager, table};
 use crate::listing::{SortKey, select};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::{dry_run, schedules};
 use crate::server::Body;
 use crate::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};

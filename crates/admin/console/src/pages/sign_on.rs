@@ -40,7 +40,7 @@ pub(super) fn forward(title: &'static str, next: &str) -> HttpResponse {
 }
 
 #[derive(Deserialize)]
-struct Wish {
+struct SignOnQuery {
     #[serde(default)]
     next: String,
 }
@@ -68,7 +68,7 @@ async fn begin(
     admin: web::Data<Admin>,
     request: HttpRequest,
     name: web::Path<String>,
-    wish: web::Query<Wish>,
+    wish: web::Query<SignOnQuery>,
 ) -> HttpResponse {
     let going = async {
         let name = IntegrationName::parse(&name).map_err(|_| told(&SignOnError::Unknown))?;

@@ -8,9 +8,9 @@ use serde::Deserialize;
 use crate::chart::{Chart, Line, PERIODS, Period, Point, Subject, Unit};
 use crate::error::ApiError;
 use crate::form::filled;
-use crate::history::{self, Wanted};
-use crate::listed::{ListRequest, Pager, table};
+use crate::history::{self, HistoryRange};
 use crate::listing::{SortKey, select};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::statistics;
 use crate::server::now_ms;
 use crate::statistics::Arrivals;
@@ -156,11 +156,11 @@ async fn nodes_live(visitor: Visitor, which: web::Query<Which>) -> Answer {
 }
 
 /// Requests individual samples for the last hour, and averages for longer periods.
-pub(super) fn wanted(period: Period) -> Wanted {
+pub(super) fn wanted(period: Period) -> HistoryRange {
     let now = from_ms(now_ms());
     match period {
-        Period::HOUR => Wanted::Samples { since_ms: None },
-        _ => Wanted::means(period.since_ms(now), period.step_ms, to_ms(now)),
+        Period::HOUR => HistoryRange::Samples { since_ms: None },
+        _ => HistoryRange::means(period.since_ms(now), period.step_ms, to_ms(now)),
     }
 }
 

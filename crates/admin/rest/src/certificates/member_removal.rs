@@ -29,5 +29,5 @@ pub(crate) fn check_departure(state: &State, node: NodeId) -> Result<(), ApiErro
     let detail =
         format!("a CA of node {node} would be removed with it, but has signed certificates that are in use: {shown}");
     Err(ApiError::new(Code::CertificateInUse, detail)
-        .mend(format!("renew the certificate of each node with its own CA: {renewals}")))
+        .remedy(format!("renew the certificate of each node with its own CA: {renewals}")))
 }

@@ -15,7 +15,7 @@ use crate::problems::Code;
 /// The reason why a node cannot switch to a new alias, and the fix.
 struct Fault {
     text: String,
-    mend: &'static str,
+    remedy: &'static str,
 }
 
 const GIVE: &str =
@@ -45,9 +45,9 @@ pub(crate) fn check_switch(state: &State, changes: &[ParameterChange], now_ms: u
         );
     }
     let Some(first) = faults.first() else { return Ok(()) };
-    let mend = first.mend;
+    let remedy = first.remedy;
     let text = faults.into_iter().map(|fault| fault.text).collect::<Vec<_>>().join("; ");
-    Err(ApiError::new(Code::AliasUnusable, text).at("value").mend(mend))
+    Err(ApiError::new(Code::AliasUnusable, text).at("value").remedy(remedy))
 }
 
 fn fault(
@@ -59,10 +59,10 @@ fn fault(
     alias: &str,
 ) -> Option<Fault> {
     let Some(record) = state.certificates.get(&(node, alias.to_owned())) else {
-        return Some(Fault { text: format!("has no certificate {alias}"), mend: GIVE });
+        return Some(Fault { text: format!("has no certificate {alias}"), remedy: GIVE });
     };
     if let Some(reason) = verdicts.refusal(node, record, port) {
-        return Some(Fault { text: format!("has a certificate {alias} that {reason}"), mend: GIVE });
+        return Some(Fault { text: format!("has a certificate {alias} that {reason}"), remedy: GIVE });
     }
     if port == TlsPort::Cluster {
         return None;
@@ -75,14 +75,14 @@ fn fault(
     let (next, now) = (HttpsChain(&next), HttpsChain(&now));
     if now.is_for_browsers() && !next.is_for_browsers() {
         let text = format!("has a certificate {alias} with an Ed25519 key or signature, which browsers do not support");
-        return Some(Fault { text, mend: KEY });
+        return Some(Fault { text, remedy: KEY });
     }
     let url = Url::parse(&member.admin_url).ok().filter(|_| port == TlsPort::Administration)?;
     let host = url.host_str()?;
     let is_lost = now.is_for_host(host) && !next.is_for_host(host);
     let text =
         || format!("has a certificate {alias} that does not cover {host}, which operators use to reach the node");
-    is_lost.then(|| Fault { text: text(), mend: NAME })
+    is_lost.then(|| Fault { text: text(), remedy: NAME })
 }
 
 /// The value of a parameter on a node after the changes. A node's own value overrides the cluster's, which overrides the default.

@@ -36,8 +36,8 @@ pub(super) fn judge(nodes: &[NodeExamination], findings: &mut Vec<Finding>) {
             let alias = &first.alias;
             let detail =
                 format!("presents the certificate {alias}, which none of the examined nodes accepts: {reason}");
-            let mend = format!("flotilla cert renew --node {node} --alias {alias}");
-            findings.push(failed(node, "certificates", detail, Some(&mend)));
+            let remedy = format!("flotilla cert renew --node {node} --alias {alias}");
+            findings.push(failed(node, "certificates", detail, Some(&remedy)));
             continue;
         }
         for (seer, member, reason) in refusing {

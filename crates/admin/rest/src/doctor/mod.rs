@@ -69,20 +69,20 @@ pub(crate) fn diagnose(nodes: &[NodeExamination]) -> Vec<Finding> {
     findings
 }
 
-fn finding(node: NodeId, check: &str, level: FindingLevel, detail: String, mend: Option<&str>) -> Finding {
-    Finding { node, check: check.to_owned(), level, detail, mend: mend.map(str::to_owned) }
+fn finding(node: NodeId, check: &str, level: FindingLevel, detail: String, remedy: Option<&str>) -> Finding {
+    Finding { node, check: check.to_owned(), level, detail, remedy: remedy.map(str::to_owned) }
 }
 
 fn fine(node: NodeId, check: &str, detail: String) -> Finding {
     finding(node, check, FindingLevel::Ok, detail, None)
 }
 
-fn warning(node: NodeId, check: &str, detail: String, mend: Option<&str>) -> Finding {
-    finding(node, check, FindingLevel::Warning, detail, mend)
+fn warning(node: NodeId, check: &str, detail: String, remedy: Option<&str>) -> Finding {
+    finding(node, check, FindingLevel::Warning, detail, remedy)
 }
 
-fn failed(node: NodeId, check: &str, detail: String, mend: Option<&str>) -> Finding {
-    finding(node, check, FindingLevel::Failed, detail, mend)
+fn failed(node: NodeId, check: &str, detail: String, remedy: Option<&str>) -> Finding {
+    finding(node, check, FindingLevel::Failed, detail, remedy)
 }
 
 #[cfg(test)]

@@ -35,10 +35,10 @@ fn clock(one: &NodeExamination, found: &Examination) -> Finding {
     // Half the round trip is subtracted, so that network delay does not count as clock skew.
     let skew_ms = found.now_ms.abs_diff(one.asked_ms).saturating_sub(one.round_trip_ms / 2);
     let detail = format!("the clock is {skew_ms} ms off");
-    let mend = Some("run chrony or another NTP client on the host");
+    let remedy = Some("run chrony or another NTP client on the host");
     match skew_ms {
-        SKEW_FAILED_MS.. => failed(one.node, "clock", detail, mend),
-        SKEW_WARNING_MS.. => warning(one.node, "clock", detail, mend),
+        SKEW_FAILED_MS.. => failed(one.node, "clock", detail, remedy),
+        SKEW_WARNING_MS.. => warning(one.node, "clock", detail, remedy),
         _ => fine(one.node, "clock", "the clock is in sync".to_owned()),
     }
 }
@@ -85,15 +85,15 @@ fn port_certificate(one: &NodeExamination, found: &Examination, port: &PortFacts
     if *shown != port.alias && port.alias != found.alias {
         let detail =
             format!("the port for {name} presents the certificate {shown:?}, but {:?} is configured", port.alias);
-        let mend = Some("flotilla cert list; import or generate one under that alias");
-        return Some(failed(one.node, "certificates", detail, mend));
+        let remedy = Some("flotilla cert list; import or generate one under that alias");
+        return Some(failed(one.node, "certificates", detail, remedy));
     }
     if !port.is_for_browsers {
         let detail = format!(
             "browsers do not support the key or a signature (Ed25519) of {shown}, which the port for {name} presents"
         );
-        let mend = Some("run flotilla cert generate with another key type, and switch the alias");
-        return Some(warning(one.node, "certificates", detail, mend));
+        let remedy = Some("run flotilla cert generate with another key type, and switch the alias");
+        return Some(warning(one.node, "certificates", detail, remedy));
     }
     // Another check reports failed orders.
     let is_renewed = one.renewed_aliases.contains(shown) && port.certificate.not_after_ms > one.asked_ms;
@@ -107,17 +107,17 @@ fn port_certificate(one: &NodeExamination, found: &Examination, port: &PortFacts
 fn expiring(one: &NodeExamination, what: &str, certificate: &CertificateFacts) -> Option<Finding> {
     let left_ms = certificate.not_after_ms.saturating_sub(one.asked_ms);
     let (subject, until) = (&certificate.subject, from_ms(certificate.not_after_ms));
-    let mend = Some(match what {
+    let remedy = Some(match what {
         "CA" => "flotilla ca renew",
         "certificate" => "flotilla cert renew",
         _ => "flotilla cert renew; for an external CA: flotilla cert csr, or cert import --replace",
     });
     if left_ms == 0 {
         let detail = format!("the {what} {subject} expired at {until}");
-        return Some(failed(one.node, "certificates", detail, mend));
+        return Some(failed(one.node, "certificates", detail, remedy));
     }
     let days = left_ms / DAY_MS;
     (days < EXPIRY_WARNING_DAYS).then(|| {
-        warning(one.node, "certificates", format!("the {what} {subject} expires in {days} days, at {until}"), mend)
+        warning(one.node, "certificates", format!("the {what} {subject} expires in {days} days, at {until}"), remedy)
     })
 }

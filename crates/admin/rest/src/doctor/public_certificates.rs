@@ -20,15 +20,15 @@ fn judge(alias: &str, row: &AcmeCertificate, node: NodeId, now_ms: u64) -> Findi
         (None, None) => warning(node, CHECK, format!("{alias} is being ordered from a public CA"), None),
         (Some(failure), until) => {
             let detail = format!("the CA did not issue the certificate {alias}: {}", failure.reason);
-            let mend = format!(
+            let remedy = format!(
                 "fix the problem that the CA reports, then order it again; the next attempt is at {}",
                 from_ms(failure.next_ms)
             );
             match until {
                 Some(until) => {
-                    warning(node, CHECK, format!("{detail} (the previous one expires at {until})"), Some(&mend))
+                    warning(node, CHECK, format!("{detail} (the previous one expires at {until})"), Some(&remedy))
                 }
-                None => failed(node, CHECK, detail, Some(&mend)),
+                None => failed(node, CHECK, detail, Some(&remedy)),
             }
         }
     }

@@ -21,7 +21,7 @@ pub(super) fn judge(nodes: &[NodeExamination], findings: &mut Vec<Finding>) {
         let names: Vec<_> = others.keys().map(ToString::to_string).collect();
         let index = others.values().max().copied().unwrap_or_default();
         let detail = format!("at log index {index}, its state differs from that of node {}", names.join(", "));
-        let mend = format!("flotilla sync verify; flotilla sync repair {node}");
-        findings.push(failed(*node, "state", detail, Some(&mend)));
+        let remedy = format!("flotilla sync verify; flotilla sync repair {node}");
+        findings.push(failed(*node, "state", detail, Some(&remedy)));
     }
 }

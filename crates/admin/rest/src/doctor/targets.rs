@@ -27,10 +27,10 @@ pub(super) fn judge(node: NodeId, targets: &[TargetFacts], findings: &mut Vec<Fi
                     (None, Some(_)) => format!("{} of {name} does not resolve: {reason}", target.host),
                     (None, None) => format!("the name of {name} does not resolve: {reason}"),
                 };
-                let mend = Some("add the name to DNS, or to /etc/hosts of this node");
+                let remedy = Some("add the name to DNS, or to /etc/hosts of this node");
                 // A node does not need to resolve its own name, but the same fault may soon affect other nodes.
                 let judged = if target.node == Some(node) { warning } else { failed };
-                findings.push(judged(node, "names", detail, mend));
+                findings.push(judged(node, "names", detail, remedy));
                 continue;
             }
             Ok(_) => names += 1,
@@ -71,11 +71,11 @@ fn back(node: NodeId, target: &TargetFacts) -> Option<Finding> {
     if target.host.parse::<IpAddr>().is_ok() || target.kind != TargetKind::Cluster {
         return None;
     }
-    let mend = Some("add a PTR record, or a line to /etc/hosts");
+    let remedy = Some("add a PTR record, or a line to /etc/hosts");
     match &target.reverse {
         Ok(name) if same_host(name, &target.host) => None,
-        Ok(name) => Some(warning(node, "names", format!("{} resolves back to {name}", target.host), mend)),
-        Err(reason) => Some(warning(node, "names", format!("{} does not resolve back: {reason}", target.host), mend)),
+        Ok(name) => Some(warning(node, "names", format!("{} resolves back to {name}", target.host), remedy)),
+        Err(reason) => Some(warning(node, "names", format!("{} does not resolve back: {reason}", target.host), remedy)),
     }
 }
 
@@ -111,13 +111,13 @@ fn unreached(node: NodeId, target: &TargetFacts, name: &str, reason: &str) -> Fi
             warning(node, "ports", detail, Some("start the node, or open the port in the firewall"))
         }
         TargetKind::Integration if target.refused_certificate => {
-            let mend = "trust its CA with 'flotilla ca import FILE' or, for one route, --webhook-ca FILE; or renew the certificate";
-            failed(node, "ports", detail, Some(mend))
+            let remedy = "trust its CA with 'flotilla ca import FILE' or, for one route, --webhook-ca FILE; or renew the certificate";
+            failed(node, "ports", detail, Some(remedy))
         }
         TargetKind::Integration if target.proxy.is_some() => {
-            let mend =
+            let remedy =
                 "start the receiver, allow it in the proxy, or add its host to NO_PROXY in the node's environment";
-            failed(node, "ports", detail, Some(mend))
+            failed(node, "ports", detail, Some(remedy))
         }
         TargetKind::Integration => failed(
             node,

@@ -207,7 +207,7 @@ fn each_fault_is_reported_with_its_remedy() {
         let found = with(change);
         let [finding] = found.as_slice() else { panic!("{part}: {found:?}") };
         assert_eq!((finding.node, finding.check.as_str(), finding.level), (NodeId(1), *check, *level), "{finding:?}");
-        assert!(finding.detail.contains(part) && finding.mend.is_some(), "{part} is missing in {finding:?}");
+        assert!(finding.detail.contains(part) && finding.remedy.is_some(), "{part} is missing in {finding:?}");
     }
 }
 
@@ -249,9 +249,9 @@ fn a_certificate_that_no_node_accepts_is_reported_once() {
     );
     let all = diagnose(&revoked);
     let of_node_2 = all.iter().filter(|one| one.node == NodeId(2) && one.check == "certificates");
-    let of_node_2: Vec<_> = of_node_2.map(|one| (one.level, one.mend.as_deref())).collect();
-    let mend = "flotilla cert renew --node 2 --alias mesh";
-    assert_eq!(of_node_2, [(FindingLevel::Failed, Some(mend))], "nothing else is said of it");
+    let of_node_2: Vec<_> = of_node_2.map(|one| (one.level, one.remedy.as_deref())).collect();
+    let remedy = "flotilla cert renew --node 2 --alias mesh";
+    assert_eq!(of_node_2, [(FindingLevel::Failed, Some(remedy))], "nothing else is said of it");
 
     // Node 2 itself reports that the certificate has expired.
     let mut ended = well();

@@ -159,7 +159,7 @@ fn split_off_collection(path: &str) -> (&str, &str) {
 
 fn method_not_allowed(request: &HttpRequest, allowed: &str) -> HttpResponse {
     let detail = format!("{} is not supported here", request.method());
-    let error = ApiError::new(Code::MethodNotAllowed, detail).mend(format!("send {allowed}"));
+    let error = ApiError::new(Code::MethodNotAllowed, detail).remedy(format!("send {allowed}"));
     let mut response = error.error_response();
     if let Ok(allowed) = HeaderValue::from_str(allowed) {
         response.headers_mut().insert(ALLOW, allowed);

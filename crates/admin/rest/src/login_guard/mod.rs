@@ -66,7 +66,7 @@ impl LoginGuard {
         self.record(Some(name), remote, "too many failed logins under this name or from this address", None);
         let detail = "too many logins under this name or from this address have failed on this node";
         let error = ApiError::new(Code::TooManyRequests, detail);
-        Err(error.mend("the credentials were not checked; wait a minute"))
+        Err(error.remedy("the credentials were not checked; wait a minute"))
     }
 
     /// Records a wrong password or code. `counted` is the administrator that the failure counts against, or `None` for an unknown or locked

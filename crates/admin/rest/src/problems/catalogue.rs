@@ -5,7 +5,7 @@ use flotilla_api::BASE_PATH;
 
 /// Each entry has the code, its statuses (the default first), its title, the remedy, and the manual page with more detail.
 macro_rules! codes {
-    ($($code:ident $name:literal [$($status:ident),+] $title:literal, $mend:literal $(, see $see:literal)?;)*) => {
+    ($($code:ident $name:literal [$($status:ident),+] $title:literal, $remedy:literal $(, see $see:literal)?;)*) => {
         /// The stable, machine-readable name of a refusal.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
         pub enum Code {
@@ -37,9 +37,9 @@ macro_rules! codes {
             }
 
             /// The general remedy for this problem, independent of the occurrence. Backticks enclose code.
-            pub(crate) const fn mend(self) -> &'static str {
+            pub(crate) const fn remedy(self) -> &'static str {
                 match self {
-                    $(Self::$code => $mend,)*
+                    $(Self::$code => $remedy,)*
                 }
             }
 
@@ -163,8 +163,8 @@ mod tests {
     fn every_code_has_a_remedy_and_links_to_an_existing_page() {
         let docs = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../docs");
         for code in Code::ALL {
-            assert!(!code.mend().is_empty() && !code.mend().ends_with('.'), "{code:?}");
-            assert_eq!(code.mend().matches('`').count() % 2, 0, "{code:?}");
+            assert!(!code.remedy().is_empty() && !code.remedy().ends_with('.'), "{code:?}");
+            assert_eq!(code.remedy().matches('`').count() % 2, 0, "{code:?}");
             assert!(code.see().is_none_or(|page| docs.join(page).is_file()), "{code:?}: {:?}", code.see());
         }
     }

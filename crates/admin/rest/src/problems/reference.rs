@@ -20,8 +20,8 @@ pub fn reference_page() -> String {
     for code in Code::ALL {
         let statuses: Vec<&str> = code.statuses().iter().map(|status| status.as_str()).collect();
         let more = code.see().map(|see| format!(": [more](../{see})")).unwrap_or_default();
-        let (name, title, mend) = (code.name(), code.title(), code.mend());
-        let _ = writeln!(page, "| `{name}` | {} | {title} | {mend}{more} |", statuses.join(", "));
+        let (name, title, remedy) = (code.name(), code.title(), code.remedy());
+        let _ = writeln!(page, "| `{name}` | {} | {title} | {remedy}{more} |", statuses.join(", "));
     }
     page
 }

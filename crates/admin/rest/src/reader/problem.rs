@@ -28,7 +28,7 @@ pub(crate) fn as_page(code: Code) -> String {
 /// Renders plain text for a terminal.
 pub(crate) fn as_text(code: Code) -> String {
     let mut text =
-        format!("{}: {}\n\nstatus: {}\nwhat to do: {}\n", code.name(), code.title(), statuses(code), code.mend());
+        format!("{}: {}\n\nstatus: {}\nwhat to do: {}\n", code.name(), code.title(), statuses(code), code.remedy());
     if let Some(see) = code.see() {
         let _ = writeln!(text, "documentation: docs/{see}");
     }

@@ -134,7 +134,7 @@ fn read(given: &AccountToImport, added_by: &str, now_ms: u64) -> Result<NewAccou
         enabled: settings.is_enabled.unwrap_or(true),
         quota_bytes: settings.quota_bytes.flatten(),
         quota_files: settings.quota_files.flatten(),
-        options: settings.options()?,
+        settings: settings.stored_settings()?,
         keys: keys.map_err(|error| ApiError::invalid("public_keys", error.to_string()))?,
     })
 }
@@ -150,7 +150,7 @@ fn existing(
         enabled: given.settings.is_enabled,
         quota_bytes: given.settings.quota_bytes,
         quota_files: given.settings.quota_files,
-        options: account.options.clone(),
+        settings: account.settings.clone(),
         ..PutAccount::new(row.name.clone(), now_ms())
     });
     let mut trial = state.clone();
@@ -176,7 +176,7 @@ fn describe(state: &State, row: &Account, result: ImportResult) -> ImportedAccou
         name: row.name.to_string(),
         result,
         state: login_state::of_account(state, row, now_ms()),
-        groups: state.options_of(&row.name).groups().iter().map(ToString::to_string).collect(),
+        groups: state.settings_of(&row.name).groups().iter().map(ToString::to_string).collect(),
         remarks: obstacles.map(|(_, what)| format!("cannot log in: it is limited to keys and {what}")).collect(),
         in_force,
         ssh_keys,
@@ -188,8 +188,8 @@ fn refusal(given: &[AccountToImport], mut refusals: Vec<(usize, ApiError)>) -> A
     let mut detail = format!("nothing was imported: {} of {} accounts were refused", refusals.len(), given.len());
     for (index, error) in refusals.iter().take(REFUSALS_SHOWN) {
         let field = error.field.as_ref().map_or_else(String::new, |field| format!("{field}: "));
-        let mend = error.mend.as_ref().map_or_else(String::new, |mend| format!(": {mend}"));
-        detail += &format!("\n  {:.64}: {field}{}{mend}", given[*index].name, error.detail);
+        let remedy = error.remedy.as_ref().map_or_else(String::new, |remedy| format!(": {remedy}"));
+        detail += &format!("\n  {:.64}: {field}{}{remedy}", given[*index].name, error.detail);
     }
     if refusals.len() > REFUSALS_SHOWN {
         detail += &format!("\n  and {} more", refusals.len() - REFUSALS_SHOWN);

@@ -4,7 +4,7 @@ use actix_web::web;
 use flotilla_api::account_settings::HasSettings;
 use flotilla_api::{AccessView, AccountChange, AccountView, AccountsQuery, Done, Page, from_ms};
 use flotilla_credentials::check_hash;
-use flotilla_model::{Account, AccountName, AccountOption, Command, Password, PutAccount, State, VersionedRow};
+use flotilla_model::{Account, AccountName, Command, Password, PutAccount, State, StoredSetting, VersionedRow};
 
 use super::new_password::hash_chosen;
 use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_path, page_size};
@@ -94,8 +94,8 @@ pub async fn change(
     let name = name_in_path(&name)?;
     require(&scope, &name, &change)?;
     let password_hash = hash(&admin, &change).await?;
-    let options = change.options()?;
-    let command = command(name, change, password_hash, options, expected_version);
+    let settings = change.stored_settings()?;
+    let command = command(name, change, password_hash, settings, expected_version);
     Ok(changed(&admin.change(&caller, command).await?))
 }
 
@@ -108,12 +108,12 @@ async fn patch(
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
     require(&scope, &name, &change)?;
-    let (password_hash, options) = (hash(&admin, &change).await?, change.options()?);
+    let (password_hash, settings) = (hash(&admin, &change).await?, change.stored_settings()?);
     let make = |state: &State| {
         let version = find(state, &name)?.version;
         let (name, change) = (name.clone(), change.clone());
-        let (hash, options) = (password_hash.clone(), options.clone());
-        let command: MakeCommand = Box::new(move |version| command(name, change, hash, options, Some(version)));
+        let (hash, settings) = (password_hash.clone(), settings.clone());
+        let command: MakeCommand = Box::new(move |version| command(name, change, hash, settings, Some(version)));
         Ok((version, command))
     };
     Ok(changed(&amend(&admin, &caller, expected_version, make).await?))
@@ -125,7 +125,7 @@ fn require(scope: &Scope, name: &AccountName, change: &AccountChange) -> Result<
     let only_password = AccountChange { password: change.password.clone(), ..AccountChange::default() };
     if scope.is_of_delegate() && *change != only_password {
         let detail = "a delegate may only change the password of an account";
-        return Err(ApiError::new(Code::Forbidden, detail).mend("ask an administrator"));
+        return Err(ApiError::new(Code::Forbidden, detail).remedy("ask an administrator"));
     }
     Ok(())
 }
@@ -159,7 +159,7 @@ fn command(
     name: AccountName,
     change: AccountChange,
     password_hash: Option<String>,
-    options: Vec<AccountOption>,
+    settings: Vec<StoredSetting>,
     expected_version: Option<u64>,
 ) -> Command {
     Command::PutAccount(PutAccount {
@@ -168,7 +168,7 @@ fn command(
         enabled: change.is_enabled,
         quota_bytes: change.quota_bytes,
         quota_files: change.quota_files,
-        options,
+        settings,
         expected_version,
         now_ms: now_ms(),
     })
@@ -191,7 +191,7 @@ pub(super) fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Accou
 }
 
 fn describe(account: &Account, state: &State) -> AccountView {
-    let (usage, options) = (state.usage(&account.name), state.options_of(&account.name).without_groups());
+    let (usage, settings) = (state.usage(&account.name), state.settings_of(&account.name).without_groups());
     AccountView {
         name: account.name.to_string(),
         is_enabled: account.enabled,
@@ -204,6 +204,6 @@ fn describe(account: &Account, state: &State) -> AccountView {
         source: Some(login_state::source(state, &account.password)),
         state: Some(login_state::of_account(state, account, now_ms())),
         in_force: AccessView::of_account(state, &account.name),
-        ..AccountView::of_options(options)
+        ..AccountView::of_settings(settings)
     }
 }

@@ -64,13 +64,13 @@ async fn put(
     if shows_to_nodes(&admin.view().state, alias.as_str()) {
         let detail =
             format!("the nodes use the certificate {alias} for cluster traffic, so it cannot come from a public CA");
-        return Err(ApiError::new(Code::CertificateInUse, detail).mend("order it under another alias"));
+        return Err(ApiError::new(Code::CertificateInUse, detail).remedy("order it under another alias"));
     }
     // A primary that runs 0.8 would ignore the profile.
     if request.profile.is_some() && !admin.view().state.formats().has(Feature::ServiceSettings) {
         return Err(ApiError::new(Code::WrongState, "profiles require version 0.9 on all nodes")
             .at("profile")
-            .mend("finish the upgrade first"));
+            .remedy("finish the upgrade first"));
     }
     let settings = settings(alias.as_str(), &request, &admin.parts().secrets.current())?;
     change(&admin, &caller, alias.as_str(), AcmeChange::Configure(settings)).await

@@ -89,7 +89,7 @@ impl ActivityFilter {
             let found = ActivityKind::ALL.into_iter().find(|kind| kind.name().eq_ignore_ascii_case(text));
             let names = ActivityKind::ALL.map(ActivityKind::name).join(", ");
             found.ok_or_else(|| {
-                ApiError::invalid("kind", "unknown kind of activity").mend(format!("use one of {names}"))
+                ApiError::invalid("kind", "unknown kind of activity").remedy(format!("use one of {names}"))
             })
         };
         let kind = query.kind.as_deref().map(parse).transpose()?;

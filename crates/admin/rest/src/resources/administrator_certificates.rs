@@ -128,7 +128,7 @@ fn read(pem: &str, state: &State, now_ms: u64) -> Result<CertificateInfo, ApiErr
     let invalid = |detail: String| ApiError::invalid("certificate_pem", detail);
     if pem.contains("PRIVATE KEY-----") {
         return Err(invalid("the text contains a private key".to_owned())
-            .mend("send the certificate without its private key; note that the key has now been sent to this node"));
+            .remedy("send the certificate without its private key; note that the key has now been sent to this node"));
     }
     let chain = read_certificates(pem.as_bytes()).map_err(|error| invalid(error.to_string()))?;
     let info = chain.first().map(|certificate| CertificateInfo::read(certificate));
@@ -141,7 +141,7 @@ fn read(pem: &str, state: &State, now_ms: u64) -> Result<CertificateInfo, ApiErr
         let detail = format!("the certificate of {} is for another purpose", info.subject);
         return Err(ApiError::new(Code::WrongUsage, detail)
             .at("certificate_pem")
-            .mend("register a client certificate (extended key usage clientAuth, or none) that is neither a node's certificate nor a CA of the cluster"));
+            .remedy("register a client certificate (extended key usage clientAuth, or none) that is neither a node's certificate nor a CA of the cluster"));
     }
     if info.not_after_ms <= now_ms {
         let detail = format!("the certificate of {} expired at {}", info.subject, from_ms(info.not_after_ms));

@@ -149,7 +149,7 @@ fn require(state: &State, caller: &Caller, name: &AccountName, change: &Administ
     let in_directory = |row: &Administrator| row.password.directory_person().is_some();
     if is_own && password.is_some() && state.administrators.get(name).is_some_and(in_directory) {
         let detail = "your password is managed by the company's directory";
-        return Err(ApiError::invalid("password", detail).mend("change it there"));
+        return Err(ApiError::invalid("password", detail).remedy("change it there"));
     }
     let owes_password = state.administrators.get(name).is_some_and(|row| row.must_change_password);
     if is_own && owes_password && password.is_none() && *must_change_password == Some(false) {
@@ -174,7 +174,7 @@ fn command(
     let row = state.administrators.get(name);
     if row.is_none() && NAMES_OF_OTHERS.contains(&name.as_str()) {
         let error = ApiError::invalid("name", format!("the name {name} is reserved for the audit log"));
-        return Err(error.mend("choose another name"));
+        return Err(error.remedy("choose another name"));
     }
     // Setting a password clears the must-change flag; otherwise the flag is kept.
     let must_change = row.is_some_and(|row| row.must_change_password) && password_hash.is_none();
@@ -195,7 +195,7 @@ fn command(
     }
     if change.accounts.is_some() {
         let error = ApiError::invalid("accounts", "only a delegate can be assigned accounts");
-        return Err(error.mend("set the role to delegate, or omit the accounts"));
+        return Err(error.remedy("set the role to delegate, or omit the accounts"));
     }
     Ok(Command::PutAdministrator {
         name,

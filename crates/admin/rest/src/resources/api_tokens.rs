@@ -56,7 +56,7 @@ pub async fn create(
     let owner = owner(&caller, request.owner.as_deref())?;
     if admin.view().state.administrators.get(&owner).is_some_and(|row| !row.enabled) {
         let error = ApiError::new(Code::WrongState, format!("{owner} is disabled")).at("owner");
-        return Err(error.mend(format!("enable the owner first: flotilla admin enable {owner}")));
+        return Err(error.remedy(format!("enable the owner first: flotilla admin enable {owner}")));
     }
     let description = request.description.clone().unwrap_or_default();
     if description.len() > DESCRIPTION_BYTES_MAX || description.chars().any(char::is_control) {
@@ -65,7 +65,7 @@ pub async fn create(
     }
     if request.lifetime_s.is_some_and(|lifetime_s| !LIFETIME_S.contains(&lifetime_s)) {
         let detail = format!("the lifetime must be between {} and {} seconds", LIFETIME_S.start(), LIFETIME_S.end());
-        return Err(ApiError::invalid("lifetime_s", detail).mend("leave it out for a token that does not expire"));
+        return Err(ApiError::invalid("lifetime_s", detail).remedy("leave it out for a token that does not expire"));
     }
     let secret = ApiTokenSecret::generate().map_err(|error| ApiError::internal(error.to_string()))?;
     let now_ms = now_ms();
@@ -120,12 +120,12 @@ fn owner(caller: &Caller, wanted: Option<&str>) -> Result<AccountName, ApiError>
         (Credential::LocalToken(_), Some(wanted)) => wanted,
         (Credential::LocalToken(_), None) => {
             let error = ApiError::invalid("owner", "an API token needs an owner, and the node's local token has none");
-            return Err(error.mend("name the administrator who will own the token"));
+            return Err(error.remedy("name the administrator who will own the token"));
         }
         (_, Some(wanted)) if wanted != caller.name => {
             let detail = format!("{} cannot create tokens for {wanted}", caller.name);
             let error = ApiError::new(Code::Forbidden, detail).at("owner");
-            return Err(error.mend("ask them to create the token themselves"));
+            return Err(error.remedy("ask them to create the token themselves"));
         }
         _ => &caller.name,
     };

@@ -66,7 +66,7 @@ async fn show(admin: web::Data<Admin>, _: Read, id: web::Path<u64>) -> Result<we
     let state = admin.view().state;
     let row = state.audit.get(&AuditId(*id)).ok_or_else(|| {
         ApiError::not_found(format!("there is no row {id} in the audit log"))
-            .mend("old rows are removed when Audit.maxRecords is reached")
+            .remedy("old rows are removed when Audit.maxRecords is reached")
     })?;
     Ok(web::Json(describe(row)))
 }

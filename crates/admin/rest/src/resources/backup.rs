@@ -93,7 +93,7 @@ fn require(admin: &Admin, caller: &Caller, permission: &str) -> Result<(), ApiEr
         return Ok(());
     }
     let detail = format!("this permission does not belong to {}, or has expired", caller.name);
-    Err(ApiError::new(Code::Forbidden, detail).mend("start again: POST /cluster/backup"))
+    Err(ApiError::new(Code::Forbidden, detail).remedy("start again: POST /cluster/backup"))
 }
 
 fn parse(content: &BackupContent) -> Result<WantedContent, ApiError> {

@@ -108,7 +108,7 @@ pub async fn import(
     for (field, bytes) in text.map(|text| ("certificates_pem", text)).into_iter().chain(file) {
         trust.add_file(bytes).map_err(|error| {
             ApiError::invalid(field, error.to_string())
-                .mend("send the output of 'flotilla ca export', or the CA's certificate file")
+                .remedy("send the output of 'flotilla ca export', or the CA's certificate file")
         })?;
         if let Some(ended) = trust.list().find(|info| info.not_after_ms <= now) {
             return Err(ApiError::invalid(field, format!("the CA {} has expired", ended.subject)));
@@ -160,7 +160,7 @@ fn find(state: &State, name: &str) -> Result<AuthorityView, ApiError> {
         |view: &AuthorityView| view.fingerprint == plain || (view.name == name && view.name.starts_with("ca-old-"));
     views(state).into_iter().find(is_it).ok_or_else(|| {
         ApiError::not_found(format!("the cluster has no trusted CA named {name}"))
-            .mend("identify the CA by its fingerprint: flotilla ca list")
+            .remedy("identify the CA by its fingerprint: flotilla ca list")
     })
 }
 

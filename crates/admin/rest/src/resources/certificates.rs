@@ -278,7 +278,7 @@ pub async fn revoke(
     let in_use = rows.iter().find(|(node, record)| !verdicts.uses(*node, &record.alias).is_empty());
     if let Some((node, record)) = in_use.filter(|_| !request.force) {
         let detail = format!("node {node} presents the certificate {} with the serial number {serial}", record.alias);
-        return Err(ApiError::new(Code::CertificateInUse, detail).mend(format!(
+        return Err(ApiError::new(Code::CertificateInUse, detail).remedy(format!(
             "renew it first: flotilla cert renew --node {node} --alias {}; or use --force to cut the node off until it has a new one",
             record.alias
         )));
@@ -365,7 +365,7 @@ fn find<'a>(state: &'a State, node: NodeId, alias: &str) -> Result<&'a Certifica
     let found = state.certificates.get(&(node, alias.to_owned()));
     found.ok_or_else(|| {
         ApiError::not_found(format!("node {node} has no certificate with the alias {alias}"))
-            .mend("flotilla cert list shows the existing certificates")
+            .remedy("flotilla cert list shows the existing certificates")
     })
 }
 

@@ -32,7 +32,7 @@ pub(super) fn add(routes: &mut Routes) {
 async fn follow(admin: web::Data<Admin>, request: HttpRequest, Read(caller): Read) -> Result<HttpResponse, ApiError> {
     let place = admin.stream_slot().ok_or_else(|| {
         let detail = format!("{STREAMS_MAX} clients are already streaming changes from this node");
-        ApiError::new(Code::TooManyRequests, detail).mend("close a console page, or use another node")
+        ApiError::new(Code::TooManyRequests, detail).remedy("close a console page, or use another node")
     })?;
     // An id that is not a number is invalid or comes from another cluster, so the client is treated as having seen nothing.
     let seen = request.headers().get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());

@@ -40,7 +40,7 @@ pub async fn dry_run(
         (None, Some(route)) => route.steps.clone(),
         (None, None) => {
             return Err(ApiError::not_found(format!("the account {account} has no route for {kind}"))
-                .mend("create a route, or send the steps with the request"));
+                .remedy("create a route, or send the steps with the request"));
         }
     };
     let (path, size_bytes) = (subject.file.as_ref().map(|file| file.path.to_string()), subject.length());

@@ -31,7 +31,7 @@ async fn take_over(
     let command = edges.take_over(&name).await.map_err(|error| match error {
         EdgeError::Unknown => unknown(),
         EdgeError::Unreachable { .. } => ApiError::new(Code::WrongState, error.to_string())
-            .mend("if the Edge is running, its keys may be newer than the backup: add it again with a new code"),
+            .remedy("if the Edge is running, its keys may be newer than the backup: add it again with a new code"),
         _ => ApiError::new(Code::WrongState, error.to_string()),
     })?;
     Ok(done(&admin.change(&caller, command).await?))

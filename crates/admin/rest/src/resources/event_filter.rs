@@ -61,7 +61,7 @@ fn read<T, E: std::fmt::Display>(
 
 fn state_name(text: &str) -> Result<&'static str, ApiError> {
     EventState::NAMES.into_iter().find(|name| *name == text).ok_or_else(|| {
-        ApiError::invalid("state", "unknown event state").mend(format!("use one of {}", EventState::NAMES.join(", ")))
+        ApiError::invalid("state", "unknown event state").remedy(format!("use one of {}", EventState::NAMES.join(", ")))
     })
 }
 

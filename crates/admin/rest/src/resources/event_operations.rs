@@ -83,7 +83,7 @@ pub async fn retry_many(
     if request.current_route {
         if request.steps.is_some() {
             return Err(ApiError::invalid("current_route", "a retry uses either the current route or the given steps")
-                .mend("omit one of them"));
+                .remedy("omit one of them"));
         }
         return change_many(&admin, (&caller, &scope), request.ids, EventAction::RetryWithCurrentRoute).await;
     }
@@ -93,7 +93,7 @@ pub async fn retry_many(
             caller.require_administrator()?;
             if given.is_empty() {
                 return Err(ApiError::invalid("steps", "a route needs at least one step")
-                    .mend("omit steps to retry from the failed step, or discard the events"));
+                    .remedy("omit steps to retry from the failed step, or discard the events"));
             }
             Some(steps::read_all(given, &[], &admin.parts().secrets)?)
         }
@@ -144,7 +144,7 @@ async fn change_one(admin: &Admin, who: ScopedCaller<'_>, id: EventId, action: E
 async fn change_many(admin: &Admin, who: ScopedCaller<'_>, ids: Vec<EventId>, action: EventAction) -> ManyDone {
     if !(1..=CHANGED_EVENTS_MAX).contains(&ids.len()) {
         return Err(ApiError::invalid("ids", format!("a request must list 1 to {CHANGED_EVENTS_MAX} events"))
-            .mend("send the rest in further requests"));
+            .remedy("send the rest in further requests"));
     }
     let (applied, changed, refused) = change(admin, who, ids, action).await?;
     let refused = refused.into_iter().map(|(id, error)| RefusedEvent {

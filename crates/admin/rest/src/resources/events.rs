@@ -145,6 +145,6 @@ fn not_in_queue(state: &State, id: EventId, scope: &Scope) -> ApiError {
             ApiError::not_found(format!("event {id} {end} at {}", from_ms(ended_ms)))
         }
         None => ApiError::not_found(format!("there is no event {id}"))
-            .mend("a finished file event is recorded in its transfer record"),
+            .remedy("a finished file event is recorded in its transfer record"),
     }
 }

@@ -52,13 +52,13 @@ pub async fn change(
 ) -> Result<Versioned<Done>, ApiError> {
     let name = typed_name(&name)?;
     let GroupChange { quota_bytes, quota_files, .. } = change;
-    let mut options = change.options()?;
+    let mut settings = change.stored_settings()?;
     if change.shared_folders.is_some() {
-        use_stored_spelling(&admin.fresh_view().await?.state, &mut options)?;
+        use_stored_spelling(&admin.fresh_view().await?.state, &mut settings)?;
     }
     let command = Command::PutPartnerGroup(PutPartnerGroup {
         name,
-        options,
+        settings,
         quota_bytes,
         quota_files,
         expected_version,
@@ -78,7 +78,7 @@ pub async fn remove(
     let is_empty = state.partner_groups.contains(&name) && state.accounts_in(&name).next().is_none();
     if let Some(integration) = mappings::integration_naming(&state, &name).filter(|_| is_empty) {
         let detail = format!("the integration {integration} puts partners into the group {name}");
-        return Err(ApiError::new(Code::WrongState, detail).mend("change its mapping first"));
+        return Err(ApiError::new(Code::WrongState, detail).remedy("change its mapping first"));
     }
     let command = Command::RemovePartnerGroup { name, expected_version };
     Ok(done(&admin.change(&caller, command).await?))
@@ -91,6 +91,6 @@ fn describe(state: &State, name: &GroupName, group: &PartnerGroup) -> GroupView 
         quota_files: group.quota_files,
         accounts: state.accounts_in(name).map(AccountName::to_string).collect(),
         version: group.version,
-        ..GroupView::of_options(state.options_of_group(group))
+        ..GroupView::of_settings(state.settings_of_group(group))
     }
 }

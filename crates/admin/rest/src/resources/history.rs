@@ -5,7 +5,7 @@ use flotilla_api::{History, HistoryQuery, to_ms};
 
 use crate::Admin;
 use crate::error::ApiError;
-use crate::history::{self, Wanted};
+use crate::history::{self, HistoryRange};
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::server::{Read, now_ms};
@@ -37,10 +37,10 @@ pub(crate) async fn show(
     }
     let since_ms = query.since.map(to_ms);
     let wanted = match query.every_s {
-        None => Wanted::Samples { since_ms },
+        None => HistoryRange::Samples { since_ms },
         Some(every_s) if (MEAN_MIN_S..=MEAN_MAX_S).contains(&every_s) => {
             let now_ms = now_ms();
-            Wanted::means(since_ms.unwrap_or(now_ms.saturating_sub(KEPT_MS)), every_s * 1000, now_ms)
+            HistoryRange::means(since_ms.unwrap_or(now_ms.saturating_sub(KEPT_MS)), every_s * 1000, now_ms)
         }
         Some(_) => {
             let detail = format!("the averaging interval must be between {MEAN_MIN_S} and {MEAN_MAX_S} s");

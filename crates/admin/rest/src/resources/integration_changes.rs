@@ -41,7 +41,7 @@ pub(super) async fn patch(
             answer => return answer,
         }
     }
-    Err(ApiError::new(Code::Unavailable, "the integration is being changed concurrently").mend("try again"))
+    Err(ApiError::new(Code::Unavailable, "the integration is being changed concurrently").remedy("try again"))
 }
 
 fn patched(stored: IntegrationRequest, patch: IntegrationPatch, kind: &str) -> Result<IntegrationRequest, ApiError> {
@@ -125,7 +125,7 @@ pub(super) async fn sealed_secret(
     if !parts.suits_every_release(&row.kind) && !state.formats().has(Feature::ServiceSettings) {
         let error =
             ApiError::new(Code::WrongState, "nodes of the previous release support only one password or one key");
-        return Err(error.at("secrets").mend("finish the upgrade first: see 'flotilla upgrade show'"));
+        return Err(error.at("secrets").remedy("finish the upgrade first: see 'flotilla upgrade show'"));
     }
     let Some(bytes) = parts.encode(&row.kind).map_err(|error| ApiError::internal(error.to_string()))? else {
         return Ok(None);

@@ -122,7 +122,7 @@ pub async fn change(
     if let Some(former) = former.filter(|former| former.kind != kind && (is_service(kind) || is_service(&former.kind)))
     {
         return Err(
-            ApiError::invalid("name", format!("{name} is already a {}", former.kind)).mend("choose another name")
+            ApiError::invalid("name", format!("{name} is already a {}", former.kind)).remedy("choose another name")
         );
     }
     let mut integration = Integration {
@@ -165,9 +165,9 @@ async fn pair(
     };
     let address = address.ok_or_else(|| {
         ApiError::invalid("urls", "an Edge must have exactly one address")
-            .mend("use an address like edge://edge.example.org:44432")
+            .remedy("use an address like edge://edge.example.org:44432")
     })?;
-    edge.check().map_err(|(field, wrong)| ApiError::invalid(field, wrong.message).mend(wrong.mend))?;
+    edge.check().map_err(|(field, wrong)| ApiError::invalid(field, wrong.message).remedy(wrong.remedy))?;
     let Some(code) = code else {
         let row = former.filter(|row| row.kind == EDGE);
         let row =
@@ -190,7 +190,7 @@ async fn pair(
 
 /// Validates a directory's settings, and returns its server URLs in normalised form.
 fn check_directory(state: &State, directory: &DirectorySettings, urls: &[String]) -> Result<Vec<String>, ApiError> {
-    let mended = |field: &str, error: Mismatch| ApiError::invalid(field, error.message).mend(error.mend);
+    let mended = |field: &str, error: Mismatch| ApiError::invalid(field, error.message).remedy(error.remedy);
     check_dn(&directory.bind_dn).map_err(|error| mended("bind_dn", error))?;
     check_dn(&directory.base_dn).map_err(|error| mended("base_dn", error))?;
     let groups = directory.partners.iter().map(|mapping| ("partners", &mapping.members_of));
@@ -253,7 +253,7 @@ async fn check_endpoint(state: &Arc<State>, name: &IntegrationName, new: &Servic
     {
         let error =
             ApiError::new(Code::WrongState, format!("{name} has the only copy of some files at its current endpoint"));
-        return Err(error.at("endpoint").mend("keep the endpoint, and add another site for the new one"));
+        return Err(error.at("endpoint").remedy("keep the endpoint, and add another site for the new one"));
     }
     Ok(())
 }
@@ -269,10 +269,10 @@ fn user_of(state: &State, name: &IntegrationName) -> Option<String> {
     {
         return Some(format!("a route or schedule of {account} uses it"));
     }
-    let groups = state.partner_groups.iter().map(|(group, row)| (group.as_str(), state.options_of_group(row)));
+    let groups = state.partner_groups.iter().map(|(group, row)| (group.as_str(), state.settings_of_group(row)));
     let mut holders =
-        groups.chain(state.accounts.iter().map(|(account, _)| (account.as_str(), state.options_of(account))));
-    if let Some((holder, _)) = holders.find(|(_, options)| options.hold_until_scanned() == Some(name)) {
+        groups.chain(state.accounts.iter().map(|(account, _)| (account.as_str(), state.settings_of(account))));
+    if let Some((holder, _)) = holders.find(|(_, settings)| settings.hold_until_scanned() == Some(name)) {
         return Some(format!("uploads of {holder} are held until it has scanned them"));
     }
     let is_store =

@@ -41,7 +41,7 @@ async fn join(
 ) -> Result<web::Json<JoinAnswer>, ApiError> {
     let (remote, request) = (remote_address(&request), body);
     if !admin.admits_join(Instant::now()) {
-        return Err(ApiError::new(Code::TooManyRequests, "too many join requests").mend("try again in a moment"));
+        return Err(ApiError::new(Code::TooManyRequests, "too many join requests").remedy("try again in a moment"));
     }
     let secret =
         TokenSecret::from_text(&request.secret).map_err(|error| ApiError::invalid("secret", error.to_string()))?;
@@ -72,7 +72,7 @@ fn check_fingerprint(admin: &Admin, theirs: &str) -> Result<(), ApiError> {
     let theirs: String = theirs.chars().filter(char::is_ascii_hexdigit).take(16).collect();
     let detail =
         format!("the joining node's cluster secret has the fingerprint {theirs}, but the cluster's has {ours}");
-    Err(ApiError::new(Code::JoinTokenRefused, detail).at("secret_fingerprint").mend(
+    Err(ApiError::new(Code::JoinTokenRefused, detail).at("secret_fingerprint").remedy(
         "export the cluster's secret with 'flotilla taeh export' on a member, and import it on the node with 'flotilla taeh \
         import --dir … --replace'",
     ))
@@ -84,7 +84,7 @@ fn by_hand(error: ApiError, name: &str) -> ApiError {
         return error;
     }
     let detail = format!("{name:?} was not invited to join by hand, has already joined, or its invitation has expired");
-    ApiError::new(error.code, detail).at("name").mend(format!("on a member: flotilla servers add {name}"))
+    ApiError::new(error.code, detail).at("name").remedy(format!("on a member: flotilla servers add {name}"))
 }
 
 /// Checks against the latest state, because another node may have only just created the token, or used it and started.
@@ -110,7 +110,7 @@ fn check_row(state: &State, secret: &TokenSecret) -> Result<(), ApiError> {
 
 fn admission(request: &JoinRequest, secret: &TokenSecret) -> Result<Command, ApiError> {
     let field = |name: &'static str| {
-        move |mismatch: flotilla_config::Mismatch| ApiError::invalid(name, mismatch.message).mend(mismatch.mend)
+        move |mismatch: flotilla_config::Mismatch| ApiError::invalid(name, mismatch.message).remedy(mismatch.remedy)
     };
     check_host(&request.name).map_err(field("name"))?;
     let mesh_address: HostPort = request.mesh_address.parse().map_err(field("mesh_address"))?;
@@ -129,7 +129,7 @@ fn admission(request: &JoinRequest, secret: &TokenSecret) -> Result<Command, Api
 
 fn read_authority(pem: &str, now_ms: u64) -> Result<Authority, ApiError> {
     let invalid =
-        |detail: String| ApiError::invalid("authority_pem", detail).mend("send the CA of the joining node as PEM");
+        |detail: String| ApiError::invalid("authority_pem", detail).remedy("send the CA of the joining node as PEM");
     let mut trust = TrustStore::new();
     let added = trust.add_pem(pem.as_bytes()).map_err(|error| invalid(error.to_string()))?;
     let [fingerprint] = added.as_slice() else {

@@ -79,7 +79,7 @@ pub async fn change(
     let lane = lane_in_path(&name)?;
     let LaneChange { weight, is_paused } = change;
     if weight.is_none() && is_paused.is_none() {
-        return Err(ApiError::invalid("weight", "nothing would change").mend("give weight, is_paused or both"));
+        return Err(ApiError::invalid("weight", "nothing would change").remedy("give weight, is_paused or both"));
     }
     // A lane may be configured before its first event, but a name that no account or route refers to is a typo.
     let state = admin.fresh_view().await?.state;
@@ -99,7 +99,7 @@ fn lane_in_path(text: &str) -> Result<LaneName, ApiError> {
 
 fn no_such_lane(name: &LaneName) -> ApiError {
     ApiError::not_found(format!("there is no lane {name}"))
-        .mend("a lane is named after its account, unless a route gives it another name")
+        .remedy("a lane is named after its account, unless a route gives it another name")
 }
 
 fn describe(state: &State, id: LaneId, lane: &Lane, counts: LaneCounts) -> LaneView {

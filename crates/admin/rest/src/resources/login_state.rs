@@ -21,7 +21,7 @@ pub(super) fn of_account(state: &State, row: &Account, now_ms: u64) -> LoginStat
         LoginState::Disabled
     } else if row.password.is_gone() {
         LoginState::Gone
-    } else if state.options_of(&row.name).expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms) {
+    } else if state.settings_of(&row.name).expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms) {
         LoginState::Expired
     } else if person.is_some() && is_paused(state, &row.name, now_ms) {
         LoginState::Locked

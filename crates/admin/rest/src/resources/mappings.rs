@@ -11,23 +11,23 @@ pub(super) fn check(state: &State, partners: &[PartnerMapping], roles: &[RoleMap
     for mapping in roles {
         if !known.iter().any(|role| role.name() == mapping.role) {
             let detail = format!("the role {:?} cannot be assigned here", mapping.role);
-            return Err(ApiError::invalid("roles", detail).mend("use administrator, operator or auditor"));
+            return Err(ApiError::invalid("roles", detail).remedy("use administrator, operator or auditor"));
         }
     }
     let sources = partners.iter().map(|mapping| ("partners", &mapping.members_of));
     for (field, source) in sources.chain(roles.iter().map(|mapping| ("roles", &mapping.members_of))) {
         if source.trim().is_empty() || ["=>", "->", "→"].iter().any(|arrow| source.contains(arrow)) {
             let error = ApiError::invalid(field, format!("{source:?} is not the name of a single group"));
-            return Err(error.mend("give each mapping separately, with one =>"));
+            return Err(error.remedy("give each mapping separately, with one =>"));
         }
     }
     if let Some(group) = missing_group(state, partners) {
         let error = ApiError::invalid("partners", format!("there is no group {group:?}"));
-        return Err(error.mend("create it first with 'flotilla group set'"));
+        return Err(error.remedy("create it first with 'flotilla group set'"));
     }
     if partners.is_empty() && roles.is_empty() {
         let error = ApiError::invalid("partners", "nobody would be able to log in");
-        return Err(error.mend("name a group whose members are partners or administrators"));
+        return Err(error.remedy("name a group whose members are partners or administrators"));
     }
     Ok(())
 }

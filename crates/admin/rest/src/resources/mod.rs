@@ -194,7 +194,7 @@ async fn amend(
             answer => return Ok(answer?),
         }
     }
-    Err(ApiError::new(Code::Unavailable, "the resource is being changed concurrently").mend("try again"))
+    Err(ApiError::new(Code::Unavailable, "the resource is being changed concurrently").remedy("try again"))
 }
 
 /// Builds a command for a given row version.

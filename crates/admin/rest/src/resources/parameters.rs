@@ -158,7 +158,7 @@ fn check_node(parameter: &Parameter, node: Option<NodeId>) -> Result<(), ApiErro
         return Ok(());
     }
     let detail = format!("{} has one value for the whole cluster", parameter.name);
-    Err(ApiError::invalid("node", detail).mend("omit the node"))
+    Err(ApiError::invalid("node", detail).remedy("omit the node"))
 }
 
 fn find(name: &str) -> Result<&'static Parameter, ApiError> {

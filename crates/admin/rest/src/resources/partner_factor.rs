@@ -64,13 +64,14 @@ pub(crate) async fn confirm(
     let name = name_in_path(&name)?;
     scope.require(&name)?;
     let state = admin.fresh_view().await?.state;
-    let missing = || ApiError::not_found(format!("{name} has no second factor")).mend("set one up: POST second-factor");
+    let missing =
+        || ApiError::not_found(format!("{name} has no second factor")).remedy("set one up: POST second-factor");
     let sealed = &state.partner_factors.get(&name).ok_or_else(missing)?.secret;
     let keys = admin.parts().secrets.current().keys(Purpose::SealedValues);
     let secret = keys.iter().find_map(|key| key.open(&partner_factor_context(&name), &sealed.0).ok());
     let step = secret.and_then(|secret| code_step(&secret, &confirmation.code, now_ms())).ok_or_else(|| {
         ApiError::invalid("code", "the code is wrong or has expired")
-            .mend("check the clocks of the device and this node, and send the next code")
+            .remedy("check the clocks of the device and this node, and send the next code")
     })?;
     let secret = sealed.clone();
     Ok(done(&admin.change(&caller, change(name, SshAccessChange::SpendCode { secret, step })).await?))

@@ -66,7 +66,7 @@ pub async fn hand_over(
         .status()
         .consensus
         .primary
-        .ok_or_else(|| ApiError::new(Code::Unavailable, "there is no primary at the moment").mend("try again"))?;
+        .ok_or_else(|| ApiError::new(Code::Unavailable, "there is no primary at the moment").remedy("try again"))?;
     let noted = Command::RecordOperation {
         operation: "primary.hand-over".to_owned(),
         subject: "the cluster".to_owned(),

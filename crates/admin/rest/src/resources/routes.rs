@@ -133,7 +133,7 @@ async fn patch(
     if let Some(steps) = &steps {
         check_steps(&admin, &account, &kind, steps).await?;
         if steps.is_empty() {
-            return Err(ApiError::invalid("steps", "a route needs at least one step").mend("DELETE the route"));
+            return Err(ApiError::invalid("steps", "a route needs at least one step").remedy("DELETE the route"));
         }
     }
     let make = |state: &State| {
@@ -196,7 +196,7 @@ fn kind_of(query: &RouteQuery) -> Result<KindPattern, ApiError> {
     if let Some(name) = kind.route_name().or(kind.schedule_name()) {
         AccountName::parse(name).map_err(|error| ApiError::invalid("kind", error.to_string()))?;
     } else if text.starts_with("file.") && text != EventKind::FILE_RECEIVED {
-        return Err(ApiError::invalid("kind", "the cluster has no events of this kind").mend(
+        return Err(ApiError::invalid("kind", "the cluster has no events of this kind").remedy(
             "use file.received, file.received.NAME, file.scheduled.NAME, or a kind that does not begin with 'file.'",
         ));
     }

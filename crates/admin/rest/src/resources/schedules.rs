@@ -51,7 +51,7 @@ pub async fn run(
             Code::WrongState,
             format!("the last run has not finished: event {} is {}", event.id, event.state.name()),
         );
-        return Err(error.mend("wait for it, or retry or cancel the event"));
+        return Err(error.remedy("wait for it, or retry or cancel the event"));
     }
     let counting = {
         let key = key.clone();

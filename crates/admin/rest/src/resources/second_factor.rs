@@ -57,12 +57,12 @@ pub async fn confirm(
     let name = own(&caller, &name)?;
     let (state, now_ms) = (admin.fresh_view().await?.state, now_ms());
     let factor = state.second_factors.get(&name).ok_or_else(|| {
-        ApiError::not_found(format!("{name} has no second factor")).mend("set one up: POST second-factor")
+        ApiError::not_found(format!("{name} has no second factor")).remedy("set one up: POST second-factor")
     })?;
     let secrets = admin.parts().secrets.current();
     let step = step_of(&name, &factor.secret, &confirmation.code, &secrets, now_ms).ok_or_else(|| {
         ApiError::invalid("code", "the code is wrong or has expired")
-            .mend("check the clocks of the device and this node, and send the next code")
+            .remedy("check the clocks of the device and this node, and send the next code")
     })?;
     let command = Command::ConfirmSecondFactor { name, secret: factor.secret.clone(), step, now_ms };
     Ok(done(&admin.change(&caller, command).await?))
@@ -78,7 +78,7 @@ pub async fn reset(
     if caller.name == name.as_str() && !caller.is_local() {
         let detail = format!("{name} cannot reset their own second factor");
         let error = ApiError::new(Code::Forbidden, detail);
-        return Err(error.mend("ask another administrator, or use a node's local token"));
+        return Err(error.remedy("ask another administrator, or use a node's local token"));
     }
     Ok(done(&admin.change(&caller, Command::RemoveSecondFactor { name }).await?))
 }
@@ -89,5 +89,5 @@ fn own(caller: &Caller, name: &str) -> Result<AccountName, ApiError> {
         return Ok(name);
     }
     let detail = format!("only {name} can set up their own second factor");
-    Err(ApiError::new(Code::Forbidden, detail).mend("log in with their name and password"))
+    Err(ApiError::new(Code::Forbidden, detail).remedy("log in with their name and password"))
 }

@@ -65,7 +65,7 @@ pub async fn rotate(
 ) -> Result<web::Json<Done>, ApiError> {
     let new = match &request.secret {
         Some(text) => ClusterSecret::from_text(text).map_err(|error| {
-            ApiError::invalid("secret", error.to_string()).mend("send the output of 'flotilla taeh export'")
+            ApiError::invalid("secret", error.to_string()).remedy("send the output of 'flotilla taeh export'")
         })?,
         None => ClusterSecret::generate().map_err(|error| ApiError::internal(error.to_string()))?,
     };
@@ -73,7 +73,7 @@ pub async fn rotate(
     let (fingerprint, previous) = (new.fingerprint(), secrets.current().fingerprint());
     if fingerprint == previous {
         let detail = format!("the secret {fingerprint} is already the current one");
-        return Err(ApiError::new(Code::WrongState, detail).mend("nothing needs to be done"));
+        return Err(ApiError::new(Code::WrongState, detail).remedy("nothing needs to be done"));
     }
     let sealed = secrets.seal_next(&new).map_err(|error| ApiError::internal(error.to_string()))?;
     let command = Command::RotateSecret {

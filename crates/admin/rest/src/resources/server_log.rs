@@ -75,7 +75,7 @@ async fn follow(
     let wanted = wanted(&admin, query.node, level, contains, STREAMED_LINES_MAX)?;
     let place = admin.stream_slot().ok_or_else(|| {
         let detail = format!("{STREAMS_MAX} clients are already streaming changes or logs from this node");
-        ApiError::new(Code::TooManyRequests, detail).mend("close one, or use another node")
+        ApiError::new(Code::TooManyRequests, detail).remedy("close one, or use another node")
     })?;
     // If the id is not a valid position, for example because it comes from another cluster, the stream starts at the current time.
     let seen = request.headers().get("last-event-id").and_then(|value| Position::parse(value.to_str().ok()?));
@@ -97,7 +97,7 @@ fn wanted(
     let level = level.map(|text| {
         let names = LogLevel::ALL.map(LogLevel::name).join(", ");
         LogLevel::parse(text)
-            .ok_or_else(|| ApiError::invalid("level", "unknown log level").mend(format!("use one of {names}")))
+            .ok_or_else(|| ApiError::invalid("level", "unknown log level").remedy(format!("use one of {names}")))
     });
     if contains.is_some_and(|text| text.len() > CONTAINS_BYTES_MAX) {
         return Err(ApiError::invalid(

@@ -119,7 +119,7 @@ pub async fn invite(
     Administer(caller): Administer,
     Body(request): Body<ServerInvitation>,
 ) -> Result<web::Json<ServerInvited>, ApiError> {
-    check_host(&request.host).map_err(|error| ApiError::invalid("host", error.message).mend(error.mend))?;
+    check_host(&request.host).map_err(|error| ApiError::invalid("host", error.message).remedy(error.remedy))?;
     let lifetime_s = request.lifetime_s.unwrap_or(LIFETIME_S_DEFAULT);
     if !LIFETIME_S.contains(&lifetime_s) {
         let detail = format!(
@@ -137,7 +137,7 @@ pub async fn invite(
     if state.secret_rotations.values().any(is_former) {
         // A permission derived from the previous secret must not be valid for the new one.
         let detail = "the cluster secret is being changed, and this node does not have the new one yet";
-        return Err(ApiError::new(Code::Unavailable, detail).mend("try again in a moment"));
+        return Err(ApiError::new(Code::Unavailable, detail).remedy("try again in a moment"));
     }
     let secret = TokenSecret::by_hand(secrets.current(), &request.host);
     let used = state.join_tokens.get(&secret.hash()).and_then(|row| row.used_by);
@@ -146,7 +146,7 @@ pub async fn invite(
         let detail = format!("{} has joined by hand as node {node}", request.host);
         return Err(ApiError::new(Code::NameTaken, detail)
             .at("host")
-            .mend("use 'flotilla token create' to add another node on that host"));
+            .remedy("use 'flotilla token create' to add another node on that host"));
     }
     let command =
         Command::CreateJoinToken { secret_hash: secret.hash(), expires_ms, created_by: caller.name.clone(), now_ms };
@@ -220,7 +220,7 @@ async fn give_up_vote(admin: &Admin, caller: &Caller, state: &State, node: NodeI
             }
             let detail = format!("node {node} is still a voter after {VOTE_PATIENCE:?}");
             return Err(ApiError::new(Code::Unavailable, detail)
-                .mend("see 'flotilla status': a majority of the voters must be up and following; then try again"));
+                .remedy("see 'flotilla status': a majority of the voters must be up and following; then try again"));
         }
         tokio::time::sleep(VOTE_LOOK_EVERY).await;
     }
@@ -312,13 +312,13 @@ fn plan(servers: &[Server], state: &State, remove_missing: bool) -> Result<Serve
     }
     if !strangers.is_empty() {
         return Err(ApiError::invalid("text", format!("no members: {}", strangers.join(", ")))
-            .mend("add servers with 'flotilla servers add' and 'flotilla join'; check their admin URLs"));
+            .remedy("add servers with 'flotilla servers add' and 'flotilla join'; check their admin URLs"));
     }
     let missing: Vec<&Member> = members(state).filter(|member| !order.contains(&member.id)).collect();
     if !missing.is_empty() && !remove_missing {
         let names: Vec<_> = missing.iter().map(|member| format!("{} (node {})", member.name, member.id)).collect();
         return Err(ApiError::invalid("text", format!("members are left out: {}", names.join(", ")))
-            .mend("add their lines, or import with --remove-missing to remove them from the cluster"));
+            .remedy("add their lines, or import with --remove-missing to remove them from the cluster"));
     }
     let removed: Vec<NodeId> = missing.iter().map(|member| member.id).collect();
     let before: Vec<NodeId> = state.servers().iter().copied().filter(|node| !removed.contains(node)).collect();

@@ -129,7 +129,7 @@ fn second_factor(
 fn code_needed(rejection: &Rejection) -> ApiError {
     ApiError::new(Code::SecondFactorRequired, rejection.to_string())
         .at("code")
-        .mend("send the code that the authenticator shows now, or a recovery code")
+        .remedy("send the code that the authenticator shows now, or a recovery code")
 }
 
 /// Handles a rejection by the log. Since the password was checked, the name may have been locked, the password may have been changed, or
@@ -216,7 +216,7 @@ fn own_cookie(admin: &Admin, request: &HttpRequest, caller: &Caller) -> Result<S
 }
 
 fn no_session() -> ApiError {
-    ApiError::new(Code::NotFound, "this request has no session").mend("open one: POST sessions")
+    ApiError::new(Code::NotFound, "this request has no session").remedy("open one: POST sessions")
 }
 
 fn describe(id: LoginSessionId, session: &LoginSession, own: Option<LoginSessionId>) -> SessionView {

@@ -42,7 +42,7 @@ pub async fn show(
     let counted = counted.map_err(|error| ApiError::internal(error.to_string()))?;
     counted.map(web::Json).map_err(|TooManyRows { limit }| {
         ApiError::invalid("since", format!("there are more than {limit} rows"))
-            .mend("request a shorter period or a single account, or use per=day or per=period")
+            .remedy("request a shorter period or a single account, or use per=day or per=period")
     })
 }
 
@@ -71,7 +71,7 @@ fn wanted(query: &StatisticsQuery) -> Result<StatisticsSelection, ApiError> {
         None => Per::Day,
         Some(text) => Per::ALL.into_iter().find(|per| per.name() == text).ok_or_else(|| {
             let names = Per::ALL.map(Per::name).join(", ");
-            ApiError::invalid("per", "unknown interval").mend(format!("use one of {names}"))
+            ApiError::invalid("per", "unknown interval").remedy(format!("use one of {names}"))
         })?,
     };
     Ok(StatisticsSelection { since_ms, until_ms, per })

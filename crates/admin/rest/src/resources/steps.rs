@@ -50,7 +50,7 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
         }
         StepChange::Webhook(WebhookStep { url, key, keep_key, timeout_ms, idempotent, ca_pem }) => {
             check_url(&url).map_err(|detail| {
-                ApiError::invalid(field("url"), detail).mend("use a URL like https://example.org/received")
+                ApiError::invalid(field("url"), detail).remedy("use a URL like https://example.org/received")
             })?;
             check_timeout(timeout_ms, TIMEOUT_MS_MAX)
                 .map_err(|detail| ApiError::invalid(field("timeout_ms"), detail))?;
@@ -62,14 +62,14 @@ fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHa
                 None if keep_key => {
                     let error =
                         || ApiError::invalid(field("keep_key"), "the route has no webhook with this URL and a key");
-                    Some(key_of(former, &url).ok_or_else(|| error().mend("send the key"))?)
+                    Some(key_of(former, &url).ok_or_else(|| error().remedy("send the key"))?)
                 }
                 None => None,
             };
             let ca_pem = ca_pem.map(|pem| read_authorities(&pem, &url)).transpose();
             let ca_pem = ca_pem.map_err(|detail| {
-                let mend = "send the certificate of the CA that signed the receiver's certificate, in PEM";
-                ApiError::invalid(field("ca_pem"), detail).mend(mend)
+                let remedy = "send the certificate of the CA that signed the receiver's certificate, in PEM";
+                ApiError::invalid(field("ca_pem"), detail).remedy(remedy)
             })?;
             Ok(Step::Webhook(Webhook { url, key, timeout_ms, idempotent, authorities_pem: ca_pem }))
         }
@@ -93,7 +93,7 @@ fn check_command(program: &str, arguments: &[String], timeout_ms: u64, position:
     let field = |name: &str| format!("steps[{position}].{name}");
     if !Step::is_program_name(program) {
         return Err(ApiError::invalid(field("program"), "the program must be a plain file name")
-            .mend("give the name of a file in the command folder, without a path"));
+            .remedy("give the name of a file in the command folder, without a path"));
     }
     if arguments.len() > ARGUMENTS_MAX {
         return Err(ApiError::invalid(

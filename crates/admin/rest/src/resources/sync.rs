@@ -127,7 +127,8 @@ fn no_index(digests: &Digests) -> ApiError {
     };
     let all: Vec<_> = digests.iter().map(describe).collect();
     let detail = format!("no two nodes have a digest for the same log index: {}", all.join(", "));
-    ApiError::new(Code::Unavailable, detail).mend("try again when the lagging node has caught up: flotilla sync status")
+    ApiError::new(Code::Unavailable, detail)
+        .remedy("try again when the lagging node has caught up: flotilla sync status")
 }
 
 fn compare(index: u64, digests: &Digests, primary: Option<NodeId>, state: &State) -> Verification {

@@ -99,7 +99,8 @@ async fn follow(
     query: web::Query<FeedQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let full = || {
-        ApiError::new(Code::TooManyRequests, "too many clients have streams open on this node").mend("use another node")
+        ApiError::new(Code::TooManyRequests, "too many clients have streams open on this node")
+            .remedy("use another node")
     };
     let (limit, place) = (page_size(query.limit)?, admin.stream_slot().ok_or_else(full)?);
     let seen = request.headers().get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());

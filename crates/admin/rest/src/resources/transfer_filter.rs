@@ -1,7 +1,7 @@
 //! The filter for searches in the transfer log.
 
 use flotilla_api::{TransferQuery, to_ms};
-use flotilla_model::{AccountName, KnownName, NamePlace, State, StepReport, StepResult, Transfer, TransferState};
+use flotilla_model::{AccountName, KnownName, NameScope, State, StepReport, StepResult, Transfer, TransferState};
 
 use crate::error::ApiError;
 use crate::server::Scope;
@@ -29,8 +29,8 @@ pub(super) struct TransferFilter {
 /// The other names of a file, except those in accounts that the caller may not see.
 pub(super) fn visible_names<'a>(row: &'a Transfer, scope: &'a Scope) -> impl Iterator<Item = &'a KnownName> {
     row.names().iter().filter(|name| match &name.place {
-        NamePlace::Account(account) => scope.covers(account),
-        NamePlace::Site { .. } => true,
+        NameScope::Account(account) => scope.covers(account),
+        NameScope::Site { .. } => true,
     })
 }
 
@@ -90,7 +90,7 @@ impl TransferFilter {
 
     fn is_in_story(&self, row: &Transfer, word: &str) -> bool {
         let is_in_name = |name: &KnownName| {
-            has(name.path.as_str(), word) || matches!(&name.place, NamePlace::Site { site, .. } if has(site, word))
+            has(name.path.as_str(), word) || matches!(&name.place, NameScope::Site { site, .. } if has(site, word))
         };
         // In rows from release 0.8, the other names appear only in the step reports, which also mention the other files of a run.
         let is_in_report = |report: &StepReport| match (&report.result, report.kind.as_str()) {
@@ -134,7 +134,7 @@ fn parse_states(text: &str) -> Result<Vec<TransferState>, ApiError> {
         None => {
             let names = TransferState::ALL.map(TransferState::name).join(", ");
             let error = ApiError::invalid("state", "unknown transfer state");
-            Err(error.mend(format!("use one of {names}")))
+            Err(error.remedy(format!("use one of {names}")))
         }
     }
 }
@@ -150,6 +150,6 @@ mod tests {
         }
         assert_eq!(parse_states("failed").unwrap().len(), 3, "everything that went wrong");
         let error = parse_states("done").unwrap_err();
-        assert!(error.mend.unwrap().contains("Processed"));
+        assert!(error.remedy.unwrap().contains("Processed"));
     }
 }

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use flotilla_api::{DeliveryView, NameView, Page, Resubmitted, StepRunView, TransferQuery, TransferView, from_ms};
-use flotilla_model::{Command, KnownName, NamePlace, Outcome, StepReport, StepResult, Transfer, TransferId};
+use flotilla_model::{Command, KnownName, NameScope, Outcome, StepReport, StepResult, Transfer, TransferId};
 
 use super::page_size;
 use super::transfer_filter::{TransferFilter, visible_names};
@@ -81,7 +81,7 @@ pub async fn show(
     let row = state.transfers.get(&TransferId(*id)).filter(|row| scope.covers(&row.account));
     let row = row.ok_or_else(|| {
         ApiError::not_found(format!("there is no transfer {id}"))
-            .mend("old records are removed when TransferLog.maxRecords is reached")
+            .remedy("old records are removed when TransferLog.maxRecords is reached")
     })?;
     let names = visible_names(row, &scope).map(describe_name).collect();
     let (view, blob) = (TransferView { names, ..describe(row) }, row.blob);
@@ -108,7 +108,7 @@ pub async fn resubmit(
     let (transfer, node) = (TransferId(*id), admin.parts().facts.status().node);
     if admin.view().state.transfers.get(&transfer).is_some_and(Transfer::is_run) {
         let error = ApiError::new(Code::WrongState, format!("transfer {id} is a scheduled run, and has no file"));
-        return Err(error.mend("retry its event, or run the schedule"));
+        return Err(error.remedy("retry its event, or run the schedule"));
     }
     let applied = admin.change(&caller, Command::ResubmitTransfer { transfer, node, now_ms: now_ms() }).await?;
     let Outcome::Resubmitted { event } = applied.outcome else {
@@ -124,8 +124,8 @@ fn describe_found(row: &Transfer, filter: &TransferFilter) -> TransferView {
 
 fn describe_name(name: &KnownName) -> NameView {
     let (account, site, sent_ms) = match &name.place {
-        NamePlace::Account(account) => (Some(account.to_string()), None, None),
-        NamePlace::Site { site, sent_ms, .. } => (None, Some(site.clone()), *sent_ms),
+        NameScope::Account(account) => (Some(account.to_string()), None, None),
+        NameScope::Site { site, sent_ms, .. } => (None, Some(site.clone()), *sent_ms),
     };
     NameView { path: name.path.to_string(), account, site, sent_at: sent_ms.map(from_ms) }
 }

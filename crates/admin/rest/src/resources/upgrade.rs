@@ -53,7 +53,7 @@ async fn finish(admin: web::Data<Admin>, Administer(caller): Administer) -> Resu
         state.members_before(newest).map(|member| format!("{} ({})", member.name, member.version)).collect();
     if !older.is_empty() {
         let detail = format!("some members run an earlier release: {}", older.join(", "));
-        return Err(ApiError::new(Code::WrongState, detail).mend("upgrade or remove them first"));
+        return Err(ApiError::new(Code::WrongState, detail).remedy("upgrade or remove them first"));
     }
     if state.formats() < newest {
         admin.change(&caller, state.use_formats(newest, &caller.name, now_ms())).await?;

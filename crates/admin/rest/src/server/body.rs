@@ -112,7 +112,7 @@ fn check_content_type(request: &HttpRequest, wanted: &str) -> Result<(), ApiErro
     Err(ApiError::new(Code::InvalidBody, format!("the body is not declared as {wanted}"))
         .with_status(StatusCode::UNSUPPORTED_MEDIA_TYPE)
         .at("Content-Type")
-        .mend(format!("send Content-Type: {wanted}")))
+        .remedy(format!("send Content-Type: {wanted}")))
 }
 
 async fn collect(mut payload: Payload, bytes_max: usize) -> Result<Bytes, ApiError> {

@@ -115,7 +115,7 @@ impl Admin {
                 Code::WrongState,
                 "the request was already carried out, but its response is no longer available",
             )
-            .mend("check what exists, and use a new key to create another one")
+            .remedy("check what exists, and use a new key to create another one")
         })
     }
 }

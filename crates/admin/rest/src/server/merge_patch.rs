@@ -44,7 +44,7 @@ fn parse<T: Patch>(body: &[u8]) -> Result<T, ApiError> {
     let kept = patch.iter().find(|(name, value)| value.is_null() && !T::is_removable(name));
     if let Some((name, _)) = kept {
         let detail = format!("{name} cannot be removed");
-        return Err(ApiError::invalid(name, detail).mend("omit it to leave it unchanged"));
+        return Err(ApiError::invalid(name, detail).remedy("omit it to leave it unchanged"));
     }
     body::parse(body)
 }

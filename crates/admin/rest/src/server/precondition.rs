@@ -84,7 +84,7 @@ fn read(headers: &HeaderMap) -> Result<Option<u64>, ApiError> {
         if value.as_bytes().trim_ascii() == b"*" {
             return Ok(Some(0));
         }
-        return Err(ApiError::invalid("If-None-Match", "only * is accepted here").mend("send If-None-Match: *"));
+        return Err(ApiError::invalid("If-None-Match", "only * is accepted here").remedy("send If-None-Match: *"));
     }
     if_match(headers)
 }
@@ -93,14 +93,14 @@ fn if_match(headers: &HeaderMap) -> Result<Option<u64>, ApiError> {
     let Some(tag) = expected_tag(headers) else { return Ok(None) };
     tag.parse().map(Some).map_err(|_| {
         ApiError::invalid("If-Match", "this is not a version")
-            .mend("send the version of the resource, as in If-Match: \"12\"")
+            .remedy("send the version of the resource, as in If-Match: \"12\"")
     })
 }
 
 fn if_fingerprint(headers: &HeaderMap) -> Result<Option<Fingerprint>, ApiError> {
     let Some(tag) = expected_tag(headers) else { return Ok(None) };
     tag.parse().map(Some).map_err(|error: FingerprintError| {
-        ApiError::invalid("If-Match", error.to_string()).mend("send the ETag of the certificate")
+        ApiError::invalid("If-Match", error.to_string()).remedy("send the ETag of the certificate")
     })
 }
 

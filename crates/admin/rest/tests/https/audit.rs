@@ -77,7 +77,7 @@ async fn parameter_history_is_kept_and_bulk_changes_are_atomic() {
     let error = error.unwrap_err();
     let problem = error.problem().unwrap();
     assert_eq!((problem.status, problem.field.as_deref()), (404, Some("changes[1]")));
-    assert!(problem.mend.as_deref().unwrap_or_default().contains(RETRIES), "{problem:?}");
+    assert!(problem.remedy.as_deref().unwrap_or_default().contains(RETRIES), "{problem:?}");
     assert_eq!(code(client.set_parameters(vec![change("Files.replicas", Some(1), "1")]).await), "invalid-value");
     assert_eq!(code(client.set_parameters(Vec::new()).await), "invalid-value");
     let late = BulkParameterChange { expected_version: Some(1), ..change(THREADS, Some(1), "9") };

@@ -66,14 +66,14 @@ async fn invalid_values_and_names_change_nothing() {
     let error = client.set_parameter(THREADS, Some("1001"), None).await.unwrap_err();
     let problem = error.problem().unwrap();
     assert_eq!((problem.status, problem.field.as_deref()), (400, Some("value")));
-    assert_eq!(problem.mend.as_deref(), Some("write 1 to 1000"));
+    assert_eq!(problem.remedy.as_deref(), Some("write 1 to 1000"));
     for error in [
         client.set_parameter("maxThreads", Some("5"), None).await.unwrap_err(),
         client.parameter("maxThreads").await.unwrap_err(),
     ] {
         let problem = error.problem().unwrap();
         assert_eq!(problem.status, 404);
-        assert!(problem.mend.as_deref().unwrap().contains(THREADS));
+        assert!(problem.remedy.as_deref().unwrap().contains(THREADS));
     }
     assert_eq!(harness.log.state().digest(), digest);
     harness.stop().await;

@@ -144,7 +144,7 @@ async fn the_doctor_finds_a_rule_that_an_earlier_release_misread() {
     let rule = |folder: &str| flotilla_model::FolderRights { folder: folder.to_owned(), rights: Vec::new() };
     harness.log.apply(Command::PutPartnerGroup(flotilla_model::PutPartnerGroup {
         name: "banks".parse().unwrap(),
-        options: vec![flotilla_model::AccountOption::Rights(vec![rule("in=upload-only, out"), rule("old")])],
+        settings: vec![flotilla_model::StoredSetting::Rights(vec![rule("in=upload-only, out"), rule("old")])],
         quota_bytes: None,
         quota_files: None,
         expected_version: None,

@@ -102,8 +102,8 @@ async fn a_member_is_not_removed_while_others_depend_on_its_ca() {
         let error = refused.unwrap_err();
         let problem = error.problem().unwrap();
         assert_eq!((problem.status, problem.code.as_str()), (409, "certificate-in-use"), "{problem:?}");
-        let mend = problem.mend.as_deref().unwrap_or_default();
-        assert!(mend.contains("flotilla cert renew --node 2 --alias flotilla-cluster"), "{problem:?}");
+        let remedy = problem.remedy.as_deref().unwrap_or_default();
+        assert!(remedy.contains("flotilla cert renew --node 2 --alias flotilla-cluster"), "{problem:?}");
     }
     assert_eq!(harness.log.state().digest(), before);
     // The renewed certificate comes from the node's own CA, and unused certificates do not matter.

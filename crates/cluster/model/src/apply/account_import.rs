@@ -141,12 +141,12 @@ impl State {
     }
 
     fn create_account(&mut self, account: &NewAccount, now_ms: u64) -> Result<(), Rejection> {
-        let NewAccount { name, password_hash, enabled, quota_bytes, quota_files, options, keys } = account.clone();
-        let options = self.changed_account_options(&[], &options)?;
-        let password = self.password_unless_keys_only(password_hash.map(Password::Hash), &options)?;
+        let NewAccount { name, password_hash, enabled, quota_bytes, quota_files, settings, keys } = account.clone();
+        let settings = self.changed_account_settings(&[], &settings)?;
+        let password = self.password_unless_keys_only(password_hash.map(Password::Hash), &settings)?;
         let (created_ms, version) = (self.header.clock_ms, self.next_version());
         let row =
-            Account { name: name.clone(), password, enabled, quota_bytes, quota_files, options, created_ms, version };
+            Account { name: name.clone(), password, enabled, quota_bytes, quota_files, settings, created_ms, version };
         self.accounts.insert(row);
         for key in keys {
             self.change_ssh_access(&name, &SshAccessChange::PutKey(key), now_ms)?;

@@ -1,14 +1,14 @@
 //! Adding, changing and removing accounts.
 
 use crate::account::Account;
-use crate::account_option::{AccountOption, AccountOptions};
+use crate::account_settings::{AccountSettings, StoredSetting};
 use crate::command::PutAccount;
 use crate::folder::Folder;
 use crate::formats::Feature;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::password::Password;
-use crate::shared_folder::Place;
+use crate::shared_folder::OwnedPath;
 use crate::state::State;
 
 pub(super) fn check_version(expected: Option<u64>, actual: u64) -> Result<(), Rejection> {
@@ -20,16 +20,16 @@ pub(super) fn check_version(expected: Option<u64>, actual: u64) -> Result<(), Re
 
 impl State {
     pub(super) fn put_account(&mut self, command: &PutAccount) -> Result<Outcome, Rejection> {
-        let PutAccount { name, password, enabled, quota_bytes, quota_files, options, expected_version, now_ms } =
+        let PutAccount { name, password, enabled, quota_bytes, quota_files, settings, expected_version, now_ms } =
             command;
         let old = self.accounts.get(name).cloned();
-        let options = self.changed_account_options(old.as_ref().map_or(&[], |old| &old.options), options)?;
+        let settings = self.changed_account_settings(old.as_ref().map_or(&[], |old| &old.settings), settings)?;
         check_version(*expected_version, old.as_ref().map_or(0, |account| account.version))?;
         let password = password.clone().or_else(|| Some(old.as_ref()?.password.clone()));
-        let password = self.password_unless_keys_only(password, &options)?;
+        let password = self.password_unless_keys_only(password, &settings)?;
         // Earlier releases allowed two accounts with similar names.
         if old.is_none()
-            && self.formats().has(Feature::AccountOptions)
+            && self.formats().has(Feature::AccountSettings)
             && let Some(similar) = self.account_named(name)
         {
             return Err(Rejection::SimilarAccount { name: similar.name.clone() });
@@ -42,7 +42,7 @@ impl State {
             enabled: enabled.unwrap_or(old.is_none_or(|old| old.enabled)),
             quota_bytes: quota_bytes.unwrap_or(old.and_then(|old| old.quota_bytes)),
             quota_files: quota_files.unwrap_or(old.and_then(|old| old.quota_files)),
-            options,
+            settings,
             created_ms: old.map_or(self.header.clock_ms, |old| old.created_ms),
             version: self.next_version(),
         };
@@ -54,25 +54,25 @@ impl State {
         Ok(Outcome::Version(version))
     }
 
-    pub(super) fn changed_account_options(
+    pub(super) fn changed_account_settings(
         &self,
-        options: &[AccountOption],
-        changes: &[AccountOption],
-    ) -> Result<Vec<AccountOption>, Rejection> {
+        settings: &[StoredSetting],
+        changes: &[StoredSetting],
+    ) -> Result<Vec<StoredSetting>, Rejection> {
         // Only groups share folders.
-        if changes.iter().any(|option| matches!(option, AccountOption::SharedFolders(_))) {
+        if changes.iter().any(|setting| matches!(setting, StoredSetting::SharedFolders(_))) {
             return Err(Rejection::NestedCommand);
         }
-        self.changed_options(options, changes)
+        self.changed_settings(settings, changes)
     }
 
-    /// Requires a password, unless these options limit the account to keys.
+    /// Requires a password, unless these settings limit the account to keys.
     pub(super) fn password_unless_keys_only(
         &self,
         password: Option<Password>,
-        options: &[AccountOption],
+        settings: &[StoredSetting],
     ) -> Result<Password, Rejection> {
-        let none = || AccountOptions::of(options, self).is_keys_only().then_some(Password::None);
+        let none = || AccountSettings::of(settings, self).is_keys_only().then_some(Password::None);
         password.or_else(none).ok_or(Rejection::PasswordMissing)
     }
 
@@ -82,8 +82,8 @@ impl State {
         let quota = |limit: Option<u64>| limit.map_or_else(|| "-".to_owned(), |limit| limit.to_string());
         let state = if row.enabled { "enabled" } else { "disabled" };
         let (bytes, files) = (quota(row.quota_bytes), quota(row.quota_files));
-        let options = self.options_of(name).in_words();
-        Some(format!("{state}, quota {bytes} bytes, {files} files, version {}{options}", row.version))
+        let settings = self.settings_of(name).in_words();
+        Some(format!("{state}, quota {bytes} bytes, {files} files, version {}{settings}", row.version))
     }
 
     pub(super) fn remove_account(&mut self, name: &AccountName) -> Result<Outcome, Rejection> {
@@ -93,7 +93,7 @@ impl State {
         if self.usage(name).files > 0 {
             return Err(Rejection::AccountNotEmpty { name: name.clone() });
         }
-        let top = Place { owner: name.clone(), path: "".into() };
+        let top = OwnedPath { owner: name.clone(), path: "".into() };
         self.check_unshared(&top)?;
         // Leftover ordered events would block those of a later account with this name, which cannot see them.
         if let Some(event) = self.queue.ordered_event_of(name) {

@@ -19,7 +19,7 @@ use super::accounts::check_version;
 use super::ssh;
 
 /// A command's operation and subject, as text.
-pub(super) struct Deed {
+pub(super) struct AuditAction {
     operation: String,
     subject: String,
 }
@@ -27,8 +27,8 @@ pub(super) struct Deed {
 /// The user, and how they logged in.
 pub(super) type Author<'a> = (&'a Origin, &'a str);
 
-pub(super) fn deed(operation: &str, subject: impl ToString) -> Option<Deed> {
-    Some(Deed { operation: operation.to_owned(), subject: subject.to_string() })
+pub(super) fn audit_action(operation: &str, subject: impl ToString) -> Option<AuditAction> {
+    Some(AuditAction { operation: operation.to_owned(), subject: subject.to_string() })
 }
 
 fn of_node(name: &str, node: Option<NodeId>) -> String {
@@ -82,10 +82,10 @@ impl State {
             self.check_formats(command)?;
             return self.import_accounts(by, *import, *parts, now_ms);
         }
-        let deed = described(command).ok_or(Rejection::NestedCommand)?;
+        let audit_action = described(command).ok_or(Rejection::NestedCommand)?;
         if let Command::RecordOperation { before, after, .. } = command {
             self.advance_clock(now_ms);
-            self.write_audit(by, deed, [before.clone(), after.clone()]);
+            self.write_audit(by, audit_action, [before.clone(), after.clone()]);
             return Ok(Outcome::Done);
         }
         if self.repeats_key(command) && self.formats().has(Feature::Limits) {
@@ -101,14 +101,14 @@ impl State {
         }
         self.advance_clock(now_ms);
         let after = self.shown(command);
-        self.write_audit(by, deed, [before, after]);
+        self.write_audit(by, audit_action, [before, after]);
         Ok(outcome)
     }
 
     pub(super) fn write_audit(
         &mut self,
         (origin, credential): Author<'_>,
-        deed: Deed,
+        audit_action: AuditAction,
         [before, after]: [Option<String>; 2],
     ) {
         let origin = Origin { who: shortened(origin.who.clone()), remote: shortened(origin.remote.clone()) };
@@ -116,8 +116,8 @@ impl State {
             id: AuditId(0),
             at_ms: 0,
             origin,
-            operation: shortened(deed.operation),
-            subject: shortened(deed.subject),
+            operation: shortened(audit_action.operation),
+            subject: shortened(audit_action.subject),
             before: before.map(shortened),
             after: after.map(shortened),
             credential: Some(shortened(credential.to_owned())),
@@ -307,72 +307,76 @@ fn in_ranges(events: &[EventId]) -> String {
 }
 
 /// Describes a user's command. `None` for commands that only nodes propose.
-fn described(command: &Command) -> Option<Deed> {
+fn described(command: &Command) -> Option<AuditAction> {
     use Command as C;
     match command {
-        C::CreateJoinToken { .. } => deed("join-token.create", ""),
-        C::AdmitMember(AdmitMember { name, .. }) => deed("member.admit", name),
-        C::RemoveMember { node, .. } => deed("member.remove", format!("node {node}")),
-        C::MoveMember { node, .. } => deed("member.move", format!("node {node}")),
-        C::SetParameter { name, node, .. } => deed("parameter.set", of_node(name, *node)),
-        C::SetParameters { changes, .. } => deed("parameter.import", format!("{} parameters", changes.len())),
-        C::PutAccount(put) if put.password.is_some() => deed("account.put-with-password", &put.name),
-        C::PutAccount(put) => deed("account.put", &put.name),
-        C::PutPartnerGroup(PutPartnerGroup { name, .. }) => deed("group.put", name),
-        C::RemovePartnerGroup { name, .. } => deed("group.remove", name),
-        C::PutIntegration { name, .. } => deed("integration.put", name),
-        C::RemoveIntegration { name, .. } => deed("integration.remove", name),
-        C::RemoveAccount { name } => deed("account.remove", name.as_str()),
-        C::PutAdministrator { name, .. } | C::PutDelegate { name, .. } => deed("administrator.put", name.as_str()),
-        C::AddAdministratorCertificate(add) => deed("administrator-certificate.add", &add.administrator),
+        C::CreateJoinToken { .. } => audit_action("join-token.create", ""),
+        C::AdmitMember(AdmitMember { name, .. }) => audit_action("member.admit", name),
+        C::RemoveMember { node, .. } => audit_action("member.remove", format!("node {node}")),
+        C::MoveMember { node, .. } => audit_action("member.move", format!("node {node}")),
+        C::SetParameter { name, node, .. } => audit_action("parameter.set", of_node(name, *node)),
+        C::SetParameters { changes, .. } => audit_action("parameter.import", format!("{} parameters", changes.len())),
+        C::PutAccount(put) if put.password.is_some() => audit_action("account.put-with-password", &put.name),
+        C::PutAccount(put) => audit_action("account.put", &put.name),
+        C::PutPartnerGroup(PutPartnerGroup { name, .. }) => audit_action("group.put", name),
+        C::RemovePartnerGroup { name, .. } => audit_action("group.remove", name),
+        C::PutIntegration { name, .. } => audit_action("integration.put", name),
+        C::RemoveIntegration { name, .. } => audit_action("integration.remove", name),
+        C::RemoveAccount { name } => audit_action("account.remove", name.as_str()),
+        C::PutAdministrator { name, .. } | C::PutDelegate { name, .. } => {
+            audit_action("administrator.put", name.as_str())
+        }
+        C::AddAdministratorCertificate(add) => audit_action("administrator-certificate.add", &add.administrator),
         C::RemoveAdministratorCertificate { administrator, .. } => {
-            deed("administrator-certificate.remove", administrator)
+            audit_action("administrator-certificate.remove", administrator)
         }
-        C::RemoveAdministrator { name } => deed("administrator.remove", name.as_str()),
-        C::SetAdministratorEnabled { name, is_enabled: true, .. } => deed("administrator.enable", name),
-        C::SetAdministratorEnabled { name, .. } => deed("administrator.disable", name),
-        C::RemoveFile { account, path, .. } => deed("file.delete", format!("{path} of {account}")),
-        C::ResubmitTransfer { transfer, .. } => deed("transfer.resubmit", format!("transfer {transfer}")),
-        C::PutRoute { account, .. } => deed("route.put", account.as_str()),
-        C::PutKindRoute { account, kind, .. } => deed("route.put", format!("{} of {account}", kind.as_str())),
-        C::FireSchedule { account, kind, .. } => deed("schedule.run", format!("{kind} of {account}")),
-        C::EndQuarantine { blob, releases: true } => deed("quarantine.release", blob),
-        C::EndQuarantine { blob, .. } => deed("quarantine.delete", blob),
-        C::SetLane { lane, .. } => deed("lane.set", lane),
+        C::RemoveAdministrator { name } => audit_action("administrator.remove", name.as_str()),
+        C::SetAdministratorEnabled { name, is_enabled: true, .. } => audit_action("administrator.enable", name),
+        C::SetAdministratorEnabled { name, .. } => audit_action("administrator.disable", name),
+        C::RemoveFile { account, path, .. } => audit_action("file.delete", format!("{path} of {account}")),
+        C::ResubmitTransfer { transfer, .. } => audit_action("transfer.resubmit", format!("transfer {transfer}")),
+        C::PutRoute { account, .. } => audit_action("route.put", account.as_str()),
+        C::PutKindRoute { account, kind, .. } => audit_action("route.put", format!("{} of {account}", kind.as_str())),
+        C::FireSchedule { account, kind, .. } => audit_action("schedule.run", format!("{kind} of {account}")),
+        C::EndQuarantine { blob, releases: true } => audit_action("quarantine.release", blob),
+        C::EndQuarantine { blob, .. } => audit_action("quarantine.delete", blob),
+        C::SetLane { lane, .. } => audit_action("lane.set", lane),
         C::ChangeEvents { events, action, .. } => {
-            deed(action_name(action), format!("{} events: {}", events.len(), in_ranges(events)))
+            audit_action(action_name(action), format!("{} events: {}", events.len(), in_ranges(events)))
         }
-        C::TrustAuthority { authority } => deed("authority.trust", &authority.fingerprint),
+        C::TrustAuthority { authority } => audit_action("authority.trust", &authority.fingerprint),
         C::ReplaceAuthority { authority, node, .. } => {
-            deed("authority.replace", format!("{} of node {node}", authority.fingerprint))
+            audit_action("authority.replace", format!("{} of node {node}", authority.fingerprint))
         }
-        C::DistrustAuthority { fingerprint, .. } => deed("authority.remove", fingerprint),
-        C::RevokeCertificate { serial, subject, .. } => deed("certificate.revoke", format!("{serial} ({subject})")),
+        C::DistrustAuthority { fingerprint, .. } => audit_action("authority.remove", fingerprint),
+        C::RevokeCertificate { serial, subject, .. } => {
+            audit_action("certificate.revoke", format!("{serial} ({subject})"))
+        }
         C::SetTransactionManager { node, is_stopped, .. } => {
             let operation = if *is_stopped { "transaction-manager.stop" } else { "transaction-manager.start" };
-            deed(operation, node.map_or_else(|| "all nodes".to_owned(), |node| format!("node {node}")))
+            audit_action(operation, node.map_or_else(|| "all nodes".to_owned(), |node| format!("node {node}")))
         }
         C::SetMemberLeaving { node, is_leaving, .. } => {
-            deed(if *is_leaving { "member.leave" } else { "member.keep" }, format!("node {node}"))
+            audit_action(if *is_leaving { "member.leave" } else { "member.keep" }, format!("node {node}"))
         }
-        C::RotateSecret { fingerprint, .. } => deed("secret.rotate", fingerprint),
-        C::FinishRotation { fingerprint, .. } => deed("secret.finish-rotation", fingerprint),
-        C::CreateApiToken(CreateApiToken { name, .. }) => deed("api-token.create", name),
-        C::RevokeApiToken { name } => deed("api-token.revoke", name),
-        C::OpenLoginSession(OpenLoginSession { administrator, .. }) => deed("session.open", administrator),
-        C::EndLoginSession { id } => deed("session.end", id),
-        C::EndPartnerSession { id } => deed("partner-session.end", id),
-        C::CancelUpload { account, id } => deed("upload.cancel", format!("{id} of {account}")),
-        C::UnlockAdministrator { name } => deed("administrator.unlock", name),
-        C::EnrolSecondFactor { name, .. } => deed("second-factor.enrol", name),
-        C::ConfirmSecondFactor { name, .. } => deed("second-factor.confirm", name),
-        C::RemoveSecondFactor { name } => deed("second-factor.reset", name),
-        C::RecordOperation { operation, subject, .. } => deed(operation, subject),
-        C::ChangeSshAccess { account, change, .. } => ssh::deed_of_access(account, change),
-        C::ChangeSshHostKeys { change, .. } => ssh::deed_of_host_keys(change),
-        C::ChangeAcmeCertificate { alias, change: AcmeChange::Configure(_), .. } => deed("acme.put", alias),
-        C::ChangeAcmeCertificate { alias, change: AcmeChange::Renew, .. } => deed("acme.renew", alias),
-        C::ChangeAcmeCertificate { alias, change: AcmeChange::Forget, .. } => deed("acme.remove", alias),
+        C::RotateSecret { fingerprint, .. } => audit_action("secret.rotate", fingerprint),
+        C::FinishRotation { fingerprint, .. } => audit_action("secret.finish-rotation", fingerprint),
+        C::CreateApiToken(CreateApiToken { name, .. }) => audit_action("api-token.create", name),
+        C::RevokeApiToken { name } => audit_action("api-token.revoke", name),
+        C::OpenLoginSession(OpenLoginSession { administrator, .. }) => audit_action("session.open", administrator),
+        C::EndLoginSession { id } => audit_action("session.end", id),
+        C::EndPartnerSession { id } => audit_action("partner-session.end", id),
+        C::CancelUpload { account, id } => audit_action("upload.cancel", format!("{id} of {account}")),
+        C::UnlockAdministrator { name } => audit_action("administrator.unlock", name),
+        C::EnrolSecondFactor { name, .. } => audit_action("second-factor.enrol", name),
+        C::ConfirmSecondFactor { name, .. } => audit_action("second-factor.confirm", name),
+        C::RemoveSecondFactor { name } => audit_action("second-factor.reset", name),
+        C::RecordOperation { operation, subject, .. } => audit_action(operation, subject),
+        C::ChangeSshAccess { account, change, .. } => ssh::action_for_access(account, change),
+        C::ChangeSshHostKeys { change, .. } => ssh::action_for_host_keys(change),
+        C::ChangeAcmeCertificate { alias, change: AcmeChange::Configure(_), .. } => audit_action("acme.put", alias),
+        C::ChangeAcmeCertificate { alias, change: AcmeChange::Renew, .. } => audit_action("acme.renew", alias),
+        C::ChangeAcmeCertificate { alias, change: AcmeChange::Forget, .. } => audit_action("acme.remove", alias),
         _ => None,
     }
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::folder::Walk;
 use crate::ids::{BlobId, EventId, NodeId, TransferId, WorkerId};
 use crate::names::{AccountName, EventKey};
-use crate::shared_folder::Place;
+use crate::shared_folder::OwnedPath;
 use crate::state::State;
 use crate::work::StepReport;
 
@@ -156,7 +156,7 @@ impl State {
             while let Some(entry) = walk.next() {
                 let is_refused = |blob: BlobId| blobs.binary_search(&blob).is_ok() && self.is_held(blob);
                 if entry.file().is_some_and(|file| is_refused(file.blob)) {
-                    found.push(Place { owner: account.clone(), path: walk.path().to_owned().into() });
+                    found.push(OwnedPath { owner: account.clone(), path: walk.path().to_owned().into() });
                     visits = visits.saturating_sub(VISITS_PER_ITEM * walk.depth());
                 }
                 visits = visits.saturating_sub(1);

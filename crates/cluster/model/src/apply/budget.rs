@@ -5,7 +5,7 @@ use crate::file::TIME_MAX_MS;
 use crate::folder::{Entry, Extent, Folder};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
-use crate::shared_folder::Place;
+use crate::shared_folder::OwnedPath;
 use crate::state::{State, parameter_names};
 
 /// The default of [`parameter_names::MAX_FILES`].
@@ -65,7 +65,7 @@ impl State {
 
     /// Checks that the owner of a place has room for `added` and for any missing parent folders. The entry that is there now does not
     /// count.
-    pub(super) fn check_budget(&self, at: &Place<'_>, added: Footprint) -> Result<(), Rejection> {
+    pub(super) fn check_budget(&self, at: &OwnedPath<'_>, added: Footprint) -> Result<(), Rejection> {
         let old = self.footprint(&at.owner);
         let made = Footprint { folders: self.missing_folders(at).unwrap_or(0), ..Footprint::default() };
         let replaced = self.entry_at(at).map(Footprint::of).unwrap_or_default();
@@ -73,7 +73,7 @@ impl State {
     }
 
     /// Counts the missing parent folders of a place. If a file is in the way, the error is the number of path components after that file.
-    pub(super) fn missing_folders(&self, at: &Place<'_>) -> Result<u64, usize> {
+    pub(super) fn missing_folders(&self, at: &OwnedPath<'_>) -> Result<u64, usize> {
         let Some((folders, _)) = at.path.rsplit_once('/') else { return Ok(0) };
         let (mut folder, mut names) = (self.files.top(&at.owner), folders.split('/'));
         while let Some(name) = names.next() {
@@ -93,7 +93,7 @@ impl State {
         account: &AccountName,
         path: &FilePath,
         below: Option<&Folder>,
-        from: Option<&Place<'_>>,
+        from: Option<&OwnedPath<'_>>,
     ) -> Result<(), Rejection> {
         if !self.has_limits() {
             return Ok(());

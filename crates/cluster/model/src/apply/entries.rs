@@ -8,14 +8,14 @@ use crate::event::FileSubject;
 use crate::feed::TransferChange;
 use crate::file::{FileRecord, Properties, property_bytes};
 use crate::file_names::NameBound;
-use crate::folder::{Entry, Folder, Keeping};
+use crate::folder::{Entry, Folder, FolderMode};
 use crate::ids::TransferId;
 use crate::names::{AccountName, FilePath, LaneName};
 use crate::outcome::{Outcome, Rejection};
 use crate::recount::Change;
 use crate::route::Route;
 use crate::selector::Arrival;
-use crate::shared_folder::Place;
+use crate::shared_folder::OwnedPath;
 use crate::state::State;
 use crate::transfer::TransferState;
 
@@ -23,8 +23,8 @@ use super::budget::Footprint;
 
 impl State {
     /// The folder storage mode that currently applies to changes.
-    pub(super) fn keeping(&self) -> Keeping {
-        if self.has_folders() { Keeping::Since(self.header.clock_ms) } else { Keeping::ByFiles }
+    pub(super) fn keeping(&self) -> FolderMode {
+        if self.has_folders() { FolderMode::Since(self.header.clock_ms) } else { FolderMode::ByFiles }
     }
 
     pub(super) fn check_open(&self, account: &AccountName) -> Result<(), Rejection> {
@@ -100,7 +100,7 @@ impl State {
     }
 
     /// Inserts an entry, or removes it with everything below it. Returns the previous entry.
-    pub(super) fn replace(&mut self, at: &Place<'_>, entry: Option<Entry>) -> Option<Entry> {
+    pub(super) fn replace(&mut self, at: &OwnedPath<'_>, entry: Option<Entry>) -> Option<Entry> {
         let keeping = self.keeping();
         let entry = entry.map(|entry| self.dated_after_former(at, entry));
         self.files.replace(&at.owner, &at.path, entry, keeping)
@@ -108,7 +108,7 @@ impl State {
 
     /// If a file replaces another one with the same timestamp in whole seconds, it is dated to the next second. Otherwise a client that
     /// asks for changes since that second would never see it. The time is at most one second ahead of the clock.
-    fn dated_after_former(&self, at: &Place<'_>, entry: Entry) -> Entry {
+    fn dated_after_former(&self, at: &OwnedPath<'_>, entry: Entry) -> Entry {
         let (Some(new), Some(old)) = (entry.file(), self.entry_at(at).and_then(Entry::file)) else { return entry };
         let (new_s, old_s) = (new.modified_ms() / 1000, old.modified_ms() / 1000);
         let is_mistakable = (new_s..=new_s + 1).contains(&old_s) && new.client_modified_ms.is_none();
@@ -198,7 +198,7 @@ impl State {
         &self,
         account: &AccountName,
         to: &FilePath,
-        (old, new): (&Place<'_>, &Place<'_>),
+        (old, new): (&OwnedPath<'_>, &OwnedPath<'_>),
         entry: &Entry,
         replaces: Replaces,
     ) -> Result<bool, Rejection> {
@@ -216,7 +216,7 @@ impl State {
     }
 
     /// Checks that the account that receives the entry has room for it.
-    pub(super) fn check_room_of(&self, at: &Place<'_>, entry: &Entry) -> Result<(), Rejection> {
+    pub(super) fn check_room_of(&self, at: &OwnedPath<'_>, entry: &Entry) -> Result<(), Rejection> {
         let (account, new) = (&at.owner, entry.usage());
         let former = self.entry_at(at).map(Entry::usage).unwrap_or_default();
         let usage = self.usage(account).plus(new).minus(former);

@@ -9,12 +9,12 @@ use crate::feed::TransferChange;
 use crate::file::{BlobRecord, FileRecord};
 use crate::folder::Entry;
 use crate::ids::{BlobId, EventId, NodeId, Sha256, TransferId};
+use crate::interned::Shared;
 use crate::journal::EventEnd;
 use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
 use crate::outcome::{Outcome, Rejection};
 use crate::selector::Arrival;
-use crate::shared::Shared;
-use crate::shared_folder::Place;
+use crate::shared_folder::OwnedPath;
 use crate::state::{State, parameter_names};
 use crate::transfer::{Transfer, TransferState};
 
@@ -378,7 +378,7 @@ impl State {
         self.drop_file_at(&self.place(account, path.as_str()));
     }
 
-    pub(super) fn drop_file_at(&mut self, at: &Place<'_>) {
+    pub(super) fn drop_file_at(&mut self, at: &OwnedPath<'_>) {
         if let Some(file) = self.replace(at, None).as_ref().and_then(Entry::file) {
             self.release_content(file.blob);
         }

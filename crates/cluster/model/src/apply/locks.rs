@@ -5,7 +5,7 @@ use crate::limits::Limits;
 use crate::lock::{Lock, LockToken};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
-use crate::shared_folder::Place;
+use crate::shared_folder::OwnedPath;
 use crate::state::State;
 
 /// The maximum number of expired locks that one tick removes.
@@ -77,7 +77,7 @@ impl State {
     }
 
     /// Drops the locks at and below a path that was removed or replaced.
-    pub(super) fn drop_locks_within(&mut self, at: &Place<'_>) {
+    pub(super) fn drop_locks_within(&mut self, at: &OwnedPath<'_>) {
         for token in self.locks.within(&at.owner, &at.path) {
             self.locks.remove(&(at.owner.clone(), token));
         }

@@ -108,7 +108,7 @@ impl State {
                 | C::SealIntegration { .. }
                 | C::DirectoryAnswered { .. }
                 | C::NoteSite { .. }
-        ) || matches!(command, C::PutAccount(put) if !put.options.is_empty())
+        ) || matches!(command, C::PutAccount(put) if !put.settings.is_empty())
             || command.needs_transfer_notes();
         if command.needs_folders() || command.needs_automation() || command.needs_attempts() || makes_new_rows {
             self.check_formats(command)?;

@@ -1,56 +1,56 @@
-//! Options for accounts and account groups.
+//! Settings for accounts and account groups.
 
 use std::sync::Arc;
 
-use crate::account_option::{AccountOption, OPTIONS_MAX_BYTES, changed};
+use crate::account_settings::{SETTINGS_MAX_BYTES, StoredSetting, changed};
 use crate::command::PutPartnerGroup;
 use crate::folder::{Entry, Folder};
 use crate::names::GroupName;
 use crate::outcome::{Outcome, Rejection};
-use crate::shared_folder::{Place, SharedFolder};
+use crate::shared_folder::{OwnedPath, SharedFolder};
 use crate::state::State;
 
 use super::accounts::check_version;
 
 impl State {
-    /// Applies a change to the options and validates the result.
-    pub(super) fn changed_options(
+    /// Applies a change to the settings and validates the result.
+    pub(super) fn changed_settings(
         &self,
-        options: &[AccountOption],
-        changes: &[AccountOption],
-    ) -> Result<Vec<AccountOption>, Rejection> {
-        let options = changed(options, changes);
-        if options.iter().map(AccountOption::text_bytes).sum::<usize>() > OPTIONS_MAX_BYTES {
-            return Err(Rejection::AccountOptionsTooLong { limit: OPTIONS_MAX_BYTES as u64 });
+        settings: &[StoredSetting],
+        changes: &[StoredSetting],
+    ) -> Result<Vec<StoredSetting>, Rejection> {
+        let settings = changed(settings, changes);
+        if settings.iter().map(StoredSetting::text_bytes).sum::<usize>() > SETTINGS_MAX_BYTES {
+            return Err(Rejection::AccountSettingsTooLong { limit: SETTINGS_MAX_BYTES as u64 });
         }
-        for option in changes {
-            if let AccountOption::HoldUntilScanned(Some(name)) = option
+        for setting in changes {
+            if let StoredSetting::HoldUntilScanned(Some(name)) = setting
                 && self.integrations.get(name).is_none_or(|row| row.kind != crate::Integration::SCANNER)
             {
                 return Err(Rejection::NoSuchScanner { name: name.clone() });
             }
         }
-        for option in &options {
-            if let AccountOption::Groups(groups) = option
+        for setting in &settings {
+            if let StoredSetting::Groups(groups) = setting
                 && let Some(missing) = groups.iter().find(|group| !self.partner_groups.contains(group))
             {
                 return Err(Rejection::NoSuchGroup { name: missing.clone() });
             }
         }
-        Ok(options)
+        Ok(settings)
     }
 
     pub(super) fn put_partner_group(&mut self, command: &PutPartnerGroup) -> Result<Outcome, Rejection> {
-        let PutPartnerGroup { name, options, quota_bytes, quota_files, expected_version, now_ms } = command;
+        let PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms } = command;
         let mut group = self.partner_groups.get(name).cloned().unwrap_or_default();
         check_version(*expected_version, group.version)?;
         // Groups cannot be nested, which would add another level to every lookup.
-        if options.iter().any(|option| matches!(option, AccountOption::Groups(_))) {
+        if settings.iter().any(|setting| matches!(setting, StoredSetting::Groups(_))) {
             return Err(Rejection::NestedCommand);
         }
-        group.options = self.changed_options(&group.options, options)?;
-        let folders = options.iter().flat_map(|option| match option {
-            AccountOption::SharedFolders(folders) => folders.as_slice(),
+        group.settings = self.changed_settings(&group.settings, settings)?;
+        let folders = settings.iter().flat_map(|setting| match setting {
+            StoredSetting::SharedFolders(folders) => folders.as_slice(),
             _ => &[],
         });
         folders.clone().try_for_each(|folder| self.check_shared_folder(folder))?;
@@ -82,7 +82,7 @@ impl State {
 
     /// Call [`State::check_shared_folder`] first.
     fn make_shared_folder(&mut self, shared: &SharedFolder) {
-        let at = Place { owner: shared.owner.clone(), path: shared.folder.as_str().into() };
+        let at = OwnedPath { owner: shared.owner.clone(), path: shared.folder.as_str().into() };
         if self.entry_at(&at).is_none() {
             let folder = Entry::Folder(Arc::new(Folder::new(self.keeping())));
             self.replace(&at, Some(folder));
@@ -108,7 +108,7 @@ impl State {
         let group = self.partner_groups.get(name)?;
         let quota = |limit: Option<u64>| limit.map_or_else(|| "-".to_owned(), |limit| limit.to_string());
         let (bytes, files) = (quota(group.quota_bytes), quota(group.quota_files));
-        let options = self.options_of_group(group).in_words();
-        Some(format!("quota {bytes} bytes, {files} files, version {}{options}", group.version))
+        let settings = self.settings_of_group(group).in_words();
+        Some(format!("quota {bytes} bytes, {files} files, version {}{settings}", group.version))
     }
 }

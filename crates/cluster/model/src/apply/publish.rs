@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use crate::event::{EventHeader, EventKind, EventOptions, EventRecord, EventState, Subject};
 use crate::ids::{EventId, NodeId};
+use crate::interned::Shared;
 use crate::journal::{EventEnd, JournalEntry, JournalHeader};
 use crate::names::{AccountName, KindName, KindPattern, LaneName};
 use crate::new_event::NewEvent;
 use crate::outcome::{Outcome, Publication, Rejection};
 use crate::queue::{Arrivals, QueueBounds};
 use crate::route::Route;
-use crate::shared::Shared;
 use crate::state::{State, parameter_names};
 
 /// The journal's size limit, regardless of the number of events.
@@ -24,7 +24,7 @@ struct Destination {
 }
 
 /// The rows for a command's events, which are inserted into the tables together.
-struct Arriving {
+struct NewEventRows {
     ready: Arrivals,
     events: Vec<EventRecord>,
     entries: Vec<JournalEntry>,
@@ -47,7 +47,7 @@ impl State {
         self.advance_clock(now_ms);
         let bounds = self.queue_bounds();
         let mut destination: Option<Destination> = None;
-        let mut arriving = Arriving {
+        let mut arriving = NewEventRows {
             ready: Arrivals::default(),
             events: Vec::with_capacity(events.len()),
             entries: Vec::with_capacity(events.len()),
@@ -116,7 +116,7 @@ impl State {
         new: &NewEvent,
         to: &Destination,
         bounds: QueueBounds,
-        arriving: &mut Arriving,
+        arriving: &mut NewEventRows,
     ) -> Result<Publication, Rejection> {
         if let Some(event) = new.idempotency_key.as_ref().and_then(|key| self.remembered(account, key)) {
             self.header.totals.events_repeated += 1;
@@ -150,7 +150,7 @@ impl State {
         Ok(Publication::New(id))
     }
 
-    fn enqueue(&mut self, id: EventId, new: &NewEvent, header: &Shared<EventHeader>, arriving: &mut Arriving) {
+    fn enqueue(&mut self, id: EventId, new: &NewEvent, header: &Shared<EventHeader>, arriving: &mut NewEventRows) {
         let created_ms = self.header.clock_ms;
         let not_before_ms = new.not_before_ms.unwrap_or(0);
         let of_key = |key| self.queue.of_key(&header.account, key).next();

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use crate::action::ActionKind;
 use crate::event::EventRecord;
-use crate::file_names::{DeliveryId, KnownName, NameBound, NamePlace};
+use crate::file_names::{DeliveryId, KnownName, NameBound, NameScope};
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
@@ -75,7 +75,7 @@ impl State {
         for (position, path) in (first..u32::MAX).zip(paths).filter(|(position, _)| *position >= done) {
             let transfer = self.transfer_at(event, position).ok_or(Rejection::ConditionFailed)?;
             let delivery = DeliveryId { event: event.id, step, position };
-            let place = NamePlace::Site { site: site.to_owned(), delivery, sent_ms: None };
+            let place = NameScope::Site { site: site.to_owned(), delivery, sent_ms: None };
             names.push((transfer, KnownName { path: path.clone(), place }));
         }
         self.send_names(event.id, names.into_iter());

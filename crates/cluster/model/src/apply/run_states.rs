@@ -8,9 +8,9 @@ use crate::feed::TransferChange;
 use crate::ids::{BlobId, EventId, Sha256, TransferId};
 use crate::names::{AccountName, FilePath};
 use crate::route_run::RunNotes;
-use crate::standing::OtherRun;
 use crate::state::State;
 use crate::transfer::{Protocol, Transfer, TransferState};
+use crate::transfer_status::OtherRun;
 use crate::work::StepResult;
 
 use super::transfer_notes::TransferNote;

@@ -5,7 +5,7 @@ use crate::outcome::{Outcome, Rejection};
 use crate::ssh::{PartnerFactor, SSH_KEY_MAX_BYTES, SSH_KEYS_MAX, SshAccessChange, SshHostKeyChange, SshKey};
 use crate::state::State;
 
-use super::audit::{Deed, deed};
+use super::audit::{AuditAction, audit_action};
 
 /// One key for each algorithm that clients support, plus room for new ones.
 const HOST_KEYS_MAX: usize = 16;
@@ -138,21 +138,23 @@ impl State {
 }
 
 /// Describes a user's change for the audit log.
-pub(super) fn deed_of_access(account: &AccountName, change: &SshAccessChange) -> Option<Deed> {
+pub(super) fn action_for_access(account: &AccountName, change: &SshAccessChange) -> Option<AuditAction> {
     match change {
-        SshAccessChange::PutKey(key) => deed("ssh-key.put", format!("{} of {account}", key.fingerprint)),
-        SshAccessChange::RemoveKey { fingerprint } => deed("ssh-key.remove", format!("{fingerprint} of {account}")),
-        SshAccessChange::EnrolFactor { .. } => deed("partner-factor.enrol", account),
-        SshAccessChange::SpendCode { .. } => deed("partner-factor.confirm", account),
-        SshAccessChange::RemoveFactor => deed("partner-factor.remove", account),
+        SshAccessChange::PutKey(key) => audit_action("ssh-key.put", format!("{} of {account}", key.fingerprint)),
+        SshAccessChange::RemoveKey { fingerprint } => {
+            audit_action("ssh-key.remove", format!("{fingerprint} of {account}"))
+        }
+        SshAccessChange::EnrolFactor { .. } => audit_action("partner-factor.enrol", account),
+        SshAccessChange::SpendCode { .. } => audit_action("partner-factor.confirm", account),
+        SshAccessChange::RemoveFactor => audit_action("partner-factor.remove", account),
         SshAccessChange::SealFactor { .. } => None,
     }
 }
 
-pub(super) fn deed_of_host_keys(change: &SshHostKeyChange) -> Option<Deed> {
+pub(super) fn action_for_host_keys(change: &SshHostKeyChange) -> Option<AuditAction> {
     match change {
-        SshHostKeyChange::Put(key) => deed("ssh-host-key.put", &key.algorithm),
-        SshHostKeyChange::Remove { algorithm } => deed("ssh-host-key.remove", algorithm),
+        SshHostKeyChange::Put(key) => audit_action("ssh-host-key.put", &key.algorithm),
+        SshHostKeyChange::Remove { algorithm } => audit_action("ssh-host-key.remove", algorithm),
         SshHostKeyChange::Begin(_) | SshHostKeyChange::Seal { .. } => None,
     }
 }

@@ -7,9 +7,9 @@ use crate::file_names::{DeliveryId, KnownName, NameBound};
 use crate::formats::Feature;
 use crate::ids::{EventId, TransferId};
 use crate::names::AccountName;
-use crate::standing::OtherRun;
 use crate::state::State;
 use crate::transfer::TransferState;
+use crate::transfer_status::OtherRun;
 
 use super::backlog::Job;
 

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::account_option::AccountOption;
+use crate::account_settings::StoredSetting;
 use crate::administrator::AdministratorRole;
 use crate::ids::Sha256;
 use crate::login::{FactorProof, LoginSessionId};
@@ -22,8 +22,8 @@ pub struct PutAccount {
     pub quota_bytes: Option<Option<u64>>,
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::named::present")]
     pub quota_files: Option<Option<u64>>,
-    /// Each replaces the account's option of the same kind; an empty value removes it.
-    pub options: Vec<AccountOption>,
+    /// Each replaces the account's setting of the same kind; an empty value removes it.
+    pub settings: Vec<StoredSetting>,
     pub expected_version: Option<u64>,
     pub now_ms: u64,
 }
@@ -37,7 +37,7 @@ impl PutAccount {
             enabled: None,
             quota_bytes: None,
             quota_files: None,
-            options: Vec::new(),
+            settings: Vec::new(),
             expected_version: None,
             now_ms,
         }
@@ -53,7 +53,7 @@ pub struct NewAccount {
     pub enabled: bool,
     pub quota_bytes: Option<u64>,
     pub quota_files: Option<u64>,
-    pub options: Vec<AccountOption>,
+    pub settings: Vec<StoredSetting>,
     pub keys: Vec<SshKey>,
 }
 
@@ -63,12 +63,12 @@ impl std::fmt::Debug for NewAccount {
     }
 }
 
-/// Creates or updates a partner group. `None` keeps the current value; options are changed in the same way as an account's.
+/// Creates or updates a partner group. `None` keeps the current value; settings are changed in the same way as an account's.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PutPartnerGroup {
     pub name: GroupName,
-    pub options: Vec<AccountOption>,
+    pub settings: Vec<StoredSetting>,
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::named::present")]
     pub quota_bytes: Option<Option<u64>>,
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::named::present")]

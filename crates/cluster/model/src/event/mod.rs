@@ -11,16 +11,16 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use crate::ids::{BlobId, EventId, NodeId, SessionId, Sha256, TransferId};
+use crate::interned::Shared;
 use crate::names::{EventKey, FilePath, KindName, KindPattern};
 use crate::payload::Payload;
 use crate::route::Route;
-use crate::shared::Shared;
 use crate::work::StepReport;
 
 pub use header::EventHeader;
 pub(crate) use row::EventRow;
 pub(crate) use run::Run;
-pub use table::{EventTable, OfEvent};
+pub use table::{EventTable, KeyedByEvent};
 
 /// The kind of occurrence that an event reports.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -144,7 +144,7 @@ pub struct EventRecord {
     pub lost_leases: u32,
 }
 
-impl OfEvent for EventRecord {
+impl KeyedByEvent for EventRecord {
     fn event(&self) -> EventId {
         self.id
     }

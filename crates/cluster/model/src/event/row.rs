@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::event::{EventHeader, EventKind, EventOptions, EventRecord, EventState, Subject};
 use crate::ids::{EventId, LaneId, NodeId};
+use crate::interned::Shared;
 use crate::lane::Priority;
 use crate::names::AccountName;
 use crate::route::Route;
-use crate::shared::Shared;
 
 /// The field order defines the format. `R` is the route itself up to snapshot version 16, and its index in a list of routes after that.
 #[derive(Serialize, Deserialize)]

@@ -23,7 +23,7 @@ const BLOCK_IDS: u64 = 32;
 const SPARSE_FACTOR: usize = 4;
 
 /// A row that belongs to one event. Each event has at most one such row.
-pub trait OfEvent: Clone + Hash {
+pub trait KeyedByEvent: Clone + Hash {
     fn event(&self) -> EventId;
 }
 
@@ -45,7 +45,7 @@ impl<V> Default for EventTable<V> {
 }
 
 /// The position of the event's row in its block, or where it would be inserted.
-fn position<V: OfEvent>(block: &Block<V>, id: EventId) -> Result<usize, usize> {
+fn position<V: KeyedByEvent>(block: &Block<V>, id: EventId) -> Result<usize, usize> {
     let first = block.front().map_or(id, V::event).0;
     // If the block has no gaps, the position is the offset from the first id.
     let near = id.0.saturating_sub(first) as usize;
@@ -67,12 +67,12 @@ fn parts(run: Run) -> impl Iterator<Item = (u64, Run)> {
 }
 
 /// The positions of a run's rows in a block.
-fn rows_of<V: OfEvent>(block: &Block<V>, part: Run) -> Range<usize> {
+fn rows_of<V: KeyedByEvent>(block: &Block<V>, part: Run) -> Range<usize> {
     let place = |id| position(block, id).unwrap_or_else(|at| at);
     place(part.first)..place(part.end())
 }
 
-impl<V: OfEvent> EventTable<V> {
+impl<V: KeyedByEvent> EventTable<V> {
     pub fn get(&self, id: &EventId) -> Option<&V> {
         let block = self.blocks.get(&(id.0 / BLOCK_IDS))?;
         block.get(position(block, *id).ok()?)
@@ -233,7 +233,7 @@ mod tests {
     #[derive(Clone, Debug, PartialEq, Eq, Hash)]
     struct Row(EventId, u64);
 
-    impl OfEvent for Row {
+    impl KeyedByEvent for Row {
         fn event(&self) -> EventId {
             self.0
         }

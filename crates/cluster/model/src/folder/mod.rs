@@ -18,7 +18,7 @@ use crate::ordered_map::{Iter, OrderedMap};
 use crate::table::row_digest;
 
 pub(crate) use extent::Extent;
-pub(crate) use walk::{Dismantling, Walk};
+pub(crate) use walk::{OwnedBlobWalk, Walk};
 
 /// Trees up to this depth are dropped by plain recursion.
 const RECURSION_MAX: u32 = 16;
@@ -45,7 +45,7 @@ pub enum Entry {
 pub struct Folder {
     pub(crate) record: FolderRecord,
     entries: OrderedMap<Arc<str>, Entry>,
-    sums: Sums,
+    sums: FolderTotals,
     /// No path below is longer or deeper than this. The bound does not shrink when entries are removed, so it differs between nodes and is
     /// only an optimization.
     bound: Extent,
@@ -53,7 +53,7 @@ pub struct Folder {
 
 /// The totals of a folder's entries.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Sums {
+pub(crate) struct FolderTotals {
     pub(crate) usage: Usage,
     pub(crate) property_bytes: u64,
     digest: u64,
@@ -62,7 +62,7 @@ pub(crate) struct Sums {
 /// Whether folders exist in their own right, and which timestamp they get. If the cluster's formats have no folders, a folder has no
 /// metadata and exists only while it contains files. This is all that nodes on the previous release can store, and all nodes must agree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Keeping {
+pub(crate) enum FolderMode {
     ByFiles,
     Since(u64),
 }
@@ -99,27 +99,27 @@ impl Entry {
     }
 
     /// The entry's contribution to its folder's totals.
-    fn sums(&self, name: &str) -> Sums {
+    fn sums(&self, name: &str) -> FolderTotals {
         let digest = match self {
             Self::File(file) => row_digest(&name, &**file),
             Self::Folder(folder) => folder.digest_as(name),
         };
-        Sums { usage: self.usage(), property_bytes: self.property_bytes(), digest }
+        FolderTotals { usage: self.usage(), property_bytes: self.property_bytes(), digest }
     }
 }
 
 impl Folder {
-    pub(crate) fn new(keeping: Keeping) -> Self {
+    pub(crate) fn new(keeping: FolderMode) -> Self {
         let modified_ms = match keeping {
-            Keeping::ByFiles => 0,
-            Keeping::Since(now_ms) => now_ms,
+            FolderMode::ByFiles => 0,
+            FolderMode::Since(now_ms) => now_ms,
         };
         Self::of(FolderRecord { modified_ms, properties: None })
     }
 
     /// An empty folder.
     pub(crate) fn of(record: FolderRecord) -> Self {
-        Self { record, entries: OrderedMap::default(), sums: Sums::default(), bound: Extent::default() }
+        Self { record, entries: OrderedMap::default(), sums: FolderTotals::default(), bound: Extent::default() }
     }
 
     /// A shallow copy of the folder, without its entries.
@@ -173,7 +173,7 @@ impl Folder {
     }
 
     /// Inserts or removes the entry at a path, and returns the previous one. Creates missing parent folders.
-    pub(crate) fn replace(&mut self, path: &str, entry: Option<Entry>, keeping: Keeping) -> Option<Entry> {
+    pub(crate) fn replace(&mut self, path: &str, entry: Option<Entry>, keeping: FolderMode) -> Option<Entry> {
         let makes = entry.is_some();
         let replace = |folder: &mut Self, name: &str| {
             folder.touch(keeping);
@@ -190,7 +190,7 @@ impl Folder {
             folder.set(name, Some(entry));
             Some(answer)
         };
-        self.reach(path, (false, Keeping::Since(0)), change).flatten()
+        self.reach(path, (false, FolderMode::Since(0)), change).flatten()
     }
 
     /// Runs `act` on the folder that contains the path's last component. The folders along the way are detached from their parents and put
@@ -198,7 +198,7 @@ impl Folder {
     fn reach<R>(
         &mut self,
         path: &str,
-        (makes, keeping): (bool, Keeping),
+        (makes, keeping): (bool, FolderMode),
         act: impl FnOnce(&mut Self, &str) -> R,
     ) -> Option<R> {
         let Some((folders, last)) = path.rsplit_once('/') else { return Some(act(self, path)) };
@@ -214,7 +214,7 @@ impl Folder {
         let answer = taken.last_mut().filter(|_| is_reached).map(|(_, folder)| act(Arc::make_mut(folder), last));
         while let Some((name, folder)) = taken.pop() {
             let parent = taken.last_mut().map_or(&mut *self, |(_, folder)| Arc::make_mut(folder));
-            if keeping == Keeping::ByFiles && folder.is_empty() {
+            if keeping == FolderMode::ByFiles && folder.is_empty() {
                 parent.entries.remove(name);
             } else {
                 parent.put_back(name, Entry::Folder(folder));
@@ -238,8 +238,8 @@ impl Folder {
         }
     }
 
-    fn touch(&mut self, keeping: Keeping) {
-        if let Keeping::Since(now_ms) = keeping {
+    fn touch(&mut self, keeping: FolderMode) {
+        if let FolderMode::Since(now_ms) = keeping {
             self.record.modified_ms = now_ms;
         }
     }
@@ -295,7 +295,7 @@ impl Drop for Folder {
     }
 }
 
-impl Sums {
+impl FolderTotals {
     fn plus(self, other: Self) -> Self {
         Self {
             usage: self.usage.plus(other.usage),

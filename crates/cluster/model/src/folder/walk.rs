@@ -77,15 +77,15 @@ impl<'a> Iterator for Walk<'a> {
 /// Iterates over the blobs of a tree's files. Unlike a [`Walk`], it owns the tree, so it can pause between commands and free what it has
 /// visited.
 #[derive(Clone)]
-pub(crate) struct Dismantling(Vec<OrderedMap<Arc<str>, Entry>>);
+pub(crate) struct OwnedBlobWalk(Vec<OrderedMap<Arc<str>, Entry>>);
 
-impl Dismantling {
+impl OwnedBlobWalk {
     pub(crate) fn of(folder: &Folder) -> Self {
         Self(vec![folder.entries.clone()])
     }
 }
 
-impl Iterator for Dismantling {
+impl Iterator for OwnedBlobWalk {
     type Item = BlobId;
 
     fn next(&mut self) -> Option<BlobId> {

@@ -6,8 +6,8 @@ use super::HasOldForm;
 use super::integrations::OldIntegration;
 use super::routes::OldStep;
 use crate::{
-    AccountName, AccountOption, AdministratorRole, Command, EventAction, EventId, FileStored, GroupName, Integration,
-    IntegrationName, KindPattern, LaneName, Password, Priority, PutAccount, PutPartnerGroup, ResolveAnswer, StoreFile,
+    AccountName, AdministratorRole, Command, EventAction, EventId, FileStored, GroupName, Integration, IntegrationName,
+    KindPattern, LaneName, Password, Priority, PutAccount, PutPartnerGroup, ResolveAnswer, StoreFile, StoredSetting,
 };
 
 /// Declares the old commands. The number is the position of the variant in [`Command`], which precedes the fields in the log.
@@ -71,10 +71,10 @@ old_commands! {
     }
     68 FileStoredFor { account_created_ms: u64, file: Wrapped<14, FileStored> }
     70 StoreFile { account_created_ms: Option<u64>, client_modified_ms: Option<u64>, file: Wrapped<14, FileStored> }
-    85 PutAccountWith { account: Wrapped<9, OldPutAccount>, options: Vec<AccountOption> }
+    85 PutAccountWith { account: Wrapped<9, OldPutAccount>, settings: Vec<StoredSetting> }
     86 PutPartnerGroup {
         name: GroupName,
-        options: Vec<AccountOption>,
+        settings: Vec<StoredSetting>,
         quota_bytes: Option<Option<u64>>,
         quota_files: Option<Option<u64>>,
         expected_version: Option<u64>,
@@ -150,14 +150,15 @@ fn old_command(command: &Command) -> Option<OldCommand> {
             let (name, password_hash) = (put.name.clone(), hash(&put.password));
             let account =
                 OldPutAccount { name, password_hash, enabled, quota_bytes, quota_files, expected_version, now_ms };
-            match put.options.as_slice() {
+            match put.settings.as_slice() {
                 [] => OldCommand::PutAccount { account },
-                options => OldCommand::PutAccountWith { account: Wrapped(account), options: options.to_vec() },
+                settings => OldCommand::PutAccountWith { account: Wrapped(account), settings: settings.to_vec() },
             }
         }
         Command::PutPartnerGroup(ref put) => {
-            let PutPartnerGroup { name, options, quota_bytes, quota_files, expected_version, now_ms, .. } = put.clone();
-            OldCommand::PutPartnerGroup { name, options, quota_bytes, quota_files, expected_version, now_ms }
+            let PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms, .. } =
+                put.clone();
+            OldCommand::PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms }
         }
         Command::PutAdministrator { ref name, ref password, role, must_change_password, now_ms, .. } => {
             let (name, password_hash) = (name.clone(), hash(password));
@@ -195,16 +196,16 @@ fn old_command(command: &Command) -> Option<OldCommand> {
 impl From<OldCommand> for Command {
     fn from(old: OldCommand) -> Self {
         let password = |hash: Option<String>| hash.map(Password::from_old);
-        let put_account = |account: OldPutAccount, options| {
+        let put_account = |account: OldPutAccount, settings| {
             let OldPutAccount { name, enabled, quota_bytes, quota_files, expected_version, now_ms, .. } = account;
             let password = password(account.password_hash);
-            PutAccount { name, password, enabled, quota_bytes, quota_files, options, expected_version, now_ms }
+            PutAccount { name, password, enabled, quota_bytes, quota_files, settings, expected_version, now_ms }
         };
         match old {
             OldCommand::PutAccount { account } => Self::PutAccount(put_account(account, Vec::new())),
-            OldCommand::PutAccountWith { account, options } => Self::PutAccount(put_account(account.0, options)),
-            OldCommand::PutPartnerGroup { name, options, quota_bytes, quota_files, expected_version, now_ms } => {
-                let put = PutPartnerGroup { name, options, quota_bytes, quota_files, expected_version, now_ms };
+            OldCommand::PutAccountWith { account, settings } => Self::PutAccount(put_account(account.0, settings)),
+            OldCommand::PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms } => {
+                let put = PutPartnerGroup { name, settings, quota_bytes, quota_files, expected_version, now_ms };
                 Self::PutPartnerGroup(put)
             }
             OldCommand::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {

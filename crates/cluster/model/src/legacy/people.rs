@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 
 use super::HasOldForm;
 use crate::{
-    Account, AccountName, AccountOption, Administrator, AdministratorRole, DirectoryPerson, IntegrationName,
-    PartnerGroup, Password,
+    Account, AccountName, Administrator, AdministratorRole, DirectoryPerson, IntegrationName, PartnerGroup, Password,
+    StoredSetting,
 };
 
 /// A well-formed hash that matches no known password.
@@ -49,7 +49,7 @@ impl HasOldForm for Password {
 #[derive(Clone)]
 pub(crate) struct OldAccount {
     pub(crate) row: OldAccountRow,
-    pub(crate) options: Vec<AccountOption>,
+    pub(crate) settings: Vec<StoredSetting>,
 }
 
 #[derive(Clone, Hash, Serialize, Deserialize)]
@@ -63,7 +63,7 @@ pub(crate) struct OldAccountRow {
     version: u64,
 }
 
-/// The options have a digest of their own; see [`crate::Accounts`].
+/// The settings have a digest of their own; see [`crate::Accounts`].
 impl Hash for OldAccount {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         self.row.hash(hasher);
@@ -77,19 +77,19 @@ impl HasOldForm for Account {
         let Self { enabled, quota_bytes, quota_files, created_ms, version, .. } = *self;
         let (name, password_hash) = (self.name.clone(), self.password.to_old_lossy());
         let row = OldAccountRow { name, password_hash, enabled, quota_bytes, quota_files, created_ms, version };
-        OldAccount { row, options: self.options.clone() }
+        OldAccount { row, settings: self.settings.clone() }
     }
 
-    fn from_old(OldAccount { row, options }: OldAccount) -> Self {
+    fn from_old(OldAccount { row, settings }: OldAccount) -> Self {
         let OldAccountRow { name, password_hash, enabled, quota_bytes, quota_files, created_ms, version } = row;
         let password = Password::from_old(password_hash);
-        Self { name, password, enabled, quota_bytes, quota_files, options, created_ms, version }
+        Self { name, password, enabled, quota_bytes, quota_files, settings, created_ms, version }
     }
 }
 
 #[derive(Clone, Hash, Serialize, Deserialize)]
 pub(crate) struct OldGroup {
-    options: Vec<AccountOption>,
+    settings: Vec<StoredSetting>,
     quota_bytes: Option<u64>,
     quota_files: Option<u64>,
     version: u64,
@@ -100,11 +100,11 @@ impl HasOldForm for PartnerGroup {
 
     fn to_old_lossy(&self) -> OldGroup {
         let Self { quota_bytes, quota_files, version, .. } = *self;
-        OldGroup { options: self.options.clone(), quota_bytes, quota_files, version }
+        OldGroup { settings: self.settings.clone(), quota_bytes, quota_files, version }
     }
 
-    fn from_old(OldGroup { options, quota_bytes, quota_files, version }: OldGroup) -> Self {
-        Self { options, quota_bytes, quota_files, version }
+    fn from_old(OldGroup { settings, quota_bytes, quota_files, version }: OldGroup) -> Self {
+        Self { settings, quota_bytes, quota_files, version }
     }
 }
 

@@ -2,14 +2,14 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `lines`, `turns` | which lane and which events come next |
+//! | `lines`, `scheduling` | which lane and which events come next |
 //! | `runs` | sets of events |
 //! | `statistics` | counts and listings |
 
 mod lines;
 mod runs;
+mod scheduling;
 mod statistics;
-mod turns;
 
 use crate::event::{EventRecord, EventState, Run};
 use crate::ids::{EventId, LaneId, NodeId};

@@ -52,14 +52,14 @@ impl Writer<'_, '_> {
         })
     }
 
-    /// Writes the table in which versions 14 to 18 keep the accounts' options.
-    pub(super) fn account_options(&mut self, accounts: &Accounts) -> Result<(), SnapshotError> {
+    /// Writes the table in which versions 14 to 18 keep the accounts' settings.
+    pub(super) fn account_settings(&mut self, accounts: &Accounts) -> Result<(), SnapshotError> {
         if self.version >= NAMED_SINCE {
             return Ok(());
         }
-        let rows = || accounts.values().filter(|account| !account.options.is_empty());
+        let rows = || accounts.values().filter(|account| !account.settings.is_empty());
         self.count(rows().count() as u64)?;
-        rows().try_for_each(|account| self.row(&(&account.name, &account.options)))
+        rows().try_for_each(|account| self.row(&(&account.name, &account.settings)))
     }
 }
 
@@ -90,21 +90,21 @@ impl Reader<'_, '_> {
                 NAMED_SINCE.. => self.named::<AccountName, Account>()?.1,
                 _ => {
                     let (_, row): (AccountName, OldAccountRow) = self.row()?;
-                    Account::from_old(OldAccount { row, options: Vec::new() })
+                    Account::from_old(OldAccount { row, settings: Vec::new() })
                 }
             });
         }
         Ok(accounts)
     }
 
-    pub(super) fn account_options(&mut self, accounts: &mut Accounts) -> Result<(), SnapshotError> {
+    pub(super) fn account_settings(&mut self, accounts: &mut Accounts) -> Result<(), SnapshotError> {
         if self.version >= NAMED_SINCE {
             return Ok(());
         }
         for _ in 0..self.count()? {
-            let (name, options) = self.row()?;
+            let (name, settings) = self.row()?;
             let account = accounts.get(&name).ok_or(SnapshotError::Reference("an account"))?;
-            accounts.insert(Account { options, ..account.clone() });
+            accounts.insert(Account { settings, ..account.clone() });
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use super::SnapshotError;
 use super::rows::{Reader, Writer};
 use crate::file::{FileRecord, Properties};
 use crate::file_tree::{FileTree, FlatRecord};
-use crate::folder::{Entry, Folder, FolderRecord, Keeping, Walk};
+use crate::folder::{Entry, Folder, FolderMode, FolderRecord, Walk};
 use crate::names::{AccountName, FilePath};
 
 /// How many distinct property sets the reader interns. Copies of a folder share their properties, and must still do so after a restart.
@@ -92,7 +92,7 @@ impl Reader<'_, '_> {
         let mut tree = FileTree::default();
         for _ in 0..self.count()? {
             let ((account, path), row): ((AccountName, FilePath), FlatRecord) = self.row()?;
-            tree.replace(&account, path.as_str(), Some(Entry::File(Arc::new(row.into()))), Keeping::ByFiles);
+            tree.replace(&account, path.as_str(), Some(Entry::File(Arc::new(row.into()))), FolderMode::ByFiles);
         }
         Ok(tree)
     }

@@ -10,6 +10,7 @@ use crate::audit::AuditIndex;
 use crate::contents::{CarriedContent, Contents};
 use crate::event::{EventRecord, EventRow, EventState, Subject};
 use crate::ids::{BlobId, EventId};
+use crate::interned::Interner;
 use crate::journal::JournalEntry;
 use crate::legacy::{HasOldForm, OldRoute};
 use crate::lock::Locks;
@@ -17,7 +18,6 @@ use crate::partner_session::PartnerSessions;
 use crate::queue::Lines;
 use crate::recount::{Bulk, Recount};
 use crate::route::Route;
-use crate::shared::Known;
 use crate::state::State;
 use crate::transfer::Transfer;
 
@@ -87,7 +87,7 @@ impl Reader<'_, '_> {
             self.carried(state)?;
         }
         if self.version >= 14 {
-            self.account_options(&mut state.accounts)?;
+            self.account_settings(&mut state.accounts)?;
             state.partner_groups = self.edited_table(identity)?;
             state.integrations = self.edited_table(identity)?;
             state.directory_refusals = self.table()?;
@@ -121,7 +121,7 @@ impl Reader<'_, '_> {
         let routes = (0..count)
             .map(|_| self.edited().map(|((), route)| Arc::new(route)))
             .collect::<Result<Vec<Arc<Route>>, _>>()?;
-        let mut headers = Known::default();
+        let mut headers = Interner::default();
         for _ in 0..self.count()? {
             let mut event = self.event(&routes)?;
             if !self.keeps_all {
@@ -149,7 +149,7 @@ impl Reader<'_, '_> {
     }
 
     fn journal(&mut self, state: &mut State) -> Result<(), SnapshotError> {
-        let (mut headers, mut entries) = (Known::default(), Vec::new());
+        let (mut headers, mut entries) = (Interner::default(), Vec::new());
         for _ in 0..self.count()? {
             let mut entry: JournalEntry = self.row()?;
             headers.share(&mut entry.header);

@@ -77,7 +77,7 @@ impl Writer<'_, '_> {
             self.carried(state)?;
         }
         if self.version >= 14 {
-            self.account_options(&state.accounts)?;
+            self.account_settings(&state.accounts)?;
             self.edited_table::<PartnerGroup>(&state.partner_groups)?;
             self.edited_table::<Integration>(&state.integrations)?;
             self.table(&state.directory_refusals)?;

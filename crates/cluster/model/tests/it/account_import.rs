@@ -21,7 +21,7 @@ fn partner(number: usize) -> NewAccount {
         enabled: true,
         quota_bytes: None,
         quota_files: Some(5),
-        options: vec![AccountOption::KeysOnly(true)],
+        settings: vec![StoredSetting::KeysOnly(true)],
         keys: vec![key],
     }
 }
@@ -70,7 +70,7 @@ fn accounts_are_only_created_by_the_final_command() {
         state.check_invariants().unwrap();
     }
     assert_eq!(state.digest(), restarted.digest());
-    assert!(state.options_of(&name("p1999")).is_keys_only());
+    assert!(state.settings_of(&name("p1999")).is_keys_only());
 }
 
 #[test]

@@ -3,10 +3,10 @@
 use flotilla_model::*;
 use proptest::prelude::*;
 
-use crate::account_options::{group, with};
+use crate::account_settings::{group, with};
 use crate::common::*;
 use crate::folders::begin;
-use crate::shared_folders::shared;
+use crate::shared_folders::interned;
 
 const OLD: Sha256 = Sha256([1; 32]);
 const OLD_BLOB: BlobId = BlobId(1);
@@ -109,8 +109,8 @@ fn a_file_under_replacement_cannot_be_extended_via_another_path_or_account() {
     assert_eq!((shown(&state), extend(&mut state, "b", "x")), (Some(0), REFUSED));
     for command in [
         relocate("x", "moved/x"),
-        group("dealers", vec![AccountOption::SharedFolders(vec![shared("drop", "b", "moved")])]),
-        with("member", vec![AccountOption::Groups(vec![name("dealers")])]),
+        group("dealers", vec![StoredSetting::SharedFolders(vec![shared("drop", "b", "moved")])]),
+        with("member", vec![StoredSetting::Groups(vec![name("dealers")])]),
     ] {
         apply(&mut state, command).unwrap();
     }
@@ -206,8 +206,8 @@ fn parts_in_a_shared_folder_count_against_the_quota_of_its_owner() {
     let Command::PutAccount(owner) = account("bank") else { unreachable!() };
     for command in [
         Command::PutAccount(PutAccount { quota_bytes: Some(Some(15)), ..owner }),
-        group("dealers", vec![AccountOption::SharedFolders(vec![shared("drop", "bank", "drop")])]),
-        with("b", vec![AccountOption::Groups(vec![name("dealers")])]),
+        group("dealers", vec![StoredSetting::SharedFolders(vec![shared("drop", "bank", "drop")])]),
+        with("b", vec![StoredSetting::Groups(vec![name("dealers")])]),
         open_upload("b", 1, "drop/1", 10),
         open_upload("b", 2, "drop/2", 10),
         append("b", 1, 0, 50, 10, 1),

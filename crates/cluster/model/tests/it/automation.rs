@@ -20,7 +20,7 @@ pub(crate) fn service(kind: &str) -> Command {
 }
 
 pub(crate) fn hold(account: &str) -> Command {
-    crate::account_options::with(account, vec![AccountOption::HoldUntilScanned(Some(name("scanner")))])
+    crate::account_settings::with(account, vec![StoredSetting::HoldUntilScanned(Some(name("scanner")))])
 }
 
 pub(crate) fn fire(firing: Firing) -> Command {

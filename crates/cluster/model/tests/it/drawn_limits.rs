@@ -202,8 +202,8 @@ fn start() -> State {
     let mut state = cluster(Vec::new());
     let steps = vec![action(ActionKind::Decompress), Step::Scan { scanner: name("scanner") }];
     let folders = vec![crate::shared_folders::shared("s", "a", &format!("{}/{}", chain("o", 8), "o".repeat(60)))];
-    let group = crate::account_options::group("g", vec![AccountOption::SharedFolders(folders)]);
-    let member = crate::account_options::with("b", vec![AccountOption::Groups(vec![name("g")])]);
+    let group = crate::account_settings::group("g", vec![StoredSetting::SharedFolders(folders)]);
+    let member = crate::account_settings::with("b", vec![StoredSetting::Groups(vec![name("g")])]);
     apply(&mut state, [group, member, route("b", "file.received", steps), set("Files.maxPerAccount", FILES_MAX)]);
     state.set_limits(limits());
     state

@@ -11,8 +11,8 @@ use crate::standing::{schedule, sending, story};
 /// `PLACE:PATH`, with a `?` if the delivery is not confirmed.
 fn names(state: &State, id: u64) -> Vec<String> {
     let text = |KnownName { path, place }: &KnownName| match place {
-        NamePlace::Account(account) => format!("{account}:{path}"),
-        NamePlace::Site { site, sent_ms, .. } => format!("{site}:{path}{}", if sent_ms.is_some() { "" } else { "?" }),
+        NameScope::Account(account) => format!("{account}:{path}"),
+        NameScope::Site { site, sent_ms, .. } => format!("{site}:{path}{}", if sent_ms.is_some() { "" } else { "?" }),
     };
     reloaded(state).transfers.get(&TransferId(id)).unwrap().names().iter().map(text).collect()
 }

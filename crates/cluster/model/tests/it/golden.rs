@@ -170,7 +170,7 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps_step(Step::Publish { account: name("b"), folder: String::new(), replaces: true }, "0601620001");
     keeps_step(command_step(true, false), "030170000501");
     keeps_step(command_step(true, true), "0c01700005");
-    keeps(AccountOption::KeysOnly(true), "0c01");
+    keeps(StoredSetting::KeysOnly(true), "0c01");
     keeps(WorkEnd::Failed { reason: "no".to_owned(), retryable: true }, "01026e6f01");
     keeps(WorkEnd::Postponed { reason: "no".to_owned(), delay_ms: 300 }, "05026e6fac02");
     keeps(WorkEnd::Waiting { reason: "no".to_owned(), delay_ms: 300 }, "06026e6fac02");

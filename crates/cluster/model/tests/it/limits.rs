@@ -105,8 +105,8 @@ fn moving_a_folder_cannot_make_a_path_longer_than_4096_bytes() {
 fn paths_in_a_shared_folder_must_also_fit_the_limits_of_its_owner() {
     let mut state = cluster(Vec::new());
     let folders = vec![crate::shared_folders::shared("s", "a", &chain("o", 499))];
-    let group = crate::account_options::group("g", vec![AccountOption::SharedFolders(folders)]);
-    let member = crate::account_options::with("b", vec![AccountOption::Groups(vec![name("g")])]);
+    let group = crate::account_settings::group("g", vec![StoredSetting::SharedFolders(folders)]);
+    let member = crate::account_settings::with("b", vec![StoredSetting::Groups(vec![name("g")])]);
     apply(&mut state, [group, member, sent("b", "s/x", 1, 5), make("d/e")]);
     let too_deep = Rejection::PathTooDeep { limit: 500 };
     assert_eq!(refusal(&mut state, sent("b", "s/y/z", 2, 5)), too_deep);

@@ -9,14 +9,14 @@
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
 //! | `operators`, `resubmission`, `current_route`, `automation` | what operators and routes do with events |
 //! | `standing`, `file_names` | the state and the names of a file in the transfer log |
-//! | `account_options`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
+//! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
 //! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
 //! | `setup`, `acme` | members, parameters and certificates |
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
 mod account_import;
-mod account_options;
+mod account_settings;
 mod acme;
 mod activity;
 mod api_tokens;

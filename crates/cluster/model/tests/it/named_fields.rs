@@ -2,7 +2,7 @@
 
 use flotilla_model::*;
 
-use crate::account_options::{contact, group, with};
+use crate::account_settings::{contact, group, with};
 use crate::common::{CREATED_MS, name, stored, three_nodes};
 use crate::golden::command_step;
 
@@ -100,10 +100,10 @@ fn both_forms_of_a_state_have_the_same_rows_and_digest() {
 fn a_snapshot_names_the_fields_of_an_account() {
     let mut state = at_release(Release::newest());
     for command in
-        [group("banks", Vec::new()), with("b", vec![AccountOption::Groups(vec![name("banks")]), contact("Bob")])]
+        [group("banks", Vec::new()), with("b", vec![StoredSetting::Groups(vec![name("banks")]), contact("Bob")])]
     {
         state.apply(&command).unwrap();
     }
-    let row = r#"{"version":1,"value":{"name":"b","password":{"hash":"$argon2id$"},"enabled":true,"options":[{"groups":["banks"]},{"contact":"Bob"}],"#;
+    let row = r#"{"version":1,"value":{"name":"b","password":{"hash":"$argon2id$"},"enabled":true,"settings":[{"groups":["banks"]},{"contact":"Bob"}],"#;
     assert!(String::from_utf8_lossy(&snapshot(&state)).contains(row));
 }

@@ -2,7 +2,7 @@
 
 use flotilla_model::*;
 
-use crate::account_options::{group, with};
+use crate::account_settings::{group, with};
 use crate::common::{CREATED_MS, account, name, path, three_nodes};
 use crate::folders::{begin, sent};
 
@@ -16,10 +16,10 @@ fn sharing() -> State {
     let mut state = three_nodes();
     state.apply(&begin()).unwrap();
     state.apply(&account("bank")).unwrap();
-    let folders = AccountOption::SharedFolders(vec![shared("prices", "bank", "out/prices")]);
+    let folders = StoredSetting::SharedFolders(vec![shared("prices", "bank", "out/prices")]);
     state.apply(&group("dealers", vec![folders])).unwrap();
     for member in ["ann", "bob"] {
-        state.apply(&with(member, vec![AccountOption::Groups(vec![name("dealers")])])).unwrap();
+        state.apply(&with(member, vec![StoredSetting::Groups(vec![name("dealers")])])).unwrap();
     }
     state
 }
@@ -58,7 +58,7 @@ fn a_file_uploaded_by_one_member_is_visible_to_all() {
     state.check_invariants().unwrap();
 
     // An account that leaves the group loses the folder.
-    state.apply(&with("ann", vec![AccountOption::Groups(Vec::new())])).unwrap();
+    state.apply(&with("ann", vec![StoredSetting::Groups(Vec::new())])).unwrap();
     assert_eq!(names(&state, "ann", ""), ["z"]);
 }
 
@@ -67,7 +67,7 @@ fn an_existing_folder_hides_a_share_with_the_same_name() {
     let mut state = sharing();
     state.apply(&account("eve")).unwrap();
     state.apply(&sent("eve", "prices/mine", 1, 10)).unwrap();
-    state.apply(&with("eve", vec![AccountOption::Groups(vec![name("dealers")])])).unwrap();
+    state.apply(&with("eve", vec![StoredSetting::Groups(vec![name("dealers")])])).unwrap();
     assert_eq!(
         (names(&state, "eve", ""), names(&state, "eve", "prices")),
         (vec!["prices".into()], vec!["mine".into()])
@@ -105,9 +105,9 @@ fn a_shared_folder_cannot_be_moved_or_removed() {
     // A folder cannot be moved into itself through another share either.
     state.apply(&sent("ann", "prices/sub/f", 2, 10)).unwrap();
     let folders = vec![shared("prices", "bank", "out/prices"), shared("all", "bank", "out")];
-    state.apply(&group("dealers", vec![AccountOption::SharedFolders(folders)])).unwrap();
+    state.apply(&group("dealers", vec![StoredSetting::SharedFolders(folders)])).unwrap();
     assert_eq!(state.apply(&move_to("ann", "prices/sub", "all/prices/sub/below")), Err(Rejection::IntoItself));
-    state.apply(&group("dealers", vec![AccountOption::SharedFolders(Vec::new())])).unwrap();
+    state.apply(&group("dealers", vec![StoredSetting::SharedFolders(Vec::new())])).unwrap();
     state.apply(&move_to("bank", "out", "old")).unwrap();
     state.check_invariants().unwrap();
 }
@@ -120,7 +120,7 @@ fn both_share_rights_and_account_rights_apply() {
     assert!(may(&state, Right::Write, "prices/x") && !may(&state, Right::Delete, "prices/x"));
     assert!(may(&state, Right::Delete, "x") && !state.allows_within(&ann, Right::Delete, "prices"));
     let rights = vec![FolderRights { folder: "prices".to_owned(), rights: vec![Right::List, Right::Delete] }];
-    state.apply(&with("ann", vec![AccountOption::Rights(rights)])).unwrap();
+    state.apply(&with("ann", vec![StoredSetting::Rights(rights)])).unwrap();
     assert!(!may(&state, Right::Write, "prices/x") && !may(&state, Right::Delete, "prices/x"));
     assert!(may(&state, Right::List, "prices/x"));
 }
@@ -160,13 +160,13 @@ fn a_lock_applies_to_all_members() {
 fn a_folder_that_cannot_be_shared_is_refused() {
     let mut state = sharing();
     state.apply(&sent("bank", "f", 1, 10)).unwrap();
-    let put = |folder| group("others", vec![AccountOption::SharedFolders(vec![folder])]);
+    let put = |folder| group("others", vec![StoredSetting::SharedFolders(vec![folder])]);
     let no_account = Err(Rejection::NoSuchAccount { name: name("x") });
     assert_eq!(state.apply(&put(shared("a", "x", "a"))), no_account);
     assert!(matches!(state.apply(&put(shared("a", "bank", "f"))), Err(Rejection::ParentIsFile { .. })));
     assert!(matches!(state.apply(&put(shared("a", "bank", "f/g"))), Err(Rejection::ParentIsFile { .. })));
     // Ann cannot share a folder that belongs to the bank.
     assert!(matches!(state.apply(&put(shared("a", "ann", "prices"))), Err(Rejection::NoSuchFolder { .. })));
-    let own = with("ann", vec![AccountOption::SharedFolders(vec![shared("a", "bank", "a")])]);
+    let own = with("ann", vec![StoredSetting::SharedFolders(vec![shared("a", "bank", "a")])]);
     assert_eq!(state.apply(&own), Err(Rejection::NestedCommand));
 }

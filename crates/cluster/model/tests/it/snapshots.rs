@@ -147,17 +147,17 @@ fn filled_with_folders() -> State {
     commands.push(Command::ContentsWritten { node: NodeId(1), contents: vec![BlobId(2000)] });
     commands.push(crate::integrations::put("corp"));
     commands.push(crate::integrations::refused("ann"));
-    commands.push(crate::account_options::group("banks", vec![AccountOption::ExpiresMs(Some(9))]));
+    commands.push(crate::account_settings::group("banks", vec![StoredSetting::ExpiresMs(Some(9))]));
     let of_all = vec![
-        AccountOption::SharedFolders(vec![crate::shared_folders::shared("ours", "b", "d")]),
-        AccountOption::SessionsMax(Some(4)),
-        AccountOption::BytesPerSecond(Some(5)),
-        AccountOption::CodeProtocols(vec![Protocol::Https]),
+        StoredSetting::SharedFolders(vec![crate::shared_folders::shared("ours", "b", "d")]),
+        StoredSetting::SessionsMax(Some(4)),
+        StoredSetting::BytesPerSecond(Some(5)),
+        StoredSetting::CodeProtocols(vec![Protocol::Https]),
     ];
-    commands.push(crate::account_options::group("all", of_all));
-    let groups = AccountOption::Groups(vec![name("banks"), name("all")]);
-    let options = vec![crate::account_options::contact("Bob"), groups];
-    commands.push(crate::account_options::with("b", options));
+    commands.push(crate::account_settings::group("all", of_all));
+    let groups = StoredSetting::Groups(vec![name("banks"), name("all")]);
+    let settings = vec![crate::account_settings::contact("Bob"), groups];
+    commands.push(crate::account_settings::with("b", settings));
     for command in &commands {
         state.apply(command).unwrap_or_else(|rejection| panic!("{command:?}: {rejection}"));
     }
@@ -243,10 +243,10 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         assert_eq!(since_18, [usize::from(version >= 18); 2], "version {version}");
         assert_eq!(State::check_snapshot(&mut sample.as_slice()).ok(), Some(state.digest()), "version {version}");
         assert!(!state.was_read_with_repairs() && (state.has_backlog() || version < 17));
-        let options = state.options_of(&name("b"));
+        let settings = state.settings_of(&name("b"));
         let said = (version >= 14).then_some(("Bob", 9));
-        assert_eq!(options.contact().zip(options.expires_ms()), said, "version {version}");
-        let since_15 = (options.sessions_max(), options.bytes_per_second(), options.code_protocols());
+        assert_eq!(settings.contact().zip(settings.expires_ms()), said, "version {version}");
+        let since_15 = (settings.sessions_max(), settings.bytes_per_second(), settings.code_protocols());
         assert_eq!(
             since_15,
             if version >= 15 { (Some(4), Some(5), &[Protocol::Https][..]) } else { (None, None, &[][..]) }

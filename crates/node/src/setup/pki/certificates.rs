@@ -25,7 +25,7 @@ pub(super) fn generate(
     if !request.is_shared && around.node.is_none() {
         let problem = "this folder does not belong to a member yet, so a certificate cannot name its node";
         return Err(NodeProblem::wrong_state(problem)
-            .mend("join creates one; or create a shared one with --shared, and --san for every host"));
+            .remedy("join creates one; or create a shared one with --shared, and --san for every host"));
     }
     let names = if request.names.is_empty() { around.names()? } else { request.names.clone() };
     let common_name = match &request.common_name {
@@ -52,9 +52,9 @@ pub(super) fn import(
     let bundle = Bundle::read(request.file.bytes(), password).map_err(of_bundle)?;
     let alias = match (&request.alias, &bundle.name) {
         (Some(alias), _) => alias.parse().map_err(of_alias)?,
-        (None, Some(name)) => name.parse::<Alias>().map_err(|error| of_alias(error).mend("name it with --alias"))?,
+        (None, Some(name)) => name.parse::<Alias>().map_err(|error| of_alias(error).remedy("name it with --alias"))?,
         (None, None) => {
-            return Err(NodeProblem::invalid("the file does not name its certificate").mend("name it with --alias"));
+            return Err(NodeProblem::invalid("the file does not name its certificate").remedy("name it with --alias"));
         }
     };
     let local = bundle.into_local(alias, around.now_ms).map_err(of_bundle)?;
@@ -84,7 +84,7 @@ fn check_bound(local: &LocalCertificate, around: &PkiContext<'_>) -> Result<(), 
         .map_or_else(|| "a folder that does not belong to a member yet".to_owned(), |node| format!("node {node}"));
     let problem = format!("the certificate of {} is bound to node {bound}, and this is {this}", info.subject);
     Err(NodeProblem::with_code(400, "wrong-usage", problem)
-        .mend("create a shared one: flotilla cert generate --shared --alias …"))
+        .remedy("create a shared one: flotilla cert generate --shared --alias …"))
 }
 
 pub(super) fn export(store: &Store, alias: &str, export: &ExportCertificate) -> Result<PkiAnswer, NodeProblem> {
@@ -126,7 +126,7 @@ pub(super) fn renew(store: &Store, around: &PkiContext<'_>, alias: &str) -> Resu
     let is_internal = issuer.is_some_and(|issuer| around.internal.contains(&issuer));
     if !is_internal {
         let problem = format!("the certificate {alias} was issued by {}, which is not the CA of a node", info.issuer);
-        return Err(NodeProblem::wrong_state(problem).mend(format!("ask that CA: flotilla cert csr --alias {alias}")));
+        return Err(NodeProblem::wrong_state(problem).remedy(format!("ask that CA: flotilla cert csr --alias {alias}")));
     }
     let mut parameters = IssueParameters::renewing(&old).map_err(|error| of_store(StoreError::Import(error)))?;
     if let Some(name) = around.name.as_ref().filter(|_| info.node_id.is_some()) {
@@ -163,7 +163,8 @@ pub(super) fn require(store: &Store, alias: &str, expected: Fingerprint) -> Resu
         return Ok(());
     }
     let problem = format!("the certificate {alias} has the fingerprint {actual}, not {expected}");
-    Err(NodeProblem::with_code(412, "version-conflict", problem).mend("read the resource again and repeat the change"))
+    Err(NodeProblem::with_code(412, "version-conflict", problem)
+        .remedy("read the resource again and repeat the change"))
 }
 
 pub(super) fn told(local: &LocalCertificate) -> Result<PkiAnswer, NodeProblem> {

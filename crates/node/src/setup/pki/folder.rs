@@ -105,7 +105,7 @@ impl FolderPki {
         if let Some(live) = live.filter(|_| !force) {
             let detail = format!("{name} has issued the certificate {}, which has not expired", live.alias);
             return Err(NodeProblem::with_code(409, "authority-in-use", detail)
-                .mend("renew that certificate first, or add --force"));
+                .remedy("renew that certificate first, or add --force"));
         }
         self.store.remove_authority(found.info.fingerprint).map_err(of_store)
     }

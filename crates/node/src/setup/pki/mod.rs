@@ -51,7 +51,7 @@ impl PkiContext<'_> {
     /// The host's name, for use in new certificates.
     fn name(&self) -> Result<&str, NodeProblem> {
         let missing =
-            || NodeProblem::invalid("this folder has no host name yet").mend("specify one with --common-name");
+            || NodeProblem::invalid("this folder has no host name yet").remedy("specify one with --common-name");
         self.name.as_deref().ok_or_else(missing)
     }
 

@@ -12,21 +12,21 @@ const KEYS_ONLY: &str = "the account is limited to SSH keys";
 
 /// Why an account cannot log in now, even with the right password. Only for administrators: the client must not learn the reason.
 pub fn shut_out(state: &State, account: &Account, client: Client) -> Option<&'static str> {
-    let options = state.options_of(&account.name);
-    let protocols = options.protocols();
+    let settings = state.settings_of(&account.name);
+    let protocols = settings.protocols();
     if !account.enabled {
         Some("the account is disabled")
     } else if account.password.is_gone() {
         Some("the directory no longer admits this user")
-    } else if options.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms()) {
+    } else if settings.expires_ms().is_some_and(|expires_ms| expires_ms <= now_ms()) {
         Some("the account has expired")
     } else if client.protocol == Protocol::Ftp && !protocols.contains(&Protocol::Ftp) {
         Some("the account may not log in without TLS")
     } else if !protocols.is_empty() && !protocols.contains(&client.protocol) {
         Some("the account may not use this protocol")
-    } else if options.is_keys_only() && client.protocol != Protocol::Sftp {
+    } else if settings.is_keys_only() && client.protocol != Protocol::Sftp {
         Some(KEYS_ONLY)
-    } else if !is_from(client.address, options.networks().iter().map(String::as_str)) {
+    } else if !is_from(client.address, settings.networks().iter().map(String::as_str)) {
         Some("the account may not log in from this address")
     } else {
         None
@@ -35,7 +35,7 @@ pub fn shut_out(state: &State, account: &Account, client: Client) -> Option<&'st
 
 /// Like [`shut_out`], for a password login.
 pub(crate) fn shut_out_with_password(state: &State, account: &Account, client: Client) -> Option<&'static str> {
-    shut_out(state, account, client).or_else(|| state.options_of(&account.name).is_keys_only().then_some(KEYS_ONLY))
+    shut_out(state, account, client).or_else(|| state.settings_of(&account.name).is_keys_only().then_some(KEYS_ONLY))
 }
 
 /// Whether the address is in one of the networks. An empty list allows every address.

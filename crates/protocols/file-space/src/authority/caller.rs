@@ -46,7 +46,7 @@ impl Proof {
         match self {
             Self::Password(password) => {
                 state.accounts.get(account).is_some_and(|row| password.as_deref() == Some(&row.password))
-                    && !state.options_of(account).is_keys_only()
+                    && !state.settings_of(account).is_keys_only()
             }
             Self::Key(fingerprint) => {
                 state.ssh_keys.get(&(account.clone(), fingerprint.clone())).is_some_and(is_usable)

@@ -48,7 +48,7 @@ fn held(path: &str) -> Problem {
 /// If an account holds its uploads for a scanner, only files that were or will be scanned may enter its shared folders.
 fn check_scanned(state: &State, account: &AccountName, from: &FilePath, to: &FilePath) -> Result<(), Problem> {
     let owner = state.owner_of(account, to.as_str());
-    let is_guarded = owner != *account && state.options_of(&owner).hold_until_scanned().is_some();
+    let is_guarded = owner != *account && state.settings_of(&owner).hold_until_scanned().is_some();
     if !is_guarded || owner == state.owner_of(account, from.as_str()) {
         return Ok(());
     }

@@ -122,12 +122,12 @@ impl Rights<'_> {
 
     /// Whether the account has the right at the path or anywhere below it.
     fn has_anywhere(self, right: Right, path: &str) -> bool {
-        let options = self.state.options_of(self.account);
-        self.has(right, path) || options.rules_within(path).any(|rule| self.has(right, &rule.folder))
+        let settings = self.state.settings_of(self.account);
+        self.has(right, path) || settings.rules_within(path).any(|rule| self.has(right, &rule.folder))
     }
 
     fn has_rules_within(self, path: &FilePath) -> bool {
-        self.state.options_of(self.account).rules_within(path.as_str()).next().is_some()
+        self.state.settings_of(self.account).rules_within(path.as_str()).next().is_some()
     }
 
     fn exists(self, path: &FilePath) -> bool {

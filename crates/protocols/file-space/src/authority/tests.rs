@@ -1,9 +1,9 @@
 //! Tests each operation under each kind of rule. `tests/cluster/rules` combines the rules with the protocols.
 
 use flotilla_model::{
-    AccountName, AccountOption, AdmitMember, Authority, BlobId, Command, FilePath, FileStored, FolderRights, Lock,
-    LockToken, MemberRole, NodeId, Password, Protocol, PutAccount, PutCondition, Release, Replaces, Right, Sha256,
-    State, parameter_names,
+    AccountName, AdmitMember, Authority, BlobId, Command, FilePath, FileStored, FolderRights, Lock, LockToken,
+    MemberRole, NodeId, Password, Protocol, PutAccount, PutCondition, Release, Replaces, Right, Sha256, State,
+    StoredSetting, parameter_names,
 };
 
 use super::rights::Rights;
@@ -53,7 +53,7 @@ fn state(rules: &str) -> State {
             now_ms,
         }),
         Command::PutAccount(PutAccount {
-            options: vec![AccountOption::Rights(rules.split_whitespace().map(rule).collect())],
+            settings: vec![StoredSetting::Rights(rules.split_whitespace().map(rule).collect())],
             ..account
         }),
     ];

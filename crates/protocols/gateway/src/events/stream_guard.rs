@@ -28,7 +28,7 @@ impl StreamGuard {
     /// Waits until the stream must end.
     pub(crate) async fn lost(&mut self, context: &Context) -> Problem {
         loop {
-            let expires_ms = context.state().options_of(&self.caller.account).expires_ms();
+            let expires_ms = context.state().settings_of(&self.caller.account).expires_ms();
             let changed = tokio::select! {
                 changed = self.accounts.changed() => changed,
                 changed = self.standby.changed() => changed,

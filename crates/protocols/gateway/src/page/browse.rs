@@ -165,9 +165,9 @@ pub(super) async fn browse(
 /// The subfolders that the partner may enter. Used if the partner may not list this folder.
 fn folders_with_rights(entered: &Permit) -> Vec<Entry> {
     let (state, path) = (entered.state(), entered.path());
-    let (options, depth) = (state.options_of(entered.account()), path.split_terminator('/').count());
-    let ruled = options.rules_within(path).filter_map(|rule| rule.folder.split_terminator('/').nth(depth));
-    let shared = options.shared_folders().filter(|_| path.is_empty()).map(|share| share.name.as_str());
+    let (settings, depth) = (state.settings_of(entered.account()), path.split_terminator('/').count());
+    let ruled = settings.rules_within(path).filter_map(|rule| rule.folder.split_terminator('/').nth(depth));
+    let shared = settings.shared_folders().filter(|_| path.is_empty()).map(|share| share.name.as_str());
     let entry = |name: &str| {
         let permit = entered.caller().authorise(state.clone(), Operation::Enter(below(path, name))).ok()?;
         let (name, folder) = (permit.path().rsplit('/').next()?.to_owned(), permit.entry().ok()?.folder()?);

@@ -21,7 +21,7 @@ pub(super) static NAME_TAKEN: Code = Code {
     code: "precondition-failed",
     status: StatusCode::PRECONDITION_FAILED,
     title: "The name is taken",
-    mend: "choose another name, or delete the other file first",
+    remedy: "choose another name, or delete the other file first",
 };
 
 #[derive(Deserialize)]

@@ -63,15 +63,15 @@ struct ProblemPage<'a> {
     frame: Frame,
     title: &'a str,
     detail: &'a str,
-    mend: &'a str,
+    remedy: &'a str,
 }
 
 /// Renders an error page.
 pub(super) fn problem(context: &Context, problem: Problem) -> HttpResponse {
     let frame = Frame::of_anybody(context);
     let code = problem.code();
-    let (detail, mend) = (sentence(problem.detail()), sentence(code.mend));
-    let page = ProblemPage { frame, title: code.title, detail: &detail, mend: &mend };
+    let (detail, remedy) = (sentence(problem.detail()), sentence(code.remedy));
+    let page = ProblemPage { frame, title: code.title, detail: &detail, remedy: &remedy };
     let mut response = html(code.status, &page);
     for (name, value) in problem.headers() {
         response.headers_mut().insert(name, value);

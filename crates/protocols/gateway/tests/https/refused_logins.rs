@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_model::{AccountOption, Command, Protocol, PutAccount};
+use flotilla_model::{Command, Protocol, PutAccount, StoredSetting};
 
 use crate::log::name;
 use crate::rig::{PASSWORD, Rig, rig, rig_with};
@@ -52,8 +52,8 @@ async fn each_refusal_has_one_row_with_its_reason() {
 async fn a_password_without_its_code_does_not_count_as_a_login() {
     let rig = rig().await;
     let account = PutAccount::new(name("ann"), 1);
-    let options = vec![AccountOption::CodeProtocols(vec![Protocol::Https])];
-    rig.log.apply(Command::PutAccount(PutAccount { options, ..account }));
+    let settings = vec![StoredSetting::CodeProtocols(vec![Protocol::Https])];
+    rig.log.apply(Command::PutAccount(PutAccount { settings, ..account }));
     assert_eq!(status(&rig, "ann", PASSWORD).await, 403);
     let post = async |path: &str, body: String| {
         let request = rig.client.post(rig.url(path)).header("content-type", "application/x-www-form-urlencoded");

@@ -14,7 +14,7 @@ pub(super) fn read_words(field: &str, text: &str) -> Result<Vec<String>, ApiErro
     let words = words(text);
     if words.is_empty() && !text.trim().is_empty() {
         return Err(
-            ApiError::invalid(field, format!("{text:?} contains no entries")).mend("fill it in, or leave it blank")
+            ApiError::invalid(field, format!("{text:?} contains no entries")).remedy("fill it in, or leave it blank")
         );
     }
     Ok(words)

@@ -6,7 +6,7 @@ use flotilla_api::AccountChange;
 use flotilla_credentials::random_password;
 use serde::Deserialize;
 
-use super::one::Addresses;
+use super::detail::Addresses;
 use super::quota;
 use crate::error::ApiError;
 use crate::form::{Checks, ONLY_NEW, name_taken, new_password};

@@ -2,7 +2,7 @@
 
 mod access;
 mod add;
-mod one;
+mod detail;
 pub(super) mod quota;
 mod settings;
 
@@ -11,7 +11,7 @@ use askama::Template;
 use flotilla_api::AccountView;
 use serde::Deserialize;
 
-use crate::listed::{ListRequest, Pager, table};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::accounts;
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 
@@ -23,7 +23,7 @@ const PATH: &str = "/console/accounts";
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/accounts").get(list).post(add::add));
     // Register the fixed paths first, because the paths for a single account would also match them.
-    config.configure(add::configure).configure(one::configure);
+    config.configure(add::configure).configure(detail::configure);
 }
 
 #[derive(Template)]

@@ -38,7 +38,7 @@ fn read(field: &str, text: &str, number: impl Fn(&str) -> Option<u64>) -> Result
     let found = number(text).ok_or_else(|| ApiError::invalid(field, format!("'{text}' is not a valid number")));
     found
         .map(Some)
-        .map_err(|error| error.mend("enter a number like 1500 or a size like 10 GB; leave it empty for no limit"))
+        .map_err(|error| error.remedy("enter a number like 1500 or a size like 10 GB; leave it empty for no limit"))
 }
 
 fn count(text: &str) -> Option<u64> {

@@ -132,7 +132,7 @@ fn parse(setting: &AccountSetting, text: &str) -> Result<Value, ApiError> {
 /// The end of a day in UTC.
 fn end_of(field: &str, day: &str) -> Result<Timestamp, ApiError> {
     let end = |day: Date| day.checked_add(1.day())?.to_zoned(TimeZone::UTC).map(|end| end.timestamp());
-    let wrong = |_| ApiError::invalid(field, "this is not a valid date").mend("use the format 2027-12-31");
+    let wrong = |_| ApiError::invalid(field, "this is not a valid date").remedy("use the format 2027-12-31");
     day.parse::<Date>().and_then(end).map_err(wrong)
 }
 

@@ -1,7 +1,7 @@
 //! *Administrators*, with their sessions and API tokens.
 
 mod certificates;
-mod one;
+mod detail;
 mod sessions;
 mod tokens;
 
@@ -23,7 +23,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/administrators").get(list).post(add));
     // Register the fixed paths first, because the paths for a single administrator would also match them.
     config.configure(sessions::configure).configure(tokens::configure);
-    config.configure(certificates::configure).configure(one::configure);
+    config.configure(certificates::configure).configure(detail::configure);
 }
 
 /// Ordered from least to most privileged.

@@ -1,8 +1,8 @@
 //! *Certificates*: local certificates of all nodes, and the CAs that the cluster trusts.
 
 mod authorities;
-mod making;
-mod one;
+mod create;
+mod detail;
 mod requests;
 mod timeline;
 
@@ -18,7 +18,7 @@ use crate::error::ApiError;
 use crate::resources::{certificate_authorities, certificates, cluster};
 use crate::server::{IfFingerprint, now_ms};
 use crate::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
-use timeline::Ending;
+use timeline::ExpiryRow;
 
 const PATH: &str = "/console/certificates";
 
@@ -28,8 +28,8 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
     config
         .configure(authorities::configure)
         .configure(requests::configure)
-        .configure(making::configure)
-        .configure(one::configure);
+        .configure(create::configure)
+        .configure(detail::configure);
 }
 
 #[derive(Template)]
@@ -39,7 +39,7 @@ struct CertificatesPage {
     certificates: Vec<CertificateView>,
     authorities: Vec<AuthorityView>,
     revocations: Vec<RevocationView>,
-    endings: Vec<Ending>,
+    endings: Vec<ExpiryRow>,
     nodes: Vec<ClusterNode>,
     algorithms: [&'static str; 6],
 }

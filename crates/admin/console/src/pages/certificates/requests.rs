@@ -7,7 +7,7 @@ use flotilla_model::NodeId;
 use serde::Deserialize;
 
 use super::PATH;
-use super::making::names_in;
+use super::create::names_in;
 use crate::download::download;
 use crate::error::ApiError;
 use crate::form::filled;

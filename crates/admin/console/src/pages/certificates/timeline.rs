@@ -9,7 +9,7 @@ const SHOWN: usize = 12;
 /// The number of days at one fifth of the scale, two fifths, and so on. The page labels these marks.
 const MARKS: [i64; 5] = [7, 30, 90, 365, 3650];
 
-pub(super) struct Ending {
+pub(super) struct ExpiryRow {
     pub(super) name: String,
     /// The owner: a node, or the subject of a CA that belongs to no node.
     pub(super) of: String,
@@ -19,22 +19,22 @@ pub(super) struct Ending {
     pub(super) width: f64,
 }
 
-impl Ending {
+impl ExpiryRow {
     fn new(name: &str, of: String, days: i64) -> Self {
         Self { name: name.to_owned(), of, days, tone: tone_of(days), width: place(days) }
     }
 }
 
 /// The certificates and CAs that expire first. Revoked certificates are left out, because their expiry no longer matters.
-pub(super) fn endings(certificates: &[CertificateView], authorities: &[AuthorityView]) -> Vec<Ending> {
+pub(super) fn endings(certificates: &[CertificateView], authorities: &[AuthorityView]) -> Vec<ExpiryRow> {
     let node = |node: Option<flotilla_model::NodeId>| node.map_or_else(String::new, |node| format!("node {node}"));
-    let of_certificate = |row: &CertificateView| Ending::new(&row.alias, node(row.node), days_until(&row.not_after));
+    let of_certificate = |row: &CertificateView| ExpiryRow::new(&row.alias, node(row.node), days_until(&row.not_after));
     let of_authority = |row: &AuthorityView| {
         let of = if row.node.is_some() { node(row.node) } else { row.subject.clone() };
-        Ending::new(if row.is_current { "CA" } else { &row.name }, of, days_until(&row.not_after))
+        ExpiryRow::new(if row.is_current { "CA" } else { &row.name }, of, days_until(&row.not_after))
     };
     let live = certificates.iter().filter(|row| !row.is_revoked).map(of_certificate);
-    let mut all: Vec<Ending> = live.chain(authorities.iter().map(of_authority)).collect();
+    let mut all: Vec<ExpiryRow> = live.chain(authorities.iter().map(of_authority)).collect();
     all.sort_by_key(|ending| ending.days);
     all.truncate(SHOWN);
     all

@@ -92,6 +92,6 @@ fn read(host: &str, hours: &str) -> Result<(String, Option<u64>), Refusal> {
 /// Validates the host, because it becomes part of a command line that users copy.
 fn host_of(text: &str) -> Result<String, ApiError> {
     let host = filled(text).ok_or_else(|| ApiError::invalid("host", "Enter a name or an address"))?;
-    check_host(&host).map_err(|error| ApiError::invalid("host", error.message).mend(error.mend))?;
+    check_host(&host).map_err(|error| ApiError::invalid("host", error.message).remedy(error.remedy))?;
     Ok(host)
 }

@@ -116,7 +116,7 @@ async fn live(visitor: Visitor, id: web::Path<u64>) -> Answer {
 
 #[derive(Clone, Copy, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum Deed {
+enum NodeAction {
     Leave,
     Stay,
     Remove,
@@ -125,13 +125,13 @@ enum Deed {
 #[derive(Deserialize)]
 struct Nothing {}
 
-async fn act(Form { visitor, fields: Nothing {} }: Form<Nothing>, path: web::Path<(u64, Deed)>) -> Answer {
+async fn act(Form { visitor, fields: Nothing {} }: Form<Nothing>, path: web::Path<(u64, NodeAction)>) -> Answer {
     let (id, deed) = path.into_inner();
     let (admin, administer, node) = (visitor.admin.clone(), visitor.administer()?, web::Path::from(id));
     let done = match deed {
-        Deed::Leave => servers::leave(admin, administer, node).await.map(|_| "server-leaves")?,
-        Deed::Stay => servers::stay(admin, administer, node).await.map(|_| "server-stays")?,
-        Deed::Remove => {
+        NodeAction::Leave => servers::leave(admin, administer, node).await.map(|_| "server-leaves")?,
+        NodeAction::Stay => servers::stay(admin, administer, node).await.map(|_| "server-stays")?,
+        NodeAction::Remove => {
             servers::remove(admin, administer, node).await?;
             return Ok(see_other(&format!("{PATH}?done=server-removed")));
         }

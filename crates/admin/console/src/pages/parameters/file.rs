@@ -68,7 +68,7 @@ async fn compare(Upload { visitor, fields, file }: Upload<Import>) -> Answer {
 
 async fn planned(visitor: &Visitor, text: &str) -> Result<(usize, Vec<PlannedParameter>, Vec<String>), ApiError> {
     let file = ParameterFile::parse(text);
-    let file = file.map_err(|problem| ApiError::invalid("file", problem.message).mend(problem.mend))?;
+    let file = file.map_err(|problem| ApiError::invalid("file", problem.message).remedy(problem.remedy))?;
     let rows = parameters::list(visitor.admin.clone(), visitor.read()?).await.into_inner().items;
     let (plan, problems) = file.plan(&rows);
     Ok((file.count(), plan, problems))

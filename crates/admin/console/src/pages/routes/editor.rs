@@ -92,7 +92,7 @@ fn in_form(error: &ApiError) -> ApiError {
 
 /// The subject of a dry run: a hypothetical file, or the id of a real one.
 #[derive(Default)]
-struct Trial {
+struct DryRunSubject {
     subject: String,
     size: String,
     deletions: Option<Deletions>,
@@ -132,11 +132,16 @@ async fn open(visitor: Visitor, which: web::Query<Which>) -> Answer {
         Err(error) if error.code == Code::NotFound => Draft { account, kind, steps, ..Draft::default() },
         Err(error) => return Err(error.into()),
     };
-    show(&visitor, draft, Trial { subject, ..Trial::default() }, Ok(None)).await
+    show(&visitor, draft, DryRunSubject { subject, ..Trial::default() }, Ok(None)).await
 }
 
 /// Renders the form with its current input. `outcome` holds the result of a dry run, if one was requested.
-async fn show(visitor: &Visitor, draft: Draft, trial: Trial, outcome: Result<Option<DryRun>, Refusal>) -> Answer {
+async fn show(
+    visitor: &Visitor,
+    draft: Draft,
+    trial: DryRunSubject,
+    outcome: Result<Option<DryRun>, Refusal>,
+) -> Answer {
     let (rehearsal, errors): (_, Vec<_>) = match outcome {
         Ok(rehearsal) => (rehearsal, Vec::new()),
         Err(refusal) => (None, refusal.errors().iter().map(in_form).collect()),
@@ -178,14 +183,14 @@ async fn act(Form { visitor, fields }: Form<Vec<(String, String)>>) -> Answer {
     let mut draft = Draft::of_fields(&fields);
     let value = |name: &str| fields.iter().find(|(field, _)| field == name).map(|(_, value)| value.as_str());
     let [subject, size] = ["subject", "size"].map(|name| value(name).unwrap_or_default().to_owned());
-    let trial = Trial { subject, size, deletions: None };
+    let trial = DryRunSubject { subject, size, deletions: None };
     // Use the last value; the first is only the default for the Enter key.
     let deed = fields.iter().rev().find(|(field, _)| field == "do").map_or("", |(_, value)| value.as_str());
     let confirmed = value("deletes");
     match if confirmed.is_some() { SET } else { deed } {
         SET => match set(&visitor, &draft, confirmed.unwrap_or_default()).await {
             Ok(None) => Ok(see_other(&format!("{}?done=route-set", list_of(&draft)))),
-            Ok(deletions) => show(&visitor, draft, Trial { deletions, ..trial }, Ok(None)).await,
+            Ok(deletions) => show(&visitor, draft, DryRunSubject { deletions, ..trial }, Ok(None)).await,
             Err(error) => show(&visitor, draft, trial, Err(error)).await,
         },
         REMOVE => remove(&visitor, draft).await,
@@ -224,7 +229,7 @@ async fn set(visitor: &Visitor, draft: &Draft, confirmed: &str) -> Result<Option
     let (administrator, steps) = (visitor.administer()?, checked(visitor, draft)?);
     if steps.is_empty() {
         return Err(ApiError::invalid("steps", "a route needs at least one step")
-            .mend("add one, or remove the route")
+            .remedy("add one, or remove the route")
             .into());
     }
     if let Some(name) = draft.kind.strip_prefix(KindPattern::SCHEDULE) {
@@ -247,7 +252,11 @@ async fn remove(visitor: &Visitor, draft: Draft) -> Answer {
     Ok(see_other(&format!("{}?done=route-removed", list_of(&draft))))
 }
 
-async fn rehearse(visitor: &Visitor, draft: &Draft, Trial { subject, size, .. }: &Trial) -> Result<DryRun, Refusal> {
+async fn rehearse(
+    visitor: &Visitor,
+    draft: &Draft,
+    DryRunSubject { subject, size, .. }: &DryRunSubject,
+) -> Result<DryRun, Refusal> {
     let (steps, size_bytes) = (Some(checked(visitor, draft)?), read_megabytes("size", size)?);
     let wanted = DryRunRequest { steps, ..DryRunRequest::default() };
     let schedule = draft.kind.strip_prefix(KindPattern::SCHEDULE).map(str::to_owned);

@@ -9,7 +9,7 @@ use flotilla_api::{AccountView, AccountsQuery, RouteView, StepView};
 use serde::Deserialize;
 
 use crate::error::ApiError;
-use crate::listed::{ListRequest, Pager, table};
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::{accounts, routes};
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 

@@ -144,13 +144,13 @@ impl Caller {
         match &self.credential {
             Credential::ApiToken(name) => {
                 let detail = format!("this operation requires a person, and is not available to the API token {name}");
-                Err(ApiError::new(Code::Forbidden, detail).mend("log in with a name and password"))
+                Err(ApiError::new(Code::Forbidden, detail).remedy("log in with a name and password"))
             }
             Credential::Certificate(fingerprint) => {
                 let shown = certificate::short(fingerprint);
                 let detail =
                     format!("this operation requires a person, and is not available to the certificate {shown}");
-                Err(ApiError::new(Code::Forbidden, detail).mend("log in with a name and password"))
+                Err(ApiError::new(Code::Forbidden, detail).remedy("log in with a name and password"))
             }
             _ => Ok(()),
         }
@@ -190,6 +190,6 @@ impl Caller {
             return Ok(());
         }
         let detail = format!("{} has the role {}, which does not allow this", self.name, self.role.name());
-        Err(ApiError::new(Code::Forbidden, detail).mend("ask an administrator"))
+        Err(ApiError::new(Code::Forbidden, detail).remedy("ask an administrator"))
     }
 }

@@ -44,7 +44,7 @@ pub(super) fn by_certificate(admin: &Admin, request: &HttpRequest) -> Option<Res
 }
 
 fn refused(detail: &str) -> ApiError {
-    ApiError::new(Code::BadCredentials, detail).mend(
+    ApiError::new(Code::BadCredentials, detail).remedy(
         "have an administrator register it: flotilla admin certificate add NAME; or log in another way, without a certificate",
     )
 }

@@ -79,10 +79,10 @@ pub async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> Result<C
 pub(crate) fn new_password_first(name: &str) -> ApiError {
     let detail = format!("the password of {name} is temporary");
     let path = flotilla_api::BASE_PATH;
-    let mend = format!(
+    let remedy = format!(
         "set a new one: 'flotilla admin password {name}', or PUT {path}/administrators/{name} with only the password"
     );
-    ApiError::new(Code::PasswordChangeRequired, detail).mend(mend)
+    ApiError::new(Code::PasswordChangeRequired, detail).remedy(remedy)
 }
 
 async fn by_header(admin: &Admin, value: &HeaderValue, request: &HttpRequest) -> Result<Caller, ApiError> {
@@ -105,7 +105,7 @@ fn unreadable(admin: &Admin, remote: &str) -> ApiError {
 fn no_credentials() -> ApiError {
     let detail = "the request has no Authorization header, session cookie or client certificate";
     ApiError::new(Code::NoCredentials, detail)
-        .mend("send the name and password of an administrator (HTTP Basic), or an API token (Bearer)")
+        .remedy("send the name and password of an administrator (HTTP Basic), or an API token (Bearer)")
 }
 
 /// Authenticates an API token, or the local token from a member's data folder.
@@ -144,7 +144,7 @@ fn bearer(admin: &Admin, token: &str, user: Option<&str>, remote: String) -> Res
 }
 
 pub(crate) fn bad_credentials() -> ApiError {
-    ApiError::new(Code::BadCredentials, "the credentials are not accepted").mend(
+    ApiError::new(Code::BadCredentials, "the credentials are not accepted").remedy(
         "check the name and password; an API token may have expired; a local token is valid only for its own node",
     )
 }

@@ -68,12 +68,14 @@ async fn by_directory(
         DirectoryVerdict::Limited => {
             let detail = "too many wrong passwords: directory logins are paused for a few minutes";
             record(detail);
-            return Err(ApiError::new(Code::TooManyRequests, detail).mend("wait, or log in as a local administrator"));
+            return Err(ApiError::new(Code::TooManyRequests, detail).remedy("wait, or log in as a local administrator"));
         }
         DirectoryVerdict::Unavailable(reason) => {
             let detail = format!("the password was not checked: {reason}");
             record(&detail);
-            return Err(ApiError::new(Code::Unavailable, detail).mend("try again, or log in as a local administrator"));
+            return Err(
+                ApiError::new(Code::Unavailable, detail).remedy("try again, or log in as a local administrator")
+            );
         }
         DirectoryVerdict::Wrong => {
             let reason = "the directory refused the name or the password";
@@ -94,7 +96,7 @@ pub(super) async fn basic(admin: &Admin, header: &str, remote: String) -> Result
         admin.login_guard().record(Some(row.name.as_str()), &remote, "a one-time code is needed", None);
         let detail = format!("{} has a second factor, and HTTP Basic cannot carry its code", row.name);
         let error = ApiError::new(Code::SecondFactorRequired, detail);
-        return Err(error.mend("open a session with POST sessions, or use an API token"));
+        return Err(error.remedy("open a session with POST sessions, or use an API token"));
     }
     Ok(Caller::with_password(&row, None, remote))
 }

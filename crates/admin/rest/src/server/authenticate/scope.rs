@@ -39,7 +39,7 @@ impl Scope {
             return Ok(());
         }
         let detail = format!("the account {account} is not among the accounts that you manage");
-        Err(ApiError::new(Code::Forbidden, detail).mend("ask an administrator"))
+        Err(ApiError::new(Code::Forbidden, detail).remedy("ask an administrator"))
     }
 
     /// Whether the scope is limited to specific accounts.

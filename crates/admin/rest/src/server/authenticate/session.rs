@@ -90,7 +90,7 @@ fn require_csrf_token(request: &HttpRequest, cookie: &SessionCookie, shown: &[u8
     }
     let detail = "a change made in a session needs the header X-CSRF-Token";
     let error = ApiError::new(Code::CsrfTokenWrong, detail).at("X-CSRF-Token");
-    Err(error.mend("send the csrf_token returned by POST sessions or GET sessions/current"))
+    Err(error.remedy("send the csrf_token returned by POST sessions or GET sessions/current"))
 }
 
 /// Failing to seal a new cookie does not fail the request, because the old cookie remains valid for a while.
@@ -103,5 +103,5 @@ fn renew(admin: &Admin, request: &HttpRequest, cookie: &SessionCookie) {
 
 fn is_over() -> ApiError {
     let detail = "the session is over: it was ended, was idle for too long, or reached its maximum lifetime";
-    ApiError::new(Code::SessionOver, detail).mend("log in again: POST sessions")
+    ApiError::new(Code::SessionOver, detail).remedy("log in again: POST sessions")
 }

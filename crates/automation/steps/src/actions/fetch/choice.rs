@@ -7,7 +7,7 @@ use flotilla_model::TemporaryNames;
 use flotilla_routes::{Marker, matches_any};
 use flotilla_sites::{Listing, RemoteFile, SiteError, readable};
 
-use super::known::Known;
+use super::known::FetchedFiles;
 use super::tally::Tally;
 
 /// A file to download, or one that is already stored and still has to be deleted or moved at the site.
@@ -22,7 +22,7 @@ pub(super) struct Choice<'a> {
     pub step: &'a FetchStep,
     pub names: Vec<String>,
     pub temporary: TemporaryNames<'a>,
-    pub known: &'a Known,
+    pub known: &'a FetchedFiles,
     /// The folder at the site to which fetched files are moved.
     pub archive: Option<&'a str>,
 }

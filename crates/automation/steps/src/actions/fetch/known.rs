@@ -26,13 +26,13 @@ pub(super) fn version_of(file: &RemoteFile, contents: Sha256) -> Sha256 {
     if file.modified_ms.is_some() { listed_version(file) } else { contents }
 }
 
-pub(super) struct Known {
+pub(super) struct FetchedFiles {
     pub source: Sha256,
     /// Keyed by the hash of the path.
     rows: BTreeMap<Sha256, FetchedFile>,
 }
 
-impl Known {
+impl FetchedFiles {
     pub(super) fn read(state: &State, source: Sha256) -> Self {
         Self { source, rows: state.fetched_from(source).collect() }
     }

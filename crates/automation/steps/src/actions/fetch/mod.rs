@@ -19,7 +19,7 @@ use flotilla_routes::{Naming, Times, archive_of};
 use flotilla_sites::{Listing, Session, readable};
 
 use self::choice::{Choice, Chosen, count_by_marker, keep_stable};
-use self::known::{Known, hash};
+use self::known::{FetchedFiles, hash};
 use self::one_file::{Removal, Setback, Taken};
 use self::tally::Tally;
 use super::{Report, StepFailure, StepRun};
@@ -37,7 +37,7 @@ struct Fetching<'a> {
     folder: String,
     move_to: Option<String>,
     /// Read before the listing, so that a file that another run fetches in the meantime is not mistaken for deleted.
-    known: Arc<Known>,
+    known: Arc<FetchedFiles>,
 }
 
 impl StepRun<'_> {
@@ -53,7 +53,7 @@ impl StepRun<'_> {
             if state.objects.values().any(|object| object.site.as_str() == site) {
                 return Err(format!("{site} is the bucket of an object store: fetch from another site"));
             }
-            Ok(Arc::new(Known::read(state, source)))
+            Ok(Arc::new(FetchedFiles::read(state, source)))
         });
         let fetching = Fetching { run: self, step, naming, folder, move_to, known: reading.await? };
         let mut tally = Tally::default();

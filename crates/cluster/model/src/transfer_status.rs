@@ -40,7 +40,7 @@ pub(crate) struct OtherRun {
 
 /// The state of a transfer as shown to users.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Standing<'a> {
+pub struct TransferStatus<'a> {
     pub state: TransferState,
     pub failure: Option<&'a str>,
     /// The event responsible for the state.
@@ -66,9 +66,9 @@ impl TransferState {
 
 impl Transfer {
     /// The worst state of all work on the file.
-    pub fn standing(&self) -> Standing<'_> {
+    pub fn standing(&self) -> TransferStatus<'_> {
         let Self { state, event, ended_ms, .. } = *self;
-        let mut worst = Standing { state, failure: self.failure.as_deref(), event, ended_ms };
+        let mut worst = TransferStatus { state, failure: self.failure.as_deref(), event, ended_ms };
         let Some(notes) = self.notes.get() else { return worst };
         if notes.quarantined > 0 && !state.is_failure() {
             worst.state = TransferState::FailedSubtransmission;
@@ -78,7 +78,7 @@ impl Transfer {
             // At equal severity, a run that an operator can still retry takes precedence.
             if run.state.severity() + u8::from(!run.is_over) > worst.state.severity() {
                 let is_dead = run.state == TransferState::FailedSubtransmission;
-                worst = Standing {
+                worst = TransferStatus {
                     state: if is_dead && notes.is_run { TransferState::Failed } else { run.state },
                     failure: run.failure.as_deref(),
                     event: Some(run.event),

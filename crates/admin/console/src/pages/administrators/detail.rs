@@ -73,7 +73,7 @@ async fn set_password(Form { visitor, fields }: Form<NewPassword>, name: Name) -
 
 #[derive(Clone, Copy, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-enum Deed {
+enum AdministratorAction {
     Disable,
     Enable,
     Unlock,
@@ -84,15 +84,26 @@ enum Deed {
 #[derive(Deserialize)]
 struct Nothing {}
 
-async fn act(Form { visitor, fields: Nothing {} }: Form<Nothing>, path: web::Path<(String, Deed)>) -> Answer {
+async fn act(
+    Form { visitor, fields: Nothing {} }: Form<Nothing>,
+    path: web::Path<(String, AdministratorAction)>,
+) -> Answer {
     let (name, deed) = path.into_inner();
     let (admin, administer, of) = (visitor.admin.clone(), visitor.administer()?, Name::from(name.clone()));
     let done = match deed {
-        Deed::Disable => administrators::disable(admin, administer, of).await.map(|_| "administrator-disabled")?,
-        Deed::Enable => administrators::enable(admin, administer, of).await.map(|_| "administrator-enabled")?,
-        Deed::Unlock => administrators::unlock(admin, administer, of).await.map(|_| "administrator-unlocked")?,
-        Deed::ResetSecondFactor => second_factor::reset(admin, administer, of).await.map(|_| "second-factor-reset")?,
-        Deed::Remove => {
+        AdministratorAction::Disable => {
+            administrators::disable(admin, administer, of).await.map(|_| "administrator-disabled")?
+        }
+        AdministratorAction::Enable => {
+            administrators::enable(admin, administer, of).await.map(|_| "administrator-enabled")?
+        }
+        AdministratorAction::Unlock => {
+            administrators::unlock(admin, administer, of).await.map(|_| "administrator-unlocked")?
+        }
+        AdministratorAction::ResetSecondFactor => {
+            second_factor::reset(admin, administer, of).await.map(|_| "second-factor-reset")?
+        }
+        AdministratorAction::Remove => {
             administrators::remove(admin, administer, of, IfMatch(None)).await?;
             return Ok(see_other(&format!("{PATH}?done=administrator-removed")));
         }

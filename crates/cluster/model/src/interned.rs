@@ -47,15 +47,15 @@ impl<T: fmt::Debug> fmt::Debug for Shared<T> {
 }
 
 /// Interns values as they are read, so that equal ones are shared again.
-pub(crate) struct Known<T>(HashSet<Shared<T>, FxBuildHasher>);
+pub(crate) struct Interner<T>(HashSet<Shared<T>, FxBuildHasher>);
 
-impl<T> Default for Known<T> {
+impl<T> Default for Interner<T> {
     fn default() -> Self {
         Self(HashSet::default())
     }
 }
 
-impl<T: Eq> Known<T> {
+impl<T: Eq> Interner<T> {
     pub(crate) fn share(&mut self, value: &mut Shared<T>) {
         match self.0.get(value) {
             Some(known) => *value = known.clone(),

@@ -1,10 +1,10 @@
-//! The options that accounts and groups can store. `flotilla-api` declares how users enter each one.
+//! The settings that accounts and groups can store. `flotilla-api` declares how users enter each one.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::AccountOptions;
-use super::value::OptionValue;
+use super::AccountSettings;
+use super::value::SettingValue;
 use crate::folder_rights::{self, FolderRights};
 use crate::formats::Feature;
 use crate::names::{GroupName, IntegrationName};
@@ -13,22 +13,22 @@ use crate::transfer::Protocol;
 
 /// An entry has the variant and its type, then:
 ///
-/// - the lookup method, after `find_inherited` if an account without the option gets it from its groups, and otherwise after `find_own`;
-/// - the [`Feature`] that a cluster needs to store the option;
+/// - the lookup method, after `find_inherited` if an account without the setting gets it from its groups, and otherwise after `find_own`;
+/// - the [`Feature`] that a cluster needs to store the setting;
 /// - the text for the audit log, which is part of the state and must never change.
-macro_rules! account_options {
+macro_rules! account_settings {
     ($(
         $(#[$comment:meta])*
         $variant:ident($type:ty): $find:ident $lookup:ident, $feature:ident, |$value:pat_param| $words:expr;
     )*) => {
-        /// A single option. An account has at most one of each kind. Persisted by name and by position: add new ones at the end.
+        /// A single setting. An account has at most one of each kind. Persisted by name and by position: add new ones at the end.
         #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
         #[serde(rename_all = "snake_case")]
-        pub enum AccountOption {
+        pub enum StoredSetting {
             $($(#[$comment])* $variant($type),)*
         }
 
-        impl AccountOption {
+        impl StoredSetting {
             pub(super) fn is_empty(&self) -> bool {
                 match self {
                     $(Self::$variant(value) => crate::named::is_default(value),)*
@@ -37,7 +37,7 @@ macro_rules! account_options {
 
             pub(crate) fn text_bytes(&self) -> usize {
                 match self {
-                    $(Self::$variant(value) => OptionValue::text_bytes(value),)*
+                    $(Self::$variant(value) => SettingValue::text_bytes(value),)*
                 }
             }
 
@@ -54,31 +54,31 @@ macro_rules! account_options {
             }
         }
 
-        impl<'a> AccountOptions<'a> {$(
+        impl<'a> AccountSettings<'a> {$(
             $(#[$comment])*
-            pub fn $lookup(self) -> <$type as OptionValue>::View<'a> {
-                let pick = |option: &'a AccountOption| if let AccountOption::$variant(value) = option { Some(value) } else { None };
+            pub fn $lookup(self) -> <$type as SettingValue>::View<'a> {
+                let pick = |setting: &'a StoredSetting| if let StoredSetting::$variant(value) = setting { Some(value) } else { None };
                 <$type>::view(self.$find(pick))
             }
         )*}
     };
 }
 
-account_options! {
+account_settings! {
     /// The contact person for the partner.
-    Contact(String): find_own contact, AccountOptions, |text| format!("contact {text:?}");
-    Notes(String): find_own notes, AccountOptions, |text| format!("notes {text:?}");
+    Contact(String): find_own contact, AccountSettings, |text| format!("contact {text:?}");
+    Notes(String): find_own notes, AccountSettings, |text| format!("notes {text:?}");
     /// Logins are refused from this time on.
-    ExpiresMs(Option<u64>): find_inherited expires_ms, AccountOptions, |at| format!("expires {}", time(*at));
+    ExpiresMs(Option<u64>): find_inherited expires_ms, AccountSettings, |at| format!("expires {}", time(*at));
     /// Addresses and networks from which the partner may log in; empty allows all.
-    Networks(Vec<String>): find_inherited networks, AccountOptions, |all| format!("from {}", all.join(" "));
+    Networks(Vec<String>): find_inherited networks, AccountSettings, |all| format!("from {}", all.join(" "));
     /// The allowed protocols; empty allows all.
-    Protocols(Vec<Protocol>): find_inherited protocols, AccountOptions, |all| format!("by {}", protocols(all));
+    Protocols(Vec<Protocol>): find_inherited protocols, AccountSettings, |all| format!("by {}", protocols(all));
     /// Rights on folders, inherited by subfolders that have none of their own; empty grants all rights everywhere.
-    Rights(Vec<FolderRights>): find_inherited rights, AccountOptions, |all| joined(all, ", ", rule);
-    /// Groups whose options apply where the account has none of its own. The first group with a value wins.
-    Groups(Vec<GroupName>): find_own groups, AccountOptions, |all| format!("in {}", joined(all, " ", GroupName::to_string));
-    /// Folders that accounts in a group see among their own files. Only groups have this option.
+    Rights(Vec<FolderRights>): find_inherited rights, AccountSettings, |all| joined(all, ", ", rule);
+    /// Groups whose settings apply where the account has none of its own. The first group with a value wins.
+    Groups(Vec<GroupName>): find_own groups, AccountSettings, |all| format!("in {}", joined(all, " ", GroupName::to_string));
+    /// Folders that accounts in a group see among their own files. Only groups have this setting.
     SharedFolders(Vec<SharedFolder>): find_own own_shared_folders, SharedFolders, |all| joined(all, ", ", share);
     /// The maximum number of concurrent SFTP connections and HTTPS transfers combined, per node.
     SessionsMax(Option<u32>): find_inherited sessions_max, SharedFolders, |most| format!("{} sessions", most.unwrap_or(0));
@@ -93,8 +93,8 @@ account_options! {
     KeysOnly(bool): find_inherited is_keys_only, KeysOnly, |_| "keys only".to_owned();
 }
 
-impl AccountOption {
-    /// The cluster feature that this option requires.
+impl StoredSetting {
+    /// The cluster feature that this setting requires.
     pub(crate) fn feature(&self) -> Feature {
         match self {
             Self::Protocols(all) if all.iter().any(|one| matches!(one, Protocol::Ftps | Protocol::Ftp)) => {

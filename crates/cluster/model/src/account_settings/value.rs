@@ -1,27 +1,27 @@
-//! The types that an option can have.
+//! The types that a setting can have.
 
 use crate::folder_rights::FolderRights;
 use crate::names::{GroupName, IntegrationName};
 use crate::shared_folder::SharedFolder;
 use crate::transfer::Protocol;
 
-/// The value of an option. Its default means that the option is not set.
-pub trait OptionValue: Default + PartialEq {
+/// The value of a setting. Its default means that the setting is not set.
+pub trait SettingValue: Default + PartialEq {
     /// The type that a lookup returns.
     type View<'a>
     where
         Self: 'a;
 
-    /// `value` is `None` if neither the account nor its groups have the option.
+    /// `value` is `None` if neither the account nor its groups have the setting.
     fn view(value: Option<&Self>) -> Self::View<'_>;
 
-    /// The size that counts towards [`super::OPTIONS_MAX_BYTES`].
+    /// The size that counts towards [`super::SETTINGS_MAX_BYTES`].
     fn text_bytes(&self) -> usize {
         0
     }
 }
 
-impl OptionValue for bool {
+impl SettingValue for bool {
     type View<'a> = Self;
 
     fn view(value: Option<&Self>) -> Self {
@@ -29,7 +29,7 @@ impl OptionValue for bool {
     }
 }
 
-impl OptionValue for Option<u32> {
+impl SettingValue for Option<u32> {
     type View<'a> = Self;
 
     fn view(value: Option<&Self>) -> Self {
@@ -37,7 +37,7 @@ impl OptionValue for Option<u32> {
     }
 }
 
-impl OptionValue for Option<u64> {
+impl SettingValue for Option<u64> {
     type View<'a> = Self;
 
     fn view(value: Option<&Self>) -> Self {
@@ -45,7 +45,7 @@ impl OptionValue for Option<u64> {
     }
 }
 
-impl OptionValue for Option<IntegrationName> {
+impl SettingValue for Option<IntegrationName> {
     type View<'a> = Option<&'a IntegrationName>;
 
     fn view(value: Option<&Self>) -> Option<&IntegrationName> {
@@ -53,7 +53,7 @@ impl OptionValue for Option<IntegrationName> {
     }
 }
 
-impl OptionValue for String {
+impl SettingValue for String {
     type View<'a> = Option<&'a str>;
 
     fn view(value: Option<&Self>) -> Option<&str> {
@@ -65,7 +65,7 @@ impl OptionValue for String {
     }
 }
 
-impl<T: ListItem> OptionValue for Vec<T> {
+impl<T: ListItem> SettingValue for Vec<T> {
     type View<'a>
         = &'a [T]
     where
@@ -80,7 +80,7 @@ impl<T: ListItem> OptionValue for Vec<T> {
     }
 }
 
-/// An item of an option that is a list.
+/// An item of a setting that is a list.
 pub trait ListItem: PartialEq {
     fn text_bytes(&self) -> usize;
 }

@@ -12,10 +12,10 @@ use super::access::read_words;
 use super::{PATH, SettingInputs, of_name, quota};
 use crate::chart::{Chart, Period};
 use crate::form::{Checks, filled, new_password};
-use crate::listed::{ListRequest, Pager, table};
 use crate::listing::Part;
 use crate::pages::attention::{self, Cause};
 use crate::pages::statistics::of_files;
+use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::{
     account_sessions as sessions, account_uploads as uploads, accounts, activity, cluster, files, routes, ssh_keys,
 };

@@ -4,19 +4,19 @@ use flotilla_model::*;
 
 use crate::common::{CREATED_MS, account, name, three_nodes};
 
-pub(crate) fn with(of: &str, options: Vec<AccountOption>) -> Command {
+pub(crate) fn with(of: &str, settings: Vec<StoredSetting>) -> Command {
     let Command::PutAccount(put) = account(of) else { unreachable!() };
-    Command::PutAccount(PutAccount { options, ..put })
+    Command::PutAccount(PutAccount { settings, ..put })
 }
 
-pub(crate) fn contact(text: &str) -> AccountOption {
-    AccountOption::Contact(text.to_owned())
+pub(crate) fn contact(text: &str) -> StoredSetting {
+    StoredSetting::Contact(text.to_owned())
 }
 
-pub(crate) fn group(of: &str, options: Vec<AccountOption>) -> Command {
+pub(crate) fn group(of: &str, settings: Vec<StoredSetting>) -> Command {
     Command::PutPartnerGroup(PutPartnerGroup {
         name: name(of),
-        options,
+        settings,
         quota_bytes: Some(Some(1_000_000)),
         quota_files: None,
         expected_version: None,
@@ -25,26 +25,26 @@ pub(crate) fn group(of: &str, options: Vec<AccountOption>) -> Command {
 }
 
 #[test]
-fn an_account_and_its_options_are_created_atomically() {
+fn an_account_and_its_settings_are_created_atomically() {
     let mut state = three_nodes();
-    let ann = with("ann", vec![contact("Ann"), AccountOption::ExpiresMs(Some(7))]);
+    let ann = with("ann", vec![contact("Ann"), StoredSetting::ExpiresMs(Some(7))]);
     assert!(matches!(state.apply(&ann), Err(Rejection::FeatureNotActive { .. })));
     state.apply(&crate::folders::begin()).unwrap();
 
-    let long = with("ann", vec![AccountOption::Notes("x".repeat(20_000))]);
-    assert!(matches!(state.apply(&long), Err(Rejection::AccountOptionsTooLong { .. })));
+    let long = with("ann", vec![StoredSetting::Notes("x".repeat(20_000))]);
+    assert!(matches!(state.apply(&long), Err(Rejection::AccountSettingsTooLong { .. })));
     assert!(!state.accounts.contains(&name("ann")));
 
     state.apply(&ann).unwrap();
     state.apply(&with("ann", vec![contact("Bob")])).unwrap();
-    let options = state.options_of(&name("ann"));
-    assert_eq!((options.contact(), options.expires_ms()), (Some("Bob"), Some(7)));
+    let settings = state.settings_of(&name("ann"));
+    assert_eq!((settings.contact(), settings.expires_ms()), (Some("Bob"), Some(7)));
     state.check_invariants().unwrap();
 
-    // A new account with the same name has none of the options.
+    // A new account with the same name has none of the settings.
     state.apply(&Command::RemoveAccount { name: name("ann") }).unwrap();
     state.apply(&account("ann")).unwrap();
-    assert_eq!(state.options_of(&name("ann")).contact(), None);
+    assert_eq!(state.settings_of(&name("ann")).contact(), None);
     state.check_invariants().unwrap();
 }
 
@@ -53,7 +53,7 @@ fn the_audit_log_records_what_was_changed() {
     let mut state = three_nodes();
     state.apply(&crate::folders::begin()).unwrap();
     let rights = vec![FolderRights { folder: "out".to_owned(), rights: vec![Right::List, Right::Read] }];
-    let command = with("ann", vec![AccountOption::Rights(rights), AccountOption::Protocols(vec![Protocol::Sftp])]);
+    let command = with("ann", vec![StoredSetting::Rights(rights), StoredSetting::Protocols(vec![Protocol::Sftp])]);
     let origin = Origin { who: "root".to_owned(), remote: "::1".to_owned() };
     let command = EncodedCommand::new(&command);
     let credential = "password".to_owned();
@@ -64,25 +64,28 @@ fn the_audit_log_records_what_was_changed() {
 }
 
 #[test]
-fn an_account_inherits_unset_options_from_its_groups() {
+fn an_account_inherits_unset_settings_from_its_groups() {
     let mut state = three_nodes();
     state.apply(&crate::folders::begin()).unwrap();
-    let within = |groups: &[&str]| AccountOption::Groups(groups.iter().map(|group| name(group)).collect());
+    let within = |groups: &[&str]| StoredSetting::Groups(groups.iter().map(|group| name(group)).collect());
     let missing = with("ann", vec![within(&["banks"])]);
     assert_eq!(state.apply(&missing), Err(Rejection::NoSuchGroup { name: name("banks") }));
-    state.apply(&group("banks", vec![AccountOption::ExpiresMs(Some(5)), contact("desk")])).unwrap();
+    state.apply(&group("banks", vec![StoredSetting::ExpiresMs(Some(5)), contact("desk")])).unwrap();
     state
-        .apply(&group("all", vec![AccountOption::ExpiresMs(Some(6)), AccountOption::Protocols(vec![Protocol::Sftp])]))
+        .apply(&group("all", vec![StoredSetting::ExpiresMs(Some(6)), StoredSetting::Protocols(vec![Protocol::Sftp])]))
         .unwrap();
     state.apply(&with("ann", vec![within(&["banks", "all"])])).unwrap();
 
-    let options = state.options_of(&name("ann"));
-    assert_eq!((options.expires_ms(), options.protocols(), options.contact()), (Some(5), &[Protocol::Sftp][..], None));
-    assert_eq!(options.without_groups().expires_ms(), None);
+    let settings = state.settings_of(&name("ann"));
+    assert_eq!(
+        (settings.expires_ms(), settings.protocols(), settings.contact()),
+        (Some(5), &[Protocol::Sftp][..], None)
+    );
+    assert_eq!(settings.without_groups().expires_ms(), None);
     assert_eq!((state.quota_bytes(&name("ann")), state.quota_files(&name("ann"))), (Some(1_000_000), None));
     assert_eq!(state.accounts_in(&name("all")).collect::<Vec<_>>(), [&name("ann")]);
-    state.apply(&with("ann", vec![AccountOption::ExpiresMs(Some(7))])).unwrap();
-    assert_eq!(state.options_of(&name("ann")).expires_ms(), Some(7));
+    state.apply(&with("ann", vec![StoredSetting::ExpiresMs(Some(7))])).unwrap();
+    assert_eq!(state.settings_of(&name("ann")).expires_ms(), Some(7));
 
     let remove = |group: &str, expected_version| Command::RemovePartnerGroup { name: name(group), expected_version };
     let in_use = Rejection::GroupInUse { name: name("all"), account: name("ann") };
@@ -98,25 +101,25 @@ fn an_account_inherits_unset_options_from_its_groups() {
 fn a_keys_only_account_needs_no_password() {
     let mut state = three_nodes();
     let without_password =
-        |of, options| Command::PutAccount(PutAccount { options, ..PutAccount::new(name(of), CREATED_MS) });
+        |of, settings| Command::PutAccount(PutAccount { settings, ..PutAccount::new(name(of), CREATED_MS) });
     state.apply(&state.use_formats(Release::parse("0.8").unwrap(), "", CREATED_MS)).unwrap();
-    let mixed = with("ann", vec![AccountOption::HoldUntilScanned(None), AccountOption::KeysOnly(false)]);
-    assert!(matches!(state.apply(&mixed), Err(Rejection::FeatureNotActive { .. })), "0.8 cannot read the option");
+    let mixed = with("ann", vec![StoredSetting::HoldUntilScanned(None), StoredSetting::KeysOnly(false)]);
+    assert!(matches!(state.apply(&mixed), Err(Rejection::FeatureNotActive { .. })), "0.8 cannot read the setting");
     state.apply(&state.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
 
-    state.apply(&group("machines", vec![AccountOption::KeysOnly(true)])).unwrap();
-    state.apply(&without_password("ann", vec![AccountOption::KeysOnly(true)])).unwrap();
-    state.apply(&without_password("bob", vec![AccountOption::Groups(vec![name("machines")])])).unwrap();
-    state.apply(&without_password("a", vec![AccountOption::KeysOnly(true)])).unwrap();
+    state.apply(&group("machines", vec![StoredSetting::KeysOnly(true)])).unwrap();
+    state.apply(&without_password("ann", vec![StoredSetting::KeysOnly(true)])).unwrap();
+    state.apply(&without_password("bob", vec![StoredSetting::Groups(vec![name("machines")])])).unwrap();
+    state.apply(&without_password("a", vec![StoredSetting::KeysOnly(true)])).unwrap();
     for (of, hash) in [("ann", Password::None), ("bob", Password::None), ("a", Password::Hash("$argon2id$".to_owned()))]
     {
-        assert!(state.options_of(&name(of)).is_keys_only(), "{of}");
+        assert!(state.settings_of(&name(of)).is_keys_only(), "{of}");
         assert_eq!(state.accounts.get(&name(of)).unwrap().password, hash, "{of}");
     }
-    let lifted = |of| without_password(of, vec![AccountOption::KeysOnly(false)]);
+    let lifted = |of| without_password(of, vec![StoredSetting::KeysOnly(false)]);
     assert_eq!(state.apply(&lifted("carol")), Err(Rejection::PasswordMissing));
     for (of, stays) in [("ann", false), ("bob", true)] {
         state.apply(&lifted(of)).unwrap();
-        assert_eq!(state.options_of(&name(of)).is_keys_only(), stays, "{of}");
+        assert_eq!(state.settings_of(&name(of)).is_keys_only(), stays, "{of}");
     }
 }
