@@ -119,7 +119,7 @@ mod tests {
             ("bytes_per_second", json!(19_999)),
         ] {
             let change: AccountChange = serde_json::from_value(json!({field: value})).unwrap();
-            assert_eq!(change.options().unwrap_err().field, field);
+            assert_eq!(change.stored_settings().unwrap_err().field, field);
         }
     }
 }

@@ -15,9 +15,9 @@ use crate::password::Password;
 use crate::ssh::SshAccessChange;
 use crate::state::State;
 
-use super::audit::{Author, deed};
+use super::audit::{Author, audit_action};
 use super::backlog::Job;
-use super::ssh::deed_of_access;
+use super::ssh::action_for_access;
 
 /// The limits on accounts and keys bound the work of the final command and the rows that it adds to the audit log.
 const ACCOUNTS_MAX: usize = 10_000;
@@ -158,12 +158,12 @@ impl State {
     fn audit_new_account(&mut self, by: Author<'_>, account: &NewAccount) {
         let name = &account.name;
         let operation = if account.password_hash.is_some() { "account.put-with-password" } else { "account.put" };
-        let mut rows = vec![(deed(operation, name), self.account_in_words(name))];
+        let mut rows = vec![(audit_action(operation, name), self.account_in_words(name))];
         for change in account.keys.iter().cloned().map(SshAccessChange::PutKey) {
-            rows.push((deed_of_access(name, &change), self.ssh_access_in_words(name, &change)));
+            rows.push((action_for_access(name, &change), self.ssh_access_in_words(name, &change)));
         }
-        for (deed, after) in rows.into_iter().filter_map(|(deed, after)| Some((deed?, after))) {
-            self.write_audit(by, deed, [None, after]);
+        for (audit_action, after) in rows.into_iter().filter_map(|(audit_action, after)| Some((audit_action?, after))) {
+            self.write_audit(by, audit_action, [None, after]);
         }
     }
 

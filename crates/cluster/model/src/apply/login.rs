@@ -1,7 +1,7 @@
 //! Administrator logins: sessions, lockouts after failures, and the second factor.
 
 use super::accounts::check_version;
-use super::audit::deed;
+use super::audit::audit_action;
 use crate::audit::{Origin, shortened, shortened_to};
 use crate::command::OpenLoginSession;
 use crate::ids::Sha256;
@@ -120,8 +120,8 @@ impl State {
         if locks {
             let origin = Origin { who: SYSTEM.to_owned(), remote: failures.remote.clone() };
             let after = format!("{} failures, locked for {} s", row.count, lock_ms / 1000);
-            if let Some(deed) = deed("administrator.lock", &failures.name) {
-                self.write_audit((&origin, "none"), deed, [None, Some(after)]);
+            if let Some(audit_action) = audit_action("administrator.lock", &failures.name) {
+                self.write_audit((&origin, "none"), audit_action, [None, Some(after)]);
             }
         }
     }

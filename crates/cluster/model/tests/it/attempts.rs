@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use crate::account_settings::{group, with};
 use crate::common::*;
 use crate::folders::begin;
-use crate::shared_folders::interned;
+use crate::shared_folders::shared;
 
 const OLD: Sha256 = Sha256([1; 32]);
 const OLD_BLOB: BlobId = BlobId(1);

@@ -53,10 +53,10 @@ fn any_result(now_ms: u64) -> impl Strategy<Value = WorkResult> {
 }
 
 fn any_new_event() -> impl Strategy<Value = NewEvent> {
-    let key = || prop::setting::weighted(0.4, prop::sample::select(vec!["k", "l"]));
-    let time = || prop::setting::weighted(0.2, CREATED_MS..CREATED_MS + 1_000_000);
+    let key = || prop::option::weighted(0.4, prop::sample::select(vec!["k", "l"]));
+    let time = || prop::option::weighted(0.2, CREATED_MS..CREATED_MS + 1_000_000);
     let kind = prop::sample::select(vec!["order.a", "order.b", "x"]);
-    (kind, key(), key(), prop::setting::of(0u8..10), time(), time(), 0usize..3).prop_map(
+    (kind, key(), key(), prop::option::of(0u8..10), time(), time(), 0usize..3).prop_map(
         |(kind, ordering, idempotency, priority, not_before_ms, expires_ms, length)| NewEvent {
             data: Payload::new(&b"{ }"[..length]),
             ordering_key: ordering.map(|text| EventKey::parse(text).unwrap()),
@@ -108,7 +108,7 @@ fn any_command_of_access() -> impl Strategy<Value = Command> {
             expected_version,
             command: EncodedCommand::new(&Command::RemoveAdministrator { name: name(who) }),
         }),
-        3 => (1u8..5, who(), role(), prop::setting::of(CREATED_MS..CREATED_MS + 1_000_000))
+        3 => (1u8..5, who(), role(), prop::option::of(CREATED_MS..CREATED_MS + 1_000_000))
             .prop_map(|(number, who, role, end)| api_token(number, who, role, end)),
         3 => (1u8..9, who(), 0u64..4).prop_map(|(number, who, step)| open_session(number, who, u64::from(number), Some(step))),
         1 => (1u8..9).prop_map(|number| Command::EndLoginSession { id: LoginSessionId(number.into()) }),
@@ -163,7 +163,7 @@ fn any_command_of_the_set_up() -> impl Strategy<Value = Command> {
         }),
         (ca(), any::<bool>()).prop_map(|(ca, force)| Command::DistrustAuthority { fingerprint: ca.to_owned(), force }),
         ca().prop_map(|ca| Command::TrustAuthority { authority: authority(ca) }),
-        (prop::setting::of(node()), any::<bool>())
+        (prop::option::of(node()), any::<bool>())
             .prop_map(|(node, is_stopped)| { Command::SetTransactionManager { node, is_stopped, now_ms: CREATED_MS } }),
         (node(), any::<bool>())
             .prop_map(|(node, is_leaving)| { Command::SetMemberLeaving { node, is_leaving, now_ms: CREATED_MS } }),
@@ -177,7 +177,7 @@ fn any_command_of_the_set_up() -> impl Strategy<Value = Command> {
         (secret(), any::<bool>()).prop_map(|(secret, force)| {
             Command::FinishRotation { fingerprint: secret.to_owned(), force, now_ms: CREATED_MS }
         }),
-        (prop::setting::of(node()), 0u64..3).prop_map(|(node, value)| Command::SetParameters {
+        (prop::option::of(node()), 0u64..3).prop_map(|(node, value)| Command::SetParameters {
             changes: ["Audit.maxRecords", "b"]
                 .map(|name| ParameterChange {
                     name: name.to_owned(),
@@ -240,7 +240,7 @@ fn any_command_of_folders() -> impl Strategy<Value = Command> {
         3 => (1u64..5, 90u128..110).prop_map(|(node, first)| Command::ContentsWritten {
             node: NodeId(node), contents: (first..first + 5).map(BlobId).collect(),
         }),
-        1 => (any_account(), any_path(), prop::setting::of(Just("1".to_owned())), time()).prop_map(|(a, p, value, now_ms)| {
+        1 => (any_account(), any_path(), prop::option::of(Just("1".to_owned())), time()).prop_map(|(a, p, value, now_ms)| {
             let properties = vec![("{x}y".to_owned(), value)];
             Command::ChangeProperties(ChangeProperties { account: name(a), path: p.to_owned(), client_modified_ms: Some(5), properties, now_ms })
         }),
@@ -422,7 +422,7 @@ fn any_command_of_work() -> impl Strategy<Value = Command> {
         8 => (prop::collection::vec(event(), 0..3), any_action(), time()).prop_map(|(events, action, now_ms)| {
             Command::ChangeEvents { events, action, now_ms }
         }),
-        2 => (any_account(), prop::setting::of(0u32..4), prop::setting::of(any::<bool>())).prop_map(
+        2 => (any_account(), prop::option::of(0u32..4), prop::option::of(any::<bool>())).prop_map(
             |(lane, weight, is_paused)| Command::SetLane {
                 lane: LaneName::parse(lane).unwrap(), weight, is_paused, now_ms: CREATED_MS,
             }

@@ -132,7 +132,7 @@ async fn open(visitor: Visitor, which: web::Query<Which>) -> Answer {
         Err(error) if error.code == Code::NotFound => Draft { account, kind, steps, ..Draft::default() },
         Err(error) => return Err(error.into()),
     };
-    show(&visitor, draft, DryRunSubject { subject, ..Trial::default() }, Ok(None)).await
+    show(&visitor, draft, DryRunSubject { subject, ..DryRunSubject::default() }, Ok(None)).await
 }
 
 /// Renders the form with its current input. `outcome` holds the result of a dry run, if one was requested.
