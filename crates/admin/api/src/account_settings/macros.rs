@@ -68,7 +68,7 @@ macro_rules! account_settings {
     };
 }
 
-/// A response. Each field has a default, because a node of an earlier release omits the newer settings.
+/// A response. Each field is always sent. It has a default, because a node of an earlier release omits the newer settings.
 macro_rules! view {
     (
         $scope:ident { $(#[$meta:meta])* pub struct $name:ident { $($own:tt)* } }
@@ -81,7 +81,7 @@ macro_rules! view {
                 #[cfg($has)]
                 $(#[doc = $help])+
                 #[serde(default)]
-                $(#[schema(value_type = $schema)])?
+                #[schema(required $(, value_type = $schema)?)]
                 pub $field: $type,
             )+
         }
