@@ -13,7 +13,7 @@ use crate::watch;
 
 /// The period for which each node keeps ten-second samples.
 const HOUR_S: u64 = 3600;
-/// The number of rows that a longer period is averaged into.
+/// Longer periods are averaged down to this many rows.
 const ROWS_SHOWN: u64 = 60;
 
 #[derive(Debug, Args)]

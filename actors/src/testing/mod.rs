@@ -13,7 +13,7 @@ pub(crate) use cpu::FakeCpu;
 pub(crate) use links::FakeLinks;
 pub(crate) use raft::FakeRaft;
 
-/// Turns a hang into a failure that names the caller's location. No condition in these tests takes long.
+/// Turns a hang into a failure that names the caller's location. Nothing in these tests should need a long wait.
 #[track_caller]
 pub(crate) fn within<F: Future>(future: F) -> impl Future<Output = F::Output> {
     let place = std::panic::Location::caller();

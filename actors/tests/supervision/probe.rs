@@ -158,7 +158,7 @@ pub(crate) async fn end(supervisor: Supervisor, handle: Handle) {
     within(supervisor.shutdown()).await.unwrap();
 }
 
-/// Turns a hang into a failure that names the caller's location. No condition in these tests takes long.
+/// Turns a hang into a failure that names the caller's location. Nothing in these tests should need a long wait.
 #[track_caller]
 pub(crate) fn within<F: Future>(future: F) -> impl Future<Output = F::Output> {
     let place = Location::caller();

@@ -216,7 +216,7 @@ mod tests {
     }
 
     #[test]
-    fn passive_legacy_is_refused_with_the_reason() {
+    fn the_passive_legacy_mode_is_refused_with_an_explanation() {
         let error = validate("Cluster.mode", "passive_legacy").unwrap_err();
         assert!(error.remedy.contains("configuration of its own") && error.remedy.contains("write passive"), "{error}");
     }

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `arguments`, `cluster`, `own_cluster`, `target`, `prepare` | the cluster of a run |
+//! | `arguments`, `cluster`, `own_cluster`, `target`, `test_accounts` | the cluster of a run |
 //! | `generator`, `client`, `contents`, `webhooks`, `actions`, `unknown_outcomes` | the load and the faults |
 //! | `recorder`, `sampler`, `progress` | figures during the run |
 //! | `verify` | checks after the run |
@@ -14,11 +14,11 @@ mod cluster;
 mod contents;
 mod generator;
 mod own_cluster;
-mod prepare;
 mod progress;
 mod recorder;
 mod sampler;
 mod target;
+mod test_accounts;
 mod unknown_outcomes;
 mod verify;
 mod webhooks;
@@ -119,7 +119,7 @@ async fn run_on(site: &RunCluster, scenario: &Scenario) -> Result<Run> {
     let (outcome, loads) = trial(site, scenario).await;
     for load in &loads {
         load.histories().1.iter().for_each(collector::progress);
-        let cleaned = prepare::clean_up(&load.client).await;
+        let cleaned = test_accounts::clean_up(&load.client).await;
         // The run's own error is more informative than a cleanup error.
         if outcome.is_ok() {
             cleaned?;
@@ -151,7 +151,7 @@ async fn measure(
     let mut sinks = Vec::new();
     for load in loads {
         // The sinks respond to webhooks until they are dropped.
-        sinks.extend(prepare::prepare(&load.client).await?);
+        sinks.extend(test_accounts::prepare(&load.client).await?);
     }
     target.find_primary().await?;
     let before = verify::drained(&target, Duration::from_secs(60)).await?;

@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn stale_entries_and_refused_files_are_findings() {
+    fn stale_entries_and_refused_files_are_reported() {
         let scripts = ["old.py", "a/old.py", "new.ts"].map(script).into();
         let (new, findings) = select_new(scripts, &exempt("# A comment.\n\nold.py\ngone.sh\n"));
         assert_eq!(new.iter().map(|script| &script.path).collect::<Vec<_>>(), ["a/old.py", "new.ts"].map(Path::new));

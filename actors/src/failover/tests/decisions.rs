@@ -364,7 +364,7 @@ fn a_primary_hands_over_if_its_workers_hang_or_its_outgoing_links_fail() {
 }
 
 #[test]
-fn a_primary_with_slow_links_hands_over_until_the_links_recover() {
+fn a_primary_with_slow_links_gives_up_its_role_until_they_recover() {
     let near = |scene: &mut Scene, node: u64| {
         let (beat, _) = scene.beats.get_mut(&NodeId(node)).unwrap();
         beat.majority_round_trip_us = Some(2_000);

@@ -5,7 +5,7 @@ use jiff::civil::{Date, Weekday};
 use crate::TimetableError;
 use crate::field::{CronField, DAY, QUARTZ_WEEKDAY, WEEKDAY, bits_of, has};
 
-/// Limits the work per day of a search. This many rules are enough to list every day, counted from both ends of the month.
+/// Limits the work that a search does for each calendar day. This many rules are enough to list every day, counted from both ends of the month.
 const DAY_RULES_MAX: usize = 64;
 const SHORT_NAMES: [&str; 7] = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 const SATURDAY: i8 = 6;

@@ -153,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn large_pieces_stay_separate_but_still_form_one_batch() {
+    fn large_pieces_join_a_batch_without_being_copied() {
         let publish = |length: usize| Command::PublishEvents {
             account: AccountName::parse("alice").unwrap(),
             node: NodeId(1),

@@ -5,7 +5,7 @@
 //! the formats in use. It is set once all members run the new release, and is never lowered.
 //!
 //! A release that stores or sends something new adds a line to [`FEATURES`], and to [`SNAPSHOTS`] if snapshots change. Commands that need
-//! the feature are listed in [`Command::feature`], and are rejected before they reach the log.
+//! the feature are listed in `Command::own_feature`, and are rejected before they reach the log.
 
 use std::fmt;
 
@@ -67,7 +67,7 @@ pub enum Feature {
     Attempts,
     /// [`ActivityKind::OtherLogin`] and [`ActivityKind::RefusedChange`].
     RefusedLogins,
-    /// Every node identifies its cluster to an Edge, so the Edge rejects nodes that do not.
+    /// Nodes tell an Edge which cluster they belong to, so the Edge can reject any that do not.
     NamedClusters,
     /// [`StoredSetting::KeysOnly`].
     KeysOnly,
@@ -262,12 +262,18 @@ impl Command {
         }
     }
 
-    /// The cluster feature that the command requires. If it requires several, this is one of the latest release.
+    /// The cluster feature that the command requires. If it requires several, this is one from the latest release.
+    pub fn feature(&self) -> Option<Feature> {
+        let of_encoding = matches!(CommandForm::of(self), CommandForm::Named).then_some(Feature::NamedFields);
+        latest(self.steps().iter().filter_map(Step::feature).chain(of_encoding).chain(self.own_feature()))
+    }
+
+    /// The feature that the command requires apart from its steps and its encoding. The first arm that matches decides, so list later
+    /// releases first.
     ///
     /// One match, however long, so that the order of its arms is visible in one place.
-    pub fn feature(&self) -> Option<Feature> {
+    fn own_feature(&self) -> Option<Feature> {
         match self {
-            command if matches!(CommandForm::of(command), CommandForm::Named) => Some(Feature::NamedFields),
             Self::NoteSite { .. } | Self::ChangeRun(ChangeRun { change: RunChange::Downloading { .. }, .. }) => {
                 Some(Feature::SiteStates)
             }
@@ -305,7 +311,7 @@ impl Command {
             Self::Attributed { command, .. } | Self::IfVersion { command, .. } | Self::Once { command, .. } => {
                 command.decode()?.feature()
             }
-            command => latest(command.steps().iter().filter_map(Step::feature)),
+            _ => None,
         }
     }
 }

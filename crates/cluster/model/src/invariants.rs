@@ -155,6 +155,10 @@ impl State {
             site_states,
             downloads
         );
+        self.check_derived_digests()
+    }
+
+    fn check_derived_digests(&self) -> Result<(), Violation> {
         ensure(self.accounts.settings_digest() == self.accounts.recomputed_settings_digest(), || {
             "the running digest of the accounts' settings differs from their rows".to_owned()
         })?;

@@ -131,21 +131,24 @@ impl Step {
     /// The cluster feature that the step requires.
     pub(crate) fn feature(&self) -> Option<Feature> {
         match self {
-            Self::Action { .. }
-            | Self::When { .. }
-            | Self::Scan { .. }
-            | Self::OnFailure
-            | Self::Command { returns_files: true, .. } => Some(Feature::Automation),
+            _ if self.is_automation() => Some(Feature::Automation),
             Self::Checksum { reads_file } => reads_file.then_some(Feature::ChecksumOfFile),
             Self::Publish { replaces, .. } => replaces.then_some(Feature::Folders),
             Self::Webhook(webhook) => webhook.authorities_pem.is_some().then_some(Feature::WebhookOptions),
-            Self::Command { .. } | Self::Log { .. } => None,
+            _ => None,
         }
     }
 
-    /// Whether the step was introduced with [`Feature::Automation`].
+    /// Whether the step works on the files of a run. Such steps need at least [`Feature::Automation`].
     pub fn is_automation(&self) -> bool {
-        self.feature() == Some(Feature::Automation)
+        matches!(
+            self,
+            Self::Action { .. }
+                | Self::When { .. }
+                | Self::Scan { .. }
+                | Self::OnFailure
+                | Self::Command { returns_files: true, .. }
+        )
     }
 
     /// Whether a second run does no harm. `send` qualifies, because it records each delivery and checks uncertain ones itself.

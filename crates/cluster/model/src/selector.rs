@@ -27,7 +27,7 @@ pub struct Selector {
     pub window: Option<TimeWindow>,
 }
 
-/// Days and hours of arrival.
+/// The days and hours during which a file must arrive to match.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct TimeWindow {

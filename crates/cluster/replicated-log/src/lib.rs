@@ -4,7 +4,7 @@
 //! [`RefusalLog`].
 
 mod memory;
-mod refusals;
+mod refused_logins;
 
 use std::fmt;
 use std::pin::Pin;
@@ -17,7 +17,7 @@ use thiserror::Error;
 use tokio::sync::watch;
 
 pub use memory::{MemoryLog, ProposalFault, apply};
-pub use refusals::{RefusalKind, RefusalLog, RefusedAttempt};
+pub use refused_logins::{RefusalKind, RefusalLog, RefusedAttempt};
 
 /// The state at an index of the log. Cheap to clone, immutable.
 #[derive(Clone, Default)]

@@ -6,10 +6,10 @@ use flotilla_model::{AccountName, BlobId, FilePath, NodeId, State};
 
 use crate::codes;
 use crate::counters::{Counters, OwnedGauge, add};
+use crate::error_mapping::RETRY_AFTER_S;
 use crate::limits::Presence;
 use crate::partners::Partners;
 use crate::problem::Problem;
-use crate::refusals::RETRY_AFTER_S;
 use crate::slots::Slot;
 
 /// SFTP clients wait at least 15 s for a response.

@@ -8,9 +8,9 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use crate::codes;
 use crate::counters::add;
+use crate::error_mapping;
 use crate::partners::Partners;
 use crate::problem::Problem;
-use crate::refusals;
 
 /// The initial and maximum pause before a command is proposed again. An election takes a fraction of a second.
 const PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -60,7 +60,9 @@ impl From<CommitError> for Problem {
     fn from(error: CommitError) -> Self {
         match error {
             CommitError::Rejected { rejection, .. } => rejection.into(),
-            CommitError::NotDone(reason) => Self::new(&codes::NO_QUORUM, reason).retry_after_s(refusals::RETRY_AFTER_S),
+            CommitError::NotDone(reason) => {
+                Self::new(&codes::NO_QUORUM, reason).retry_after_s(error_mapping::RETRY_AFTER_S)
+            }
             CommitError::Unknown(reason) => Self::new(&codes::OUTCOME_UNKNOWN, reason),
             CommitError::Refused(problem) => problem,
         }

@@ -17,7 +17,7 @@
 //! | `limits` | per-account limits on connections, transfers and bandwidth |
 //! | `commit` | proposing a command until its outcome is known |
 //! | `activity` | recording logins, downloads and namespace changes |
-//! | `problem`, `codes`, `refusals` | errors that partners see |
+//! | `problem`, `codes`, `error_mapping` | errors that partners see |
 //! | `counters` | counters that the protocols share |
 
 pub mod activity;
@@ -26,6 +26,7 @@ mod authority;
 pub mod codes;
 pub mod commit;
 mod counters;
+pub mod error_mapping;
 mod guard;
 mod limits;
 mod login;
@@ -34,7 +35,6 @@ mod partners;
 pub mod port;
 pub mod pressure;
 pub mod problem;
-pub mod refusals;
 pub mod second_factor;
 pub mod slots;
 mod space;
@@ -42,11 +42,11 @@ mod unicode_names;
 
 pub use authority::{BoxError, Caller, Operation, Permit, Proof, is_from, may_see_digest, settings_digest, shut_out};
 pub use counters::{Counters, OwnedGauge, add};
+pub use error_mapping::BodyError;
 pub use guard::LoginAttempt;
 pub use limits::{Direction, Presence};
 pub use login::{Client, check_password, refused};
 pub use partners::{Partners, PartnersConfig, Services, Standby, new_id, now_ms};
 pub use problem::Problem;
-pub use refusals::BodyError;
 pub use space::{NewUpload, storage};
 pub use unicode_names::spelled;

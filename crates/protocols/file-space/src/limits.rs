@@ -8,9 +8,9 @@ use flotilla_model::{AccountName, State};
 use parking_lot::Mutex;
 
 use crate::codes;
+use crate::error_mapping::RETRY_AFTER_S;
 use crate::partners::Partners;
 use crate::problem::Problem;
-use crate::refusals::RETRY_AFTER_S;
 
 /// The direction of a transfer, from the partner's point of view.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -61,7 +61,9 @@ impl Partners {
     /// Registers a connection or transfer, and refuses it if the account is at its limit.
     pub fn enter(&self, state: &State, account: &AccountName) -> Result<Presence, Problem> {
         self.limits.enter(account, state.settings_of(account).sessions_max()).map_err(|limit| {
-            let detail = format!("this account may have {limit} connections and transfers at a time on one node");
+            let detail = format!(
+                "this account has reached its limit of concurrent connections and transfers on one node ({limit})"
+            );
             Problem::new(&codes::SESSIONS_FULL, detail).retry_after_s(RETRY_AFTER_S)
         })
     }

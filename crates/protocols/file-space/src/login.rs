@@ -13,10 +13,10 @@ use tokio::time::timeout;
 use crate::authority::{shut_out, shut_out_with_password};
 use crate::codes;
 use crate::counters::add;
+use crate::error_mapping::RETRY_AFTER_S;
 use crate::guard::LoginAttempt;
 use crate::partners::{Partners, now_ms};
 use crate::problem::Problem;
-use crate::refusals::RETRY_AFTER_S;
 
 /// The longest time that a login waits while the cluster has no primary.
 const RENEWAL_TIMEOUT: Duration = Duration::from_secs(2);

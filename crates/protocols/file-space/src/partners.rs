@@ -16,11 +16,11 @@ use tokio::time::{sleep, timeout};
 use crate::activity::Recorder;
 use crate::codes;
 use crate::counters::Counters;
+use crate::error_mapping::RETRY_AFTER_S;
 use crate::guard::Guard;
 use crate::limits::Limits;
 use crate::partner::{ActiveUploads, RecentUploads};
 use crate::problem::Problem;
-use crate::refusals::RETRY_AFTER_S;
 use crate::slots::Slots;
 
 pub use flotilla_clock::now_ms;

@@ -7,9 +7,9 @@ use tokio::time::sleep;
 
 use crate::codes;
 use crate::counters::add;
+use crate::error_mapping::RETRY_AFTER_S;
 use crate::partners::Partners;
 use crate::problem::Problem;
-use crate::refusals::RETRY_AFTER_S;
 
 /// The longest delay, applied just before the queue is full. Client timeouts are longer than this.
 pub const DELAY_MAX: Duration = Duration::from_secs(1);

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_file_space::refusals::RETRY_AFTER_S;
+use flotilla_file_space::error_mapping::RETRY_AFTER_S;
 use flotilla_file_space::slots::{Slot, Slots};
 use flotilla_file_space::{Problem, codes};
 use flotilla_model::AccountName;

@@ -56,7 +56,7 @@ async fn a_run_with_a_lost_file_fails_until_the_file_is_provided_again() -> Resu
 }
 
 #[tokio::test]
-async fn a_listed_file_that_the_server_does_not_find_fails_the_run() -> Result<()> {
+async fn the_run_fails_if_the_server_cannot_find_a_file_it_listed() -> Result<()> {
     let scene = Scene::automated(1, &[]).await?;
     // A failed `stat` is trusted only after another file has been found. So the name sorts last, and there is no retry without that file.
     scene.run("param set EventQueue.maxRetryCount 0").await?;

@@ -121,7 +121,7 @@ async fn an_open_upload_shows_that_nothing_was_delivered() -> Result<()> {
 }
 
 #[tokio::test]
-async fn a_completed_upload_that_was_collected_is_not_restarted() -> Result<()> {
+async fn an_upload_is_not_repeated_if_the_receiver_already_picked_it_up() -> Result<()> {
     let file = TestFile::new("file", LARGE);
     let habits = [Habit::CollectsFinalNames, Habit::Forbids(ListParts), fault(CompleteUpload, Disconnect, 1, true)];
     let (server, session) = start(S3, &habits).await?;

@@ -12,7 +12,7 @@
 //! | `rejoin` | how a node regains its right to vote |
 //! | `divergence` | detects when the primary's log contradicts what this node has applied |
 //!
-//! Not here: handling a node that has diverged. The owner of the consensus restarts it with an empty directory.
+//! Not here: handling a node that has diverged. The node then restarts consensus with an empty directory.
 
 mod divergence;
 mod origin;

@@ -89,7 +89,7 @@ impl BlobStore {
         Ok(self.writer(blob, announced)?.of_copy())
     }
 
-    /// Stores small contents with a known digest.
+    /// Stores a small blob whose digest is already known.
     pub async fn put(&self, blob: BlobId, digest: BlobDigest, bytes: Bytes) -> Result<(), StoreError> {
         let mut writer = self.copy_writer(blob, Some(digest.length))?;
         let seal = Seal { digest, checksum: crc32fast::hash(&bytes) };

@@ -306,7 +306,7 @@ fn in_ranges(events: &[EventId]) -> String {
     runs.iter().map(text).collect::<Vec<_>>().join(", ")
 }
 
-/// Describes a user's command. `None` for commands that only nodes propose.
+/// Describes a user's command. `None` for commands that only nodes propose. One match, so that all operations are listed in one place.
 fn described(command: &Command) -> Option<AuditAction> {
     use Command as C;
     match command {

@@ -5,7 +5,7 @@
 //! | `members`, `trust`, `acme`, `secret`, `parameters`, `restored` | the cluster |
 //! | `accounts`, `administrators`, `account_import`, `partner_groups`, `partner_sessions`, `ssh`, `integrations` | partners and the company's systems |
 //! | `login`, `access` | administrators |
-//! | `files`, `entries`, `locks`, `uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
+//! | `files`, `entries`, `locks`, `partial_uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
 //! | `routes`, `schedules`, `publish` | what starts events |
 //! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and how it ends |
 //! | `run_states`, `run_names`, `lost_reports`, `transfer_notes` | what a run records in the transfers of its files |
@@ -42,6 +42,7 @@ mod members;
 mod numbering;
 mod object_store;
 mod parameters;
+mod partial_uploads;
 mod partner_groups;
 mod partner_sessions;
 mod publish;
@@ -57,7 +58,6 @@ mod ssh;
 mod tracking;
 mod transfer_notes;
 mod trust;
-mod uploads;
 mod work;
 
 use crate::command::{Command, ParameterChange};

@@ -1,5 +1,5 @@
-//! The positional forms in which releases up to 0.8 store the rows that people edit, and their commands. Nothing else in this crate
-//! depends on these forms. See `docs/design/stored-rows.md`.
+//! The positional forms in which releases up to 0.8 store the rows that people edit, and their commands. Only the code that encodes
+//! commands and snapshots uses these forms. See `docs/design/stored-rows.md`.
 //!
 //! The types here are frozen: their fields, variants and order define both the bytes and the digests of earlier releases.
 //!

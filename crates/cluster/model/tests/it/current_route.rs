@@ -5,7 +5,7 @@ use flotilla_model::*;
 use crate::automation::{action, apply, arrives, change, cluster, failed, operate, route};
 use crate::backlog::run_of;
 use crate::common::*;
-use crate::standing::{sending, states};
+use crate::transfer_status::{sending, states};
 
 fn corrected(kind: ActionKind) -> Step {
     Step::Action { kind, settings: r#"{"name":"new"}"#.to_owned() }

@@ -6,7 +6,7 @@ use crate::automation::{action, apply, arrives, change, cluster, failed, operate
 use crate::backlog::run_of;
 use crate::common::*;
 use crate::limits::{copy, reloaded, relocate};
-use crate::standing::{schedule, sending, story};
+use crate::transfer_status::{schedule, sending, story};
 
 /// `PLACE:PATH`, with a `?` if the delivery is not confirmed.
 fn names(state: &State, id: u64) -> Vec<String> {

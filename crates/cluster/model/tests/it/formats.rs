@@ -106,3 +106,14 @@ fn releases_are_compared_numerically() {
     assert_eq!(Release::newest().missing_features().count(), 0);
     assert!(Release::OLDEST.missing_features().count() > 3);
 }
+
+#[test]
+fn a_route_needs_the_latest_feature_of_any_of_its_steps() {
+    let publish = Step::Publish { account: name("b"), folder: String::new(), replaces: true };
+    let mut steps = vec![publish, Step::Checksum { reads_file: true }, Step::CHECKSUM];
+    for _ in 0..steps.len() {
+        steps.rotate_left(1);
+        let command = Command::PutRoute { account: name("a"), steps: steps.clone(), expected_version: None };
+        assert_eq!(command.feature(), Some(Feature::ChecksumOfFile), "{steps:?}");
+    }
+}

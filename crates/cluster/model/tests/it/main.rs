@@ -3,12 +3,12 @@
 //! | file | subject |
 //! |---|---|
 //! | `common`, `drawn` | predefined and random states and commands |
-//! | `properties`, `golden`, `snapshots`, `formats`, `restored` | invariants, stored formats, upgrades and restores |
+//! | `properties`, `golden`, `named_fields`, `snapshots`, `formats`, `restored` | invariants, stored formats, upgrades and restores |
 //! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
 //! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `carried` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
 //! | `operators`, `resubmission`, `current_route`, `automation` | what operators and routes do with events |
-//! | `standing`, `file_names` | the state and the names of a file in the transfer log |
+//! | `transfer_status`, `file_names` | the state and the names of a file in the transfer log |
 //! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
 //! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
 //! | `setup`, `acme` | members, parameters and certificates |
@@ -59,6 +59,6 @@ mod shared_folders;
 mod sites;
 mod snapshots;
 mod ssh;
-mod standing;
 mod times;
+mod transfer_status;
 mod uploads;

@@ -4,8 +4,8 @@ use flotilla_model::{AccountName, Entry, FilePath, FileRecord, Rejection, State}
 
 use super::operation::Operation;
 use crate::codes;
+use crate::error_mapping::RETRY_AFTER_S;
 use crate::problem::Problem;
-use crate::refusals::RETRY_AFTER_S;
 
 /// The maximum number of entries whose scan results are looked up for one move or copy.
 const SCANNED_ENTRIES_MAX: usize = 10_000;

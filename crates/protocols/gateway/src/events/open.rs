@@ -22,7 +22,7 @@ use crate::request::head::{RequestHead, text};
 use crate::server::LongLived;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
-use flotilla_file_space::refusals::RETRY_AFTER_S;
+use flotilla_file_space::error_mapping::RETRY_AFTER_S;
 use flotilla_file_space::slots::{Slot, Slots};
 
 const LINES: &str = "application/x-ndjson";

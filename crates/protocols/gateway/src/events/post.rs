@@ -24,8 +24,8 @@ use crate::request::head::{RequestHead, text};
 use flotilla_file_space::BodyError;
 use flotilla_file_space::Problem;
 use flotilla_file_space::codes;
+use flotilla_file_space::error_mapping::RETRY_AFTER_S;
 use flotilla_file_space::pressure::Pressure;
-use flotilla_file_space::refusals::RETRY_AFTER_S;
 
 /// The maximum number of events in an array. Larger volumes should use the stream, which responds to each event immediately.
 const EVENTS_MAX: usize = 1000;

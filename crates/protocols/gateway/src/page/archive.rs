@@ -22,7 +22,7 @@ use crate::request::path::encode;
 use flotilla_file_space::Problem;
 use flotilla_file_space::activity::TrackedDownload;
 use flotilla_file_space::codes;
-use flotilla_file_space::refusals::RETRY_AFTER_S;
+use flotilla_file_space::error_mapping::RETRY_AFTER_S;
 use flotilla_file_space::{Direction, Operation, Permit};
 
 /// Concurrent archives per node; one account may use half of them. Each has a thread that waits for the client.

@@ -19,7 +19,7 @@ use flotilla_file_space::Problem;
 use flotilla_file_space::check_password;
 use flotilla_file_space::codes;
 use flotilla_file_space::commit::{CommitError, Repeat, commit};
-use flotilla_file_space::refusals::RETRY_AFTER_S;
+use flotilla_file_space::error_mapping::RETRY_AFTER_S;
 
 #[derive(Template)]
 #[template(path = "password.html")]

@@ -91,7 +91,7 @@ fn primary(facts: &Facts) -> Step {
         None => (Tone::Failed, "There is no primary: a majority of the nodes must be running.".to_owned()),
         Some(node) if is_first => (
             Tone::Done,
-            format!("{} is the primary and the first in the order of promotion.", facts.cluster.label(node.node)),
+            format!("{} is the primary and is first in the promotion order.", facts.cluster.label(node.node)),
         ),
         Some(node) => (
             Tone::Done,

@@ -1,4 +1,4 @@
-//! Creates the accounts, routes and files that a scenario needs before its clock starts.
+//! Creates the accounts, routes and files that a scenario needs before its clock starts, and disables the accounts afterwards.
 
 use std::sync::Arc;
 
