@@ -112,7 +112,11 @@ async fn logins_blocked_by_a_policy_are_recorded_as_refusals() -> Result<()> {
     plain.read_to_end(&mut Vec::new()).await?;
     let expected = vec![
         row(ACCOUNT, "", ""),
-        row(ACCOUNT, "this account may have 1 connections and transfers at a time on one node", &key),
+        row(
+            ACCOUNT,
+            "this account has reached its limit of concurrent connections and transfers on one node (1)",
+            &key,
+        ),
         row(ACCOUNT, "a one-time code is needed", &key),
         row(ACCOUNT, "the one-time code is wrong or was used before", ""),
         row(ACCOUNT, "the account may not log in without TLS", ""),

@@ -157,17 +157,6 @@ impl Field {
             (_, Some(text)) => Ok(text.to_owned()),
         }
     }
-
-    /// The value as words of the command line.
-    fn words(&self, value: &Value) -> Vec<String> {
-        match (&self.kind, value) {
-            (FieldKind::Arguments, Value::Array(values)) => {
-                values.iter().map(|value| word(&self.name, &text_of(value))).collect()
-            }
-            (FieldKind::Pem, _) => vec![word(&self.name, "(PEM)")],
-            _ => vec![word(&self.name, &text_of(value))],
-        }
-    }
 }
 
 fn word(name: &str, text: &str) -> String {
@@ -335,14 +324,6 @@ impl StepView {
     /// The settings as the fields of a form.
     pub fn pairs(&self) -> Vec<(String, String)> {
         self.values().map(|(field, value)| (field.name.clone(), field.write(&value))).collect()
-    }
-
-    /// The settings as they are written on the command line.
-    pub fn in_words(&self) -> String {
-        match self.as_change() {
-            StepChange::Action(action) => action.in_words(),
-            _ => self.values().flat_map(|(field, value)| field.words(&value)).collect::<Vec<_>>().join(" "),
-        }
     }
 }
 

@@ -107,6 +107,14 @@ mod tests {
     use crate::AccountChange;
 
     #[test]
+    fn long_notes_cannot_push_a_changed_limit_out_of_the_audit_log() {
+        let change = json!({"contact": "Ann", "notes": "x", "networks": ["0.0.0.0/0"], "sessions_max": 5});
+        let settings = serde_json::from_value::<AccountChange>(change).unwrap().stored_settings().unwrap();
+        let free_texts: Vec<_> = settings.iter().map(flotilla_model::StoredSetting::is_free_text).collect();
+        assert_eq!(free_texts, [false, false, true, true]);
+    }
+
+    #[test]
     fn an_error_names_the_json_field() {
         for (field, value) in [
             ("groups", json!(["no such name"])),

@@ -121,10 +121,13 @@ macro_rules! change {
         }
 
         impl $name {
-            /// Validates the settings that the request changes, and returns them as the model stores them.
+            /// Validates the settings that the request changes, and returns them as the model stores them. Free text comes last,
+            /// because the audit log lists the settings in this order and truncates the list.
             pub fn stored_settings(&self) -> Result<Vec<flotilla_model::StoredSetting>, crate::account_settings::InvalidSetting> {
                 let settings = [$(#[cfg($has)] self.$field.clone().map(crate::account_settings::store::$field),)+];
-                settings.into_iter().flatten().collect()
+                let mut settings = settings.into_iter().flatten().collect::<Result<Vec<_>, _>>()?;
+                settings.sort_by_key(flotilla_model::StoredSetting::is_free_text);
+                Ok(settings)
             }
         }
 

@@ -83,6 +83,32 @@ impl StepView {
         };
         (self.0.kind(), object)
     }
+
+    /// The step's settings, as `route show` prints them.
+    pub fn in_words(&self) -> String {
+        let either = |condition, yes, no| if condition { yes } else { no };
+        let repeat = |idempotent| either(idempotent, "idempotent", "not idempotent");
+        match &self.0 {
+            StepChange::Checksum(step) => either(step.reads_file, "of the stored file", "of the upload").to_owned(),
+            StepChange::Publish(PublishStep { account, folder, replaces, .. }) => {
+                format!(
+                    "to {account}, folder {folder:?}{}",
+                    either(*replaces, ", replacing files of the same name", "")
+                )
+            }
+            StepChange::Webhook(WebhookStep { url, keep_key, timeout_ms, idempotent, ca_pem, .. }) => {
+                let signed = either(*keep_key, "signed", "not signed");
+                let trust = either(ca_pem.is_some(), ", with its own CA", "");
+                format!("{url}, {signed}, {timeout_ms} ms, {}{trust}", repeat(*idempotent))
+            }
+            StepChange::Command(CommandStep { program, arguments, timeout_ms, idempotent, returns_files, .. }) => {
+                let words = arguments.iter().fold(program.clone(), |words, argument| format!("{words} {argument:?}"));
+                let results = either(*returns_files, ", returns files", "");
+                format!("{words}, {timeout_ms} ms, {}{results}", repeat(*idempotent))
+            }
+            StepChange::Log(_) | StepChange::Action(_) => self.summary().1,
+        }
+    }
 }
 
 /// Removes the key of a webhook, so that no view can show it.

@@ -77,13 +77,13 @@ fn an_error_in_a_basic_step_names_its_setting() {
 }
 
 #[test]
-fn words_list_each_argument_and_abbreviate_certificates() {
+fn descriptions_quote_each_argument_and_leave_out_certificates() {
     let words = |step| StepView::from(step).in_words();
     let arguments = ["--deep", "a b", "", "\t"].map(str::to_owned).to_vec();
     assert_eq!(
         words(StepChange::Command(CommandStep { arguments, ..CommandStep::new("scan") })),
-        r#"program=scan arguments=--deep arguments="a b" arguments="" arguments="\t" timeout_ms=60000"#
+        r#"scan "--deep" "a b" "" "\t", 60000 ms, not idempotent"#
     );
     let webhook = WebhookStep { keep_key: true, ca_pem: Some("a\nb".to_owned()), ..WebhookStep::new("https://a/") };
-    assert_eq!(words(StepChange::Webhook(webhook)), "url=https://a/ ca_pem=(PEM) keep_key=true timeout_ms=10000");
+    assert_eq!(words(StepChange::Webhook(webhook)), "https://a/, signed, 10000 ms, not idempotent, with its own CA");
 }

@@ -94,6 +94,11 @@ account_settings! {
 }
 
 impl StoredSetting {
+    /// Whether the setting is a remark for people that has no effect on access.
+    pub fn is_free_text(&self) -> bool {
+        matches!(self, Self::Contact(_) | Self::Notes(_))
+    }
+
     /// The cluster feature that this setting requires.
     pub(crate) fn feature(&self) -> Feature {
         match self {

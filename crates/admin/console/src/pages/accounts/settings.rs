@@ -104,7 +104,8 @@ impl SentSettings {
         }
         // A browser omits an unchecked box, and the page of an earlier release lacks the newer fields. Any other missing field must not
         // count as blank, because that would remove the setting.
-        let may_be_missing = form.before.is_some() || matches!(kind, ValueKind::Switch { .. });
+        let may_be_missing =
+            form.before.is_some_and(|before| !self.0.contains_key(before)) || matches!(kind, ValueKind::Switch { .. });
         if !may_be_missing && !self.0.contains_key(form.name) {
             return Err(invalid(&format_args!("missing field `{}`", form.name)));
         }
@@ -202,8 +203,11 @@ mod tests {
         sent.0.insert("sessions".to_owned(), " ".to_owned());
         let change = read::<AccountChange>(&sent);
         assert_eq!((&change["is_keys_only"], change.get("sessions_max")), (&json!(false), Some(&Value::Null)));
-        sent.0.remove("networks");
-        assert!(sent.read::<AccountChange>(&mut Checks::default()).is_err());
+        for field in ["networks", "last_day", "hold_until_scanned"] {
+            let mut without = SentSettings(sent.0.clone());
+            without.0.remove(field);
+            assert!(without.read::<AccountChange>(&mut Checks::default()).is_err(), "{field}");
+        }
     }
 
     #[test]
