@@ -79,8 +79,8 @@ async fn the_dry_run_shows_the_limits_that_the_import_sets() {
     assert_eq!(client.account("ann").await.unwrap().in_force, planned[0].in_force);
     let (state, passwords) = (harness.log.state(), Passwords::new(Limits::default()).unwrap());
     for (name, is_right) in [("ann", false), ("bob", true)] {
-        let hash = state.accounts.get(&AccountName::parse(name).unwrap()).unwrap().password.hash().unwrap();
-        assert_eq!(passwords.verify(name, Some(hash), PASSWORD).await, Ok(is_right), "{name}");
+        let hash = state.accounts.get(&AccountName::parse(name).unwrap()).unwrap().password.hash();
+        assert_eq!(passwords.verify(name, hash, PASSWORD).await, Ok(is_right), "{name}");
     }
     let stricter = json!([{"name": "bob", "settings": {"networks": ["192.0.2.7"]}}]);
     let again = client.import_accounts(&import(&stricter, false)).await.unwrap().remove(0);

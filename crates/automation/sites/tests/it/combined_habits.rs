@@ -185,7 +185,7 @@ async fn the_end_of_a_file_that_disappears_after_its_listed_size_is_only_assumed
 #[tokio::test]
 async fn the_probe_fails_if_the_site_changes_the_contents() -> Result<()> {
     let server = HabitServer::start(ServerKind::Sftp, &[Habit::ConvertsLineEnds]).await?;
-    fails(session(&server, false, false).await?.learn_habits("", "probe").await, "came back with other contents");
+    fails(session(&server, false, false).await?.learn_habits("", "probe").await, "came back with different contents");
     assert!(server.ledger().remaining.is_empty(), "the probe file is deleted");
     Ok(())
 }
