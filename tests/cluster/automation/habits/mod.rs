@@ -20,6 +20,7 @@ mod rule;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_api::{EventView, FileList, Page, TransferView};
+use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::habits::{Habit, HabitServer};
 use futures::future::try_join_all;
 use reqwest::Method;
@@ -28,7 +29,7 @@ use serde_json::{Value, json};
 
 use self::case::{Case, FORMER_CONTENTS, Task};
 use self::rule::Observed;
-use crate::common::{PASSWORD, Scene};
+use crate::common::{DEADLINE, PASSWORD, Scene};
 
 const SEEDS_DEFAULT: u64 = 120;
 /// The number of cases that run concurrently on one node, each with its own server, site and account.
@@ -74,6 +75,11 @@ async fn run_side_by_side(cases: Vec<Case>) -> Result<Vec<String>> {
             Err(error) => reports.push(report(&case, &format!("- cannot be set up: {error:#}"))),
         }
     }
+    // The route of an empty file starts only after a minute, which would use up the deadline of `drained`.
+    wait_until("the routes of empty files have started", 2 * DEADLINE, async || {
+        Ok((scene.event_statistics(0).await?.queue.waiting == 0).then_some(()))
+    })
+    .await?;
     scene.drained(0).await?;
     // A second run shows whether a file is fetched twice.
     let fetching = begun.iter().map(|(case, _)| case).filter(|case| matches!(case.task, Task::Fetch { .. }));
