@@ -190,16 +190,16 @@ async fn pair(
 
 /// Validates a directory's settings, and returns its server URLs in normalised form.
 fn check_directory(state: &State, directory: &DirectorySettings, urls: &[String]) -> Result<Vec<String>, ApiError> {
-    let mended = |field: &str, error: Mismatch| ApiError::invalid(field, error.message).remedy(error.remedy);
-    check_dn(&directory.bind_dn).map_err(|error| mended("bind_dn", error))?;
-    check_dn(&directory.base_dn).map_err(|error| mended("base_dn", error))?;
+    let invalid_field = |field: &str, error: Mismatch| ApiError::invalid(field, error.message).remedy(error.remedy);
+    check_dn(&directory.bind_dn).map_err(|error| invalid_field("bind_dn", error))?;
+    check_dn(&directory.base_dn).map_err(|error| invalid_field("base_dn", error))?;
     let groups = directory.partners.iter().map(|mapping| ("partners", &mapping.members_of));
     for (field, dn) in groups.chain(directory.roles.iter().map(|mapping| ("roles", &mapping.members_of))) {
-        check_dn(dn).map_err(|error| mended(field, error))?;
+        check_dn(dn).map_err(|error| invalid_field(field, error))?;
     }
     mappings::check(state, &directory.partners, &directory.roles)?;
     let servers: Result<Vec<DirectoryServer>, _> = urls.iter().map(|url| url.parse()).collect();
-    let servers = servers.map_err(|error| mended("urls", error))?;
+    let servers = servers.map_err(|error| invalid_field("urls", error))?;
     if servers.is_empty() {
         return Err(ApiError::invalid("urls", "at least one server is needed"));
     }

@@ -54,9 +54,9 @@ async fn a_damaged_state_is_detected_and_repaired_under_load() {
     // The good state is out of date by the time it arrives, so the later log entries are applied to it.
     let good = cluster.node(1).view();
     write(&cluster, 100..150).await;
-    let (mended, ()) =
+    let (repaired, ()) =
         tokio::join!(cluster.node(3).replace_state(good.index, State::clone(&good.state)), write(&cluster, 150..200));
-    let at = mended.unwrap();
+    let at = repaired.unwrap();
     assert!(at > good.index);
     cluster.wait_converged().await;
     assert!(agree(cluster.node(1), cluster.node(3)));
