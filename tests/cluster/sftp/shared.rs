@@ -71,7 +71,7 @@ async fn connection_and_bandwidth_limits_are_enforced_per_account() -> Result<()
     })
     .await?;
     let second = workdir.sftp_with(0, &[], "ls\n").await?;
-    assert!(!second.is_success && second.text.contains("1 connections and transfers"), "{}", second.text);
+    assert!(!second.is_success && second.text.contains("transfers on one node (1)"), "{}", second.text);
     assert_eq!(workdir.scene.get(0, ACCOUNT, "large").await?.0, StatusCode::SERVICE_UNAVAILABLE);
     drop(staying.stdin.take());
     staying.wait().await?;
