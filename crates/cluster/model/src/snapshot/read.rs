@@ -113,6 +113,9 @@ impl Reader<'_, '_> {
             state.site_states = self.table()?;
             state.downloads = self.table()?;
         }
+        if self.version >= 20 {
+            // In the order of `write`.
+        }
         Ok(())
     }
 

@@ -103,6 +103,9 @@ impl Writer<'_, '_> {
             self.table(&state.site_states)?;
             self.table(&state.downloads)?;
         }
+        if self.version >= 20 {
+            // In the order of `read`.
+        }
         Ok(())
     }
 
