@@ -21,7 +21,8 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("config", &[]),
     (MODEL, &[]),
     (API, &["config", MODEL, "crates/security/pki", "crates/security/credentials"]),
-    ("crates/automation/routes", &[MODEL, API, "crates/automation/timetable"]),
+    ("crates/automation/routes", &[MODEL, API, "crates/automation/text", "crates/automation/timetable"]),
+    ("crates/automation/text", &[]),
     // The groups.
     (BASE, &[BASE, MODEL]),
     (SECURITY, &["config", BASE, MODEL, LOG, SECURITY]),

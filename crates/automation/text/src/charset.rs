@@ -1,0 +1,130 @@
+//! The character sets, and the spellings of their names.
+
+use std::fmt;
+use std::str::FromStr;
+
+use crate::tables;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Encoding {
+    Utf8,
+    /// The byte order mark gives the byte order. Results are little-endian and start with the mark.
+    Utf16,
+    Utf16Le,
+    Utf16Be,
+    SingleByte(&'static [u16; 256]),
+}
+
+/// A character set. `FromStr` accepts the usual spellings of its name.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub struct Charset {
+    name: &'static str,
+    /// The number of the code page at IBM or Microsoft.
+    number: u16,
+    pub(crate) encoding: Encoding,
+}
+
+const fn single_byte(name: &'static str, number: u16, table: &'static [u16; 256]) -> Charset {
+    Charset { name, number, encoding: Encoding::SingleByte(table) }
+}
+
+static ALL: &[Charset] = &[
+    Charset::UTF_8,
+    Charset { name: "UTF-16", number: 1204, encoding: Encoding::Utf16 },
+    Charset { name: "UTF-16LE", number: 1202, encoding: Encoding::Utf16Le },
+    Charset { name: "UTF-16BE", number: 1201, encoding: Encoding::Utf16Be },
+    single_byte("US-ASCII", 367, &tables::US_ASCII),
+    single_byte("ISO-8859-1", 819, &tables::ISO_8859_1),
+    single_byte("ISO-8859-15", 923, &tables::ISO_8859_15),
+    single_byte("Windows-1252", 1252, &tables::WINDOWS_1252),
+    single_byte("IBM437", 437, &tables::IBM437),
+    single_byte("IBM850", 850, &tables::IBM850),
+    single_byte("IBM037", 37, &tables::IBM037),
+    single_byte("IBM273", 273, &tables::IBM273),
+    single_byte("IBM277", 277, &tables::IBM277),
+    single_byte("IBM278", 278, &tables::IBM278),
+    single_byte("IBM280", 280, &tables::IBM280),
+    single_byte("IBM284", 284, &tables::IBM284),
+    single_byte("IBM285", 285, &tables::IBM285),
+    single_byte("IBM297", 297, &tables::IBM297),
+    single_byte("IBM500", 500, &tables::IBM500),
+    single_byte("IBM871", 871, &tables::IBM871),
+    single_byte("IBM1047", 1047, &tables::IBM1047),
+    single_byte("IBM1140", 1140, &tables::IBM1140),
+    single_byte("IBM1141", 1141, &tables::IBM1141),
+    single_byte("IBM1142", 1142, &tables::IBM1142),
+    single_byte("IBM1143", 1143, &tables::IBM1143),
+    single_byte("IBM1144", 1144, &tables::IBM1144),
+    single_byte("IBM1145", 1145, &tables::IBM1145),
+    single_byte("IBM1146", 1146, &tables::IBM1146),
+    single_byte("IBM1147", 1147, &tables::IBM1147),
+    single_byte("IBM1148", 1148, &tables::IBM1148),
+    single_byte("IBM1149", 1149, &tables::IBM1149),
+];
+
+/// Other names, in the form that `simplified` returns.
+const ALIASES: &[(&str, &str)] = &[
+    ("ascii", "US-ASCII"),
+    ("latin1", "ISO-8859-1"),
+    ("latin9", "ISO-8859-15"),
+    ("88591", "ISO-8859-1"),
+    ("885915", "ISO-8859-15"),
+    ("cp65001", "UTF-8"),
+];
+
+/// The words that may precede the number of a code page, in this order.
+const PREFIXES: [&str; 7] = ["ebcdic", "ibm", "windows", "win", "dos", "ccsid", "cp"];
+
+#[derive(Debug, thiserror::Error)]
+#[error("the character set `{0}` is unknown; use one of {names}", names = known_names())]
+pub struct UnknownCharset(String);
+
+fn known_names() -> String {
+    ALL.iter().map(|charset| charset.name).collect::<Vec<_>>().join(", ")
+}
+
+fn simplified(name: &str) -> String {
+    name.replace(['-', '_', ' '], "").to_ascii_lowercase()
+}
+
+impl Charset {
+    pub const UTF_8: Self = Self { name: "UTF-8", number: 1208, encoding: Encoding::Utf8 };
+
+    /// For tests.
+    pub fn all() -> &'static [Self] {
+        ALL
+    }
+
+    pub fn is_ebcdic(self) -> bool {
+        matches!(self.encoding, Encoding::SingleByte(table) if table[0x40] == 0x20)
+    }
+}
+
+impl FromStr for Charset {
+    type Err = UnknownCharset;
+
+    fn from_str(given: &str) -> Result<Self, UnknownCharset> {
+        let name = simplified(given);
+        let alias = ALIASES.iter().find(|(alias, _)| *alias == name).map(|(_, full)| *full);
+        let digits = PREFIXES.iter().fold(name.as_str(), |rest, prefix| rest.strip_prefix(prefix).unwrap_or(rest));
+        let number = digits.parse::<u16>().ok();
+        let is_meant = |charset: &Self| {
+            simplified(charset.name) == name || Some(charset.name) == alias || Some(charset.number) == number
+        };
+        let found = ALL.iter().copied().find(is_meant);
+        let found = found.filter(|charset| charset.is_ebcdic() || !name.starts_with("ebcdic"));
+        found.ok_or_else(|| UnknownCharset(given.to_owned()))
+    }
+}
+
+impl fmt::Display for Charset {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(self.name)
+    }
+}
+
+impl fmt::Debug for Charset {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(self.name)
+    }
+}
