@@ -349,6 +349,13 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::Seconds,
         "How long files stay in quarantine.",
     ),
+    integer(
+        "Reports.maxRecords",
+        (1000, 10_000_000),
+        "250000",
+        Unit::None,
+        "Maximum records for monthly reports, one per active account and month. The oldest month is dropped first.",
+    ),
     Parameter {
         name: SFTP_AUTHORITIES,
         kind: Kind::PublicKeys { length_max: 8000 },

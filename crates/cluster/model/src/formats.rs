@@ -79,6 +79,8 @@ pub enum Feature {
     SiteStates,
     /// [`Transfer::notes`](crate::Transfer::notes), [`RunChange::NameAtSite`] and [`EventAction::RetryWithCurrentRoute`].
     TransferNotes,
+    /// The [monthly figures](crate::MonthlyFigures) of accounts, and their tables.
+    Reports,
     /// Fields of edited rows that only the [named encoding](crate::named) can hold, and settings that were added with it.
     NamedFields,
 }
@@ -111,6 +113,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
         Release::new(0, 9),
         "failed runs and additional names in the transfer log, and retries with the current route",
     ),
+    (Feature::Reports, Release::new(0, 9), "monthly reports"),
     (Feature::NamedFields, Release::new(0, 9), "additional settings for accounts, groups and routes"),
 ];
 

@@ -35,6 +35,7 @@ impl State {
         self.check_uploads()?;
         self.check_runs()?;
         self.check_owners()?;
+        self.check_reports()?;
         self.check_transfers()
     }
 
@@ -150,6 +151,8 @@ impl State {
             quarantine,
             feed,
             feed_readers,
+            report_rows,
+            report_start,
             objects,
             jobs,
             site_states,

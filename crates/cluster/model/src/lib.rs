@@ -15,7 +15,7 @@
 //! | `contents`, `recount` | contents and their copies |
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
 //! | `work`, `route_run`, `action`, `selector` | steps and their runs |
-//! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `feed` | logs |
+//! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `feed`, `report` | logs and monthly figures |
 //! | `ids`, `names`, `mix`, `planted` | identifiers, validated names, hash mixing, planted bugs for the simulation |
 
 mod access;
@@ -69,6 +69,7 @@ mod payload;
 mod planted;
 mod queue;
 mod recount;
+mod report;
 mod request;
 mod restore_point;
 mod route;
@@ -149,6 +150,7 @@ pub use payload::{Payload, PayloadFile, WeakPayload};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;
 pub use queue::{QueueBounds, QueueStatistics, Room};
+pub use report::{Month, MonthlyFigures, ReportStart, Volume};
 pub use request::RememberedRequest;
 pub use restore_point::RestorePoint;
 pub use route::{Route, Step, Webhook};

@@ -84,6 +84,7 @@ pub mod parameter_names {
     /// `disabled` limits the cluster to a single member.
     pub const CLUSTER_MODE: &str = "Cluster.mode";
     pub const MAX_ACTIVITY: &str = "Activity.maxRecords";
+    pub const MAX_REPORT_ROWS: &str = "Reports.maxRecords";
     /// In seconds.
     pub const ACTIVITY_RETENTION: &str = "Activity.retention";
     pub const FEED_KEPT: &str = "Tracking.keptEntries";
@@ -229,6 +230,10 @@ pub struct State {
     /// The position up to which each integration has read the feed.
     pub feed_readers: Table<IntegrationName, u64>,
     pub objects: Table<BlobId, StoredObject>,
+    /// Ordered by month first, so that the oldest figures are dropped first.
+    pub(crate) report_rows: Table<(crate::Month, AccountName), crate::report::ReportRow>,
+    /// At most one row.
+    pub(crate) report_start: Table<(), crate::ReportStart>,
     /// Blob references that have not been counted yet.
     pub(crate) recounts: Table<u64, Recount>,
     /// Other work that later commands finish.
@@ -384,6 +389,8 @@ impl State {
             self.jobs.digest(),
             self.site_states.digest(),
             self.downloads.digest(),
+            self.report_rows.digest(),
+            self.report_start.digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);

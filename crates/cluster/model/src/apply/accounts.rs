@@ -113,6 +113,7 @@ impl State {
         self.remove_kind_routes(name);
         self.drop_lane_of(name);
         self.forget_keys_of(name);
+        self.drop_figures_of(name);
         // Advance the clock, so that a new account with this name is newer than everything the removed account published.
         self.header.clock_ms += 1;
         Ok(Outcome::Done)

@@ -69,6 +69,7 @@ impl State {
         self.forget_directory_refusals();
         self.expire_quarantine();
         self.trim_feed();
+        self.drop_surplus_figures(super::reports::DROPPED_PER_TICK);
         Ok(Outcome::Done)
     }
 

@@ -301,7 +301,8 @@ impl State {
             let subject = FileSubject { path: to.clone(), blob, length, sha256, transfer };
             self.announce_file(account, subject, (origin, None), route, &lane)
         });
-        self.transfers.update(&file.transfer, |row| {
+        self.count_final_name(file.transfer);
+        self.change_transfer(file.transfer, |row| {
             row.path = to.clone();
             if event.is_some() {
                 row.event = event;

@@ -148,7 +148,7 @@ impl State {
     fn end_transfer(&mut self, event: &EventRecord, state: TransferState, failure: Option<&str>) {
         let Some(file) = event.file() else { return };
         let now_ms = self.header.clock_ms;
-        let ended = self.transfers.update(&file.transfer, |row| {
+        let ended = self.change_transfer(file.transfer, |row| {
             row.state = state;
             row.ended_ms = Some(now_ms);
             row.failure = failure.map(str::to_owned);
@@ -198,7 +198,7 @@ impl State {
         let change = if has_failed && event.failures == 0 { TransferChange::Failed } else { TransferChange::Retrying };
         let state = if has_failed { TransferState::FailedSubtransmission } else { TransferState::InProgress };
         if let Some(file) = event.file() {
-            self.transfers.update(&file.transfer, |row| {
+            self.change_transfer(file.transfer, |row| {
                 row.state = if has_failed { state } else { row.state };
                 row.failure = Some(reason.clone());
             });
@@ -256,7 +256,7 @@ impl State {
         let number = step.saturating_add(u32::from(self.formats().has(crate::Feature::Automation)));
         let failure = format!("outcome of step {number} unknown: {reason}");
         if let Some(transfer) = event.file().map(|file| file.transfer) {
-            self.transfers.update(&transfer, |row| {
+            self.change_transfer(transfer, |row| {
                 row.state = TransferState::Paused;
                 row.failure = Some(failure.clone());
             });

@@ -132,7 +132,7 @@ impl State {
         });
         self.spread_state(event.id, (TransferState::InProgress, TransferChange::Resumed), None);
         let Some(file) = event.file() else { return };
-        self.transfers.update(&file.transfer, |row| {
+        self.change_transfer(file.transfer, |row| {
             row.state = TransferState::InProgress;
             row.ended_ms = None;
             row.failure = None;
@@ -208,7 +208,7 @@ impl State {
         self.advance_clock(now_ms);
         let file = FileSubject { path: row.path, blob: row.blob, length: row.length, sha256: row.sha256, transfer: id };
         let event = self.announce_file(&row.account, file, (node, None), route, &lane);
-        self.transfers.update(&id, |row| {
+        self.change_transfer(id, |row| {
             row.state = TransferState::InProgress;
             row.event = Some(event);
             row.ended_ms = None;

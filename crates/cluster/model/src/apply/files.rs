@@ -21,7 +21,7 @@ use crate::transfer::{Transfer, TransferState};
 use super::budget::Footprint;
 
 /// Some clients create an empty file before sending its contents. Processing of an empty upload waits this long for the contents.
-const EMPTY_FILE_DELAY_MS: u64 = 60_000;
+pub(super) const EMPTY_FILE_DELAY_MS: u64 = 60_000;
 
 /// The validated destination of a file, and how the file will be processed.
 pub(super) struct FileTarget {
@@ -138,6 +138,7 @@ impl State {
         self.advance_clock(*now_ms);
         self.header.last_transfer += 1;
         let transfer = TransferId(self.header.last_transfer);
+        self.count_arrival(command, transfer);
         // An upload's only part keeps its reference while its release is waiting in the backlog.
         let references = self.blobs.get(blob).map_or(0, |row| row.references);
         let row = BlobRecord { length: *length, sha256: *sha256, holders: copies.clone(), references };

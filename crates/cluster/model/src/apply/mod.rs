@@ -10,7 +10,7 @@
 //! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and how it ends |
 //! | `run_states`, `run_names`, `lost_reports`, `transfer_notes` | what a run records in the transfers of its files |
 //! | `event_operations`, `current_route` | operator actions on events |
-//! | `audit`, `audit_retention`, `activity`, `tracking` | logs |
+//! | `audit`, `audit_retention`, `activity`, `tracking`, `reports` | logs and monthly figures |
 //! | `budget`, `backlog` | account limits; work that is spread over several commands |
 //! | `clock` | expiries and timers |
 
@@ -47,6 +47,7 @@ mod partner_groups;
 mod partner_sessions;
 mod publish;
 mod quarantine;
+mod reports;
 mod restored;
 mod route_runs;
 mod routes;

@@ -113,7 +113,7 @@ impl State {
         self.quarantine
             .insert(blob, QuarantinedFile { original: one, event: event.id, reason: reason.to_owned(), since_ms });
         let counted = u32::from(self.has_transfer_notes());
-        self.transfers.update(&transfer, |row| {
+        self.change_transfer(transfer, |row| {
             row.failure = Some(reason.to_owned());
             row.notes.change(|notes| notes.quarantined += counted);
         });
@@ -150,7 +150,7 @@ impl State {
         }
         let id = file.original.file.transfer;
         let (before, has_event) = (self.shown_state(id), self.events.contains(&file.event));
-        self.transfers.update(&id, |row| {
+        self.change_transfer(id, |row| {
             row.notes.change(|notes| notes.quarantined = notes.quarantined.saturating_sub(1));
             if row.state == TransferState::Processed {
                 row.failure = failure.filter(|_| !has_event).map(str::to_owned);

@@ -84,6 +84,7 @@ impl State {
             RunChange::ReleaseResults { inputs } => self.release_results(event, step, *inputs, naming)?,
             RunChange::Place { account, paths, moves, replaces } => {
                 self.place_files(event, account.as_ref(), paths, (*moves, *replaces), naming)?;
+                self.count_placed(event, step, account.as_ref());
             }
             RunChange::Delete => self.work_files(event).iter().for_each(|one| self.remove_name(one)),
             RunChange::Select { files, adds } => self.select_files(event, files, *adds)?,

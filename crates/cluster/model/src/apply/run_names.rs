@@ -88,6 +88,7 @@ impl State {
         if !is_send || !self.has_transfer_notes() {
             return;
         }
+        self.count_sent(event, positions.clone());
         let note = |position| -> Option<AddressedNote> {
             let delivery = DeliveryId { event: event.id, step, position };
             let transfers = self.carried_by(event.id, self.transfer_at(event, position)?);

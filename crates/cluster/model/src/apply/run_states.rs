@@ -172,6 +172,7 @@ impl State {
             notes: Added::default(),
         };
         row.notes.change(|notes| notes.is_run = true);
+        self.count_run(&event.account, id);
         self.transfers.insert(id, row);
         self.transfer_of_blob.insert(blob, id);
         self.index_transfer(id);

@@ -80,7 +80,7 @@ impl State {
 
     pub(super) fn take_note(&mut self, id: TransferId, note: &TransferNote) {
         let before = self.shown_state(id);
-        let change = self.transfers.update(&id, |row| match note {
+        let change = self.change_transfer(id, |row| match note {
             TransferNote::Run { run, change } => {
                 row.notes.change(|notes| notes.set_run(run));
                 change.clone()

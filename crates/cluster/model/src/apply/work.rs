@@ -165,6 +165,7 @@ impl State {
                 self.check_same_account(target_account, row.created_ms)?;
             }
             self.check_target(target_account, &place, length)?;
+            let (sender, started_ms) = (row.account.clone(), row.created_ms);
             let sent = self.file(&row.account, &file.path).filter(|sent| sent.blob == blob);
             let client_modified_ms = sent.and_then(|sent| sent.client_modified_ms);
             self.advance_clock(*now_ms);
@@ -181,6 +182,7 @@ impl State {
             };
             self.put_file(target_account, &place, record);
             self.note_name(transfer, target_account, &place, NameBound::OF_STEPS);
+            self.count_delivery((&sender, started_ms), Some(target_account), crate::Volume::of_file(length));
             placed = Some(place);
         }
         // Publishing implies that the earlier steps are done. Record that progress, so that if this attempt ends early, the file is not

@@ -115,6 +115,8 @@ impl Reader<'_, '_> {
         }
         if self.version >= 20 {
             // In the order of `write`.
+            state.report_rows = self.table()?;
+            state.report_start = self.table()?;
         }
         Ok(())
     }

@@ -105,6 +105,8 @@ impl Writer<'_, '_> {
         }
         if self.version >= 20 {
             // In the order of `read`.
+            self.table(&state.report_rows)?;
+            self.table(&state.report_start)?;
         }
         Ok(())
     }

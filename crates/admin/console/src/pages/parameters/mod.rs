@@ -48,7 +48,7 @@ impl ParametersPage {
 }
 
 /// Name prefixes and their subjects, in display order.
-const SUBJECTS: [(&str, &str); 19] = [
+const SUBJECTS: [(&str, &str); 20] = [
     ("Cluster.", "Cluster"),
     ("Files.", "Files"),
     ("Gateway.", "HTTPS for partners"),
@@ -64,6 +64,7 @@ const SUBJECTS: [(&str, &str); 19] = [
     ("Admin.", "Administrators"),
     ("TransferLog.", "Records"),
     ("Activity.", "Records"),
+    ("Reports.", "Records"),
     ("Audit.", "Records"),
     ("Tracking.", "Records"),
     ("", "Other"),

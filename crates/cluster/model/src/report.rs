@@ -1,0 +1,170 @@
+//! Monthly figures of each account. They are counted as things happen, because the transfer log is too short to hold a month.
+//!
+//! `apply/reports.rs` does the counting, and `docs/how-to/monthly-report.md` defines each figure.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use jiff::Timestamp;
+use jiff::civil::Date;
+use jiff::tz::Offset;
+use serde::{Deserialize, Serialize};
+
+use crate::formats::Feature;
+use crate::former_cluster::FormerCluster;
+use crate::ids::TransferId;
+use crate::invariants::Violation;
+use crate::names::AccountName;
+use crate::state::{State, parameter_names};
+
+/// A calendar month in UTC, stored as the number of months since January 1970.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Month(u32);
+
+impl Month {
+    const FIRST_YEAR: u32 = 1970;
+
+    /// The month that contains a time. Times beyond the year 9999 are clamped.
+    pub fn containing(at_ms: u64) -> Self {
+        let at = i64::try_from(at_ms).ok().and_then(|ms| Timestamp::from_millisecond(ms).ok());
+        let date = Offset::UTC.to_datetime(at.unwrap_or(Timestamp::MAX));
+        Self((date.year() as u32 - Self::FIRST_YEAR) * 12 + date.month() as u32 - 1)
+    }
+
+    /// Parses a month such as `2026-11`.
+    pub fn parse(text: &str) -> Option<Self> {
+        let number = |digits: &str, length: usize| {
+            let is_valid = digits.len() == length && digits.bytes().all(|byte| byte.is_ascii_digit());
+            digits.parse::<u32>().ok().filter(|_| is_valid)
+        };
+        let (year, month) = text.split_once('-')?;
+        let years = number(year, 4)?.checked_sub(Self::FIRST_YEAR)?;
+        let month = number(month, 2).filter(|month| (1..=12).contains(month))?;
+        Some(Self(years * 12 + month - 1))
+    }
+
+    pub fn next(self) -> Self {
+        Self(self.0.saturating_add(1))
+    }
+
+    pub fn previous(self) -> Option<Self> {
+        self.0.checked_sub(1).map(Self)
+    }
+
+    /// The first millisecond of the month; `u64::MAX` beyond the year 9999.
+    pub fn start_ms(self) -> u64 {
+        let (year, month) = self.year_and_month();
+        let date = i16::try_from(year).ok().and_then(|year| Date::new(year, month as i8, 1).ok());
+        let start = date.and_then(|date| Offset::UTC.to_timestamp(date.at(0, 0, 0, 0)).ok());
+        start.map_or(u64::MAX, |start| start.as_millisecond() as u64)
+    }
+
+    fn year_and_month(self) -> (u32, u32) {
+        (Self::FIRST_YEAR + self.0 / 12, self.0 % 12 + 1)
+    }
+}
+
+impl fmt::Display for Month {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (year, month) = self.year_and_month();
+        write!(formatter, "{year}-{month:02}")
+    }
+}
+
+/// A number of files and their total size.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct Volume {
+    pub files: u64,
+    pub bytes: u64,
+}
+
+impl Volume {
+    pub(crate) fn of_file(bytes: u64) -> Self {
+        Self { files: 1, bytes }
+    }
+
+    pub(crate) fn plus(self, other: Self) -> Self {
+        Self { files: self.files.saturating_add(other.files), bytes: self.bytes.saturating_add(other.bytes) }
+    }
+
+    pub(crate) fn minus(self, other: Self) -> Self {
+        Self { files: self.files.saturating_sub(other.files), bytes: self.bytes.saturating_sub(other.bytes) }
+    }
+}
+
+/// The figures of one account in one month.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct MonthlyFigures {
+    /// Files that were uploaded or fetched.
+    pub received: Volume,
+    /// Files that the account's routes sent to a site or handed to an account.
+    pub delivered: Volume,
+    /// Files that the routes of other accounts put into this account.
+    pub provided: Volume,
+    /// The month's transfers whose [standing](crate::Transfer::standing) is a failure.
+    pub failed: Volume,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct ReportRow {
+    /// Earlier transfers never change the row. They predate the counting, or belong to a dropped row or to a removed account.
+    pub(crate) first_transfer: TransferId,
+    pub(crate) figures: MonthlyFigures,
+}
+
+/// How far back the monthly figures reach.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ReportStart {
+    /// When the cluster began to count.
+    pub since_ms: u64,
+    /// The newest month that has lost a row to `Reports.maxRecords`.
+    pub dropped: Option<Month>,
+}
+
+impl State {
+    /// `None` while the cluster uses formats without monthly figures.
+    pub fn report_start(&self) -> Option<ReportStart> {
+        // The first row stores this time, because the next upgrade changes the parameter.
+        let upgraded = || {
+            let formats = self.parameter(parameter_names::FORMATS, None)?;
+            self.formats().has(Feature::Reports).then_some(ReportStart { since_ms: formats.changed_ms, dropped: None })
+        };
+        self.report_start.get(&()).copied().or_else(upgraded)
+    }
+
+    pub fn monthly_figures(&self, account: &AccountName, month: Month) -> MonthlyFigures {
+        self.report_rows.get(&(month, account.clone())).map(|row| row.figures).unwrap_or_default()
+    }
+
+    /// The periods between a backup and its restore, oldest first. The state has no record of what happened in them.
+    pub fn restore_gaps_ms(&self) -> Vec<(u64, u64)> {
+        let text = self.parameter(parameter_names::FORMER_CLUSTERS, None).map_or("", |row| row.value.as_str());
+        let former: Vec<FormerCluster> = text.split_whitespace().filter_map(|one| one.parse().ok()).collect();
+        let left_ms = |cluster: u128| former.iter().find(|one| one.id == cluster).map(|one| one.left_ms);
+        self.restore_points().iter().filter_map(|point| Some((left_ms(point.cluster)?, point.restored_ms))).collect()
+    }
+
+    /// Compares the counted failures with the transfer log. They are equal until the log drops its first row.
+    pub(crate) fn check_reports(&self) -> Result<(), Violation> {
+        let mut logged = BTreeMap::<(Month, AccountName), u64>::new();
+        for transfer in self.transfers.values().filter(|row| row.standing().state.is_failure()) {
+            let key = (Month::containing(transfer.stored_ms), transfer.account.clone());
+            if self.report_rows.get(&key).is_some_and(|row| row.first_transfer <= transfer.id) {
+                *logged.entry(key).or_default() += 1;
+            }
+        }
+        let is_whole = self.transfers.len() as u64 == self.header.last_transfer;
+        for (key @ (month, account), row) in self.report_rows.iter() {
+            let (counted, logged) = (row.figures.failed.files, logged.get(key).copied().unwrap_or(0));
+            if counted < logged || (is_whole && counted > logged) {
+                return Err(Violation(format!(
+                    "{account} has {logged} failures in {month}, but {counted} are counted"
+                )));
+            }
+            if !self.accounts.contains(account) {
+                return Err(Violation(format!("figures of {month} belong to {account}, which is not an account")));
+            }
+        }
+        Ok(())
+    }
+}
