@@ -124,6 +124,8 @@ pub(super) fn rows() -> Vec<(Rule, Source)> {
     let spelled = |rule, request| limit(Limit::Spelled { rule, request }, &[Account]);
     let of_settings: Vec<Vec<_>> = for_every!(StoredSetting {
         StoredSetting::Contact(_) | StoredSetting::Notes(_) => [change(Change::Notes, &[Account, Group])],
+        // Only steps read these.
+        StoredSetting::Site(_) | StoredSetting::PgpKey(_) | StoredSetting::Variables(_) => [],
         StoredSetting::ExpiresMs(_) =>
             [change(Change::Expired, &[Account, Group]), change(Change::ExpiryReached, &[Group])],
         StoredSetting::Networks(_) => [change(Change::OtherNetwork, &[Account, Group])],

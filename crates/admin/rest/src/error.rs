@@ -129,6 +129,7 @@ fn code_of(rejection: &Rejection) -> Code {
         | R::LastSshHostKey
         | R::CodeUsed
         | R::GroupInUse { .. }
+        | R::GroupHasRoute { .. }
         | R::IntegrationInUse { .. }
         | R::TooManyIntegrations { .. } => Code::WrongState,
         R::SecondFactorExists { .. } => Code::WrongState,
@@ -187,6 +188,8 @@ impl From<Rejection> for ApiError {
                 error.remedy("if the node does not come back, 'flotilla files list --unavailable' shows which files were lost with it")
             }
             R::NoSuchScanner { .. } => error.at("hold_until_scanned"),
+            R::NoSuchPartnerIntegration { kind, .. } if kind == flotilla_model::Integration::SITE => error.at("site"),
+            R::NoSuchPartnerIntegration { .. } => error.at("pgp_key"),
             R::PasswordMissing => error.at("password"),
             R::RequestKeyReused => error.at("Idempotency-Key"),
             R::TooManySteps { .. } => error.at("steps"),

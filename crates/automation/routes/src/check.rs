@@ -39,8 +39,9 @@ pub fn step_of(action: &Action) -> Result<Step, SettingError> {
     if settings.len() > SETTINGS_BYTES_MAX {
         return Err(SettingError::new("type", format!("a step's settings must not exceed {SETTINGS_BYTES_MAX} bytes")));
     }
-    check_values(action)?;
-    check_patterns(action)?;
+    let example = crate::with_example_values(action)?;
+    check_values(&example)?;
+    check_patterns(&example)?;
     for Reference { field, name, .. } in references(action) {
         name_at::<IntegrationName>(field, name)?;
     }
@@ -113,6 +114,9 @@ fn check_values(action: &Action) -> Result<(), SettingError> {
 
 /// Until the upgrade is finished, refuses settings that nodes of the previous release cannot read.
 pub fn check_release(action: &Action, formats: Release) -> Result<(), SettingError> {
+    if !formats.has(Feature::SharedRoutes) && !crate::partner::names_in(action).is_empty() {
+        return Err(SettingError::new("type", "a partner's values are new in 0.9; finish the upgrade first"));
+    }
     let pairs = action.pairs();
     match pairs.iter().find(|(name, _)| SETTINGS_OF_0_9.contains(&name.as_str())) {
         Some((name, _)) if !formats.has(Feature::ServiceSettings) => {
@@ -241,6 +245,7 @@ pub struct Reference<'a> {
     pub kind: Option<&'static str>,
 }
 
+/// Leaves out the names that each partner supplies.
 pub fn references(action: &Action) -> Vec<Reference<'_>> {
     use std::slice::from_ref;
     let key = Some(Integration::PGP_KEY);
@@ -259,7 +264,8 @@ pub fn references(action: &Action) -> Vec<Reference<'_>> {
         Action::Verify(step) => (key, &[("signed_by", step.signed_by.as_slice())]),
         _ => (None, &[]),
     };
-    fields.iter().flat_map(|&(field, names)| names.iter().map(move |name| Reference { field, name, kind })).collect()
+    let all = fields.iter().flat_map(|&(field, names)| names.iter().map(move |name| Reference { field, name, kind }));
+    all.filter(|reference| !reference.name.starts_with(crate::partner::PARTNER)).collect()
 }
 
 impl Reference<'_> {

@@ -35,8 +35,13 @@ pub fn counter_gaps(state: &State, now_ms: u64, chosen: Option<u64>) -> Vec<Coun
     let mut counters: BTreeMap<_, _> = state.counters.iter().map(|(key, last)| (key.clone(), *last)).collect();
     // A counter may have been used for the first time after the backup.
     let routes = state.routes.iter().chain(state.kind_routes.iter().map(|((account, _), route)| (account, route)));
-    for (account, route) in routes {
-        for pattern in route.steps.iter().filter_map(action_of).filter_map(|action| Naming::of(&action, 1).counter()) {
+    let shared = state
+        .shared_routes
+        .values()
+        .flat_map(|row| state.accounts_of_route(row).map(move |account| (account, &row.route)));
+    for (account, route) in routes.chain(shared) {
+        let steps = crate::steps_for_partner(state, account, &route.steps);
+        for pattern in steps.iter().filter_map(action_of).filter_map(|action| Naming::of(&action, 1).counter()) {
             counters.entry((account.clone(), pattern)).or_insert(0);
         }
     }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `check` | settings, order and references of steps |
 //! | `placeholders`, `names` | the names of results |
+//! | `partner` | the partner's own site, key, contact and variables |
 //! | `retention` | the files that a deleting schedule would delete |
 //! | `counters` | the values of `{counter}` after a restore |
 //! | `selection` | the files of `select` and `wait-for` |
@@ -17,6 +18,7 @@ mod counters;
 mod cron_lines;
 mod fetching;
 mod names;
+mod partner;
 mod placeholders;
 mod plan;
 mod retention;
@@ -28,6 +30,9 @@ pub use counters::{CounterGap, counter_gaps};
 pub use cron_lines::{check_new_cron_line, cron_warning};
 pub use fetching::{Marker, archive_of};
 pub use names::Naming;
+pub use partner::{
+    checked_for_partner, for_partner, may_use_partner, partner_names, steps_for_partner, with_example_values,
+};
 pub use placeholders::Placeholders;
 pub use plan::Plan;
 pub use retention::deletions;

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 
 use crate::names::abridged;
 
-const KNOWN: &str = "name, stem, ext, part:N, folder, path, size, sha256, transfer, account, event, date, time, counter, count, files, reason";
+const KNOWN: &str = "name, stem, ext, part:N, folder, path, size, sha256, transfer, account, event, date, time, counter, count, files, reason, partner.NAME";
 /// The maximum number of names that `{files}` lists.
 const LISTED_MAX: usize = 100;
 /// The maximum size of a mail text after expansion.

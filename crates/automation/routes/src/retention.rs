@@ -25,6 +25,7 @@ fn makes_files(action: &Action) -> bool {
 /// Counts the existing files that a successful run would delete. Returns `None` if the steps never delete such files, whatever they select.
 /// May walk all of the account's files.
 pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u64) -> Option<Deletions> {
+    let steps = crate::steps_for_partner(state, account, steps);
     let steps = steps.split(|step| *step == Step::OnFailure).next()?;
     if !steps.iter().filter_map(action_of).any(|action| deletes(&action)) {
         return None;

@@ -66,6 +66,14 @@ impl KindPattern {
         self.as_str().strip_prefix(Self::NAMED_ROUTE)
     }
 
+    /// Names the shared route or schedule of this kind in a message.
+    pub fn shared_in_words(&self) -> String {
+        match self.schedule_name() {
+            Some(name) => format!("shared schedule {name}"),
+            None => format!("shared route {}", self.route_name().unwrap_or(self.as_str())),
+        }
+    }
+
     /// Whether the arrival of a file starts the route.
     pub fn is_of_files(&self) -> bool {
         self.as_str() == EventKind::FILE_RECEIVED || self.route_name().is_some()

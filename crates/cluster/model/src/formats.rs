@@ -83,6 +83,8 @@ pub enum Feature {
     Reports,
     /// Fields of edited rows that only the [named encoding](crate::named) can hold, and settings that were added with it.
     NamedFields,
+    /// [`Command::ChangeSharedRoutes`], versions of routes, and the partner's values in steps.
+    SharedRoutes,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -115,6 +117,11 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     ),
     (Feature::Reports, Release::new(0, 9), "monthly reports"),
     (Feature::NamedFields, Release::new(0, 9), "additional settings for accounts, groups and routes"),
+    (
+        Feature::SharedRoutes,
+        Release::new(0, 9),
+        "shared routes, versions of routes, and partners' sites, keys and variables",
+    ),
 ];
 
 /// The snapshot version used from each release onwards.
@@ -280,6 +287,7 @@ impl Command {
             Self::NoteSite { .. } | Self::ChangeRun(ChangeRun { change: RunChange::Downloading { .. }, .. }) => {
                 Some(Feature::SiteStates)
             }
+            Self::ChangeSharedRoutes { .. } => Some(Feature::SharedRoutes),
             Self::StageAccounts { .. } | Self::ImportAccounts { .. } => Some(Feature::AccountImports),
             command if command.needs_transfer_notes() => Some(Feature::TransferNotes),
             command if command.needs_automation() => Some(Feature::Automation),

@@ -78,6 +78,9 @@ impl State {
         let owners = (self.locks.iter().map(|((owner, _), _)| ("lock", owner)))
             .chain(self.routes.iter().map(|(owner, _)| ("route", owner)))
             .chain(self.kind_routes.iter().map(|((owner, _), _)| ("route", owner)))
+            .chain(self.schedules.iter().map(|((owner, _), _)| ("schedule", owner)))
+            .chain(self.route_versions.iter().filter_map(|(key, _)| Some(("route version", key.0.as_ref()?))))
+            .chain(self.shared_routes.values().flat_map(|row| row.accounts.keys()).map(|name| ("shared route", name)))
             .chain(self.idempotency_keys.iter().filter(|_| !drops_keys).map(|((owner, _), _)| ("key", owner)));
         for (row, owner) in owners {
             ensure(self.accounts.contains(owner), || format!("a {row} belongs to {owner}, which is not an account"))?;
@@ -114,6 +117,8 @@ impl State {
             transfers,
             lanes,
             kind_routes,
+            shared_routes,
+            route_versions,
             idempotency_keys,
             journal,
             audit,
@@ -391,9 +396,13 @@ impl State {
             let is_leased = self.events.get(id).is_some_and(|event| matches!(event.state, EventState::Leased(_)));
             ensure(is_leased, || format!("results of event {id} have outlived their attempt"))?;
         }
-        ensure(self.schedules.iter().all(|(key, _)| self.kind_routes.contains(key)), || {
+        // The progress in a shared schedule outlives the schedule until the primary drops it.
+        let may_be_shared = self.formats().has(crate::Feature::SharedRoutes);
+        ensure(self.schedules.iter().all(|(key, _)| may_be_shared || self.kind_routes.contains(key)), || {
             "a schedule has no route".to_owned()
         })?;
+        let mut groups = self.shared_routes.values().flat_map(|row| row.groups.keys());
+        ensure(groups.all(|name| self.partner_groups.contains(name)), || "a shared route has lost a group".to_owned())?;
         ensure(self.quarantine.iter().all(|(blob, _)| self.is_held(*blob)), || {
             "a quarantined blob is not held".to_owned()
         })?;

@@ -10,6 +10,7 @@
 //! | `member`, `trust`, `acme` | members and their certificates |
 //! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |
 //! | `account`, `account_settings`, `folder_rights`, `partner_group`, `administrator`, `password`, `route`, `parameter`, `sealed`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
+//! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `login`, `access`, `request` | administrators' logins and requests |
 //! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the namespace |
 //! | `contents`, `recount` | contents and their copies |
@@ -74,9 +75,11 @@ mod request;
 mod restore_point;
 mod route;
 mod route_run;
+mod route_version;
 mod sealed;
 mod selector;
 mod shared_folder;
+mod shared_route;
 mod site_state;
 mod snapshot;
 mod ssh;
@@ -155,9 +158,11 @@ pub use request::RememberedRequest;
 pub use restore_point::RestorePoint;
 pub use route::{Route, Step, Webhook};
 pub use route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};
+pub use route_version::{REMOVED_ROUTES_MAX, ROUTE_VERSIONS_MAX, RouteVersion, RouteVersionKey};
 pub use sealed::Sealed;
 pub use selector::{Arrival, Selector, TimeWindow, matches_pattern};
 pub use shared_folder::SharedFolder;
+pub use shared_route::{SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, SharedRoute, SharedRouteChange};
 pub use site_state::{SiteFailure, SiteNews, SiteState};
 pub use snapshot::{PlacePayload, SnapshotError};
 pub use ssh::{PartnerFactor, SshAccessChange, SshHostKey, SshHostKeyChange, SshKey};

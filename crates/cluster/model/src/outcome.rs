@@ -345,6 +345,12 @@ pub enum Rejection {
          retry the event with its own steps or with the remaining ones, or resubmit its transfer"
     )]
     WouldDeliverAgain { event: EventId, number: u64 },
+    #[error("the shared route cannot be changed: {reason}")]
+    SharedRouteRefused { reason: String },
+    #[error("the {route} applies to the group {name}: change or remove it first")]
+    GroupHasRoute { name: GroupName, route: String },
+    #[error("there is no {kind} {name}: add it under integrations first")]
+    NoSuchPartnerIntegration { kind: String, name: IntegrationName },
 }
 
 fn how_to_finish(older: &[String]) -> String {

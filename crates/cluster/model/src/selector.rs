@@ -118,12 +118,15 @@ impl Selector {
 }
 
 impl State {
-    /// The account's file routes in the order they are tried: the named routes sorted by name, then the default route.
+    /// The account's file routes in the order they are tried: the named routes sorted by name, the default route, then the shared
+    /// routes sorted by name.
     pub fn file_routes<'a>(&'a self, account: &'a AccountName) -> impl Iterator<Item = (&'a str, &'a Arc<Route>)> {
         let own = self.kind_routes.range((account.clone(), KindPattern::of_files())..);
         let own = own.take_while(move |((owner, kind), _)| owner == account && kind.route_name().is_some());
         let plain = self.routes.get(account).map(|route| (crate::event::EventKind::FILE_RECEIVED, route));
-        own.map(|((_, kind), route)| (kind.as_str(), route)).chain(plain)
+        let shared = self.shared_routes_of(account).filter(|(kind, _)| kind.route_name().is_some());
+        let shared = shared.map(|(kind, row)| (kind.as_str(), &row.route));
+        own.map(|((_, kind), route)| (kind.as_str(), route)).chain(plain).chain(shared)
     }
 
     /// The first route whose conditions the file meets, with its kind.

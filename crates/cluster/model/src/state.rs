@@ -174,6 +174,9 @@ pub struct State {
     pub lanes: Table<LaneId, Lane>,
     /// Routes for application events, by account and kind pattern.
     pub kind_routes: Table<(AccountName, KindPattern), std::sync::Arc<Route>>,
+    /// Routes and schedules for many accounts, by kind.
+    pub shared_routes: Table<KindPattern, crate::SharedRoute>,
+    pub route_versions: Table<crate::RouteVersionKey, crate::RouteVersion>,
     pub idempotency_keys: Table<(AccountName, EventKey), RememberedKey>,
     pub journal: Journal,
     pub audit: Table<AuditId, AuditRecord>,
@@ -223,7 +226,7 @@ pub struct State {
     /// The last value of `{counter}`, by account and name pattern.
     pub counters: Table<(AccountName, String), u64>,
     pub fetched: Table<(Sha256, Sha256), FetchedFile>,
-    /// Keyed like the schedule's route.
+    /// The progress of each account in its own and in shared schedules. Read it through [`State::schedule`].
     pub schedules: Table<(AccountName, KindPattern), Schedule>,
     pub quarantine: Table<BlobId, QuarantinedFile>,
     pub feed: Table<u64, FeedEntry>,
@@ -391,6 +394,8 @@ impl State {
             self.downloads.digest(),
             self.report_rows.digest(),
             self.report_start.digest(),
+            self.shared_routes.digest(),
+            self.route_versions.digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);
@@ -414,7 +419,8 @@ impl State {
             self.kind_routes.digest(),
             self.integrations.digest(),
         ];
-        row_digest(&(), &digests)
+        // Without shared routes, the digest is that of the previous release.
+        row_digest(&(), &digests).wrapping_add(self.shared_routes.digest())
     }
 
     fn table_digests(&self) -> [u64; 32] {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use flotilla_clock::now_ms;
-use flotilla_model::{Command, Firing, NodeId, Outcome, Rejection, State};
+use flotilla_model::{Command, Firing, NodeId, Outcome, Rejection, SharedRouteChange, State};
 use flotilla_routes::Times;
 use tokio::task::JoinError;
 
@@ -16,13 +16,13 @@ const FIRINGS_MAX: usize = 500;
 /// A cache of schedule times by route version, valid until routes or calendars change.
 #[derive(Default)]
 struct KnownTimes {
-    digests: (u64, u64),
+    digests: (u64, u64, u64),
     times: BTreeMap<u64, Option<Times>>,
 }
 
 impl KnownTimes {
     fn due(&mut self, state: &State, now_ms: u64) -> Vec<Command> {
-        let digests = (state.kind_routes.digest(), state.integrations.digest());
+        let digests = (state.kind_routes.digest(), state.shared_routes.digest(), state.integrations.digest());
         if self.digests != digests {
             *self = Self { digests, times: BTreeMap::new() };
         }
@@ -32,20 +32,42 @@ impl KnownTimes {
             .filter(|member| member.is_full() && member.is_up())
             .map(|member| member.id)
             .collect();
-        let mut idle: Vec<_> =
-            state.schedules.iter().filter(|(_, row)| !row.is_suspended && state.active_run(row).is_none()).collect();
-        idle.sort_by_key(|(_, row)| row.settled_ms);
-        let commands = idle.into_iter().filter_map(|(key, row)| {
-            state.accounts.get(&key.0).filter(|account| account.enabled)?;
-            let route = state.kind_routes.get(key)?;
-            let times = self.times.entry(route.version).or_insert_with(|| Times::of(state, route).ok()).as_ref()?;
-            let firing = times.firing(row.settled_ms, now_ms)?;
+        let mut due = Vec::new();
+        // Most accounts of a shared schedule are settled up to the same time, and share one calculation.
+        let mut firings = BTreeMap::new();
+        for key in state.schedule_keys() {
+            let Some((row, route)) = state.schedule(&key) else { continue };
+            let is_enabled = state.accounts.get(&key.0).is_some_and(|account| account.enabled);
+            if !is_enabled || row.is_suspended || state.active_run(&row).is_some() {
+                continue;
+            }
+            let times = self.times.entry(route.version).or_insert_with(|| Times::of(state, route).ok());
+            let firing = firings
+                .entry((route.version, row.settled_ms))
+                .or_insert_with(|| times.as_ref()?.firing(row.settled_ms, now_ms));
             // The nodes take turns making the first attempt.
-            let node = nodes[((route.version + row.runs_total) as usize).checked_rem(nodes.len())?];
-            Some(Command::FireSchedule { account: key.0.clone(), kind: key.1.clone(), firing, node, now_ms })
-        });
-        commands.take(FIRINGS_MAX).collect()
+            let turn = ((route.version + row.runs_total) as usize + due.len()).checked_rem(nodes.len());
+            if let Some((firing, turn)) = firing.zip(turn) {
+                due.push((
+                    row.settled_ms,
+                    Command::FireSchedule { account: key.0, kind: key.1, firing, node: nodes[turn], now_ms },
+                ));
+            }
+        }
+        due.sort_by_key(|(settled_ms, _)| *settled_ms);
+        due.into_iter().map(|(_, command)| command).chain(leftovers(state, now_ms)).take(FIRINGS_MAX).collect()
     }
+}
+
+/// Drops the progress of accounts in shared schedules that no longer apply to them. A run in progress keeps its row, so that it cannot
+/// overlap with the next run if the account returns.
+fn leftovers(state: &State, now_ms: u64) -> impl Iterator<Item = Command> {
+    let rows =
+        state.schedules.iter().filter(|(key, row)| state.active_run(row).is_none() && state.schedule(key).is_none());
+    rows.map(move |((account, kind), _)| {
+        let change = SharedRouteChange::Forget { account: account.clone(), kind: kind.clone() };
+        Command::ChangeSharedRoutes { change, now_ms }
+    })
 }
 
 /// Builds the command that skips a permanently rejected firing. Otherwise the firing would be retried every second, ahead of other
@@ -77,7 +99,7 @@ impl Automation {
         loop {
             tokio::time::sleep(Duration::from_millis(1000 - now_ms() % 1000)).await;
             let state = self.log.view().state;
-            if !self.is_primary() || state.schedules.is_empty() {
+            if !self.is_primary() || (state.schedules.is_empty() && state.shared_routes.is_empty()) {
                 continue;
             }
             let planning = tokio::task::spawn_blocking(move || (known.due(&state, now_ms()), known));

@@ -6,8 +6,8 @@ use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
 use flotilla_integration_core::secret_context;
 use flotilla_model::{
-    AcmeChange, Command, EventKind, KindPattern, Route, Sealed, SecretRotation, SshAccessChange, SshHostKeyChange,
-    State, Step, Webhook,
+    AcmeChange, Command, EventKind, KindPattern, Route, Sealed, SecretRotation, SharedRouteChange, SshAccessChange,
+    SshHostKeyChange, State, Step, Webhook,
 };
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
 use flotilla_ssh_keys::{host_key_context, partner_factor_context};
@@ -73,12 +73,36 @@ impl SecretStore for Secrets {
                 });
             }
         }
+        commands.extend(shared_routes_anew(state, &set)?);
         commands.extend(second_factors_anew(state, &set)?);
         commands.extend(acme_anew(state, &set)?);
         commands.extend(ssh_anew(state, &set)?);
         commands.extend(integrations_anew(state, &set)?);
         Ok(commands)
     }
+}
+
+/// Reseals the webhook keys in shared routes and in the versions of all routes.
+fn shared_routes_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
+    let shared = state.shared_routes.iter().map(|(kind, row)| (None, kind, &row.route));
+    let versions = state.route_versions.iter().map(|((account, kind, _), row)| (account.as_ref(), kind, &row.route));
+    let (mut commands, mut seen) = (Vec::new(), std::collections::BTreeSet::new());
+    for (account, kind, route) in shared.chain(versions) {
+        for former in route.steps.iter().filter_map(|step| step.webhook()?.key.as_ref()) {
+            if seen.insert((account, kind, &former.0))
+                && let Some(secret) = sealed_anew(WEBHOOK_KEY_CONTEXT, former, set)?
+            {
+                let change = SharedRouteChange::Seal {
+                    account: account.cloned(),
+                    kind: kind.clone(),
+                    former: former.clone(),
+                    secret,
+                };
+                commands.push(Command::ChangeSharedRoutes { change, now_ms: now_ms() });
+            }
+        }
+    }
+    Ok(commands)
 }
 
 /// Reseals the second-factor secrets that do not use the current secret yet.

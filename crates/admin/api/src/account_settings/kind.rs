@@ -45,11 +45,16 @@ pub enum ValueKind {
     Rights,
     /// `Vec<SharedFolderView>`
     Shares,
+    /// `Vec<String>`: entries `NAME=VALUE`.
+    Variables,
 }
 
 impl ValueKind {
     pub fn is_list(self) -> bool {
-        matches!(self, Self::Words { .. } | Self::Protocols | Self::CodeProtocols | Self::Rights | Self::Shares)
+        matches!(
+            self,
+            Self::Words { .. } | Self::Protocols | Self::CodeProtocols | Self::Rights | Self::Shares | Self::Variables
+        )
     }
 
     /// Whether `null` removes the setting.
@@ -62,7 +67,7 @@ impl ValueKind {
         match self {
             Self::Text | Self::Paragraph | Self::Switch { .. } => None,
             Self::Count | Self::Rate => Some("0"),
-            Self::Name | Self::Shares => Some("none"),
+            Self::Name | Self::Shares | Self::Variables => Some("none"),
             Self::Expiry => Some("never"),
             Self::Words { keyword } => Some(keyword),
             Self::Protocols | Self::Rights => Some("all"),
@@ -79,6 +84,7 @@ impl ValueKind {
                 "Give rules such as `out=list,read`, `in=upload-only` or `/=download-only`, separated by `,` or `;`. Put a folder name \
                 that contains one of these in double quotes.",
             ),
+            Self::Variables => Some("Separate several with `;`."),
             Self::Shares => Some(
                 "Give the name that the accounts see, the owner and folder, and the rights, such as \
                 `prices=bank/out/prices=download-only`.",
@@ -100,6 +106,7 @@ impl ValueKind {
             Self::Words { .. } => json!(words(text)?),
             Self::Protocols | Self::CodeProtocols => json!(protocols(text)?),
             Self::Rights => json!(FolderRightsView::parse_list(text)?),
+            Self::Variables => json!(super::variables::parse_list(text)?),
             Self::Shares => json!(SharedFolderView::parse_list(text)?),
         })
     }
@@ -108,6 +115,7 @@ impl ValueKind {
     pub fn lines(self, value: &Value) -> Vec<String> {
         let line = match (self, value) {
             (Self::Rights, _) => return entries::<FolderRightsView>(value),
+            (Self::Variables, _) => return entries::<String>(value),
             (Self::Shares, _) => return entries::<SharedFolderView>(value),
             (_, Value::Null | Value::Bool(false)) => String::new(),
             (Self::Switch { shown, .. }, _) => shown.to_owned(),

@@ -11,6 +11,7 @@
 //! | `check`, `folders` | validation of values before they are stored |
 //! | `macros` | the code that the table generates |
 //! | `reference` | the reference page |
+//! | `variables` | the variables that steps use |
 
 mod check;
 mod folders;
@@ -18,6 +19,7 @@ mod kind;
 mod macros;
 mod reference;
 mod table;
+mod variables;
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -30,6 +32,7 @@ pub(crate) use macros::{change, changed_value, view};
 pub use reference::reference_page;
 pub use table::ALL;
 pub(crate) use table::{load, store, with_settings};
+pub use variables::is_variable_name;
 
 /// An entry of the table.
 #[derive(Debug)]

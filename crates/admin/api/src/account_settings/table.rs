@@ -7,6 +7,7 @@
 use flotilla_model::{AccountSettings, StoredSetting};
 
 use super::macros::account_settings;
+use super::variables::check_variables;
 use super::{AccountSetting, FormField, InvalidSetting, ValueKind, check, folders};
 use crate::from_ms;
 
@@ -230,6 +231,60 @@ account_settings! {
             before: None,
             label: "Bandwidth (MB per second)",
             hint: "In each direction, on each node.",
+        },
+    }
+
+    /// The partner's site, which steps use as `{partner.site}`.
+    site: Option<String> {
+        accounts: true, groups: false, in_force: false,
+        load: |settings| settings.site().map(ToString::to_string),
+        store: Site(check::name),
+        kind: ValueKind::Name,
+        example: "ann-sftp",
+        flag: "--site SITE",
+        line: "site",
+        column: Some("site"),
+        form: FormField {
+            name: "site",
+            before: Some("site_before"),
+            label: "Partner's site",
+            hint: "The name of a site. Steps use it as `{partner.site}`.",
+        },
+    }
+
+    /// The partner's OpenPGP key, which steps use as `{partner.key}`.
+    pgp_key: Option<String> {
+        accounts: true, groups: false, in_force: false,
+        load: |settings| settings.pgp_key().map(ToString::to_string),
+        store: PgpKey(check::name),
+        kind: ValueKind::Name,
+        example: "ann-pgp",
+        flag: "--pgp-key KEY",
+        line: "PGP key",
+        column: Some("pgp_key"),
+        form: FormField {
+            name: "pgp_key",
+            before: Some("pgp_key_before"),
+            label: "Partner's OpenPGP key",
+            hint: "The name of a key. Steps use it as `{partner.key}`.",
+        },
+    }
+
+    /// The partner's variables, each as `NAME=VALUE`. Steps use them as `{partner.NAME}`. A new list replaces all variables.
+    variables: Vec<String> {
+        accounts: true, groups: false, in_force: false,
+        load: |settings| settings.variables().to_vec(),
+        store: Variables(check_variables),
+        kind: ValueKind::Variables,
+        example: "number=4711; branch=north",
+        flag: "--variable NAME=VALUE",
+        line: "variable",
+        column: Some("variables"),
+        form: FormField {
+            name: "variables",
+            before: Some("variables_before"),
+            label: "Partner's variables",
+            hint: "One on each line, such as `number=4711`. Steps use it as `{partner.number}`.",
         },
     }
 }

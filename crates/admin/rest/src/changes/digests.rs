@@ -30,7 +30,9 @@ fn mark(kind: ChangeKind, state: &State) -> u64 {
         }
         ChangeKind::Parameters => state.parameters.digest().hash(&mut hasher),
         ChangeKind::Accounts => state.accounts.digest().hash(&mut hasher),
-        ChangeKind::Routes => (state.routes.digest(), state.kind_routes.digest()).hash(&mut hasher),
+        ChangeKind::Routes => {
+            (state.routes.digest(), state.kind_routes.digest(), state.shared_routes.digest()).hash(&mut hasher)
+        }
         ChangeKind::Lanes => state.lanes.values().for_each(|lane| {
             (lane.name.as_str(), lane.weight, lane.is_paused).hash(&mut hasher);
         }),

@@ -109,7 +109,7 @@ fn check_command(program: &str, arguments: &[String], timeout_ms: u64, position:
 }
 
 fn read_action(action: &Action) -> Result<Step, SettingError> {
-    if let Action::Notify(step) = action {
+    if let Action::Notify(step) = flotilla_routes::with_example_values(action)? {
         let checked = step.to.iter().try_for_each(|address| flotilla_integrations::check_address(address));
         checked.map_err(|message| SettingError::new("to", message))?;
     }

@@ -6,11 +6,13 @@
 //! | `results` | new contents: created on a blocking thread, held, released together |
 //! | `transform` | `compress`, `decompress`, OpenPGP, and commands that return files |
 //! | `send`, `fetch` | transfers to and from sites |
+//! | `partner` | the partner's own values in a step |
 //! | `scan`, `notify` | virus scanners and mail |
 
 mod fetch;
 mod file_space;
 mod notify;
+mod partner;
 mod results;
 mod scan;
 mod send;
@@ -77,6 +79,7 @@ impl<'a> StepRun<'a> {
                 Err(StepFailure::permanent(reason))
             };
         }
+        self.check_partner_values(step)?;
         match step {
             Step::Command { program, arguments, timeout_ms, returns_files: true, .. } => {
                 self.command_with_files(program, arguments, *timeout_ms).await
@@ -84,7 +87,7 @@ impl<'a> StepRun<'a> {
             _ if step.is_automation() => {
                 let action = action_of(step)
                     .ok_or_else(|| StepFailure::internal("this node cannot read the step's settings"))?;
-                self.act(&action).await
+                self.act(&self.with_partner_values(step, action)?).await
             }
             _ if self.files.is_empty() || !self.state().run_files.contains(&self.work.event.id) => {
                 self.steps.run_step(self.work, self.index, step, self.progress, seen).await

@@ -91,6 +91,14 @@ account_settings! {
         |scanner| format!("held until scanned by {}", scanner.as_ref().map_or("", IntegrationName::as_str));
     /// The partner logs in with an SSH key only; no protocol accepts a password.
     KeysOnly(bool): find_inherited is_keys_only, KeysOnly, |_| "keys only".to_owned();
+    /// The partner's site, which steps name as `{partner.site}`.
+    Site(Option<IntegrationName>): find_own site, SharedRoutes,
+        |site| format!("site {}", site.as_ref().map_or("", IntegrationName::as_str));
+    /// The partner's OpenPGP key, which steps name as `{partner.key}`.
+    PgpKey(Option<IntegrationName>): find_own pgp_key, SharedRoutes,
+        |key| format!("key {}", key.as_ref().map_or("", IntegrationName::as_str));
+    /// Entries `NAME=VALUE`, which steps name as `{partner.NAME}`.
+    Variables(Vec<String>): find_own variables, SharedRoutes, |all| format!("variables {all:?}");
 }
 
 impl StoredSetting {

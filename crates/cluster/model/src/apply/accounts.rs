@@ -50,7 +50,7 @@ impl State {
             self.end_partner_sessions(name);
         }
         let version = account.version;
-        self.accounts.insert(account);
+        self.insert_account(account);
         Ok(Outcome::Version(version))
     }
 
@@ -111,6 +111,7 @@ impl State {
         self.take_from_delegates(name);
         self.routes.remove(name);
         self.remove_kind_routes(name);
+        self.leave_shared_routes(name);
         self.drop_lane_of(name);
         self.forget_keys_of(name);
         self.drop_figures_of(name);

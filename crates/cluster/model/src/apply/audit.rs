@@ -12,6 +12,7 @@ use crate::ids::{EventId, NodeId};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
 use crate::route::Step;
+use crate::shared_route::SharedRouteChange;
 use crate::ssh::{SshAccessChange, SshKey};
 use crate::state::State;
 
@@ -35,7 +36,7 @@ fn of_node(name: &str, node: Option<NodeId>) -> String {
     node.map_or_else(|| name.to_owned(), |node| format!("{name} of node {node}"))
 }
 
-fn kinds(steps: &[Step]) -> String {
+pub(super) fn kinds(steps: &[Step]) -> String {
     let words = steps.iter().map(|step| match step {
         Step::Action { settings, .. } | Step::When { settings, .. } => settings,
         other => other.kind(),
@@ -92,6 +93,7 @@ impl State {
             return Ok(Outcome::Done);
         }
         let before = self.shown(command);
+        let changed_route = self.changed_route(command);
         let outcome = match command {
             Command::CancelUpload { account, id } => self.cancel_for_administrator(account, *id)?,
             command => self.dispatch(command)?,
@@ -100,6 +102,9 @@ impl State {
             return Ok(outcome);
         }
         self.advance_clock(now_ms);
+        if let Some(changed) = changed_route {
+            self.keep_route_version(changed, &by.0.who);
+        }
         let after = self.shown(command);
         self.write_audit(by, audit_action, [before, after]);
         Ok(outcome)
@@ -246,6 +251,10 @@ impl State {
             C::PutPartnerGroup(PutPartnerGroup { name, .. }) | C::RemovePartnerGroup { name, .. } => {
                 self.group_in_words(name)
             }
+            C::ChangeSharedRoutes {
+                change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
+                ..
+            } => self.shared_route_in_words(kind),
             C::PutRoute { account, .. } => self.routes.get(account).map(|route| kinds(&route.steps)),
             C::PutKindRoute { account, kind, .. } => {
                 let own = self.kind_routes.get(&(account.clone(), kind.clone()));
@@ -337,6 +346,12 @@ fn described(command: &Command) -> Option<AuditAction> {
         C::ResubmitTransfer { transfer, .. } => audit_action("transfer.resubmit", format!("transfer {transfer}")),
         C::PutRoute { account, .. } => audit_action("route.put", account.as_str()),
         C::PutKindRoute { account, kind, .. } => audit_action("route.put", format!("{} of {account}", kind.as_str())),
+        C::ChangeSharedRoutes { change: SharedRouteChange::Put { kind, .. }, .. } => {
+            audit_action("shared-route.put", kind)
+        }
+        C::ChangeSharedRoutes { change: SharedRouteChange::Remove { kind, .. }, .. } => {
+            audit_action("shared-route.remove", kind)
+        }
         C::FireSchedule { account, kind, .. } => audit_action("schedule.run", format!("{kind} of {account}")),
         C::EndQuarantine { blob, releases: true } => audit_action("quarantine.release", blob),
         C::EndQuarantine { blob, .. } => audit_action("quarantine.delete", blob),

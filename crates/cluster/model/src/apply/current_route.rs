@@ -59,7 +59,9 @@ impl State {
     fn current_route(&self, event: &EventRecord) -> Result<Arc<Route>, Rejection> {
         let account = &event.account;
         let route = match (&event.kind, event.file()) {
-            (EventKind::Scheduled { kind, .. }, _) => self.kind_routes.get(&(account.clone(), kind.clone())).cloned(),
+            (EventKind::Scheduled { kind, .. }, _) => {
+                self.schedule(&(account.clone(), kind.clone())).map(|(_, route)| Arc::clone(route))
+            }
             (kind, None) => self.kind_route(account, kind.name()).cloned(),
             (_, Some(file)) => {
                 let transfer = file.transfer;

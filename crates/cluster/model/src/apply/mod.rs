@@ -7,6 +7,7 @@
 //! | `login`, `access` | administrators |
 //! | `files`, `entries`, `locks`, `partial_uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
 //! | `routes`, `schedules`, `publish` | what starts events |
+//! | `shared_routes`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and how it ends |
 //! | `run_states`, `run_names`, `lost_reports`, `transfer_notes` | what a run records in the transfers of its files |
 //! | `event_operations`, `current_route` | operator actions on events |
@@ -50,11 +51,13 @@ mod quarantine;
 mod reports;
 mod restored;
 mod route_runs;
+mod route_versions;
 mod routes;
 mod run_names;
 mod run_states;
 mod schedules;
 mod secret;
+mod shared_routes;
 mod ssh;
 mod tracking;
 mod transfer_notes;
@@ -102,6 +105,7 @@ impl State {
                 | C::WithContents { .. }
                 | C::ContentsWritten { .. }
                 | C::StageAccounts { .. }
+                | C::ChangeSharedRoutes { .. }
                 | C::PutPartnerGroup(_)
                 | C::RemovePartnerGroup { .. }
                 | C::PutIntegration { .. }
@@ -152,6 +156,7 @@ impl State {
             C::PutRoute { account, steps, expected_version } => {
                 self.put_kind_route((account, &KindPattern::of_files()), steps, None, None, *expected_version)
             }
+            C::ChangeSharedRoutes { change, now_ms } => self.change_shared_routes(change, *now_ms),
             C::FileStored(command) => self.file_stored(command, None),
             C::RemoveFile { account, path, expected } => self.remove_file(account, path, *expected),
             C::MoveFile { account, from, to, overwrite, now_ms } => {

@@ -24,6 +24,7 @@ impl State {
             return Err(Rejection::AccountSettingsTooLong { limit: SETTINGS_MAX_BYTES as u64 });
         }
         for setting in changes {
+            self.check_partner_integration(setting)?;
             if let StoredSetting::HoldUntilScanned(Some(name)) = setting
                 && self.integrations.get(name).is_none_or(|row| row.kind != crate::Integration::SCANNER)
             {
@@ -38,6 +39,18 @@ impl State {
             }
         }
         Ok(settings)
+    }
+
+    fn check_partner_integration(&self, setting: &StoredSetting) -> Result<(), Rejection> {
+        let (kind, name) = match setting {
+            StoredSetting::Site(Some(name)) => (crate::Integration::SITE, name),
+            StoredSetting::PgpKey(Some(name)) => (crate::Integration::PGP_KEY, name),
+            _ => return Ok(()),
+        };
+        if self.integrations.get(name).is_some_and(|row| row.kind == kind) {
+            return Ok(());
+        }
+        Err(Rejection::NoSuchPartnerIntegration { kind: kind.to_owned(), name: name.clone() })
     }
 
     pub(super) fn put_partner_group(&mut self, command: &PutPartnerGroup) -> Result<Outcome, Rejection> {
@@ -99,6 +112,7 @@ impl State {
         if let Some(account) = self.accounts_in(name).next() {
             return Err(Rejection::GroupInUse { name: name.clone(), account: account.clone() });
         }
+        self.check_group_has_no_route(name)?;
         self.partner_groups.remove(name);
         Ok(Outcome::Done)
     }

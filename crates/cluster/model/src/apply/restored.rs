@@ -75,6 +75,7 @@ impl State {
         // Objects belong to the original cluster, which may still delete them.
         self.objects = Table::default();
         if former.holds_steps {
+            self.suspend_shared_schedules();
             for key in self.schedules.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>() {
                 self.schedules.update(&key, |row| row.is_suspended = true);
             }

@@ -288,7 +288,10 @@ impl State {
         let waits_first =
             event.route.steps.iter().map(Step::kind).find(|kind| !matches!(*kind, "scan" | "when")) == Some("wait-for");
         let is_twin = |other: &&EventRecord| {
-            other.id != event.id && other.route.version == event.route.version && !self.run_files.contains(&other.id)
+            // A shared route has the same version in all of its accounts.
+            let is_same_route = other.route.version == event.route.version
+                && (other.account == event.account || event.route.version == 0);
+            other.id != event.id && is_same_route && !self.run_files.contains(&other.id)
         };
         match other.filter(is_twin).map(|other| other.id) {
             Some(other) if waits_first => self.set_work_files(other, Vec::new()),

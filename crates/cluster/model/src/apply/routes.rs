@@ -40,7 +40,10 @@ impl State {
         }
         let is_suspended = self.schedules.get(&key).is_some_and(|row| row.is_suspended);
         if steps.is_empty() {
-            self.schedules.remove(&key);
+            // Without a route of the account's own, the row may belong to a shared schedule.
+            if old.is_some() {
+                self.schedules.remove(&key);
+            }
         } else if kind.schedule_name().is_some()
             && (is_suspended || old.is_none_or(|old| old.steps.first() != steps.first()))
         {
@@ -55,7 +58,12 @@ impl State {
         match (is_of_files, steps.is_empty()) {
             (true, true) => _ = self.routes.remove(account),
             (true, false) => self.routes.insert(account.clone(), route),
-            (false, true) => _ = self.kind_routes.remove(&key),
+            (false, true) => {
+                if self.kind_routes.remove(&key).is_some() {
+                    // A shared schedule of the same name takes over from now on.
+                    self.settle_shared_schedule(key, self.header.clock_ms);
+                }
+            }
             (false, false) => self.kind_routes.insert(key, route),
         }
         Ok(Outcome::Version(version))

@@ -56,7 +56,7 @@ impl State {
         now_ms: u64,
     ) -> Result<Outcome, Rejection> {
         let (account, kind) = &key;
-        let found = self.schedules.get(&key).cloned().zip(self.kind_routes.get(&key).cloned());
+        let found = self.schedule(&key).map(|(row, route)| (row, std::sync::Arc::clone(route)));
         let (mut row, route) = found.ok_or_else(|| Rejection::NoRoute { account: account.clone() })?;
         let due_ms = match firing {
             Firing::Now => now_ms,

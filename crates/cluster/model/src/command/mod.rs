@@ -586,6 +586,11 @@ pub enum Command {
         news: crate::SiteNews,
         now_ms: u64,
     },
+    /// Always written with named fields.
+    ChangeSharedRoutes {
+        change: crate::SharedRouteChange,
+        now_ms: u64,
+    },
 }
 
 /// The kinds of existing entry that a file or folder may replace.

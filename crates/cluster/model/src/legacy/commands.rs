@@ -127,13 +127,14 @@ pub(crate) enum CommandForm {
     /// The command's own fields, in order.
     Positional,
     Old(Box<OldCommand>),
-    /// The command has an old form, which cannot hold this value.
+    /// The command carries an edited row, and has no old form that can hold it.
     Named,
 }
 
 impl CommandForm {
     pub(crate) fn of(command: &Command) -> Self {
         match old_command(command) {
+            None if matches!(command, Command::ChangeSharedRoutes { .. }) => Self::Named,
             None => Self::Positional,
             Some(old) if Command::from(old.clone()) == *command => Self::Old(Box::new(old)),
             Some(_) => Self::Named,

@@ -186,7 +186,8 @@ impl State {
     /// Whether a route or an account uses a lane with this name.
     pub fn lane_is_named(&self, name: &LaneName) -> bool {
         let of_account = AccountName::parse(name.as_str()).is_ok_and(|account| self.accounts.contains(&account));
-        let mut routes = self.routes.values().chain(self.kind_routes.values());
+        let shared = self.shared_routes.values().map(|row| &row.route);
+        let mut routes = self.routes.values().chain(self.kind_routes.values()).chain(shared);
         of_account || routes.any(|route| route.lane.as_ref() == Some(name))
     }
 }

@@ -44,6 +44,15 @@ impl Writer<'_, '_> {
         table.iter().try_for_each(|(key, row)| self.edited(key, row.borrow()))
     }
 
+    /// Writes a table whose rows have no old form.
+    pub(super) fn table_of_named_rows(
+        &mut self,
+        table: &Table<impl Ord + Clone + Serialize, impl Serialize>,
+    ) -> Result<(), SnapshotError> {
+        self.count(table.len() as u64)?;
+        table.iter().try_for_each(|(key, row)| self.row(&(key, named::encode(row)?)))
+    }
+
     pub(super) fn accounts(&mut self, accounts: &Accounts) -> Result<(), SnapshotError> {
         self.count(accounts.len() as u64)?;
         accounts.iter().try_for_each(|(name, account)| match self.version {
@@ -81,6 +90,14 @@ impl Reader<'_, '_> {
         V: Clone + Hash,
     {
         self.rows(self.keeps_all, |reader| reader.edited().map(|(key, row)| (key, wrap(row))))
+    }
+
+    pub(super) fn table_of_named_rows<K, V>(&mut self) -> Result<Table<K, V>, SnapshotError>
+    where
+        K: Ord + Clone + Hash + DeserializeOwned,
+        V: Clone + Hash + DeserializeOwned,
+    {
+        self.rows(self.keeps_all, |reader| reader.named())
     }
 
     pub(super) fn accounts(&mut self) -> Result<Accounts, SnapshotError> {

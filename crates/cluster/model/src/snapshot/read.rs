@@ -117,6 +117,8 @@ impl Reader<'_, '_> {
             // In the order of `write`.
             state.report_rows = self.table()?;
             state.report_start = self.table()?;
+            state.shared_routes = self.table_of_named_rows()?;
+            state.route_versions = self.table_of_named_rows()?;
         }
         Ok(())
     }

@@ -107,6 +107,8 @@ impl Writer<'_, '_> {
             // In the order of `read`.
             self.table(&state.report_rows)?;
             self.table(&state.report_start)?;
+            self.table_of_named_rows(&state.shared_routes)?;
+            self.table_of_named_rows(&state.route_versions)?;
         }
         Ok(())
     }

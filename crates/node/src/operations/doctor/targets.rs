@@ -45,7 +45,11 @@ pub(super) fn of(state: &State) -> Vec<Target> {
     if state.is_isolated() {
         return targets;
     }
-    let routes = state.routes.values().chain(state.kind_routes.values());
+    let routes = state
+        .routes
+        .values()
+        .chain(state.kind_routes.values())
+        .chain(state.shared_routes.values().map(|row| &row.route));
     let integrations: BTreeSet<_> =
         routes.flat_map(|route| &route.steps).filter_map(Step::webhook).filter_map(integration).collect();
     targets.extend(integrations.into_iter().take(INTEGRATIONS_MAX));

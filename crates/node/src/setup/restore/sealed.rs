@@ -19,6 +19,9 @@ pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Ve
     for (account, _) in of_files.chain(of_kinds).filter(|(_, route)| !has_keys(route)) {
         found.push(format!("the key of a webhook of {account}"));
     }
+    for (kind, _) in state.shared_routes.iter().filter(|(_, row)| !has_keys(&row.route)) {
+        found.push(format!("the key of a webhook of the {}", kind.shared_in_words()));
+    }
     for (name, factor) in state.second_factors.iter() {
         if !opens(&second_factor_context(name), &factor.secret) {
             found.push(format!("the second factor of {name}"));

@@ -1,0 +1,263 @@
+//! The partner's own values in steps: `{partner.site}`, `{partner.key}`, `{partner.contact}` and `{partner.NAME}`.
+//!
+//! A value replaces its placeholder within one parsed setting, and is never expanded again. It therefore cannot add a setting, a
+//! placeholder or a list entry. The checks in [`Place`] keep it from adding a folder, a wildcard or a line.
+
+use flotilla_api::Action;
+use flotilla_api::settings::{SettingError, without_defaults};
+use flotilla_model::{AccountName, AccountSettings, IntegrationName, State, Step};
+use serde_json::Value;
+
+use crate::{action_of, references};
+
+/// The start of every placeholder for a partner's value.
+pub(crate) const PARTNER: &str = "{partner.";
+
+/// The kind of setting that a value is inserted into.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Place {
+    /// The value is the whole name of a site, a key or a mail server.
+    Integration,
+    /// The value is a whole mail address.
+    Address,
+    /// The value is a part of one file or folder name.
+    Path,
+    /// Like `Path`, in a pattern with `*` and `?`.
+    Pattern,
+    Text,
+}
+
+impl Place {
+    fn of(step: &str, field: &str) -> Option<Self> {
+        Some(match (step, field) {
+            ("when" | "schedule" | "scan", _) => return None,
+            ("notify", "to") => Self::Address,
+            (_, "site" | "mail" | "to" | "keys" | "key" | "signed_by" | "sign_with") => Self::Integration,
+            (_, "folder" | "into" | "move_to" | "name" | "signature" | "marker") => Self::Path,
+            (_, "names") => Self::Pattern,
+            (_, "subject" | "body") => Self::Text,
+            _ => return None,
+        })
+    }
+
+    fn is_whole(self) -> bool {
+        matches!(self, Self::Integration | Self::Address)
+    }
+
+    /// The value as it is written in the setting, or why it cannot be used there.
+    fn written(self, value: &str) -> Result<String, &'static str> {
+        match self {
+            _ if value.contains(char::is_control) => Err("contains a line break or a control character"),
+            Self::Integration if IntegrationName::parse(value).is_err() => Err("is not a valid name"),
+            Self::Address if value.matches('@').count() != 1 => Err("is not one mail address"),
+            Self::Path | Self::Pattern if value.contains(['/', '\\']) || matches!(value, "." | "..") => {
+                Err("cannot be part of a file or folder name")
+            }
+            Self::Pattern if value.contains(['*', '?']) => Err("would be a wildcard"),
+            _ if self.is_whole() => Ok(value.to_owned()),
+            _ => Ok(value.replace('{', "{{")),
+        }
+    }
+}
+
+/// Returns the text for a value's name.
+type Lookup<'a> = dyn FnMut(&str, Place) -> Result<String, String> + 'a;
+
+fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) -> Result<String, String> {
+    let (mut replaced, mut rest) = (String::new(), text);
+    while let Some(start) = rest.find('{') {
+        let Some(behind) = rest[start..].strip_prefix(PARTNER) else {
+            let end = start + if rest[start..].starts_with("{{") { 2 } else { 1 };
+            replaced += &rest[..end];
+            rest = &rest[end..];
+            continue;
+        };
+        let place = place.ok_or("a partner's value cannot be used in this setting")?;
+        let (name, behind) = behind.split_once('}').ok_or("a placeholder is not closed with }")?;
+        if !flotilla_api::account_settings::is_variable_name(name) {
+            return Err(format!("{{partner.{name}}} is not a valid name: use lower-case letters, digits and '_'"));
+        }
+        if place.is_whole() && text.len() != PARTNER.len() + name.len() + 1 {
+            return Err(format!("{{partner.{name}}} must be the whole value here"));
+        }
+        replaced += &rest[..start];
+        replaced += &lookup(name, place)?;
+        rest = behind;
+    }
+    Ok(replaced + rest)
+}
+
+fn replace(action: &Action, lookup: &mut Lookup<'_>) -> Result<Action, SettingError> {
+    let mut settings = without_defaults(action);
+    if !settings.to_string().contains(PARTNER) {
+        return Ok(action.clone());
+    }
+    for (field, value) in settings.as_object_mut().into_iter().flatten() {
+        let texts = match value {
+            Value::Array(items) => items.as_mut_slice(),
+            one => std::slice::from_mut(one),
+        };
+        for text in texts {
+            if let Value::String(text) = text {
+                let replaced = replace_in_text(text, Place::of(action.kind(), field), lookup);
+                *text = replaced.map_err(|message| SettingError::new(field, message))?;
+            }
+        }
+    }
+    serde_json::from_value(settings).map_err(|error| SettingError::new("type", error))
+}
+
+/// The names of the partner's values that a step uses.
+pub(crate) fn names_in(action: &Action) -> Vec<String> {
+    let mut names = Vec::new();
+    // Only the names matter here; `step_of` reports a misplaced placeholder.
+    let _ = replace(action, &mut |name, _| {
+        names.push(name.to_owned());
+        Ok(String::new())
+    });
+    names
+}
+
+/// The step with an example for each of the partner's values, so that its other settings can be validated.
+pub fn with_example_values(action: &Action) -> Result<Action, SettingError> {
+    replace(action, &mut |_, place| Ok(if place == Place::Address { "a@example.org" } else { "a" }.to_owned()))
+}
+
+fn value_of<'a>(settings: AccountSettings<'a>, name: &str) -> Option<&'a str> {
+    match name {
+        "site" => settings.site().map(IntegrationName::as_str),
+        "key" => settings.pgp_key().map(IntegrationName::as_str),
+        "contact" => settings.contact(),
+        _ => settings.variables().iter().find_map(|entry| entry.strip_prefix(name)?.strip_prefix('=')),
+    }
+}
+
+/// The step with the account's values. The error names the account and the value.
+pub fn for_partner(state: &State, account: &AccountName, action: &Action) -> Result<Action, SettingError> {
+    let settings = state.settings_of(account);
+    replace(action, &mut |name, place| {
+        let Some(value) = value_of(settings, name) else {
+            let flag = match name {
+                "site" | "contact" => name.to_owned(),
+                "key" => "pgp-key".to_owned(),
+                _ => format!("variable {name}=VALUE"),
+            };
+            return Err(format!("the account {account} has no value for {{partner.{name}}}: set it with --{flag}"));
+        };
+        place
+            .written(value)
+            .map_err(|problem| format!("{{partner.{name}}} of the account {account} {problem}: {value:?}"))
+    })
+}
+
+/// A quick test: false means that the step uses none of the partner's values.
+pub fn may_use_partner(step: &Step) -> bool {
+    matches!(step, Step::Action { settings, .. } if settings.contains(PARTNER))
+}
+
+/// The step as it runs for the account. The integrations that the account's values name must exist.
+pub fn checked_for_partner(state: &State, account: &AccountName, action: &Action) -> Result<Action, SettingError> {
+    let own = for_partner(state, account, action)?;
+    references(&own).iter().try_for_each(|reference| reference.check(state))?;
+    Ok(own)
+}
+
+/// The steps with the account's values. A step for which a value is missing stays as it is.
+pub fn steps_for_partner(state: &State, account: &AccountName, steps: &[Step]) -> Vec<Step> {
+    let own = |step: &Step| {
+        let Step::Action { kind, .. } = step else { return None };
+        let action = for_partner(state, account, &action_of(step).filter(|_| may_use_partner(step))?).ok()?;
+        Some(Step::Action { kind: *kind, settings: without_defaults(&action).to_string() })
+    };
+    steps.iter().map(|step| own(step).unwrap_or_else(|| step.clone())).collect()
+}
+
+/// Whether one of the account's values makes the steps use this integration.
+pub fn partner_names(state: &State, account: &AccountName, steps: &[Step], integration: &IntegrationName) -> bool {
+    let mut is_named = false;
+    for action in steps.iter().filter(|step| may_use_partner(step)).filter_map(action_of) {
+        // A missing value must not hide the other values of the step, so the lookup never fails.
+        let _ = replace(&action, &mut |name, place| {
+            let value = value_of(state.settings_of(account), name);
+            is_named |= place == Place::Integration && value == Some(integration.as_str());
+            Ok(String::new())
+        });
+    }
+    is_named
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_model::{Command, Password, PutAccount, Release, StoredSetting};
+    use serde_json::json;
+
+    use super::*;
+    use crate::{Placeholders, step_of};
+
+    /// The step as it runs for an account whose contact is `value`.
+    fn with_contact(step: Value, value: &str) -> Result<Action, SettingError> {
+        let (mut state, name) = (State::default(), AccountName::parse("ann").unwrap());
+        state
+            .apply(&Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 })
+            .unwrap();
+        state.apply(&state.use_formats(Release::newest(), "test", 1)).unwrap();
+        let variables = StoredSetting::Variables(vec!["number_2=8".to_owned(), "number=7".to_owned()]);
+        let account = PutAccount {
+            name: name.clone(),
+            password: Some(Password::Hash("x".to_owned())),
+            enabled: None,
+            quota_bytes: None,
+            quota_files: None,
+            settings: vec![StoredSetting::Contact(value.to_owned()), variables],
+            expected_version: None,
+            now_ms: 1,
+        };
+        state.apply(&Command::PutAccount(account)).unwrap();
+        for_partner(&state, &name, &serde_json::from_value(step).unwrap())
+    }
+
+    #[test]
+    fn a_value_stays_text() {
+        let value = r#"a","replaces":true,"x":"{account}{partner.number}"#;
+        let step = json!({"type": "rename", "name": "{partner.number}-{partner.contact}-{account}-{{partner.x}"});
+        let Ok(Action::Rename(step)) = with_contact(step, value) else { panic!() };
+        let values = Placeholders { account: "ann", ..Placeholders::default() };
+        assert_eq!(values.fill(&step.name.unwrap(), 0).unwrap(), format!("7-{value}-ann-{{partner.x}}"));
+        assert!(!step.replaces);
+    }
+
+    #[test]
+    fn a_value_that_does_not_fit_its_place_is_refused() {
+        let used = "{partner.contact}";
+        for (step, value, problem) in [
+            (json!({"type": "move", "folder": used}), "a/b", "file or folder name"),
+            (json!({"type": "move", "folder": used}), "..", "file or folder name"),
+            (json!({"type": "select", "names": [used]}), "*", "wildcard"),
+            (json!({"type": "notify", "subject": used}), "x\r\nBcc: b@example.org", "line break"),
+            (json!({"type": "notify", "to": [used]}), "a@example.org, b@example.org", "one mail address"),
+            (json!({"type": "notify", "to": [used]}), "Ann Lee", "one mail address"),
+            (json!({"type": "send", "site": used}), "a b", "valid name"),
+            (json!({"type": "send", "site": used}), "", "ann has no value for {partner.contact}"),
+            (json!({"type": "send", "site": "{partner.numb}"}), "", "no value for {partner.numb}"),
+        ] {
+            let error = with_contact(step.clone(), value).unwrap_err();
+            assert!(error.message.contains(problem), "{step} with {value:?}: {error:?}");
+        }
+    }
+
+    #[test]
+    fn placeholders_are_checked_when_a_step_is_saved() {
+        for (step, field) in [
+            (json!({"type": "send", "site": "{partner.site}", "folder": "in/{partner.number}"}), None),
+            (json!({"type": "encrypt", "to": ["{partner.key}", "ours"]}), None),
+            (json!({"type": "send", "site": "x-{partner.site}"}), Some("site")),
+            (json!({"type": "send", "site": "{partner.Site}"}), Some("site")),
+            (json!({"type": "copy", "account": "{partner.other}"}), Some("account")),
+            (json!({"type": "when", "folder": "{partner.number}"}), Some("folder")),
+            (json!({"type": "rename", "name": "{partner.number}{nmae}"}), Some("name")),
+        ] {
+            let error = step_of(&serde_json::from_value(step.clone()).unwrap()).err();
+            assert_eq!(error.map(|error| error.field).as_deref(), field, "{step}");
+        }
+    }
+}
