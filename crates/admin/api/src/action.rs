@@ -5,6 +5,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
+use crate::ConvertStep;
+
 macro_rules! actions {
     ($($name:literal $variant:ident $settings:ident;)*) => {
         /// A step that works on files. In JSON it appears among a route's other steps, with its name as `type`.
@@ -46,6 +48,7 @@ actions! {
     "delete" Delete DeleteStep;
     "compress" Compress CompressStep;
     "decompress" Decompress DecompressStep;
+    "convert" Convert ConvertStep;
     "encrypt" Encrypt EncryptStep;
     "decrypt" Decrypt DecryptStep;
     "sign" Sign SignStep;

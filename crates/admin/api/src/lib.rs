@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
-//! | `route`, `step`, `action`, `dry_run`, `automation`, `integration`, `integration_change` | file processing |
+//! | `route`, `step`, `action`, `convert_step`, `dry_run`, `automation`, `integration`, `integration_change` | file processing |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
 //! | `administrator`, `session`, `api_token` | administrators |
@@ -36,6 +36,7 @@ mod backup;
 mod certificate;
 mod change;
 mod cluster;
+mod convert_step;
 mod doctor;
 mod dry_run;
 mod event;
@@ -106,6 +107,7 @@ pub use cluster::{
     ClusterNode, ClusterStatus, HandOverAnswer, HandOverRequest, LinkStatus, NodeRole, OlderNode, PrimaryView,
     PromotionView, UpgradeView, label,
 };
+pub use convert_step::{ConvertStep, LineEndings};
 pub use doctor::{Diagnosis, DoctorQuery, Finding, FindingLevel};
 pub use dry_run::{Deletions, DryRun, DryRunRequest, DryStep};
 pub use event::{

@@ -58,6 +58,7 @@ pub fn step_of(action: &Action) -> Result<Step, SettingError> {
         Action::Delete(_) => ActionKind::Delete,
         Action::Compress(_) => ActionKind::Compress,
         Action::Decompress(_) => ActionKind::Decompress,
+        Action::Convert(_) => ActionKind::Convert,
         Action::Encrypt(_) => ActionKind::Encrypt,
         Action::Decrypt(_) => ActionKind::Decrypt,
         Action::Sign(_) => ActionKind::Sign,
@@ -106,6 +107,7 @@ fn check_values(action: &Action) -> Result<(), SettingError> {
         Action::Fetch(step) if step.stable_for.as_ref().is_some_and(|time| time.milliseconds() > STABLE_MS_MAX) => {
             ("stable_for", "the maximum is 10m")
         }
+        Action::Convert(step) => return crate::conversion_of(step).map(drop),
         Action::Fetch(step) => return crate::fetching::check_fetch(step),
         _ => return Ok(()),
     };
@@ -223,13 +225,14 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, Str
         };
         return Err((position, format!("{} {problem}", step.kind())));
     }
-    Ok(())
+    crate::converting::check_converted_once(steps)
 }
 
 fn changes_the_set_of_files(step: &Step) -> bool {
     match action_of(step) {
         Some(Action::WaitFor(step)) => step.include,
         Some(Action::Verify(step)) => step.signature.is_none(),
+        Some(Action::Convert(_)) => true,
         _ => {
             matches!(step, Step::Command { returns_files: true, .. })
                 || ["select", "fetch", "compress", "decompress", "encrypt", "decrypt", "sign"].contains(&step.kind())

@@ -9,11 +9,13 @@
 //! | `counters` | the values of `{counter}` after a restore |
 //! | `selection` | the files of `select` and `wait-for` |
 //! | `fetching` | markers, and the folder for fetched files |
+//! | `converting` | the settings of `convert`, and its place in a route |
 //! | `schedule` | times, and missed runs |
 //! | `cron_lines` | new and ambiguous cron lines |
 //! | `plan` | the dry run |
 
 mod check;
+mod converting;
 mod counters;
 mod cron_lines;
 mod fetching;
@@ -26,6 +28,7 @@ mod schedule;
 mod selection;
 
 pub use check::{Reference, action_of, check_order, check_release, references, step_of};
+pub use converting::conversion_of;
 pub use counters::{CounterGap, counter_gaps};
 pub use cron_lines::{check_new_cron_line, cron_warning};
 pub use fetching::{Marker, archive_of};

@@ -57,6 +57,7 @@ impl<'a> Naming<'a> {
             Action::Decrypt(step) => (SAME_FOLDER, step.name.as_deref()),
             Action::Verify(step) => (SAME_FOLDER, step.signature.as_deref()),
             Action::Decompress(step) => (or(&step.folder, SAME_FOLDER), None),
+            Action::Convert(step) => (or(&step.folder, SAME_FOLDER), Some(or(&step.name, "{name}"))),
             Action::Fetch(step) => (or(&step.into, ""), None),
             _ => (SAME_FOLDER, None),
         };

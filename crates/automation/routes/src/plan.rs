@@ -90,6 +90,11 @@ impl<'a> Plan<'a> {
             Action::Compress(_) | Action::Encrypt(_) | Action::Decrypt(_) | Action::Sign(_) | Action::Verify(_) => {
                 ("writes {files}".to_owned(), results, true)
             }
+            Action::Convert(step) => {
+                step.check_results(files.iter().map(|one| &one.file.path), &naming.paths(&values)?)?;
+                let does = if step.is_in_place() { "converts and replaces {files}" } else { "writes {files}" };
+                (does.to_owned(), results, true)
+            }
             Action::Send(step) => (format!("delivers {{files}} to {}", step.site), results, false),
             Action::Fetch(step) => (
                 format!("fetches new files from {} into /{}", step.site, values.folder(naming.folder, 0)?),

@@ -14,9 +14,10 @@ fn deletes(action: &Action) -> bool {
 }
 
 /// Whether the following steps work on new files instead of the current ones.
-fn makes_files(action: &Action) -> bool {
+pub(crate) fn makes_files(action: &Action) -> bool {
     match action {
         Action::Sign(step) => !step.detached,
+        Action::Convert(step) => !step.is_in_place(),
         Action::Verify(step) => step.signature.is_none(),
         _ => matches!(action, Action::Compress(_) | Action::Decompress(_) | Action::Encrypt(_) | Action::Decrypt(_)),
     }

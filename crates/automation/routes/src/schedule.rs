@@ -84,6 +84,7 @@ pub fn repeats_files(route: &Route) -> bool {
                 Action::Select(_)
                 | Action::Compress(_)
                 | Action::Decompress(_)
+                | Action::Convert(_)
                 | Action::Encrypt(_)
                 | Action::Decrypt(_)
                 | Action::Sign(_)

@@ -95,8 +95,20 @@ impl Charset {
         ALL
     }
 
-    pub fn is_ebcdic(self) -> bool {
+    pub(crate) fn is_ebcdic(self) -> bool {
         matches!(self.encoding, Encoding::SingleByte(table) if table[0x40] == 0x20)
+    }
+
+    pub(crate) fn is_unicode(self) -> bool {
+        !matches!(self.encoding, Encoding::SingleByte(_))
+    }
+
+    pub(crate) fn is_utf_16(self) -> bool {
+        matches!(self.encoding, Encoding::Utf16 | Encoding::Utf16Le | Encoding::Utf16Be)
+    }
+
+    pub(crate) fn is_ebcdic_with_euro(self) -> bool {
+        (1140..=1149).contains(&self.number)
     }
 }
 

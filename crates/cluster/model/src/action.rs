@@ -25,6 +25,7 @@ pub enum ActionKind {
     Send,
     Fetch,
     Notify,
+    Convert,
 }
 
 impl ActionKind {
@@ -47,6 +48,7 @@ impl ActionKind {
             Self::Send => "send",
             Self::Fetch => "fetch",
             Self::Notify => "notify",
+            Self::Convert => "convert",
         }
     }
 }

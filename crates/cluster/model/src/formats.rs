@@ -81,6 +81,8 @@ pub enum Feature {
     TransferNotes,
     /// The [monthly figures](crate::MonthlyFigures) of accounts, and their tables.
     Reports,
+    /// [`ActionKind::Convert`](crate::ActionKind::Convert).
+    TextSteps,
     /// Fields of edited rows that only the [named encoding](crate::named) can hold, and settings that were added with it.
     NamedFields,
     /// [`Command::ChangeSharedRoutes`], versions of routes, and the partner's values in steps.
@@ -109,6 +111,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::KeysOnly, Release::new(0, 9), "accounts that are limited to keys"),
     (Feature::AccountImports, Release::new(0, 9), "imports that create all accounts or none"),
     (Feature::ServiceSettings, Release::new(0, 9), "additional settings for sites, mail servers and steps"),
+    (Feature::TextSteps, Release::new(0, 9), "steps that convert text"),
     (Feature::SiteStates, Release::new(0, 9), "pauses for a site after a rejected login"),
     (
         Feature::TransferNotes,

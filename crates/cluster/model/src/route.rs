@@ -131,6 +131,7 @@ impl Step {
     /// The cluster feature that the step requires.
     pub(crate) fn feature(&self) -> Option<Feature> {
         match self {
+            Self::Action { kind: crate::ActionKind::Convert, .. } => Some(Feature::TextSteps),
             _ if self.is_automation() => Some(Feature::Automation),
             Self::Checksum { reads_file } => reads_file.then_some(Feature::ChecksumOfFile),
             Self::Publish { replaces, .. } => replaces.then_some(Feature::Folders),

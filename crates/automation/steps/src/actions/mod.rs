@@ -5,10 +5,12 @@
 //! | `file_space` | `select`, `wait-for`, `copy`, `move`, `rename` |
 //! | `results` | new contents: created on a blocking thread, held, released together |
 //! | `transform` | `compress`, `decompress`, OpenPGP, and commands that return files |
+//! | `convert` | character sets, line endings and records |
 //! | `send`, `fetch` | transfers to and from sites |
 //! | `partner` | the partner's own values in a step |
 //! | `scan`, `notify` | virus scanners and mail |
 
+mod convert;
 mod fetch;
 mod file_space;
 mod notify;
@@ -120,6 +122,7 @@ impl<'a> StepRun<'a> {
             Action::Delete(_) => self.change(RunChange::Delete).await.map(|()| format!("deleted {}", self.names_now())),
             Action::Compress(step) => self.compress(step, paths().await?).await,
             Action::Decompress(step) => self.decompress(step, naming).await,
+            Action::Convert(step) => self.convert(step, paths().await?).await,
             Action::Encrypt(step) => self.encrypt(step, paths().await?).await,
             Action::Decrypt(step) => self.decrypt(step, paths().await?).await,
             Action::Sign(step) => self.sign(step, paths().await?).await,

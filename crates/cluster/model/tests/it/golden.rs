@@ -181,6 +181,7 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps(RunChange::Downloading { path: Some("p".to_owned()) }, "0b010170");
     keeps_step(Step::Scan { scanner: name("a") }, "0a0161");
     keeps_step(Step::Action { kind: ActionKind::Notify, settings: "{}".to_owned() }, "080f027b7d");
+    keeps_step(Step::Action { kind: ActionKind::Convert, settings: "{}".to_owned() }, "0810027b7d");
     keeps(
         RunChange::SeenAtSite { source: Sha256([0; 32]), files: Vec::new(), fate: RemoteFate::Deleted },
         &format!("0a{}02", "00".repeat(33)),

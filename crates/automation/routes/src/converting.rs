@@ -1,0 +1,118 @@
+//! The settings of `convert`, and the rules that keep a file from being converted twice.
+
+use flotilla_api::settings::SettingError;
+use flotilla_api::{Action, ConvertStep, LineEndings};
+use flotilla_model::Step;
+use flotilla_text::{Charset, Conversion, LineEnding};
+
+use crate::action_of;
+
+/// Validates the step's settings, and returns them in the converter's form.
+pub fn conversion_of(step: &ConvertStep) -> Result<Conversion, SettingError> {
+    let charset = |field: &str, name: &Option<String>| match name {
+        Some(name) => name.parse::<Charset>().map_err(|error| SettingError::new(field, error)),
+        None => Ok(Charset::UTF_8),
+    };
+    let conversion = Conversion {
+        from: charset("from", &step.from)?,
+        to: charset("to", &step.to)?,
+        line_endings: step.line_endings.map(|endings| match endings {
+            LineEndings::Lf => LineEnding::Lf,
+            LineEndings::Crlf => LineEnding::CrLf,
+            LineEndings::Cr => LineEnding::Cr,
+            LineEndings::Nl => LineEnding::Nl,
+        }),
+        from_record_length: step.from_record_length,
+        to_record_length: step.to_record_length,
+        trims_padding: step.trims_padding,
+        writes_bom: step.writes_bom,
+    };
+    conversion.check().map_err(|error| SettingError::new(error.setting, error.message))?;
+    if step.from.is_none() && step.to.is_none() && conversion == Conversion::between(Charset::UTF_8, Charset::UTF_8) {
+        return Err(SettingError::new("from", "specify a character set, line endings or a record length"));
+    }
+    Ok(conversion)
+}
+
+/// Refuses a `convert` that replaces files where the run has found them. If a later step failed, or none moved them, the next run would
+/// find the results under the same names and convert them again.
+pub(crate) fn check_converted_once(steps: &[Step]) -> Result<(), (usize, String)> {
+    let mut are_found_again = false;
+    for (position, step) in steps.iter().enumerate() {
+        match action_of(step) {
+            Some(Action::Convert(step)) if are_found_again && step.is_in_place() => {
+                let problem = "convert would replace the selected files, and the next run could convert them again: \
+                               set its folder, or move the files first";
+                return Err((position, problem.to_owned()));
+            }
+            Some(Action::Select(_)) => are_found_again = true,
+            Some(Action::WaitFor(step)) if step.include => are_found_again = true,
+            Some(Action::Move(_) | Action::Rename(_)) => are_found_again = false,
+            Some(action) if crate::retention::makes_files(&action) => are_found_again = false,
+            _ => {}
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_api::settings::Settings;
+    use flotilla_model::KindPattern;
+
+    use super::*;
+    use crate::{check_order, step_of};
+
+    fn step(line: &str) -> Result<Step, SettingError> {
+        let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
+        let settings = Settings::of(&words[0]).unwrap();
+        let mut fields = settings.patch(&settings.pairs(&words[1..])?, &[])?;
+        fields.insert("type".to_owned(), words[0].as_str().into());
+        step_of(&serde_json::from_value(fields.into()).unwrap())
+    }
+
+    #[test]
+    fn contradictory_settings_are_refused_by_name() {
+        for (settings, field) in [
+            ("folder=out", Some("from")),
+            ("from=utf8", None),
+            ("line_endings=crlf", None),
+            ("from=ebcdic", Some("from")),
+            ("to=cp9999", Some("to")),
+            ("to_record_length=80 line_endings=lf", Some("line_endings")),
+            ("to=cp1252 line_endings=nl", Some("line_endings")),
+            ("to=cp1047 line_endings=nl", None),
+            ("trims_padding", Some("trims_padding")),
+            ("from_record_length=0", Some("from_record_length")),
+            ("to_record_length=65535", None),
+            ("to_record_length=65536", Some("to_record_length")),
+            ("from=utf-16le from_record_length=81", Some("from_record_length")),
+            ("to=latin1 writes_bom", Some("writes_bom")),
+            ("to_record_length=80 writes_bom", Some("writes_bom")),
+            ("to=utf-16 to_record_length=80", Some("to")),
+            ("to=cp037 folder=../x", Some("folder")),
+        ] {
+            let refused = step(&format!("convert {settings}")).err();
+            assert_eq!(refused.map(|error| error.field).as_deref(), field, "{settings}");
+        }
+    }
+
+    #[test]
+    fn files_that_the_next_run_would_find_again_are_not_replaced() {
+        for (lines, wrong) in [
+            ("convert to=037", None),
+            ("select; convert to=037; move folder=out", Some(1)),
+            ("select; convert to=037 deletes_original", Some(1)),
+            ("wait-for names=a include; convert to=037", Some(1)),
+            ("wait-for names=a; convert to=037", None),
+            ("select; convert to=037 folder=out; convert from=037", None),
+            ("select; move folder=out; convert to=037", None),
+            ("select; decompress; convert to=037", None),
+            ("delete; on-failure; convert to=037", Some(2)),
+        ] {
+            let steps: Vec<_> = lines.split("; ").map(|line| step(line).unwrap()).collect();
+            let refused = check_order(&KindPattern::parse("file.received").unwrap(), &steps).err();
+            assert_eq!(refused.map(|(position, _)| position), wrong, "{lines}");
+        }
+    }
+}

@@ -1,0 +1,289 @@
+//! Converts lines and records. No line is kept in memory, so a file without line breaks needs no more than any other.
+
+use std::collections::BTreeSet;
+use std::io::{self, Read, Write};
+use std::{fmt, mem};
+
+use crate::decoder::Decoder;
+use crate::encoder::Encoder;
+use crate::{BYTE_ORDER_MARK, Conversion, LineEnding, NL, TextError, TextPosition, TextProblem};
+
+const BUFFER_BYTES: usize = 64 << 10;
+/// The end-of-file mark of DOS.
+const CTRL_Z: char = '\u{1A}';
+/// A byte order mark that was read in the wrong byte order.
+const REVERSED_MARK: char = '\u{FFFE}';
+
+/// Something that the user may not expect of a successful conversion.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum TextRemark {
+    MarkLeftOut,
+    CtrlZLeftOut,
+    MixedLineEndings,
+    NlKept,
+    LfKept,
+}
+
+impl fmt::Display for TextRemark {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(match self {
+            Self::MarkLeftOut => "left out the byte order mark",
+            Self::CtrlZLeftOut => "left out the final Ctrl-Z",
+            Self::MixedLineEndings => "found several kinds of line endings",
+            Self::NlKept => "wrote NL as U+0085 because line_endings is not set",
+            Self::LfKept => "wrote LF as 0x25 because line_endings is not set",
+        })
+    }
+}
+
+/// Converts all of `input`. After an error, `output` holds an incomplete result that the caller must discard.
+pub fn convert(
+    conversion: &Conversion,
+    input: &mut dyn Read,
+    output: &mut dyn Write,
+) -> Result<BTreeSet<TextRemark>, TextError> {
+    conversion.check()?;
+    let (mut converter, mut chunk) = (Converter::new(*conversion, output), vec![0; BUFFER_BYTES]);
+    loop {
+        match input.read(&mut chunk) {
+            Ok(0) => return converter.finish(),
+            Ok(length) => chunk[..length].iter().try_for_each(|byte| converter.read_byte(*byte))?,
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+}
+
+/// How often each line ending has occurred in the input.
+#[derive(Default)]
+struct EndingCounts {
+    lf: u64,
+    cr: u64,
+    nl: u64,
+    /// CR followed by LF or NL.
+    pairs: u64,
+}
+
+struct Converter<'a> {
+    conversion: Conversion,
+    decoder: Decoder,
+    /// The start of the character that is being read.
+    position: TextPosition,
+    read_bytes: u64,
+    /// The offset at which the current input record starts.
+    record_start: u64,
+    follows_cr: bool,
+    endings: EndingCounts,
+    /// Spaces that are padding unless another character follows in their record.
+    held_spaces: u32,
+    /// A Ctrl-Z that is left out unless another character follows.
+    held_ctrl_z: Option<TextPosition>,
+    remarks: BTreeSet<TextRemark>,
+    output: TextOutput<'a>,
+}
+
+impl<'a> Converter<'a> {
+    fn new(conversion: Conversion, sink: &'a mut dyn Write) -> Self {
+        let is_in_record = conversion.from_record_length.is_some();
+        Self {
+            conversion,
+            decoder: Decoder::new(conversion.from),
+            position: TextPosition { is_in_record, line: 1, column: 1, offset_bytes: 0 },
+            read_bytes: 0,
+            record_start: 0,
+            follows_cr: false,
+            endings: EndingCounts::default(),
+            held_spaces: 0,
+            held_ctrl_z: None,
+            remarks: BTreeSet::new(),
+            output: TextOutput::new(conversion, sink),
+        }
+    }
+
+    fn failure(&self, problem: TextProblem) -> TextError {
+        TextError::Input { position: self.position, problem }
+    }
+
+    fn read_byte(&mut self, byte: u8) -> Result<(), TextError> {
+        self.read_bytes += 1;
+        if let Some(character) = self.decoder.push(byte).map_err(|problem| self.failure(problem))? {
+            let is_first = self.position.offset_bytes == 0;
+            match character {
+                BYTE_ORDER_MARK if is_first => self.skip_mark(),
+                REVERSED_MARK if is_first && self.conversion.from.is_utf_16() => {
+                    return Err(self.failure(TextProblem::ReversedMark));
+                }
+                _ if self.position.is_in_record => self.read_in_record(character)?,
+                '\n' | '\r' | NL => self.read_line_break(character)?,
+                _ => self.read_in_line(character)?,
+            }
+            self.position.offset_bytes = self.read_bytes;
+        }
+        match self.conversion.from_record_length {
+            Some(length) if self.read_bytes - self.record_start == u64::from(length) => self.end_record(),
+            _ => Ok(()),
+        }
+    }
+
+    fn skip_mark(&mut self) {
+        self.record_start = self.read_bytes;
+        if !self.conversion.starts_with_mark() {
+            self.remarks.insert(TextRemark::MarkLeftOut);
+        }
+    }
+
+    fn read_in_record(&mut self, character: char) -> Result<(), TextError> {
+        match character {
+            '\n' | '\r' | NL => return Err(self.failure(TextProblem::BreakInRecord { character })),
+            ' ' if self.conversion.trims_padding => self.held_spaces += 1,
+            _ => {
+                let space_bytes = if self.conversion.from.is_utf_16() { 2 } else { 1 };
+                for back in (1..=u64::from(mem::take(&mut self.held_spaces))).rev() {
+                    let column = self.position.column - back;
+                    let offset_bytes = self.position.offset_bytes - back * space_bytes;
+                    self.output.put(' ', TextPosition { column, offset_bytes, ..self.position })?;
+                }
+                self.output.put(character, self.position)?;
+            }
+        }
+        self.position.column += 1;
+        Ok(())
+    }
+
+    fn end_record(&mut self) -> Result<(), TextError> {
+        if !self.decoder.pending().is_empty() {
+            return Err(self.failure(TextProblem::SplitCharacter { bytes: self.decoder.pending().to_vec() }));
+        }
+        self.output.end_line(self.position)?;
+        (self.record_start, self.held_spaces) = (self.read_bytes, 0);
+        (self.position.line, self.position.column) = (self.position.line + 1, 1);
+        Ok(())
+    }
+
+    fn read_in_line(&mut self, character: char) -> Result<(), TextError> {
+        self.write_held_ctrl_z()?;
+        // In EBCDIC, the same character only stands for one that an earlier conversion has lost.
+        if character == CTRL_Z && self.conversion.rewrites_lines() && !self.conversion.from.is_ebcdic() {
+            self.held_ctrl_z = Some(self.position);
+        } else {
+            self.output.put(character, self.position)?;
+        }
+        self.follows_cr = false;
+        self.position.column += 1;
+        Ok(())
+    }
+
+    fn read_line_break(&mut self, character: char) -> Result<(), TextError> {
+        self.write_held_ctrl_z()?;
+        let completes_pair = mem::replace(&mut self.follows_cr, character == '\r') && character != '\r';
+        match character {
+            _ if completes_pair => {
+                (self.endings.cr, self.endings.pairs) = (self.endings.cr - 1, self.endings.pairs + 1)
+            }
+            '\r' => self.endings.cr += 1,
+            '\n' => self.endings.lf += 1,
+            _ => self.endings.nl += 1,
+        }
+        if !self.conversion.rewrites_lines() {
+            self.output.put(character, self.position)?;
+            self.remarks.extend(match (character, self.conversion.from.is_ebcdic(), self.conversion.to.is_ebcdic()) {
+                (NL, true, false) => Some(TextRemark::NlKept),
+                ('\n', false, true) => Some(TextRemark::LfKept),
+                _ => None,
+            });
+        } else if !completes_pair {
+            self.output.end_line(self.position)?;
+        }
+        (self.position.line, self.position.column) = (self.position.line + u64::from(!completes_pair), 1);
+        Ok(())
+    }
+
+    fn write_held_ctrl_z(&mut self) -> Result<(), TextError> {
+        match self.held_ctrl_z.take() {
+            Some(position) => self.output.put(CTRL_Z, position),
+            None => Ok(()),
+        }
+    }
+
+    fn finish(mut self) -> Result<BTreeSet<TextRemark>, TextError> {
+        if let Some(length) = self.conversion.from_record_length.filter(|_| self.read_bytes > self.record_start) {
+            let position = TextPosition { column: 1, offset_bytes: self.record_start, ..self.position };
+            let problem = TextProblem::PartialRecord { bytes: self.read_bytes - self.record_start, length };
+            return Err(TextError::Input { position, problem });
+        }
+        if !self.decoder.pending().is_empty() {
+            let (bytes, charset) = (self.decoder.pending().to_vec(), self.conversion.from);
+            return Err(self.failure(TextProblem::Truncated { bytes, charset }));
+        }
+        self.remarks.extend(self.held_ctrl_z.map(|_| TextRemark::CtrlZLeftOut));
+        let EndingCounts { lf, cr, nl, pairs } = self.endings;
+        if self.conversion.rewrites_lines() && [lf, cr, nl, pairs].iter().filter(|count| **count > 0).count() > 1 {
+            self.remarks.insert(TextRemark::MixedLineEndings);
+        }
+        self.output.finish(self.position)?;
+        Ok(self.remarks)
+    }
+}
+
+/// Writes characters as lines or records. The positions are those of the input, for errors.
+struct TextOutput<'a> {
+    conversion: Conversion,
+    encoder: Encoder,
+    sink: &'a mut dyn Write,
+    buffer: Vec<u8>,
+    /// The mark precedes the first character, so an empty text stays empty.
+    owes_mark: bool,
+    line_bytes: u64,
+}
+
+impl<'a> TextOutput<'a> {
+    fn new(conversion: Conversion, sink: &'a mut dyn Write) -> Self {
+        let (encoder, owes_mark) = (Encoder::new(conversion.to), conversion.starts_with_mark());
+        Self { conversion, encoder, sink, buffer: Vec::new(), owes_mark, line_bytes: 0 }
+    }
+
+    fn put(&mut self, character: char, position: TextPosition) -> Result<(), TextError> {
+        if mem::take(&mut self.owes_mark) {
+            self.put(BYTE_ORDER_MARK, position)?;
+        }
+        let before = self.buffer.len();
+        if !self.encoder.push(character, &mut self.buffer) {
+            let charset = self.conversion.to;
+            let problem = match character {
+                NL => TextProblem::UnwritableNl { charset },
+                _ => TextProblem::Unwritable { character, charset },
+            };
+            return Err(TextError::Input { position, problem });
+        }
+        self.line_bytes += (self.buffer.len() - before) as u64;
+        if let Some(length) = self.conversion.to_record_length.filter(|length| self.line_bytes > u64::from(*length)) {
+            return Err(TextError::Input { position, problem: TextProblem::TooLong { character, length } });
+        }
+        if self.buffer.len() >= BUFFER_BYTES {
+            self.sink.write_all(&self.buffer)?;
+            self.buffer.clear();
+        }
+        Ok(())
+    }
+
+    fn end_line(&mut self, position: TextPosition) -> Result<(), TextError> {
+        if let Some(length) = self.conversion.to_record_length {
+            while self.line_bytes < u64::from(length) {
+                self.put(' ', position)?;
+            }
+        } else {
+            for character in self.conversion.line_endings.unwrap_or(LineEnding::Lf).characters() {
+                self.put(*character, position)?;
+            }
+        }
+        self.line_bytes = 0;
+        Ok(())
+    }
+
+    fn finish(&mut self, position: TextPosition) -> Result<(), TextError> {
+        if self.conversion.to_record_length.is_some() && self.line_bytes > 0 {
+            self.end_line(position)?;
+        }
+        Ok(self.sink.write_all(&self.buffer)?)
+    }
+}

@@ -1,0 +1,79 @@
+//! Turns bytes into characters. The decoder takes one byte at a time, so the boundaries of chunks cannot affect it.
+
+use crate::charset::{Charset, Encoding};
+use crate::{TextProblem, tables};
+
+pub(crate) struct Decoder {
+    charset: Charset,
+    /// The charset's encoding, or the byte order that the mark has shown.
+    encoding: Encoding,
+    /// At most four bytes.
+    pending: Vec<u8>,
+}
+
+impl Decoder {
+    pub(crate) fn new(charset: Charset) -> Self {
+        Self { charset, encoding: charset.encoding, pending: Vec::new() }
+    }
+
+    /// The bytes of an incomplete character.
+    pub(crate) fn pending(&self) -> &[u8] {
+        &self.pending
+    }
+
+    /// Returns the character that this byte completes.
+    pub(crate) fn push(&mut self, byte: u8) -> Result<Option<char>, TextProblem> {
+        match self.encoding {
+            Encoding::Utf8 if byte.is_ascii() && self.pending.is_empty() => return Ok(Some(char::from(byte))),
+            Encoding::SingleByte(table) if table[usize::from(byte)] != tables::NONE => {
+                return Ok(char::from_u32(u32::from(table[usize::from(byte)])));
+            }
+            _ => self.pending.push(byte),
+        }
+        let character = match self.encoding {
+            Encoding::SingleByte(_) => return Err(self.unreadable()),
+            Encoding::Utf8 => self.utf_8()?,
+            Encoding::Utf16 => self.byte_order_mark()?,
+            Encoding::Utf16Le => self.utf_16(u16::from_le_bytes)?,
+            Encoding::Utf16Be => self.utf_16(u16::from_be_bytes)?,
+        };
+        if character.is_some() {
+            self.pending.clear();
+        }
+        Ok(character)
+    }
+
+    fn utf_8(&self) -> Result<Option<char>, TextProblem> {
+        match std::str::from_utf8(&self.pending) {
+            Ok(text) => Ok(text.chars().next()),
+            Err(error) if error.error_len().is_none() => Ok(None),
+            Err(_) => Err(self.unreadable()),
+        }
+    }
+
+    fn byte_order_mark(&mut self) -> Result<Option<char>, TextProblem> {
+        self.encoding = match self.pending[..] {
+            [_] => return Ok(None),
+            [0xFF, 0xFE] => Encoding::Utf16Le,
+            [0xFE, 0xFF] => Encoding::Utf16Be,
+            _ => return Err(TextProblem::MissingMark),
+        };
+        Ok(Some(crate::BYTE_ORDER_MARK))
+    }
+
+    fn utf_16(&self, unit: fn([u8; 2]) -> u16) -> Result<Option<char>, TextProblem> {
+        let is_high_surrogate = |bytes| (0xD800..0xDC00).contains(&unit(bytes));
+        let character = match self.pending[..] {
+            [first, second] if !is_high_surrogate([first, second]) => char::from_u32(u32::from(unit([first, second]))),
+            [first, second, third, fourth] => {
+                char::decode_utf16([unit([first, second]), unit([third, fourth])]).next().and_then(Result::ok)
+            }
+            _ => return Ok(None),
+        };
+        character.map(Some).ok_or_else(|| self.unreadable())
+    }
+
+    fn unreadable(&self) -> TextProblem {
+        TextProblem::Unreadable { bytes: self.pending.clone(), charset: self.charset }
+    }
+}
