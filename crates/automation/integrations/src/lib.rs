@@ -10,6 +10,7 @@ mod sites;
 
 pub use clients::{ServiceError, Services};
 pub use flotilla_mail::check_address;
+pub use flotilla_sites::{presented_host_keys, site_errors};
 pub use secrets::{NewSecrets, SecretParts};
 pub use settings::{check_keys, check_service, detail, hosts};
 pub use sites::ConnectError;

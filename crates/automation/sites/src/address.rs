@@ -90,46 +90,64 @@ fn check_encryption(settings: &SiteSettings) -> Result<(), InvalidField> {
 
 /// Checks the addresses and settings of a site. An error names the field.
 pub fn check_site(urls: &[String], settings: &SiteSettings) -> Result<(), (&'static str, String)> {
-    require(!urls.is_empty(), "urls", "a site needs an address")?;
-    let proxy = settings.proxy.as_deref().map(parse_url).transpose().map_err(|why| ("proxy", why))?;
-    require(proxy.iter().all(|url| url.scheme() == "http"), "proxy", "write the proxy as http://host:port")?;
+    site_errors(urls, settings).into_iter().next().map_or(Ok(()), Err)
+}
+
+/// All errors in the addresses and settings of a site, each with its field.
+pub fn site_errors(urls: &[String], settings: &SiteSettings) -> Vec<(&'static str, String)> {
+    let mut checks = vec![require(!urls.is_empty(), "urls", "a site needs an address")];
+    let proxy = settings.proxy.as_deref().map(parse_url).transpose().unwrap_or_else(|why| {
+        checks.push(Err(("proxy", why)));
+        None
+    });
+    checks.push(require(
+        proxy.iter().all(|url| url.scheme() == "http"),
+        "proxy",
+        "write the proxy as http://host:port",
+    ));
     if let Some(user) = &settings.proxy_user {
-        require(proxy.is_some(), "proxy_user", "a proxy login needs the `proxy` setting")?;
+        checks.push(require(settings.proxy.is_some(), "proxy_user", "a proxy login needs the `proxy` setting"));
         let is_name = !user.is_empty() && !user.contains(|character: char| character == ':' || character.is_control());
-        require(is_name, "proxy_user", "use a name without colons or control characters")?;
+        checks.push(require(is_name, "proxy_user", "use a name without colons or control characters"));
     }
     let require_private = |url: &Url, field| {
         let is_local = url.scheme() == "http" && is_loopback(url) && proxy.iter().all(is_loopback);
         require(url.scheme() == "https" || is_local, field, "use https://; http:// is accepted only over loopback")
     };
     let user = settings.user.as_deref().unwrap_or_default();
-    require(!user.contains(char::is_control), "user", "the user must not contain control characters")?;
-    for url in urls {
-        match SiteAddress::parse(url).map_err(|why| ("urls", why))? {
-            SiteAddress::Sftp { .. } => require(!user.is_empty(), "user", "SFTP needs a login name")?,
-            SiteAddress::S3 { .. } => require(!user.is_empty(), "user", "S3 needs an access key id")?,
-            SiteAddress::WebDav(url) => require_private(&url, "urls")?,
-            SiteAddress::Folder(_) => {}
-        }
-    }
+    checks.push(require(!user.contains(char::is_control), "user", "the user must not contain control characters"));
+    checks.extend(urls.iter().map(|url| match SiteAddress::parse(url).map_err(|why| ("urls", why))? {
+        SiteAddress::Sftp { .. } => require(!user.is_empty(), "user", "SFTP needs a login name"),
+        SiteAddress::S3 { .. } => require(!user.is_empty(), "user", "S3 needs an access key id"),
+        SiteAddress::WebDav(url) => require_private(&url, "urls"),
+        SiteAddress::Folder(_) => Ok(()),
+    }));
     if let Some(endpoint) = &settings.endpoint {
-        require_private(&parse_url(endpoint).map_err(|why| ("endpoint", why))?, "endpoint")?;
+        let url = parse_url(endpoint).map_err(|why| ("endpoint", why));
+        checks.push(url.and_then(|url| require_private(&url, "endpoint")));
     }
-    TrustedHostKeys::parse(&settings.host_keys).map_err(|why| ("host_keys", why))?;
-    check_older_algorithms(&settings.older_algorithms).map_err(|why| ("older_algorithms", why))?;
     let are_fingerprints = settings.certificates.iter().all(|text| parse_fingerprint(text).is_some());
-    require(are_fingerprints, "certificates", "write each SHA-256 fingerprint as 64 hexadecimal digits")?;
-    require(settings.region.as_deref().is_none_or(is_label), "region", "specify a region such as eu-central-1")?;
-    check_encryption(settings)?;
-    let is_bucket = |url: &String| matches!(SiteAddress::parse(url), Ok(SiteAddress::S3 { .. }));
+    checks.extend([
+        TrustedHostKeys::parse(&settings.host_keys).map(drop).map_err(|why| ("host_keys", why)),
+        check_older_algorithms(&settings.older_algorithms).map_err(|why| ("older_algorithms", why)),
+        require(are_fingerprints, "certificates", "write each SHA-256 fingerprint as 64 hexadecimal digits"),
+        require(settings.region.as_deref().is_none_or(is_label), "region", "specify a region such as eu-central-1"),
+        check_encryption(settings),
+    ]);
+    let is_no_bucket = |url: &String| !matches!(SiteAddress::parse(url), Ok(SiteAddress::S3 { .. }) | Err(_));
     for (field, value) in [("encryption", &settings.encryption), ("kms_key", &settings.kms_key)] {
-        require(value.is_none() || urls.iter().all(is_bucket), field, "only s3:// sites have this setting")?;
+        let is_used = value.is_none() || !urls.iter().any(is_no_bucket);
+        checks.push(require(is_used, field, "only s3:// sites have this setting"));
     }
-    require(settings.max_connections != Some(0), "max_connections", "at least one connection must be allowed")?;
-    require(settings.max_rate.iter().all(|rate| rate.bytes() > 0), "max_rate", "the rate must be greater than zero")?;
-    require(
-        settings.timeout.iter().all(|span| span.milliseconds() > 0),
-        "timeout",
-        "the timeout must be greater than zero",
-    )
+    let has_time = settings.timeout.iter().all(|span| span.milliseconds() > 0);
+    checks.extend([
+        require(settings.max_connections != Some(0), "max_connections", "at least one connection must be allowed"),
+        require(
+            settings.max_rate.iter().all(|rate| rate.bytes() > 0),
+            "max_rate",
+            "the rate must be greater than zero",
+        ),
+        require(has_time, "timeout", "the timeout must be greater than zero"),
+    ]);
+    checks.into_iter().filter_map(Result::err).collect()
 }

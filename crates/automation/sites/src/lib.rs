@@ -53,14 +53,14 @@ mod webdav;
 mod whole_file;
 mod xml;
 
-pub use address::check_site;
+pub use address::{check_site, site_errors};
 pub use delivery::{CommitOutcome, Delivery, Staged};
 pub use error::{CommitError, SiteError};
 pub use habits::Habits;
 pub use listing::{LeftOut, Listing, Presence};
 pub use names::readable;
 pub use session::{RemoteFile, Session};
-pub use sftp::fuzzing;
+pub use sftp::{fuzzing, presented_host_keys};
 pub use site::{FurtherSecrets, Site, SiteConfig, Slot};
 pub use throttle::{Chunks, Source};
 pub use whole_file::Download;

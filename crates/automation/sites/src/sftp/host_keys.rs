@@ -53,3 +53,40 @@ pub(super) fn fingerprint(shown: &PublicKeyOrCertificate) -> Fingerprint {
         PublicKeyOrCertificate::Certificate(certificate) => certificate.public_key().fingerprint(HashAlg::Sha256),
     }
 }
+
+const REFUSAL: [&str; 3] = [
+    "the host key of ",
+    " is not trusted: the server presents ",
+    " (if the partner confirms it, add it to `host_keys`)",
+];
+
+/// The reason for refusing a server. [`presented_host_keys`] reads it back, because nodes report their tests as text.
+pub(super) fn not_trusted(host: &str, seen: &[String]) -> String {
+    let [start, middle, end] = REFUSAL;
+    format!("{start}{host}{middle}{}{end}", seen.join(" and "))
+}
+
+/// The fingerprints in the message of a connection that was refused for its host key, except those of certificates. Empty for any other
+/// message, even one that quotes such a refusal.
+pub fn presented_host_keys(message: &str) -> Vec<String> {
+    let [start, middle, end] = REFUSAL;
+    let parts = message.strip_prefix(start).and_then(|rest| rest.strip_suffix(end)?.split_once(middle));
+    let seen = parts.into_iter().flat_map(|(_, seen)| seen.split(" and "));
+    seen.filter(|text| !text.contains(' ') && text.parse::<Fingerprint>().is_ok()).map(str::to_owned).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::SiteError;
+
+    #[test]
+    fn only_a_refusal_of_the_host_key_yields_fingerprints() {
+        let [one, other] = [1, 2].map(|byte| Fingerprint::Sha256([byte; 32]).to_string());
+        let seen = [format!("{other} with a certificate that is expired"), one.clone(), other.clone()];
+        let refusal = SiteError::Refused(not_trusted("bank.test", &seen)).to_string();
+        assert_eq!(presented_host_keys(&refusal), [one.clone(), other]);
+        assert!(presented_host_keys(&format!("SSH failed: {refusal}")).is_empty());
+        assert!(presented_host_keys(&format!("logged in; the host key is {one}")).is_empty());
+    }
+}

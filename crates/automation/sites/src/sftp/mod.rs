@@ -15,6 +15,7 @@ use flotilla_sftp_codec::{SftpAttributes, kind, open};
 use self::entries::{EntryType, describe};
 use self::handle::SftpHandle;
 pub(crate) use self::host_keys::TrustedHostKeys;
+pub use self::host_keys::presented_host_keys;
 pub use self::packets::fuzzing;
 use self::packets::{SftpChannel, SftpRequest};
 use self::ssh::SshConnection;

@@ -14,7 +14,7 @@ use russh::{ChannelMsg, ChannelStream};
 use tokio::net::TcpStream;
 
 pub(crate) use self::algorithms::check_older_algorithms;
-use super::host_keys::{TrustedHostKeys, fingerprint};
+use super::host_keys::{TrustedHostKeys, fingerprint, not_trusted};
 use crate::error::{Result, SiteError, printable};
 use crate::proxy;
 use crate::site::SiteContext;
@@ -126,10 +126,7 @@ impl SshConnection {
                 break;
             }
         }
-        Err(SiteError::Refused(format!(
-            "the host key of {host} is not trusted: the server presents {} (if the partner confirms it, add it to `host_keys`)",
-            seen.join(" and ")
-        )))
+        Err(SiteError::Refused(not_trusted(host, &seen)))
     }
 
     pub(super) async fn start_sftp(&mut self) -> Result<ChannelStream<Msg>> {
