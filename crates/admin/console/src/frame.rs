@@ -21,6 +21,7 @@ pub(super) enum Section {
     Accounts,
     Routes,
     Schedules,
+    Sites,
     Quarantine,
     Nodes,
     Certificates,
@@ -56,6 +57,7 @@ pub(super) const MENU: [(&str, &[Entry]); 6] = [
             Entry(Section::Accounts, "/console/accounts", "Accounts"),
             Entry(Section::Routes, "/console/routes", "Routes"),
             Entry(Section::Schedules, "/console/schedules", "Schedules"),
+            Entry(Section::Sites, "/console/sites", "Sites and keys"),
         ],
     ),
     (

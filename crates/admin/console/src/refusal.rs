@@ -210,6 +210,7 @@ struct Field {
     is_wrong: bool,
     /// A secret that was entered, and has to be entered again.
     is_secret: bool,
+    has_lines: bool,
 }
 
 impl Field {
@@ -236,9 +237,12 @@ fn page(request: &HttpRequest, errors: &[ApiError]) -> Option<HttpResponse> {
     let errors: Vec<_> =
         errors.iter().map(|error| ApiError { field: sent.field_of(error), ..in_words(error) }).collect();
     let field = |(name, value): (String, String)| {
-        let is_secret = SECRETS.contains(&name.as_str()) && !value.is_empty();
+        // A private key may have been pasted into any field.
+        let is_key = value.contains("PRIVATE KEY") || value.contains("PuTTY-User-Key-File");
+        let is_secret = is_key || (SECRETS.contains(&name.as_str()) && !value.is_empty());
+        let has_lines = value.contains('\n') || name == "private_key";
         let is_wrong = errors.iter().any(|error| error.field.as_ref() == Some(&name));
-        Field { value: if is_secret { String::new() } else { value }, name, is_wrong, is_secret }
+        Field { value: if is_secret { String::new() } else { value }, name, is_wrong, is_secret, has_lines }
     };
     let mut fields: Vec<_> = sent.0.into_iter().map(field).collect();
     if fields.iter().all(|field| !field.is_wrong) {

@@ -6,6 +6,7 @@ use actix_web::web;
 use askama::Template;
 use flotilla_api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password};
 use flotilla_config::{DirectoryKind, DirectorySettings, EdgeSettings, Mismatch, SignOnSettings};
+use flotilla_model::{Integration, IntegrationName};
 use serde::Deserialize;
 
 use super::accounts::words;
@@ -304,14 +305,31 @@ async fn save_edge(Form { visitor, fields }: Form<EdgeFields>) -> Answer {
 }
 
 pub(super) async fn put(visitor: Visitor, name: String, version: u64, request: IntegrationRequest) -> Answer {
-    let (admin, path) = (visitor.admin.clone(), web::Path::from(name.clone()));
-    let expected = Precondition(Some(version));
-    let changed = integrations::change(admin, visitor.administer()?, path, expected, Body(request)).await;
-    changed.map_err(|error| if version == 0 { name_taken(error) } else { error })?;
+    store(&visitor, &name, version, request).await?;
     Ok(see_other(&format!("{PATH}/{name}?done=integration-saved")))
 }
 
+/// Version 0 creates the integration, and never changes an existing one.
+pub(super) async fn store(
+    visitor: &Visitor,
+    name: &str,
+    version: u64,
+    request: IntegrationRequest,
+) -> Result<(), ApiError> {
+    let (admin, path) = (visitor.admin.clone(), web::Path::from(name.to_owned()));
+    let expected = Precondition(Some(version));
+    let changed = integrations::change(admin, visitor.administer()?, path, expected, Body(request)).await;
+    changed.map(drop).map_err(|error| if version == 0 { name_taken(error) } else { error })
+}
+
 async fn remove(Form { visitor, fields: Nothing {} }: Form<Nothing>, name: web::Path<String>) -> Answer {
-    integrations::remove(visitor.admin.clone(), visitor.administer()?, name, IfMatch(None)).await?;
-    Ok(see_other(&format!("{PATH}?done=integration-removed")))
+    let (guard, state) = (visitor.administer()?, visitor.admin.view().state);
+    let row = IntegrationName::parse(&name).ok().and_then(|name| state.integrations.get(&name));
+    let next = match row.map(|row| row.kind.as_str()) {
+        Some(Integration::SITE) => "/console/sites?done=site-removed",
+        Some(Integration::PGP_KEY) => "/console/sites?done=pgp-key-removed",
+        _ => "/console/integrations?done=integration-removed",
+    };
+    integrations::remove(visitor.admin.clone(), guard, name, IfMatch(None)).await?;
+    Ok(see_other(next))
 }

@@ -5,7 +5,7 @@
 //! | `overview`, `attention`, `search`, `statistics` | the start page, and entry points to the other pages |
 //! | `files`, `file`, `quarantine`, `activity` | file tracking, and partner activity |
 //! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that process them, and schedules |
-//! | `accounts`, `groups`, `routes`, `integrations`, `services` | partners, their routes, and the company's systems |
+//! | `accounts`, `groups`, `routes`, `sites`, `integrations`, `services` | partners, their routes, and the company's systems |
 //! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
 //! | `doctor`, `log`, `audit` | diagnostics and logs |
 //! | `administrators`, `login`, `sign_on`, `password`, `second_factor` | administrators and their logins |
@@ -40,6 +40,7 @@ mod secret;
 mod services;
 mod setup;
 mod sign_on;
+mod sites;
 mod statistics;
 
 use actix_web::web;
@@ -78,6 +79,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(routes::configure)
         .configure(schedules::configure)
         .configure(services::configure)
+        .configure(sites::configure)
         .configure(quarantine::configure)
         .configure(administrators::configure)
         .configure(audit::configure)

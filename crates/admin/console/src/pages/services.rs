@@ -1,4 +1,4 @@
-//! The form for a site, a scanner or another service under *Integrations*.
+//! The form for a scanner or another service under *Integrations*. Sites and OpenPGP keys have the forms in `sites`.
 
 use actix_web::web;
 use askama::Template;
@@ -7,6 +7,7 @@ use flotilla_api::{
 };
 use flotilla_model::Integration;
 
+use super::sites;
 use crate::error::ApiError;
 use crate::form::{SettingsForm, filled};
 use crate::{Answer, Form, Frame, Section, Visitor, page};
@@ -17,55 +18,27 @@ pub(super) struct ServiceKind {
     pub(super) title: &'static str,
     servers: &'static str,
     password: &'static str,
-    private_key: &'static str,
 }
 
-const fn kind(
-    name: &'static str,
-    title: &'static str,
-    [servers, password, private_key]: [&'static str; 3],
-) -> ServiceKind {
-    ServiceKind { name, title, servers, password, private_key }
+const fn kind(name: &'static str, title: &'static str, [servers, password]: [&'static str; 2]) -> ServiceKind {
+    ServiceKind { name, title, servers, password }
 }
 
 pub(super) const KINDS: &[ServiceKind] = &[
-    kind(
-        Integration::SITE,
-        "Site",
-        [
-            "sftp://host/folder, https://host/folder, s3://bucket/prefix or file:///folder",
-            "Password or S3 secret key",
-            "",
-        ],
-    ),
-    kind(Integration::PGP_KEY, "OpenPGP key", ["", "", "Your private key, instead of a public one"]),
-    kind(Integration::CALENDAR, "Calendar", ["", "", ""]),
-    kind(Integration::SCANNER, "Virus scanner", ["icap://host/avscan, icaps://host/avscan or clamd://host", "", ""]),
-    kind(Integration::MAIL, "Mail server", ["smtp://host:587 or smtps://host", "Password or OAuth client secret", ""]),
+    kind(Integration::CALENDAR, "Calendar", ["", ""]),
+    kind(Integration::SCANNER, "Virus scanner", ["icap://host/avscan, icaps://host/avscan or clamd://host", ""]),
+    kind(Integration::MAIL, "Mail server", ["smtp://host:587 or smtps://host", "Password or OAuth client secret"]),
     kind(
         Integration::TRACKING,
         "Event monitor or database",
-        ["https://host/events, syslog+tls://host or postgres://user@host/database", "Token or password", ""],
+        ["https://host/events, syslog+tls://host or postgres://user@host/database", "Token or password"],
     ),
-    kind(Integration::STORE, "Object store", ["", "", ""]),
-];
-
-/// The parts of a secret other than the password, each with its label and the service kinds that use it.
-const PARTS: &[(SecretPart, &[&str], &str)] = &[
-    (SecretPart::PrivateKey, &[Integration::SITE], "Private SSH key, instead of or in addition to the password"),
-    (
-        SecretPart::ClientCertificate,
-        &[Integration::SITE, Integration::TRACKING],
-        "Client certificate with its key (PEM), for TLS",
-    ),
-    (SecretPart::ProxyPassword, &[Integration::SITE], "Password of the proxy user"),
-    (SecretPart::SessionToken, &[Integration::SITE], "Session token of temporary S3 credentials"),
+    kind(Integration::STORE, "Object store", ["", ""]),
 ];
 
 impl ServiceKind {
-    fn parts(&self) -> Vec<(SecretPart, &'static str)> {
-        let own = PARTS.iter().filter(|(_, kinds, _)| kinds.contains(&self.name));
-        own.map(|(part, _, label)| (*part, *label)).collect()
+    fn has_client_certificate(&self) -> bool {
+        self.name == Integration::TRACKING
     }
 }
 
@@ -85,6 +58,11 @@ struct ServicePage<'a> {
 
 /// The name is empty for a new service.
 pub(super) fn shown(visitor: &Visitor, view: &IntegrationView, checks: Vec<IntegrationCheck>) -> Answer {
+    match view.kind.as_str() {
+        Integration::SITE => return sites::site_page(visitor, view, None, checks),
+        Integration::PGP_KEY => return Ok(sites::key_page(visitor, view)),
+        _ => {}
+    }
     let kind = KINDS
         .iter()
         .find(|kind| kind.name == view.kind)
@@ -100,7 +78,7 @@ async fn add(visitor: Visitor, kind: web::Path<String>) -> Answer {
 }
 
 /// Removes the secret fields from a form and returns them. A blank field leaves that part unchanged.
-fn take_secrets(fields: &mut Vec<(String, String)>, kind: &str) -> SecretChanges {
+pub(super) fn take_secrets(fields: &mut Vec<(String, String)>, kind: &str) -> SecretChanges {
     let mut secrets = SecretChanges::new();
     for (field, value) in
         fields.extract_if(.., |(field, _)| field == "remove_part" || field.parse::<SecretPart>().is_ok())
@@ -122,6 +100,9 @@ fn take_secrets(fields: &mut Vec<(String, String)>, kind: &str) -> SecretChanges
 }
 
 async fn save(Form { visitor, mut fields }: Form<Vec<(String, String)>>, kind: web::Path<String>) -> Answer {
+    if kind.as_str() == Integration::SITE {
+        return sites::save_site(Form { visitor, fields }).await;
+    }
     let secrets = take_secrets(&mut fields, &kind);
     let take =
         |name: &str| fields.extract_if(.., |(field, _)| field == name).map(|(_, value)| value).collect::<String>();

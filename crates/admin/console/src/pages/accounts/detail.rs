@@ -9,6 +9,7 @@ use flotilla_api::{
 use serde::Deserialize;
 
 use super::access::read_words;
+use super::retention::Rule;
 use super::{PATH, SettingInputs, of_name, quota};
 use crate::chart::{Chart, Period};
 use crate::form::{Checks, filled, new_password};
@@ -85,6 +86,7 @@ struct AccountPage {
     pager: Pager,
     contains: String,
     routes: Vec<RouteView>,
+    retention: Vec<Rule>,
     logins: Vec<ActivityView>,
     last_login: Option<ActivityView>,
     keys: Vec<SshKeyView>,
@@ -145,6 +147,7 @@ async fn show(visitor: Visitor, name: Name, list: ListRequest, which: web::Query
         pager: list.pager(&format!("{PATH}/{name}"), "name", files.total),
         contains: which.into_inner().contains,
         files: files.items,
+        retention: routes.items.iter().filter_map(Rule::of).collect(),
         routes: routes.items,
         logins: logins.items,
         last_login,

@@ -1,9 +1,16 @@
 //! The *Accounts* page, which lists partner accounts.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `add`, `detail` | a new account, and the page of one account |
+//! | `access`, `settings`, `quota` | the form that changes an account, and its fields |
+//! | `retention` | how long the files of a folder are kept |
 
 mod access;
 mod add;
 mod detail;
 pub(super) mod quota;
+mod retention;
 mod settings;
 
 use actix_web::web;
@@ -23,7 +30,7 @@ const PATH: &str = "/console/accounts";
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/accounts").get(list).post(add::add));
     // Register the fixed paths first, because the paths for a single account would also match them.
-    config.configure(add::configure).configure(detail::configure);
+    config.configure(add::configure).configure(detail::configure).configure(retention::configure);
 }
 
 #[derive(Template)]

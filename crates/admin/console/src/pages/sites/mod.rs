@@ -1,0 +1,58 @@
+//! *Sites and keys*: the servers that routes send to and fetch from, and the OpenPGP keys that routes use. Both are integrations.
+
+mod host_key;
+mod inputs;
+mod pgp_key;
+mod site;
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::IntegrationView;
+use flotilla_model::{Integration, IntegrationName};
+
+use crate::error::ApiError;
+use crate::resources::integrations;
+use crate::{Answer, Frame, Section, Visitor, page};
+
+pub(super) use pgp_key::key_page;
+pub(super) use site::{save_site, site_page};
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config
+        .service(web::resource("/sites").get(list).post(save_site))
+        .service(web::resource("/new-site").get(site::add))
+        .service(web::resource("/sites/{name}").get(site::show))
+        .service(web::resource("/sites/{name}/trust").post(host_key::trust))
+        .configure(pgp_key::configure);
+}
+
+#[derive(Template)]
+#[template(path = "sites.html")]
+struct SitesPage {
+    frame: Frame,
+    sites: Vec<IntegrationView>,
+    keys: Vec<IntegrationView>,
+}
+
+async fn list(visitor: Visitor) -> Answer {
+    let all = integrations::list(visitor.admin.clone(), visitor.read()?).await?.into_inner().items;
+    let (sites, mut keys): (Vec<_>, Vec<_>) = all.into_iter().partition(|row| row.kind == Integration::SITE);
+    keys.retain(|row| row.kind == Integration::PGP_KEY);
+    Ok(page(&SitesPage { frame: visitor.frame("Sites and keys", Section::Sites), sites, keys }))
+}
+
+async fn find(visitor: &Visitor, kind: &str, name: &str) -> Result<IntegrationView, ApiError> {
+    let path = web::Path::from(name.to_owned());
+    let found = integrations::show(visitor.admin.clone(), visitor.read()?, path).await?.document;
+    if found.kind == kind { Ok(found) } else { Err(ApiError::not_found(format!("there is no {kind} {name}"))) }
+}
+
+/// Checks the name early, so that its error appears together with those of the other fields. Version 0 stands for a new site or key.
+fn check_name(visitor: &Visitor, name: &str, version: u64) -> Result<(), ApiError> {
+    let name = IntegrationName::parse(name).map_err(|error| ApiError::invalid("name", error.to_string()))?;
+    if version == 0 && visitor.admin.view().state.integrations.contains(&name) {
+        let taken = ApiError::invalid("name", "a site, key or integration already has this name");
+        return Err(taken.remedy("choose another name"));
+    }
+    Ok(())
+}

@@ -1,0 +1,147 @@
+//! The page of one site: its form, and the result of its test.
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password, Service};
+use flotilla_integrations::{NewSecrets, SecretParts, site_errors};
+use flotilla_model::Integration;
+use flotilla_pki::ReceiverAuthorities;
+use serde::Deserialize;
+
+use super::host_key::UntrustedKeys;
+use super::inputs::{Control, InputGroup, SiteProtocol, groups};
+use super::{check_name, find};
+use crate::error::ApiError;
+use crate::form::filled;
+use crate::pages::integrations::store;
+use crate::pages::services::take_secrets;
+use crate::problems::Code;
+use crate::server::now_ms;
+use crate::{Answer, Form, Frame, Refusal, Section, Visitor, page, see_other};
+
+#[derive(Template)]
+#[template(path = "site.html")]
+struct SitePage<'a> {
+    frame: Frame,
+    view: &'a IntegrationView,
+    protocol: SiteProtocol,
+    groups: Vec<InputGroup>,
+    untrusted: UntrustedKeys,
+    /// The results of the test, except those that `untrusted` reports.
+    checks: Vec<IntegrationCheck>,
+}
+
+impl SitePage<'_> {
+    /// The link, title and selection of each protocol.
+    fn choices(&self) -> Vec<(String, &'static str, bool)> {
+        let path = if self.view.name.is_empty() { "new-site".to_owned() } else { format!("sites/{}", self.view.name) };
+        let link = |one: &SiteProtocol| format!("/console/{path}?protocol={}", one.scheme());
+        SiteProtocol::ALL.iter().map(|one| (link(one), one.title(), *one == self.protocol)).collect()
+    }
+}
+
+#[derive(Deserialize)]
+pub(in crate::pages) struct ProtocolChoice {
+    protocol: Option<SiteProtocol>,
+}
+
+/// The name is empty for a new site. Without a choice, the form has the fields for the site's addresses.
+pub(in crate::pages) fn site_page(
+    visitor: &Visitor,
+    view: &IntegrationView,
+    choice: Option<ProtocolChoice>,
+    mut checks: Vec<IntegrationCheck>,
+) -> Answer {
+    let mut protocols: Vec<_> = match choice.and_then(|choice| choice.protocol) {
+        Some(protocol) => vec![protocol],
+        None => view.urls.iter().filter_map(|url| SiteProtocol::of_url(url)).collect(),
+    };
+    if protocols.is_empty() {
+        protocols.push(SiteProtocol::Sftp);
+    }
+    let title = if view.name.is_empty() { "Add a site".to_owned() } else { format!("Site {}", view.name) };
+    Ok(page(&SitePage {
+        frame: visitor.frame(title, Section::Sites),
+        view,
+        protocol: protocols[0],
+        groups: groups(&protocols, view),
+        untrusted: UntrustedKeys::take(view, &mut checks),
+        checks,
+    }))
+}
+
+pub(super) async fn add(visitor: Visitor, choice: web::Query<ProtocolChoice>) -> Answer {
+    visitor.administer()?;
+    site_page(&visitor, &IntegrationView::default(), Some(choice.into_inner()), Vec::new())
+}
+
+pub(super) async fn show(visitor: Visitor, name: web::Path<String>, choice: web::Query<ProtocolChoice>) -> Answer {
+    let view = find(&visitor, Integration::SITE, &name).await?;
+    site_page(&visitor, &view, Some(choice.into_inner()), Vec::new())
+}
+
+pub(in crate::pages) async fn save_site(Form { visitor, mut fields }: Form<Vec<(String, String)>>) -> Answer {
+    visitor.administer()?;
+    let secrets = take_secrets(&mut fields, Integration::SITE);
+    let take =
+        |name: &str| fields.extract_if(.., |(field, _)| field == name).map(|(_, value)| value).collect::<String>();
+    let [name, version, scheme, urls, authorities_pem, passphrase, _] =
+        ["name", "version", "protocol", "urls", "authorities_pem", "passphrase", "csrf"].map(take);
+    let (name, version) = (name.trim(), version.parse().unwrap_or(0));
+    let mut errors: Vec<ApiError> = check_name(&visitor, name, version).err().into_iter().collect();
+    fields.retain(|pair| {
+        let read = Service::from_pairs(Integration::SITE, std::slice::from_ref(pair));
+        read.map_err(|error| errors.push(error.into())).is_ok()
+    });
+    let with_scheme =
+        |url: String| if url.contains(":/") || scheme.is_empty() { url } else { format!("{scheme}://{url}") };
+    let request = IntegrationRequest {
+        urls: urls.lines().filter_map(filled).map(with_scheme).collect(),
+        authorities_pem,
+        secrets,
+        passphrase: (!passphrase.is_empty()).then(|| Password::new(passphrase)),
+        service: Some(Service::from_pairs(Integration::SITE, &fields).map_err(ApiError::from)?),
+        ..IntegrationRequest::default()
+    };
+    if errors.is_empty() {
+        match store(&visitor, name, version, request.clone()).await {
+            Ok(()) => return Ok(see_other(&format!("/console/sites/{name}?done=site-saved"))),
+            Err(error) if error.code == Code::InvalidValue => errors.push(error),
+            Err(error) => return Err(error.into()),
+        }
+    }
+    let others =
+        web::block(move || all_errors(&request)).await.map_err(|error| ApiError::internal(error.to_string()))?;
+    for error in others {
+        if errors.iter().all(|known| known.field != error.field) {
+            errors.push(error);
+        }
+    }
+    Err(Refusal::Fields(errors))
+}
+
+/// Repeats the checks of REST, which stops at the first error. Decrypting a key may take seconds.
+fn all_errors(request: &IntegrationRequest) -> Vec<ApiError> {
+    let Some(service @ Service::Site(settings)) = &request.service else { return Vec::new() };
+    let found = site_errors(&request.urls, settings);
+    let has_address = found.iter().all(|(field, _)| *field != "urls");
+    let mut errors: Vec<_> = found.into_iter().map(|(field, why)| ApiError::invalid(field, why)).collect();
+    if let Some(Err(error)) = filled(&request.authorities_pem).map(|pem| ReceiverAuthorities::parse(pem.as_bytes())) {
+        errors.push(ApiError::invalid("authorities_pem", error.to_string()));
+    }
+    // The addresses determine which secrets a site may have.
+    if has_address {
+        let row = Integration {
+            kind: Integration::SITE.to_owned(),
+            urls: request.urls.clone(),
+            settings: serde_json::json!(service).to_string(),
+            ..Integration::default()
+        };
+        for (part, value) in &request.secrets {
+            let passphrase = request.passphrase.clone().filter(|_| part.is_file() && value.is_some());
+            let new = NewSecrets { unnamed: None, parts: [(*part, value.clone())].into(), passphrase };
+            errors.extend(SecretParts::default().changed(&row, new, now_ms()).err().map(ApiError::from));
+        }
+    }
+    errors
+}
