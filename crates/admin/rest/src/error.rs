@@ -134,6 +134,8 @@ fn code_of(rejection: &Rejection) -> Code {
         | R::TooManyIntegrations { .. } => Code::WrongState,
         R::SecondFactorExists { .. } => Code::WrongState,
         R::NoSuchLoginSession { .. } => Code::NotFound,
+        R::NoSuchExpectation { .. } => Code::NotFound,
+        R::TooManyExpectations { .. } => Code::WrongState,
         R::ApiTokenRole { .. } => Code::Forbidden,
         R::TooManyApiTokens { .. } => Code::TooManyApiTokens,
         R::CertificateRegistered { .. } => Code::NameTaken,

@@ -2,7 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use flotilla_model::{Activity, AuditRecord, FeedEntry, FeedFact, StepReport, StepResult, Transfer, TransferChange};
+use flotilla_model::{
+    Activity, AuditRecord, DeadlineChange, ExpectationOwner, FeedEntry, FeedFact, StepReport, StepResult, Transfer,
+    TransferChange,
+};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
@@ -28,6 +31,7 @@ pub fn cloud_event(cluster: &str, position: u64, entry: &FeedEntry) -> Value {
             (row.who().to_owned(), data)
         }
         FeedFact::Audit(row) => (row.operation.clone(), audit_fields(row)),
+        FeedFact::Deadline(change) => (change.account.to_string(), deadline_fields(change)),
     };
     let mut event = envelope(cluster, position, &short_type(entry), entry.at_ms, data);
     event["subject"] = subject.into();
@@ -61,6 +65,7 @@ pub(crate) fn short_type(entry: &FeedEntry) -> String {
         FeedFact::Transfer { change, .. } => format!("transfer.{}", change.name()),
         FeedFact::Activity { row, .. } => format!("activity.{}", row.kind.name()),
         FeedFact::Audit(_) => "audit".to_owned(),
+        FeedFact::Deadline(change) => format!("deadline.{}", change.state.name()),
     }
 }
 
@@ -127,6 +132,25 @@ pub(crate) fn activity_fields(number: u64, row: &Activity) -> Value {
         "bytes": row.bytes,
         "content_id": row.fetched.map(|blob| blob.to_string()),
         "failure": row.failure,
+    })
+}
+
+fn deadline_fields(change: &DeadlineChange) -> Value {
+    let group = match &change.expectation.owner {
+        ExpectationOwner::Account(_) => None,
+        ExpectationOwner::Group(group) => Some(group.as_str()),
+    };
+    json!({
+        "account": change.account.as_str(),
+        "expectation": change.expectation.name.as_str(),
+        "group": group,
+        "kind": change.kind.name(),
+        "state": change.state.name(),
+        "due_at": time(change.due_ms),
+        "counted": change.counted,
+        "needed": change.needed,
+        "mail_event": change.mail.as_ref().and_then(|mail| mail.as_ref().ok()).map(|event| event.0),
+        "mail_failure": change.mail.as_ref().and_then(|mail| mail.as_ref().err()),
     })
 }
 

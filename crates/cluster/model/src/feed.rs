@@ -35,6 +35,7 @@ pub enum FeedFact {
         row: Arc<Activity>,
     },
     Audit(Arc<AuditRecord>),
+    Deadline(Arc<crate::DeadlineChange>),
 }
 
 /// A change to a transfer.

@@ -87,6 +87,8 @@ pub enum Feature {
     NamedFields,
     /// [`Command::ChangeSharedRoutes`], versions of routes, and the partner's values in steps.
     SharedRoutes,
+    /// [`Command::PutExpectation`], [`Command::AdvanceDeadlines`], and their tables.
+    ExpectedFiles,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -125,6 +127,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
         Release::new(0, 9),
         "shared routes, versions of routes, and partners' sites, keys and variables",
     ),
+    (Feature::ExpectedFiles, Release::new(0, 9), "expected files"),
 ];
 
 /// The snapshot version used from each release onwards.
@@ -291,6 +294,9 @@ impl Command {
                 Some(Feature::SiteStates)
             }
             Self::ChangeSharedRoutes { .. } => Some(Feature::SharedRoutes),
+            Self::PutExpectation { .. } | Self::RemoveExpectation { .. } | Self::AdvanceDeadlines { .. } => {
+                Some(Feature::ExpectedFiles)
+            }
             Self::StageAccounts { .. } | Self::ImportAccounts { .. } => Some(Feature::AccountImports),
             command if command.needs_transfer_notes() => Some(Feature::TransferNotes),
             command if command.needs_automation() => Some(Feature::Automation),

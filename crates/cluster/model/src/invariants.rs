@@ -35,6 +35,7 @@ impl State {
         self.check_uploads()?;
         self.check_runs()?;
         self.check_owners()?;
+        self.expectation_violation().map_or(Ok(()), |text| Err(Violation(text)))?;
         self.check_reports()?;
         self.check_transfers()
     }

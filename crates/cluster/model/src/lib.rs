@@ -17,6 +17,7 @@
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
 //! | `work`, `route_run`, `action`, `selector` | steps and their runs |
 //! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `feed`, `report` | logs and monthly figures |
+//! | `expectation` | expected files and their deadlines |
 //! | `ids`, `names`, `mix`, `planted` | identifiers, validated names, hash mixing, planted bugs for the simulation |
 
 mod access;
@@ -35,6 +36,7 @@ mod command;
 mod contents;
 mod deduplication;
 mod event;
+mod expectation;
 mod feed;
 mod file;
 mod file_names;
@@ -121,6 +123,11 @@ pub use event::{
     EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject, KeyedByEvent, Lease,
     Subject,
 };
+pub use expectation::{
+    CountedFile, Deadline, DeadlineChange, DeadlineCounts, DeadlineMail, DeadlinePlan, DeadlineRule, DeadlineState,
+    DeadlineTimes, DeadlineWatch, Expectation, ExpectationKey, ExpectationKind, ExpectationOwner, ExpectedFiles,
+    WatchKey,
+};
 pub use feed::{FeedEntry, FeedFact, SentFile, TransferChange};
 pub use file::{BlobRecord, FileRecord, Properties, TIME_MAX_MS, Usage};
 pub use file_names::{DeliveryId, KnownName, NameScope};
@@ -141,7 +148,8 @@ pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSes
 pub use member::{Authority, Cluster, JoinToken, Leaving, Member, MemberRole};
 pub use named::NamedError;
 pub use names::{
-    AccountName, EventKey, FilePath, GroupName, IntegrationName, KindName, KindPattern, LaneName, NameError, PathError,
+    AccountName, EventKey, ExpectationName, FilePath, GroupName, IntegrationName, KindName, KindPattern, LaneName,
+    NameError, PathError,
 };
 pub use new_event::NewEvent;
 pub use outcome::{Outcome, Publication, Rejection};

@@ -43,6 +43,8 @@ pub struct Limits {
     pub uncounted_references: u64,
     /// The number of names that one command tries in sequence when it searches for a free number.
     pub name_probes: usize,
+    /// Results of past deadlines, in the whole cluster.
+    pub deadline_results: usize,
 }
 
 impl Default for Limits {
@@ -66,6 +68,7 @@ impl Default for Limits {
             backlog_per_tick: 8192,
             uncounted_references: 2_000_000,
             name_probes: 10_000,
+            deadline_results: 1_000_000,
         }
     }
 }

@@ -99,6 +99,18 @@ row_name! {
     IntegrationName
 }
 
+row_name! {
+    /// The name of an expectation, unique within its account or group.
+    ExpectationName
+}
+
+impl ExpectationName {
+    /// Sorts before every name; used as the start of a range search.
+    pub(crate) fn lowest() -> Self {
+        Self("".into())
+    }
+}
+
 impl AccountName {
     /// Sorts before every name; used as the start of a range search.
     pub(crate) fn lowest() -> Self {
@@ -334,6 +346,7 @@ macro_rules! text_newtype {
 }
 text_newtype!(AccountName);
 text_newtype!(GroupName);
+text_newtype!(ExpectationName);
 text_newtype!(IntegrationName);
 text_newtype!(FilePath);
 text_newtype!(LaneName);

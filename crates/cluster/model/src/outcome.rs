@@ -351,6 +351,14 @@ pub enum Rejection {
     GroupHasRoute { name: GroupName, route: String },
     #[error("there is no {kind} {name}: add it under integrations first")]
     NoSuchPartnerIntegration { kind: String, name: IntegrationName },
+    #[error("there is no expectation {name}")]
+    NoSuchExpectation { name: String },
+    #[error(
+        "an account or group can have at most {of_owner} expectations, and the cluster {all}: use groups, or remove some"
+    )]
+    TooManyExpectations { of_owner: u64, all: u64 },
+    #[error("an expectation can ask for 1 to {files} files, and its settings can have at most {bytes} bytes")]
+    ExpectationTooLarge { files: u64, bytes: u64 },
 }
 
 fn how_to_finish(older: &[String]) -> String {

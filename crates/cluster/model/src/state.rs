@@ -244,6 +244,10 @@ pub struct State {
     pub site_states: Table<IntegrationName, crate::SiteState>,
     /// The remote path of the file that a `fetch` step is reading.
     pub downloads: Table<EventId, String>,
+    pub expectations: Table<crate::ExpectationKey, crate::Expectation>,
+    /// May have rows whose expectation no longer applies, until the primary removes them.
+    pub deadline_watches: Table<crate::WatchKey, crate::DeadlineWatch>,
+    pub(crate) deadline_results: crate::expectation::DeadlineResults,
     /// Lane counts accumulated during a command; empty between commands.
     pub(crate) tally: Vec<(LaneId, LaneTotals)>,
     // Derived data: rebuilt from the tables, never persisted and not in the digest (except for the lanes' turns in the queue).
@@ -392,6 +396,7 @@ impl State {
             self.jobs.digest(),
             self.site_states.digest(),
             self.downloads.digest(),
+            self.expectations_digest(),
             self.report_rows.digest(),
             self.report_start.digest(),
             self.shared_routes.digest(),

@@ -59,6 +59,7 @@ impl<'a> ExportRows<'a> {
                 }
                 FeedFact::Activity { number, row } => self.add_activity(*number, row),
                 FeedFact::Audit(record) => self.add_audit(record),
+                FeedFact::Deadline(_) => {}
             }
         }
     }

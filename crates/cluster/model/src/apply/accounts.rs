@@ -111,6 +111,7 @@ impl State {
         self.take_from_delegates(name);
         self.routes.remove(name);
         self.remove_kind_routes(name);
+        self.remove_expectations_of(crate::ExpectationOwner::Account(name.clone()));
         self.leave_shared_routes(name);
         self.drop_lane_of(name);
         self.forget_keys_of(name);

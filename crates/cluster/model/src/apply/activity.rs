@@ -15,6 +15,7 @@ impl State {
         let has_limits = self.formats().has(Feature::Limits);
         let is_kept = |row: &&Activity| row.owner().is_none_or(|account| self.accounts.contains(account));
         for row in rows.iter().filter(is_kept).cloned().collect::<Vec<_>>() {
+            self.count_expected_download(&row, now_ms);
             if let Some(blob) = row.fetched {
                 let at = self.place(&row.account, &row.path);
                 self.files.change(&at.owner, |top| {

@@ -255,6 +255,9 @@ impl State {
                 change: SharedRouteChange::Put { kind, .. } | SharedRouteChange::Remove { kind, .. },
                 ..
             } => self.shared_route_in_words(kind),
+            C::PutExpectation { key, .. } | C::RemoveExpectation { key, .. } => {
+                self.expectations.get(key).map(crate::Expectation::json)
+            }
             C::PutRoute { account, .. } => self.routes.get(account).map(|route| kinds(&route.steps)),
             C::PutKindRoute { account, kind, .. } => {
                 let own = self.kind_routes.get(&(account.clone(), kind.clone()));
@@ -353,6 +356,8 @@ fn described(command: &Command) -> Option<AuditAction> {
             audit_action("shared-route.remove", kind)
         }
         C::FireSchedule { account, kind, .. } => audit_action("schedule.run", format!("{kind} of {account}")),
+        C::PutExpectation { key, .. } => audit_action("expectation.put", key),
+        C::RemoveExpectation { key, .. } => audit_action("expectation.remove", key),
         C::EndQuarantine { blob, releases: true } => audit_action("quarantine.release", blob),
         C::EndQuarantine { blob, .. } => audit_action("quarantine.delete", blob),
         C::SetLane { lane, .. } => audit_action("lane.set", lane),

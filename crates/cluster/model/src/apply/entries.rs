@@ -290,6 +290,9 @@ impl State {
         file: &FileRecord,
         now_ms: u64,
     ) {
+        if self.transfers.get(&file.transfer).is_some_and(|row| row.account == *account && row.blob == file.blob) {
+            self.count_expected_arrival(file.transfer, Some(to), now_ms);
+        }
         if !self.comes_in_by_name(from, to, file.transfer) {
             return self.note_name(file.transfer, account, to, NameBound::OF_PARTNERS);
         }

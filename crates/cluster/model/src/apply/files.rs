@@ -170,6 +170,7 @@ impl State {
             self.announce_file(account, file, (*node, not_before_ms), route, &lane)
         });
         self.add_transfer(command, transfer, event, copies);
+        self.count_expected_arrival(transfer, None, *now_ms);
         Outcome::FileStored { transfer, event, replaced: replaces }
     }
 

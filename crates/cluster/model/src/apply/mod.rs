@@ -12,6 +12,7 @@
 //! | `run_states`, `run_names`, `lost_reports`, `transfer_notes` | what a run records in the transfers of its files |
 //! | `event_operations`, `current_route` | operator actions on events |
 //! | `audit`, `audit_retention`, `activity`, `tracking`, `reports` | logs and monthly figures |
+//! | `expectations` | expected files and their deadlines |
 //! | `budget`, `backlog` | account limits; work that is spread over several commands |
 //! | `clock` | expiries and timers |
 
@@ -33,6 +34,7 @@ mod delay;
 mod entries;
 mod event_ends;
 mod event_operations;
+mod expectations;
 mod fetched;
 mod files;
 mod integrations;
@@ -105,6 +107,7 @@ impl State {
                 | C::WithContents { .. }
                 | C::ContentsWritten { .. }
                 | C::StageAccounts { .. }
+                | C::PutExpectation { .. }
                 | C::ChangeSharedRoutes { .. }
                 | C::PutPartnerGroup(_)
                 | C::RemovePartnerGroup { .. }
@@ -260,6 +263,13 @@ impl State {
             C::EndQuarantine { blob, releases } => self.end_quarantine(*blob, *releases),
             C::FeedRead { reader, position } => self.feed_read(reader, *position),
             C::ChangeObject { blob, change, now_ms } => self.change_object(*blob, change, *now_ms),
+            C::PutExpectation { key, expectation, expected_version, now_ms } => {
+                self.put_expectation(key, expectation, *expected_version, *now_ms)
+            }
+            C::RemoveExpectation { key, expected_version } => self.remove_expectation(key, *expected_version),
+            C::AdvanceDeadlines { account, key, plan, node, now_ms } => {
+                self.advance_deadlines((account.clone(), key.clone()), plan.as_ref(), *node, *now_ms)
+            }
             C::RetryEvent(withdrawn)
             | C::DiscardEvent(withdrawn)
             | C::ResolveEvent(withdrawn)

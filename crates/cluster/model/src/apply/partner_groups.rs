@@ -114,6 +114,7 @@ impl State {
         }
         self.check_group_has_no_route(name)?;
         self.partner_groups.remove(name);
+        self.remove_expectations_of(crate::ExpectationOwner::Group(name.clone()));
         Ok(Outcome::Done)
     }
 

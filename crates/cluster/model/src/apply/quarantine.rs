@@ -118,10 +118,13 @@ impl State {
             row.notes.change(|notes| notes.quarantined += counted);
         });
         self.track(transfer, TransferChange::Quarantined);
+        self.withdraw_arrival(transfer);
         (has_names && has_limits).then_some(blob)
     }
 
     fn release_held(&mut self, blob: BlobId, naming: &mut Naming, renamed: &mut Renamed) -> Result<(), Rejection> {
+        let refused = self.quarantine.get(&blob).map(|row| row.original.file.transfer);
+        let upload = refused.or_else(|| self.transfer_of_blob.get(&blob).copied());
         if let Some(row) = self.quarantine.get(&blob).cloned() {
             self.check_same_account(&row.original.account, row.since_ms)?;
             let placed = self.give_name(row.original.clone(), None, false, naming)?;
@@ -138,7 +141,9 @@ impl State {
             self.quarantine.remove(&blob);
             self.release_content(blob);
         }
-        self.blobs.held.remove(&blob);
+        if let Some(transfer) = self.blobs.held.remove(&blob).and(upload) {
+            self.count_expected_arrival(transfer, None, self.header.clock_ms);
+        }
         Ok(())
     }
 

@@ -64,6 +64,8 @@ impl State {
         self.login_failures = Table::default();
         // The original cluster has already finished or reported these downloads.
         self.downloads = Table::default();
+        // The original cluster may have met the deadlines since the backup, so they are not judged here.
+        self.deadline_watches = Table::default();
         self.header.skip_ids(home.now_ms);
         self.header.cluster.id = home.cluster_id;
         self.note_former_cluster(&former);

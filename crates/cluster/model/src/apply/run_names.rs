@@ -89,6 +89,7 @@ impl State {
             return;
         }
         self.count_sent(event, positions.clone());
+        self.count_expected_deliveries(event, positions.clone());
         let note = |position| -> Option<AddressedNote> {
             let delivery = DeliveryId { event: event.id, step, position };
             let transfers = self.carried_by(event.id, self.transfer_at(event, position)?);

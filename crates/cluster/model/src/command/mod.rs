@@ -591,6 +591,25 @@ pub enum Command {
         change: crate::SharedRouteChange,
         now_ms: u64,
     },
+    /// Creates or replaces an expectation.
+    PutExpectation {
+        key: crate::ExpectationKey,
+        expectation: Box<crate::Expectation>,
+        expected_version: Option<u64>,
+        now_ms: u64,
+    },
+    RemoveExpectation {
+        key: crate::ExpectationKey,
+        expected_version: Option<u64>,
+    },
+    /// Judges an account's deadlines of one expectation, and sets the next one. `node` may claim the mail first.
+    AdvanceDeadlines {
+        account: AccountName,
+        key: crate::ExpectationKey,
+        plan: Option<crate::DeadlinePlan>,
+        node: NodeId,
+        now_ms: u64,
+    },
 }
 
 /// The kinds of existing entry that a file or folder may replace.

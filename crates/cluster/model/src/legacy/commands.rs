@@ -135,6 +135,7 @@ impl CommandForm {
     pub(crate) fn of(command: &Command) -> Self {
         match old_command(command) {
             None if matches!(command, Command::ChangeSharedRoutes { .. }) => Self::Named,
+            None if matches!(command, Command::PutExpectation { .. }) => Self::Named,
             None => Self::Positional,
             Some(old) if Command::from(old.clone()) == *command => Self::Old(Box::new(old)),
             Some(_) => Self::Named,

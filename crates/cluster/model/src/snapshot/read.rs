@@ -119,6 +119,10 @@ impl Reader<'_, '_> {
             state.report_start = self.table()?;
             state.shared_routes = self.table_of_named_rows()?;
             state.route_versions = self.table_of_named_rows()?;
+            state.expectations = self.table_of_named_rows()?;
+            state.deadline_watches = self.table()?;
+            state.deadline_results.counts = self.table()?;
+            state.deadline_results.known_since = self.table()?;
         }
         Ok(())
     }

@@ -109,6 +109,10 @@ impl Writer<'_, '_> {
             self.table(&state.report_start)?;
             self.table_of_named_rows(&state.shared_routes)?;
             self.table_of_named_rows(&state.route_versions)?;
+            self.table_of_named_rows(&state.expectations)?;
+            self.table(&state.deadline_watches)?;
+            self.table(&state.deadline_results.counts)?;
+            self.table(&state.deadline_results.known_since)?;
         }
         Ok(())
     }

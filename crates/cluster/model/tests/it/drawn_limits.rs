@@ -35,6 +35,7 @@ fn limits() -> Limits {
         backlog_per_tick: 3,
         uncounted_references: 1,
         name_probes: 1,
+        deadline_results: 2,
     }
 }
 

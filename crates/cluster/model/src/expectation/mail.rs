@@ -1,0 +1,44 @@
+//! The mail about a deadline's new state. It is an ordinary `notify` step, which brings retries and failed events with it.
+
+use super::{Deadline, DeadlineState, Expectation, WatchKey};
+use crate::action::ActionKind;
+use crate::route::{Route, Step};
+
+/// The number of counted files that a mail lists.
+const LISTED_MAX: usize = 10;
+
+/// Keeps the step from reading a placeholder in a name.
+fn literal(text: &str) -> String {
+    text.replace('{', "{{")
+}
+
+impl Expectation {
+    /// The route that sends the mail, if the expectation asks for one in the deadline's state.
+    pub(crate) fn mail_route(&self, (account, key): &WatchKey, deadline: &Deadline) -> Option<Route> {
+        let mail = self.mail.as_ref().filter(|mail| mail.on.contains(&deadline.state))?;
+        let sentence = match deadline.state {
+            DeadlineState::Waiting => return None,
+            DeadlineState::AtRisk => "The deadline is near, and files are still lacking.",
+            DeadlineState::Met => "The deadline is met.",
+            DeadlineState::Late => "The files are complete now, after the deadline.",
+            DeadlineState::Missing => "The deadline has passed, and files are missing.",
+        };
+        // The worker expands `{date}` to the event's `due_ms`, so `apply` needs no time zone.
+        let due = format!("{{date:%Y-%m-%d %H:%M %Z@{}}}", self.rule.time_zone.as_deref().unwrap_or("UTC"));
+        let subject = format!("Flotilla: {} of {account} is {} (due {due})", key.name, deadline.state.in_words());
+        let listed = deadline.files.iter().take(LISTED_MAX);
+        let listed: Vec<_> = listed.map(|file| format!("{} ({} bytes)\n", file.path, file.length)).collect();
+        let body = format!(
+            "{sentence}\n\nAccount: {account}\nExpectation: {key}\nExpected: {}\nDeadline: {due}\nCounted: {} of {}\n\n{}",
+            literal(&self.files.in_words()),
+            deadline.files.len(),
+            deadline.needed,
+            literal(&listed.concat()),
+        );
+        let settings = serde_json::json!({
+            "type": "notify", "mail": mail.server, "to": mail.to, "subject": subject, "body": body,
+        });
+        let steps = vec![Step::Action { kind: ActionKind::Notify, settings: settings.to_string() }];
+        Some(Route { steps, ..Route::default() })
+    }
+}
