@@ -142,7 +142,7 @@ pub async fn change(
     Ok(changed(&admin.change(&caller, command).await?))
 }
 
-fn read_authorities(pem: &str) -> Result<String, ApiError> {
+pub(super) fn read_authorities(pem: &str) -> Result<String, ApiError> {
     if pem.trim().is_empty() {
         return Ok(String::new());
     }

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `accounts`, `account_import`, `groups`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
-//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_probe`, `mappings` | file processing |
+//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_checks`, `site_probe`, `pgp_keys`, `mappings` | file processing |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
@@ -54,6 +54,7 @@ mod metrics;
 mod new_password;
 pub mod parameters;
 pub(crate) mod partner_factor;
+pub mod pgp_keys;
 pub mod primary;
 pub mod quarantine;
 mod queue;
@@ -65,6 +66,7 @@ pub mod server_log;
 pub mod servers;
 pub mod sessions;
 mod shared_certificate;
+pub mod site_checks;
 mod site_probe;
 pub(crate) mod ssh_host_keys;
 pub mod ssh_keys;

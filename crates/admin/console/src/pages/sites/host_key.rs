@@ -4,13 +4,13 @@
 
 use actix_web::web;
 use flotilla_api::{IntegrationCheck, IntegrationRequest, IntegrationView, Service};
-use flotilla_integrations::presented_host_keys;
 use flotilla_model::Integration;
 use serde::Deserialize;
 
 use super::find;
 use crate::error::ApiError;
 use crate::pages::integrations::store;
+use crate::resources::site_checks::presented_host_keys;
 use crate::{Answer, Form, see_other};
 
 pub(super) struct UntrustedKeys {

@@ -2,10 +2,8 @@
 
 use actix_web::{HttpResponse, web};
 use askama::Template;
-use flotilla_api::{IntegrationRequest, IntegrationView, Password, Service};
-use flotilla_config::{PgpKeySettings, text};
+use flotilla_api::{IntegrationView, Service};
 use flotilla_model::Integration;
-use flotilla_openpgp::{PgpError, PrivateKey, PublicKey, is_private_key};
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
@@ -14,7 +12,7 @@ use crate::download::download;
 use crate::error::ApiError;
 use crate::form::Checks;
 use crate::pages::integrations::store;
-use crate::server::now_ms;
+use crate::resources::pgp_keys;
 use crate::{Answer, Form, Frame, Section, Upload, Visitor, page, see_other};
 
 const USER_ID_BYTES_MAX: usize = 255;
@@ -59,12 +57,6 @@ async fn download_public(visitor: Visitor, name: web::Path<String>) -> Answer {
     Ok(download(&format!("{name}.asc"), "application/pgp-keys", key.public_key.into_bytes()))
 }
 
-fn request_of(public: &PublicKey, private: Option<&PrivateKey>) -> Result<IntegrationRequest, PgpError> {
-    let password = private.map(PrivateKey::armored).transpose()?.map(|text| Password::new(text.as_str()));
-    let service = Some(Service::PgpKey(PgpKeySettings { public_key: public.armored()? }));
-    Ok(IntegrationRequest { password, service, ..IntegrationRequest::default() })
-}
-
 #[derive(Deserialize)]
 struct NewKey {
     name: String,
@@ -80,10 +72,8 @@ async fn generate(Form { visitor, fields }: Form<NewKey>) -> Answer {
         checks.take::<()>(Err(ApiError::invalid("user_id", detail)));
     }
     checks.end()?;
-    let generating =
-        move || PrivateKey::generate(&user_id, now_ms()).and_then(|key| request_of(&key.public(), Some(&key)));
-    let generated = web::block(generating).await.map_err(|error| ApiError::internal(error.to_string()))?;
-    store(&visitor, name, 0, generated.map_err(|error| ApiError::internal(error.to_string()))?).await?;
+    let generated = web::block(move || pgp_keys::generated(&user_id)).await;
+    store(&visitor, name, 0, generated.map_err(|error| ApiError::internal(error.to_string()))??).await?;
     Ok(see_other(&format!("/console/keys/{name}?done=pgp-key-generated")))
 }
 
@@ -105,10 +95,7 @@ async fn import(Upload { visitor, fields, file }: Upload<ImportedKey>) -> Answer
     let field = if file.is_empty() { "key" } else { "file" };
     let reading = move || match (key.trim().as_bytes(), &file[..]) {
         ([], []) => Err(ApiError::invalid("key", "choose a file, or paste the key")),
-        (bytes, []) | ([], bytes) => read_key(bytes, &passphrase).map_err(|error| {
-            let is_locked = matches!(error, PgpError::PassphraseRequired | PgpError::WrongPassphrase);
-            ApiError::invalid(if is_locked { "passphrase" } else { field }, error.to_string())
-        }),
+        (bytes, []) | ([], bytes) => pgp_keys::imported(field, bytes, &passphrase),
         _ => Err(ApiError::invalid("key", "choose a file or paste the key, but not both")),
     };
     let read = web::block(reading).await.map_err(|error| ApiError::internal(error.to_string()))?;
@@ -120,16 +107,4 @@ async fn import(Upload { visitor, fields, file }: Upload<ImportedKey>) -> Answer
         if matches!(error.field.as_deref(), Some("password" | "public_key")) { error.at(field) } else { error }
     })?;
     Ok(see_other(&format!("/console/keys/{name}?done=pgp-key-imported")))
-}
-
-/// Reads a public or a private key, armoured or binary. Unlocking a key may take seconds.
-fn read_key(bytes: &[u8], passphrase: &str) -> Result<IntegrationRequest, PgpError> {
-    // PowerShell saves the output of gpg as UTF-16.
-    let armored = text::decode(bytes).ok().map(Zeroizing::new).filter(|text| text.contains("-----BEGIN PGP"));
-    let bytes = armored.as_ref().map_or(bytes, |text| text.as_bytes());
-    if !is_private_key(bytes) {
-        return request_of(&PublicKey::parse(bytes)?, None);
-    }
-    let key = PrivateKey::parse(bytes, (!passphrase.is_empty()).then_some(passphrase))?;
-    request_of(&key.public(), Some(&key))
 }

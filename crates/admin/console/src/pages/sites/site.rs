@@ -3,9 +3,7 @@
 use actix_web::web;
 use askama::Template;
 use flotilla_api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password, Service};
-use flotilla_integrations::{NewSecrets, SecretParts, site_errors};
 use flotilla_model::Integration;
-use flotilla_pki::ReceiverAuthorities;
 use serde::Deserialize;
 
 use super::host_key::UntrustedKeys;
@@ -16,7 +14,7 @@ use crate::form::filled;
 use crate::pages::integrations::store;
 use crate::pages::services::take_secrets;
 use crate::problems::Code;
-use crate::server::now_ms;
+use crate::resources::site_checks::all_errors;
 use crate::{Answer, Form, Frame, Refusal, Section, Visitor, page, see_other};
 
 #[derive(Template)]
@@ -118,30 +116,4 @@ pub(in crate::pages) async fn save_site(Form { visitor, mut fields }: Form<Vec<(
         }
     }
     Err(Refusal::Fields(errors))
-}
-
-/// Repeats the checks of REST, which stops at the first error. Decrypting a key may take seconds.
-fn all_errors(request: &IntegrationRequest) -> Vec<ApiError> {
-    let Some(service @ Service::Site(settings)) = &request.service else { return Vec::new() };
-    let found = site_errors(&request.urls, settings);
-    let has_address = found.iter().all(|(field, _)| *field != "urls");
-    let mut errors: Vec<_> = found.into_iter().map(|(field, why)| ApiError::invalid(field, why)).collect();
-    if let Some(Err(error)) = filled(&request.authorities_pem).map(|pem| ReceiverAuthorities::parse(pem.as_bytes())) {
-        errors.push(ApiError::invalid("authorities_pem", error.to_string()));
-    }
-    // The addresses determine which secrets a site may have.
-    if has_address {
-        let row = Integration {
-            kind: Integration::SITE.to_owned(),
-            urls: request.urls.clone(),
-            settings: serde_json::json!(service).to_string(),
-            ..Integration::default()
-        };
-        for (part, value) in &request.secrets {
-            let passphrase = request.passphrase.clone().filter(|_| part.is_file() && value.is_some());
-            let new = NewSecrets { unnamed: None, parts: [(*part, value.clone())].into(), passphrase };
-            errors.extend(SecretParts::default().changed(&row, new, now_ms()).err().map(ApiError::from));
-        }
-    }
-    errors
 }
