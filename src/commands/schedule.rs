@@ -1,11 +1,16 @@
 //! `flotilla schedule`
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use clap::{ArgGroup, Args, Subcommand};
-use flotilla_api::{Action, Deletions, DryRunRequest, RouteChange, ScheduleView, StepChange};
+use flotilla_api::{
+    Action, Deletions, DryRunRequest, RouteChange, RouteVersionsQuery, ScheduleView, SharedRouteRequest, StepChange,
+};
+use flotilla_client::Client;
 use flotilla_model::KindPattern;
 
 use super::route::arguments::StepArguments;
+use super::route::shared::{self, PartnerArguments};
+use super::route::versions::{self, NamesRoute, VersionCommand};
 use super::{call, route};
 use crate::cli::ConnectionArguments;
 use crate::connection::connect;
@@ -19,9 +24,12 @@ pub(crate) enum ScheduleCommand {
         connection: ConnectionArguments,
         #[arg(long)]
         account: Option<String>,
+        /// Show each shared schedule once, with its steps and partners.
+        #[arg(long)]
+        shared: bool,
     },
     /// Show the steps of a schedule, and the results of its last run.
-    Show(ScheduleName),
+    Show(AnySchedule),
     /// Set a schedule's times and steps. A schedule can send, fetch, archive or delete files.
     #[command(mut_arg("steps", |steps| steps.required(true)))]
     Set(Box<ScheduleArguments>),
@@ -36,11 +44,13 @@ pub(crate) enum ScheduleCommand {
     /// Start an extra run now.
     Run(ScheduleName),
     /// Suspend the scheduled runs.
-    Pause(ScheduleName),
+    Pause(AnySchedule),
     /// Resume the scheduled runs. Runs missed during the pause are skipped.
-    Resume(ScheduleName),
+    Resume(AnySchedule),
     /// Remove a schedule. A run in progress continues.
-    Remove(ScheduleName),
+    Remove(AnySchedule),
+    #[command(flatten)]
+    History(VersionCommand<AnySchedule>),
 }
 
 #[derive(Debug, Args)]
@@ -52,10 +62,25 @@ pub(crate) struct ScheduleName {
 }
 
 #[derive(Debug, Args)]
+pub(crate) struct AnySchedule {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    #[arg(required_unless_present = "shared")]
+    account: Option<String>,
+    #[arg(required_unless_present = "shared")]
+    name: Option<String>,
+    /// The name of a shared schedule, instead of an account and a name.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["account", "name"])]
+    shared: Option<String>,
+}
+
+#[derive(Debug, Args)]
 #[command(group(ArgGroup::new("times").required(true).args(["cron", "every"])))]
 pub(crate) struct ScheduleArguments {
     #[command(flatten)]
-    schedule: ScheduleName,
+    schedule: AnySchedule,
+    #[command(flatten)]
+    partners: PartnerArguments,
     /// Minute, hour, day, month and weekday, such as '30 6 * * mon-fri'.
     #[arg(long)]
     cron: Option<String>,
@@ -78,36 +103,88 @@ pub(crate) struct ScheduleArguments {
     steps: StepArguments,
 }
 
-impl ScheduleName {
+impl NamesRoute for AnySchedule {
+    fn client(&self) -> Result<Client> {
+        connect(&self.connection)
+    }
+
+    fn route(&self) -> RouteVersionsQuery {
+        RouteVersionsQuery { account: self.account.clone(), kind: Some(self.kind()) }
+    }
+}
+
+fn pause(steps: &mut [StepChange], paused: bool) {
+    if let Some(StepChange::Action(action)) = steps.first_mut()
+        && let Action::Schedule(times) = &mut **action
+    {
+        times.paused = paused;
+    }
+}
+
+impl AnySchedule {
+    fn name(&self) -> &str {
+        self.shared.as_deref().or(self.name.as_deref()).unwrap_or_default()
+    }
+
     fn kind(&self) -> String {
-        format!("{}{}", KindPattern::SCHEDULE, self.name)
+        format!("{}{}", KindPattern::SCHEDULE, self.name())
+    }
+
+    async fn find(&self, account: &str) -> Result<ScheduleView> {
+        let all = call(self.client()?.schedules(Some(account.to_owned())).await)?;
+        let row = all.into_iter().find(|row| row.name == self.name());
+        row.with_context(|| format!("the account {account} has no schedule {}", self.name()))
+    }
+
+    async fn check_own(&self, account: &str) -> Result<()> {
+        let is_shared = self.find(account).await.is_ok_and(|row| row.is_shared);
+        ensure!(
+            !is_shared,
+            "this is a shared schedule: change it for all of its accounts with --shared {}",
+            self.name()
+        );
+        Ok(())
     }
 
     async fn show(&self, deletes: Option<Deletions>, format: Format) -> Result<()> {
-        let all = call(connect(&self.connection)?.schedules(Some(self.account.clone())).await)?;
-        let row = all.into_iter().find(|row| row.name == self.name);
-        let row = row.with_context(|| format!("the account {} has no schedule {}", self.account, self.name))?;
+        let Some(account) = &self.account else { return shared::show(&self.client()?, &self.kind(), format).await };
+        let row = self.find(account).await?;
         answer(format, &ScheduleView { deletes, ..row }, |row| one(row) + &route::deletions_line(deletes))
     }
 
     async fn set_paused(&self, paused: bool, format: Format) -> Result<()> {
-        let client = connect(&self.connection)?;
-        let route = call(client.route(&self.account, Some(&self.kind())).await)?;
+        let (client, kind) = (self.client()?, self.kind());
+        let Some(account) = &self.account else {
+            let row = call(client.shared_route(&kind).await)?;
+            let (version, mut request) = (row.version, SharedRouteRequest::from(row));
+            pause(&mut request.steps, paused);
+            let mut saved = call(client.put_shared_route(&kind, &request, Some(version)).await)?;
+            saved.deletes.take_if(|_| paused);
+            let state = if paused { "paused" } else { "resumed" };
+            return answer(format, &saved, |saved| {
+                format!("the {} is {state}{}", shared::in_words(&kind), shared::saved_text(saved))
+            });
+        };
+        self.check_own(account).await?;
+        let route = call(client.route(account, Some(&kind)).await)?;
         let mut steps: Vec<StepChange> = route.steps.into_iter().map(Into::into).collect();
-        if let Some(StepChange::Action(action)) = steps.first_mut()
-            && let Action::Schedule(times) = &mut **action
-        {
-            times.paused = paused;
-        }
-        let deletes = if paused { None } else { route::deletions(&client, &self.account, &route.kind, &steps).await? };
+        pause(&mut steps, paused);
+        let deletes = if paused { None } else { route::deletions(&client, account, &kind, &steps).await? };
         let change = RouteChange { steps, lane: route.lane, priority: route.priority };
-        call(client.put_route(&self.account, Some(&route.kind), &change, Some(route.version)).await)?;
+        call(client.put_route(account, Some(&kind), &change, Some(route.version)).await)?;
         self.show(deletes, format).await
+    }
+
+    async fn remove(&self, format: Format) -> Result<()> {
+        let Some(account) = &self.account else { return shared::remove(&self.client()?, &self.kind(), format).await };
+        self.check_own(account).await?;
+        let done = call(self.client()?.delete_route(account, Some(&self.kind())).await)?;
+        answer(format, &done, |_| format!("the schedule {} of {account} was removed", self.name()))
     }
 }
 
 async fn set(arguments: ScheduleArguments, format: Format) -> Result<()> {
-    let ScheduleArguments { schedule, cron, every, time_zone, calendar, missed, paused, steps } = arguments;
+    let ScheduleArguments { schedule, partners, cron, every, time_zone, calendar, missed, paused, steps } = arguments;
     let paused = Some(paused.to_string());
     let pairs = [
         ("cron", cron),
@@ -121,14 +198,19 @@ async fn set(arguments: ScheduleArguments, format: Format) -> Result<()> {
         StepChange::from_pairs("schedule", &pairs.map(|(name, value)| (name.to_owned(), value.unwrap_or_default())))?;
     let steps = [vec![times], route::read_steps(&steps)?].concat();
     let change = RouteChange { steps, ..RouteChange::default() };
-    let (_, deletes) = route::set(&connect(&schedule.connection)?, &schedule.account, &schedule.kind(), change).await?;
+    let (client, kind) = (schedule.client()?, schedule.kind());
+    let Some(account) = &schedule.account else { return shared::set(&client, &kind, partners, change, format).await };
+    let (_, deletes) = route::set(&client, account, &kind, change).await?;
     schedule.show(deletes, format).await
 }
 
 pub(super) async fn run(command: ScheduleCommand, format: Format) -> Result<()> {
     match command {
-        ScheduleCommand::List { connection, account } => {
-            let line = |row: &ScheduleView| [row.account.clone(), row.name.clone(), next_run(row), last_run(row)];
+        ScheduleCommand::List { connection, account, shared: true } => {
+            shared::list(&connect(&connection)?, KindPattern::SCHEDULE, account.as_deref(), format).await
+        }
+        ScheduleCommand::List { connection, account, .. } => {
+            let line = |row: &ScheduleView| [row.account.clone(), marked_name(row), next_run(row), last_run(row)];
             let rows = call(connect(&connection)?.schedules(account).await)?;
             let warnings: String = rows.iter().map(cron_warning).collect();
             answer(format, &rows, |rows| {
@@ -155,12 +237,13 @@ pub(super) async fn run(command: ScheduleCommand, format: Format) -> Result<()> 
         }
         ScheduleCommand::Pause(schedule) => schedule.set_paused(true, format).await,
         ScheduleCommand::Resume(schedule) => schedule.set_paused(false, format).await,
-        ScheduleCommand::Remove(schedule) => {
-            let done =
-                call(connect(&schedule.connection)?.delete_route(&schedule.account, Some(&schedule.kind())).await)?;
-            answer(format, &done, |_| format!("the schedule {} of {} was removed", schedule.name, schedule.account))
-        }
+        ScheduleCommand::Remove(schedule) => schedule.remove(format).await,
+        ScheduleCommand::History(command) => versions::run(command, format).await,
     }
+}
+
+fn marked_name(row: &ScheduleView) -> String {
+    if row.is_shared { format!("{} (shared)", row.name) } else { row.name.clone() }
 }
 
 fn next_run(row: &ScheduleView) -> String {
@@ -188,5 +271,9 @@ fn one(row: &ScheduleView) -> String {
         ""
     };
     let (steps, next, last) = (route::steps_table(&row.steps), next_run(row) + &cron_warning(row), last_run(row));
-    format!("schedule {} of {}\n{steps}\nnext run: {next}\nlast run: {last}{results}{warning}", row.name, row.account)
+    format!(
+        "schedule {} of {}\n{steps}\nnext run: {next}\nlast run: {last}{results}{warning}",
+        marked_name(row),
+        row.account
+    )
 }

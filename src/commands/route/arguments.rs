@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use flotilla_api::{CommandStep, WebhookStep};
 
+use super::shared::PartnerArguments;
+use super::versions::VersionCommand;
 use crate::cli::{ConnectionArguments, units};
 
 #[derive(Debug, Subcommand)]
@@ -13,28 +15,30 @@ pub(crate) enum RouteCommand {
     List {
         #[command(flatten)]
         connection: ConnectionArguments,
+        /// Show only the shared routes. With --json they are shown only this way.
+        #[arg(long)]
+        shared: bool,
     },
-    /// Show an account's routes, or its route for one kind.
+    /// Show an account's routes, its route for one kind, or a shared route.
     Show {
         #[command(flatten)]
         connection: ConnectionArguments,
-        account: String,
+        #[arg(required_unless_present = "shared")]
+        account: Option<String>,
+        /// The name of a shared route, instead of an account.
+        #[arg(long, value_name = "NAME", conflicts_with_all = ["account", "kind"])]
+        shared: Option<String>,
         /// Only the route of this kind, as it was set.
         #[arg(long)]
         kind: Option<String>,
     },
-    /// Set the steps of an account's route, in order.
+    /// Set the steps of an account's route or of a shared route, in order.
     #[command(mut_arg("steps", |steps| steps.required(true)))]
     Set {
         #[command(flatten)]
-        connection: ConnectionArguments,
-        account: String,
-        /// The kind of events to route: `file.received`, an application's own kind, or all kinds with a prefix: 'order.*'.
-        #[arg(long, default_value = "file.received")]
-        kind: String,
-        /// Name of an additional route for files. Named routes are tried in name order, before the unnamed route.
-        #[arg(long, conflicts_with = "kind")]
-        name: Option<String>,
+        which: RouteName,
+        #[command(flatten)]
+        partners: PartnerArguments,
         /// Lane in which the route's events are queued. [default: the account's lane]
         #[arg(long)]
         lane: Option<String>,
@@ -66,18 +70,10 @@ pub(crate) enum RouteCommand {
         #[command(flatten)]
         steps: StepArguments,
     },
-    /// Remove a route from an account.
-    Remove {
-        #[command(flatten)]
-        connection: ConnectionArguments,
-        account: String,
-        /// The kind of events that the route handles.
-        #[arg(long, default_value = "file.received")]
-        kind: String,
-        /// Name of an additional route for files. Named routes are tried in name order, before the unnamed route.
-        #[arg(long, conflicts_with = "kind")]
-        name: Option<String>,
-    },
+    /// Remove an account's route, or a shared route.
+    Remove(RouteName),
+    #[command(flatten)]
+    History(VersionCommand<RouteName>),
     /// Show the kinds of steps, or the settings of one kind.
     Steps { kind: Option<String> },
     /// Print routes, schedules, sites, calendars and public keys as TOML, or with --json as JSON. Secrets are left out.
@@ -87,6 +83,23 @@ pub(crate) enum RouteCommand {
     },
     /// Import everything in an exported file. Stored secrets are kept.
     Import(super::exchange::ImportArguments),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RouteName {
+    #[command(flatten)]
+    pub(crate) connection: ConnectionArguments,
+    #[arg(required_unless_present = "shared")]
+    pub(crate) account: Option<String>,
+    /// The kind of events to route: `file.received`, an application's own kind, or all kinds with a prefix: 'order.*'.
+    #[arg(long, default_value = "file.received")]
+    pub(crate) kind: String,
+    /// Name of an additional route for files. Named routes are tried in name order, before the unnamed route.
+    #[arg(long, conflicts_with = "kind")]
+    pub(crate) name: Option<String>,
+    /// The name of a shared route, instead of an account. Shared routes are tried in name order, after the account's own.
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["account", "kind", "name"])]
+    pub(crate) shared: Option<String>,
 }
 
 /// Steps, in order.

@@ -1,42 +1,58 @@
 //! `flotilla route`
+//!
+//! | file | subject |
+//! |---|---|
+//! | `arguments`, `steps` | the arguments, and steps as users type them |
+//! | `shared`, `versions` | shared routes; the saved versions of routes |
+//! | `exchange`, `protected` | `route export` and `route import` |
 
 pub(crate) mod arguments;
 mod exchange;
 mod protected;
+pub(crate) mod shared;
 mod steps;
+pub(crate) mod versions;
 
 use anyhow::{Result, ensure};
-use flotilla_api::{Deletions, DryRun, DryRunRequest, RouteChange, RouteView, StepChange, StepView, WebhookStep};
+use flotilla_api::{
+    Deletions, DryRun, DryRunRequest, RouteChange, RouteVersionsQuery, RouteView, SharedRouteView, StepChange,
+    StepView, WebhookStep,
+};
 use flotilla_client::Client;
 use flotilla_model::{EventId, KindPattern, TransferId};
 
 use super::{call, settings};
-use crate::commands::route::arguments::RouteCommand;
+use crate::commands::route::arguments::{RouteCommand, RouteName};
 use crate::connection::connect;
 use crate::output::{Format, answer, remark, table};
 pub(super) use steps::read_steps;
 
 pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
     match command {
-        RouteCommand::List { connection } => {
-            let routes = call(connect(&connection)?.routes(None).await)?;
-            answer(format, &routes, |routes| texts(routes))
+        RouteCommand::List { connection, shared: true } => {
+            shared::list(&connect(&connection)?, KindPattern::NAMED_ROUTE, None, format).await
         }
-        RouteCommand::Show { connection, account, kind: None } => {
-            let routes = call(connect(&connection)?.routes(Some(&account)).await)?;
-            ensure!(!routes.is_empty(), "the account {account} has no routes");
-            answer(format, &routes, |routes| texts(routes))
+        RouteCommand::List { connection, .. } => list(&connect(&connection)?, None, format).await,
+        RouteCommand::Show { connection, account: None, shared, .. } => {
+            shared::show(&connect(&connection)?, &named(String::new(), shared), format).await
         }
-        RouteCommand::Show { connection, account, kind } => {
+        RouteCommand::Show { connection, account: Some(account), kind: None, .. } => {
+            list(&connect(&connection)?, Some(&account), format).await
+        }
+        RouteCommand::Show { connection, account: Some(account), kind, .. } => {
             let route = call(connect(&connection)?.route(&account, kind.as_deref()).await)?;
             answer(format, &route, text)
         }
-        RouteCommand::Set { connection, account, kind, name, lane, priority, steps } => {
-            let kind = named(kind, name);
+        RouteCommand::Set { which, partners, lane, priority, steps } => {
             let change = RouteChange { steps: read_steps(&steps)?, lane, priority };
-            let (done, deletes) = set(&connect(&connection)?, &account, &kind, change).await?;
+            let (client, kind) = (connect(&which.connection)?, which.full_kind());
+            let Some(account) = which.account else {
+                return shared::set(&client, &kind, partners, change, format).await;
+            };
+            let (done, deletes) = set(&client, &account, &kind, change).await?;
             answer(format, &done, |_| format!("the route of {account} for {kind} is set{}", deletions_line(deletes)))
         }
+        RouteCommand::History(command) => versions::run(command, format).await,
         RouteCommand::DryRun { connection, account, transfer, event, file, size, steps } => {
             let steps = read_steps(&steps)?;
             let steps = Some(steps).filter(|steps| !steps.is_empty());
@@ -52,13 +68,45 @@ pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
             answer(format, &found, rehearsal)
         }
         RouteCommand::Steps { kind } => settings::explain(&StepChange::kinds(), kind.as_deref(), format),
-        RouteCommand::Export { connection } => exchange::export(&connect(&connection)?, format).await,
+        RouteCommand::Export { connection } => {
+            let client = connect(&connection)?;
+            for route in shared::beside_own(&client, None).await? {
+                remark(&format!("the {} is not exported", shared::in_words(&route.kind)));
+            }
+            exchange::export(&client, format).await
+        }
         RouteCommand::Import(arguments) => exchange::import(&arguments, format).await,
-        RouteCommand::Remove { connection, account, kind, name } => {
-            let kind = named(kind, name);
-            let done = call(connect(&connection)?.delete_route(&account, Some(&kind)).await)?;
+        RouteCommand::Remove(which) => {
+            let (client, kind) = (connect(&which.connection)?, which.full_kind());
+            let Some(account) = which.account else { return shared::remove(&client, &kind, format).await };
+            let done = call(client.delete_route(&account, Some(&kind)).await)?;
             answer(format, &done, |_| format!("{account} no longer has a route for {kind}"))
         }
+    }
+}
+
+async fn list(client: &Client, account: Option<&str>, format: Format) -> Result<()> {
+    let routes = call(client.routes(account).await)?;
+    let shared = shared::beside_own(client, account).await?;
+    if let Some(account) = account {
+        ensure!(!routes.is_empty() || !shared.is_empty(), "the account {account} has no routes");
+    }
+    answer(format, &routes, |routes| texts(routes, &shared))
+}
+
+impl RouteName {
+    fn full_kind(&self) -> String {
+        named(self.kind.clone(), self.shared.clone().or_else(|| self.name.clone()))
+    }
+}
+
+impl versions::NamesRoute for RouteName {
+    fn client(&self) -> Result<Client> {
+        connect(&self.connection)
+    }
+
+    fn route(&self) -> RouteVersionsQuery {
+        RouteVersionsQuery { account: self.account.clone(), kind: Some(self.full_kind()) }
     }
 }
 
@@ -93,20 +141,25 @@ pub(super) async fn set(
     let RouteChange { mut steps, lane, priority } = change;
     let former = former_webhooks(client, account, kind, &steps).await?;
     keep_known_keys(&former, &mut steps);
-    let forgotten = no_longer_signed(&former, &steps);
-    let distrusted = no_longer_trusted(&former, &steps);
+    let lost = lost_by_webhooks(&former, &steps);
     let deletes = deletions(client, account, kind, &steps).await?;
     let change = RouteChange { steps, lane, priority };
     let done = call(client.put_route(account, Some(kind), &change, None).await)?;
-    for url in forgotten {
-        remark(&format!(
-            "the key that signed webhooks to {url} was removed: it was neither given again (--webhook-key-stdin) nor kept (--webhook-keep-key)"
-        ));
-    }
-    for url in distrusted {
-        remark(&format!("the CA for {url} was removed from the route: provide it again with --webhook-ca"));
+    for text in lost {
+        remark(&text);
     }
     Ok((done, deletes))
+}
+
+/// A remark for each key and CA that the change removes.
+fn lost_by_webhooks(former: &[WebhookStep], steps: &[StepChange]) -> Vec<String> {
+    let keys = no_longer_signed(former, steps).into_iter().map(|url| {
+        format!(
+            "the key that signed webhooks to {url} was removed: it was neither given again (--webhook-key-stdin) nor kept (--webhook-keep-key)"
+        )
+    });
+    let authority = |url| format!("the CA for {url} was removed from the route: provide it again with --webhook-ca");
+    keys.chain(no_longer_trusted(former, steps).into_iter().map(authority)).collect()
 }
 
 fn webhooks(steps: &[StepChange]) -> impl Iterator<Item = &WebhookStep> {
@@ -155,7 +208,7 @@ pub(super) fn rehearsal(found: &DryRun) -> String {
     let subject = found.path.as_deref().unwrap_or(&found.kind);
     let mut text = format!("{subject} of {}, {} bytes, in lane {}", found.account, found.size_bytes, found.lane);
     if let Some(name) = found.kind.strip_prefix(KindPattern::NAMED_ROUTE) {
-        text += &format!(", by the route {name}");
+        text += &format!(", by the {}route {name}", if found.is_shared { "shared " } else { "" });
     }
     if let Some(name) = found.kind.strip_prefix(KindPattern::SCHEDULE) {
         text = format!("schedule {name} of {}, if it started now", found.account);
@@ -176,8 +229,8 @@ pub(super) fn rehearsal(found: &DryRun) -> String {
     text + &deletions_line(found.deletes) + "\nNothing was run."
 }
 
-fn texts(routes: &[RouteView]) -> String {
-    routes.iter().map(text).collect::<Vec<_>>().join("\n\n")
+fn texts(routes: &[RouteView], shared: &[SharedRouteView]) -> String {
+    routes.iter().map(text).chain(shared.iter().map(shared::text)).collect::<Vec<_>>().join("\n\n")
 }
 
 fn text(route: &RouteView) -> String {

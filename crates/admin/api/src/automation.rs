@@ -11,6 +11,9 @@ use super::{Deletions, StepView};
 pub struct ScheduleView {
     pub account: String,
     pub name: String,
+    /// The schedule is a shared one that applies to this account.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_shared: bool,
     /// The first step defines when the schedule runs.
     pub steps: Vec<StepView>,
     /// Absent while the schedule is paused.

@@ -37,6 +37,9 @@ pub struct DryRunRequest {
 pub struct DryRun {
     pub account: String,
     pub kind: String,
+    /// The route of this kind is a shared one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_shared: bool,
     /// The path of the file, if the subject has one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub path: Option<String>,

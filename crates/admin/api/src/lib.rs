@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
 //! | `route`, `step`, `action`, `convert_step`, `dry_run`, `automation`, `integration`, `integration_change` | file processing |
+//! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
 //! | `administrator`, `session`, `api_token` | administrators |
@@ -55,6 +56,7 @@ mod partner_access;
 mod problem;
 mod queue;
 mod route;
+mod route_version;
 mod rule_text;
 mod schemas;
 mod sealing;
@@ -63,6 +65,7 @@ mod server_log;
 mod servers;
 mod session;
 pub mod settings;
+mod shared_route;
 mod ssh;
 mod statistics;
 mod status;
@@ -132,12 +135,16 @@ pub use partner_access::{AccessView, FolderRightsView, SharedFolderView};
 pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
 pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery};
+pub use route_version::{RouteVersionView, RouteVersionsQuery};
 pub use rule_text::check_rule_folder;
 pub use sealing::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 pub use secret::{RotationFinish, RotationRequest, RotationView, SecretExport, SecretView};
 pub use server_log::{LogLevel, LogLineView, LogSourceView, ServerLog, ServerLogQuery, ServerLogStreamQuery};
 pub use servers::{LeavingView, ServerInvitation, ServerInvited, ServerMove, ServerView, ServersImport, ServersPlan};
 pub use session::{CurrentSession, SessionRequest, SessionView};
+pub use shared_route::{
+    PartnerProblem, RouteReach, RouteSaved, SharedRouteRequest, SharedRouteView, SharedRoutesQuery,
+};
 pub use ssh::{PartnerFactorEnrolment, SshHostKeyRequest, SshHostKeyView, SshKeyView, SshKeysRequest};
 pub use statistics::{EventCounts, Statistics, StatisticsQuery, StatisticsView, TransferStatistics};
 pub use status::{

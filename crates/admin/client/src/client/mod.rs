@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `endpoints`, `resolver` | the nodes to use, and their addresses |
 //! | `calls` | accounts, routes, parameters and other plain calls |
+//! | `shared_routes` | shared routes, and the versions of all routes |
 //! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `files`, `queue` | calls about that subject |
 
 mod access;
@@ -21,6 +22,7 @@ mod error;
 mod files;
 mod queue;
 mod resolver;
+mod shared_routes;
 
 use std::sync::Arc;
 use std::time::Duration;

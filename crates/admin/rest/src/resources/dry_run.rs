@@ -33,6 +33,8 @@ pub async fn dry_run(
     let state = admin.view().state;
     let subject = Subject::find(&state, &account, &request)?;
     let (kind, route) = subject.route(&state);
+    let shared = KindPattern::parse(&kind).ok().and_then(|kind| state.shared_routes.get(&kind));
+    let is_shared = shared.zip(route.as_ref()).is_some_and(|(shared, route)| shared.route.version == route.version);
     let former = route.as_ref().map_or(&[][..], |route| &route.steps);
     let own = request.steps.map(|given| steps::read_all(given, former, &admin.parts().secrets)).transpose()?;
     let steps = match (own, &route) {
@@ -51,7 +53,7 @@ pub async fn dry_run(
         (rehearse_all(&state, &account, subject, &steps), deletes)
     };
     let (steps, deletes) = web::block(rehearse).await.map_err(|error| ApiError::internal(error.to_string()))?;
-    Ok(web::Json(DryRun { account: name, path, size_bytes, lane, steps, kind, deletes }))
+    Ok(web::Json(DryRun { account: name, path, size_bytes, lane, steps, kind, is_shared, deletes }))
 }
 
 fn rehearse_all(state: &State, account: &AccountName, mut subject: Subject, steps: &[Step]) -> Vec<DryStep> {
@@ -60,8 +62,9 @@ fn rehearse_all(state: &State, account: &AccountName, mut subject: Subject, step
         subject.file = plan.files.first().map(|one| one.file.clone());
         let (does, sends, problem) = match action_of(step) {
             Some(action) => {
-                let (does, files, problem) = plan.advance(&action);
-                let missing = steps::check_references(state, step).err().map(|error| error.message);
+                let own = super::route_reach::partner_step(state, account, &action);
+                let (does, files, problem) = plan.advance(own.as_ref().unwrap_or(&action));
+                let missing = own.err();
                 (does, files, missing.or(problem).or_else(|| subject.mismatch(state, step)))
             }
             None => subject.rehearse(state, step),
@@ -117,7 +120,7 @@ impl Subject {
         let Some(arrival) = self.arrival(state) else {
             // A catch-all route does not count as a schedule.
             let route = match KindPattern::parse(&self.kind).ok().filter(|kind| kind.schedule_name().is_some()) {
-                Some(kind) => state.kind_routes.get(&(self.account.clone(), kind)),
+                Some(kind) => state.schedule(&(self.account.clone(), kind)).map(|(_, route)| route),
                 None => state.kind_route(&self.account, &self.kind),
             };
             return (self.kind.clone(), route.cloned());

@@ -269,6 +269,9 @@ fn user_of(state: &State, name: &IntegrationName) -> Option<String> {
     {
         return Some(format!("a route or schedule of {account} uses it"));
     }
+    if let Some(user) = super::route_reach::user_of(state, name) {
+        return Some(user);
+    }
     let groups = state.partner_groups.iter().map(|(group, row)| (group.as_str(), state.settings_of_group(row)));
     let mut holders =
         groups.chain(state.accounts.iter().map(|(account, _)| (account.as_str(), state.settings_of(account))));

@@ -5,6 +5,8 @@
 //! | `accounts`, `account_import`, `groups`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_checks`, `site_probe`, `pgp_keys`, `mappings` | file processing |
+//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_probe`, `mappings` | file processing |
+//! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
@@ -58,6 +60,8 @@ pub mod pgp_keys;
 pub mod primary;
 pub mod quarantine;
 mod queue;
+mod route_reach;
+mod route_versions;
 pub mod routes;
 pub mod schedules;
 pub mod second_factor;
@@ -67,6 +71,7 @@ pub mod servers;
 pub mod sessions;
 mod shared_certificate;
 pub mod site_checks;
+pub mod shared_routes;
 mod site_probe;
 pub(crate) mod ssh_host_keys;
 pub mod ssh_keys;
@@ -121,6 +126,8 @@ pub(crate) fn add(routes: &mut Routes) {
     site_probe::add(routes);
     edge_take_over::add(routes);
     routes::add(routes);
+    shared_routes::add(routes);
+    route_versions::add(routes);
     schedules::add(routes);
     quarantine::add(routes);
     events::add(routes);

@@ -163,7 +163,7 @@ impl Patch for RoutePatch {
     }
 }
 
-fn lane_of(text: &str) -> Result<LaneName, ApiError> {
+pub(super) fn lane_of(text: &str) -> Result<LaneName, ApiError> {
     LaneName::parse(text).map_err(|error| ApiError::invalid("lane", error.to_string()))
 }
 
@@ -190,7 +190,7 @@ pub async fn remove(
     Ok(done(&applied))
 }
 
-fn kind_of(query: &RouteQuery) -> Result<KindPattern, ApiError> {
+pub(super) fn kind_of(query: &RouteQuery) -> Result<KindPattern, ApiError> {
     let text = query.kind.as_deref().unwrap_or(EventKind::FILE_RECEIVED);
     let kind = KindPattern::parse(text).map_err(|error| ApiError::invalid("kind", error.to_string()))?;
     if let Some(name) = kind.route_name().or(kind.schedule_name()) {
@@ -203,7 +203,7 @@ fn kind_of(query: &RouteQuery) -> Result<KindPattern, ApiError> {
     Ok(kind)
 }
 
-fn priority(value: u8) -> Result<Priority, ApiError> {
+pub(super) fn priority(value: u8) -> Result<Priority, ApiError> {
     Priority::new(value).ok_or_else(|| {
         ApiError::invalid(
             "priority",
@@ -213,22 +213,30 @@ fn priority(value: u8) -> Result<Priority, ApiError> {
 }
 
 async fn check_steps(admin: &Admin, account: &AccountName, kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
-    let order = flotilla_routes::check_order(kind, steps);
-    order.map_err(|(position, detail)| ApiError::invalid(format!("steps[{position}].type"), detail))?;
+    check_order(kind, steps)?;
     if steps.iter().any(Step::is_automation) {
         let state = admin.fresh_view().await?.state;
-        for (position, step) in steps.iter().enumerate() {
-            // A schedule whose key has expired can still be paused.
-            if !find(&state, account, kind).is_ok_and(|route| route.steps.contains(step)) {
-                steps::check_new(&state, step).map_err(|error| steps::at_step(position, error))?;
-            }
-            steps::check_references(&state, step).map_err(|error| steps::at_step(position, error))?;
-        }
-        let former = find(&state, account, kind).map_or(&[][..], |route| &route.steps[..]);
-        let checked = flotilla_routes::check_new_cron_line(steps, former, state.formats(), now_ms());
-        checked.map_err(|error| steps::at_step(0, error))?;
+        check_against(&state, steps, find(&state, account, kind).map_or(&[][..], |route| &route.steps[..]))?;
     }
     Ok(())
+}
+
+pub(super) fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), ApiError> {
+    let order = flotilla_routes::check_order(kind, steps);
+    order.map_err(|(position, detail)| ApiError::invalid(format!("steps[{position}].type"), detail))
+}
+
+/// The checks that depend on the state. `former` holds the route's present steps.
+pub(super) fn check_against(state: &State, steps: &[Step], former: &[Step]) -> Result<(), ApiError> {
+    for (position, step) in steps.iter().enumerate() {
+        // A schedule whose key has expired can still be paused.
+        if !former.contains(step) {
+            steps::check_new(state, step).map_err(|error| steps::at_step(position, error))?;
+        }
+        steps::check_references(state, step).map_err(|error| steps::at_step(position, error))?;
+    }
+    let checked = flotilla_routes::check_new_cron_line(steps, former, state.formats(), now_ms());
+    checked.map_err(|error| steps::at_step(0, error))
 }
 
 fn find<'a>(state: &'a State, account: &AccountName, kind: &KindPattern) -> Result<&'a Route, ApiError> {

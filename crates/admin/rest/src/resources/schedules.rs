@@ -1,7 +1,7 @@
 //! `schedules`: routes that run at fixed times. They are set and removed as routes.
 
 use actix_web::web;
-use flotilla_api::{Page, ScheduleRunView, ScheduleView, SchedulesQuery, from_ms};
+use flotilla_api::{Page, ScheduleRunView, ScheduleView, SchedulesQuery, StepView, from_ms};
 use flotilla_model::{AccountName, Command, EventEnd, Firing, KindPattern, ScheduleRun, State, StepReport, StepResult};
 use flotilla_routes::Times;
 
@@ -33,8 +33,11 @@ pub async fn list(
     let is_wanted = |account: &AccountName| {
         scope.covers(account) && query.account.as_ref().is_none_or(|name| name == account.as_str())
     };
-    let keys = state.schedules.iter().map(|(key, _)| key).filter(|(account, _)| is_wanted(account));
-    Ok(web::Json(Page { items: keys.filter_map(|key| describe(&state, key)).collect(), next_cursor: None }))
+    let mut keys: Vec<_> = state.schedule_keys().filter(|(account, _)| is_wanted(account)).collect();
+    keys.sort();
+    let mut known = KnownRoutes::new();
+    let items = keys.iter().filter_map(|key| describe(&state, key, &mut known)).collect();
+    Ok(web::Json(Page { items, next_cursor: None }))
 }
 
 pub async fn run(
@@ -46,7 +49,7 @@ pub async fn run(
     let missing = || ApiError::not_found(format!("the account {account} has no schedule {name:?}"));
     let kind = KindPattern::parse(&format!("{}{name}", KindPattern::SCHEDULE)).map_err(|_| missing())?;
     let (key, state) = ((account.clone(), kind.clone()), admin.fresh_view().await?.state);
-    if let Some(event) = state.active_run(state.schedules.get(&key).ok_or_else(missing)?) {
+    if let Some(event) = state.active_run(&state.schedule(&key).ok_or_else(missing)?.0) {
         let error = ApiError::new(
             Code::WrongState,
             format!("the last run has not finished: event {} is {}", event.id, event.state.name()),
@@ -55,7 +58,7 @@ pub async fn run(
     }
     let counting = {
         let key = key.clone();
-        move || flotilla_routes::deletions(&state, &key.0, &state.kind_routes.get(&key)?.steps, now_ms())
+        move || flotilla_routes::deletions(&state, &key.0, &state.schedule(&key)?.1.steps, now_ms())
     };
     let deletes = web::block(counting).await.map_err(|error| ApiError::internal(error.to_string()))?;
     let node = admin.parts().facts.status().node;
@@ -65,14 +68,35 @@ pub async fn run(
             Command::FireSchedule { account: account.clone(), kind, firing: Firing::Now, node, now_ms: now_ms() },
         )
         .await?;
-    describe(&admin.view().state, &key).map(|view| web::Json(ScheduleView { deletes, ..view })).ok_or_else(missing)
+    describe(&admin.view().state, &key, &mut KnownRoutes::new())
+        .map(|view| web::Json(ScheduleView { deletes, ..view }))
+        .ok_or_else(missing)
 }
 
-fn describe(state: &State, key: &(AccountName, KindPattern)) -> Option<ScheduleView> {
-    let (row, route) = (state.schedules.get(key)?, state.kind_routes.get(key)?);
-    let times = Times::of(state, route).map_err(|error| error.message);
-    let times =
-        times.and_then(|times| if times.has_ended(now_ms()) { Err("no further run".to_owned()) } else { Ok(times) });
+/// The parts of a schedule's view that are the same for all of its accounts.
+struct KnownRoute {
+    times: Result<Times, String>,
+    steps: Vec<StepView>,
+    cron_warning: Option<String>,
+    repeats_files: bool,
+}
+
+/// By the route's version.
+type KnownRoutes = std::collections::BTreeMap<u64, KnownRoute>;
+
+fn describe(state: &State, key: &(AccountName, KindPattern), known: &mut KnownRoutes) -> Option<ScheduleView> {
+    let (row, route) = state.schedule(key)?;
+    let known = known.entry(route.version).or_insert_with(|| {
+        let times = Times::of(state, route).map_err(|error| error.message);
+        KnownRoute {
+            times: times
+                .and_then(|times| if times.has_ended(now_ms()) { Err("no further run".to_owned()) } else { Ok(times) }),
+            steps: route.steps.iter().map(steps::describe).collect(),
+            cron_warning: flotilla_routes::cron_warning(&route.steps),
+            repeats_files: flotilla_routes::repeats_files(route),
+        }
+    });
+    let times = known.times.as_ref().map_err(Clone::clone);
     let times = if state.accounts.get(&key.0)?.enabled { times } else { Err("the account is disabled".to_owned()) };
     let times = if row.is_suspended {
         Err("suspended by a restore: check its files, then resume or save it".to_owned())
@@ -82,11 +106,12 @@ fn describe(state: &State, key: &(AccountName, KindPattern)) -> Option<ScheduleV
     Some(ScheduleView {
         account: key.0.to_string(),
         name: key.1.schedule_name()?.to_owned(),
-        steps: route.steps.iter().map(steps::describe).collect(),
+        is_shared: !state.kind_routes.contains(key),
+        steps: known.steps.clone(),
         next_run_at: times.as_ref().ok().and_then(|times| times.next_after(row.settled_ms.max(now_ms()))).map(from_ms),
         problem: times.err(),
-        cron_warning: flotilla_routes::cron_warning(&route.steps),
-        repeats_files: flotilla_routes::repeats_files(route),
+        cron_warning: known.cron_warning.clone(),
+        repeats_files: known.repeats_files,
         runs_total: row.runs_total,
         last_run: row.last_run.as_ref().map(|run| describe_run(state, run)),
         deletes: None,

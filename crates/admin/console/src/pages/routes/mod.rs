@@ -5,12 +5,12 @@ mod editor;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{AccountView, AccountsQuery, RouteView, StepView};
+use flotilla_api::{AccountView, AccountsQuery, RouteView, SharedRouteView, SharedRoutesQuery, StepView};
 use serde::Deserialize;
 
 use crate::error::ApiError;
 use crate::pagination::{ListRequest, Pager, table};
-use crate::resources::{accounts, routes};
+use crate::resources::{accounts, routes, shared_routes};
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
@@ -23,6 +23,7 @@ struct RoutesPage {
     frame: Frame,
     search: Search,
     routes: Vec<RouteView>,
+    shared: Vec<SharedRouteView>,
     pager: Pager,
     accounts: Vec<AccountView>,
 }
@@ -64,9 +65,29 @@ async fn list(visitor: Visitor, list: ListRequest, search: web::Query<Search>) -
         frame: visitor.frame("Routes", Section::Routes),
         pager: list.pager("/console/routes", "account", found.total),
         accounts: offered(&visitor).await?,
+        shared: shared(&visitor, None).await?,
         search,
         routes: found.items,
     }))
+}
+
+/// The shared routes and schedules; with `account`, only those that apply to it.
+pub(super) async fn shared(visitor: &Visitor, account: Option<String>) -> Result<Vec<SharedRouteView>, ApiError> {
+    let query = web::Query(SharedRoutesQuery { account });
+    Ok(shared_routes::list(visitor.admin.clone(), visitor.read_of()?, query).await?.into_inner().items)
+}
+
+pub(super) fn shared_name(route: &SharedRouteView) -> String {
+    flotilla_model::KindPattern::parse(&route.kind).map_or_else(|_| route.kind.clone(), |kind| kind.shared_in_words())
+}
+
+/// Names the groups and the first few accounts.
+pub(super) fn shared_partners(route: &SharedRouteView) -> String {
+    const NAMED_MAX: usize = 5;
+    let groups = route.groups.iter().map(|name| format!("group {name}"));
+    let more = (route.accounts.len() > NAMED_MAX).then(|| format!("and {} more", route.accounts.len() - NAMED_MAX));
+    let names: Vec<_> = groups.chain(route.accounts.iter().take(NAMED_MAX).cloned()).chain(more).collect();
+    if names.is_empty() { "no partner".to_owned() } else { names.join(", ") }
 }
 
 /// Summarises the steps for a table cell.

@@ -1,0 +1,107 @@
+//! Works out what a route means for each of its accounts. The work grows with the accounts, so call it on a blocking thread.
+
+use std::sync::Arc;
+
+use flotilla_api::{Action, Deletions, PartnerProblem, RouteReach};
+use flotilla_model::{AccountName, IntegrationName, KindPattern, Route, State, Step};
+use flotilla_routes::{action_of, checked_for_partner, deletions, may_use_partner, partner_names};
+
+use crate::server::now_ms;
+
+/// The step as it runs for the account, or the reason why it cannot.
+pub(super) fn partner_step(state: &State, account: &AccountName, action: &Action) -> Result<Action, String> {
+    let own = checked_for_partner(state, account, action).map_err(|error| error.message)?;
+    if let Action::Notify(step) = &own {
+        step.to.iter().try_for_each(|address| flotilla_integrations::check_address(address))?;
+    }
+    Ok(own)
+}
+
+/// Names the route that keeps an account from ever using the shared route of this kind.
+fn hidden_by(state: &State, account: &AccountName, kind: &KindPattern) -> Option<String> {
+    if kind.schedule_name().is_some() {
+        let has_own = state.kind_routes.contains(&(account.clone(), kind.clone()));
+        return has_own.then(|| "its own schedule of this name comes first".to_owned());
+    }
+    let (other, route) =
+        state.file_routes(account).find(|(_, route)| !matches!(route.steps.first(), Some(Step::When { .. })))?;
+    match KindPattern::parse(other).ok().filter(|other| is_shared(state, other, route)) {
+        Some(other) => {
+            (other < *kind).then(|| format!("the {} comes first and takes all files", other.shared_in_words()))
+        }
+        None => Some(format!("its own route {other} comes first and takes all files")),
+    }
+}
+
+/// Whether this route is the shared one of its kind, and not an account's own.
+fn is_shared(state: &State, kind: &KindPattern, route: &Arc<Route>) -> bool {
+    state.shared_routes.get(kind).is_some_and(|row| Arc::ptr_eq(&row.route, route))
+}
+
+/// `shared` is the kind of a shared route, or `None` for an account's own.
+pub(super) fn reach(
+    state: &State,
+    shared: Option<&KindPattern>,
+    steps: &[Step],
+    accounts: &[AccountName],
+) -> RouteReach {
+    let actions: Vec<_> = steps.iter().filter(|step| may_use_partner(step)).filter_map(action_of).collect();
+    let mut reach = RouteReach { accounts_total: accounts.len() as u64, ..RouteReach::default() };
+    for account in accounts {
+        let of_account = |problem| PartnerProblem { account: account.to_string(), problem };
+        if let Some(problem) = shared.and_then(|kind| hidden_by(state, account, kind)) {
+            reach.hidden.push(of_account(problem));
+            continue;
+        }
+        let problem = |action| {
+            let own = partner_step(state, account, action);
+            own.and_then(|own| flotilla_integrations::check_keys(state, &own).map_err(|error| error.message)).err()
+        };
+        let mut problems: Vec<_> = actions.iter().filter_map(problem).collect();
+        problems.dedup();
+        reach.lacking.extend(problems.into_iter().map(of_account));
+    }
+    reach
+}
+
+/// The files that a schedule would delete now in all of its accounts.
+pub(super) fn total_deletions(
+    state: &State,
+    shared: Option<&KindPattern>,
+    steps: &[Step],
+    accounts: &[AccountName],
+) -> Option<Deletions> {
+    let used = accounts.iter().filter(|account| shared.is_none_or(|kind| hidden_by(state, account, kind).is_none()));
+    used.map_while(|account| deletions(state, account, steps, now_ms())).reduce(|sum, one| Deletions {
+        files: sum.files + one.files,
+        files_later: sum.files_later + one.files_later,
+        files_total: sum.files_total + one.files_total,
+    })
+}
+
+/// Finds a shared route or an account's value that names the integration.
+pub(super) fn user_of(state: &State, name: &IntegrationName) -> Option<String> {
+    let names_it = |action: Action| {
+        flotilla_routes::references(&action).iter().any(|found| found.kind.is_some() && found.name == name.as_str())
+    };
+    let mut shared = state.shared_routes.iter();
+    if let Some((kind, _)) = shared.find(|(_, row)| row.route.steps.iter().filter_map(action_of).any(names_it)) {
+        return Some(format!("the {} uses it", kind.shared_in_words()));
+    }
+    state.accounts.iter().find_map(|(account, _)| {
+        let settings = state.settings_of(account);
+        if [settings.site(), settings.pgp_key()].contains(&Some(name)) {
+            return Some(format!("it is the site or key of the account {account}"));
+        }
+        let mut values = settings.variables().iter().filter_map(|entry| Some(entry.split_once('=')?.1));
+        if !values.any(|value| value == name.as_str()) && settings.contact() != Some(name.as_str()) {
+            return None;
+        }
+        let own = state.kind_routes.iter().filter(|((owner, _), _)| owner == account).map(|(_, route)| route);
+        let shared = state.shared_routes_of(account).map(|(_, row)| &row.route);
+        let mut routes = own.chain(state.routes.get(account)).chain(shared);
+        routes
+            .any(|route| partner_names(state, account, &route.steps, name))
+            .then(|| format!("a route uses it through a variable of the account {account}"))
+    })
+}

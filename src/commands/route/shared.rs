@@ -1,0 +1,123 @@
+//! `--shared` of `flotilla route` and `flotilla schedule`.
+
+use anyhow::{Result, ensure};
+use clap::Args;
+use flotilla_api::{RouteChange, RouteReach, RouteSaved, SharedRouteRequest, SharedRouteView, WebhookStep};
+use flotilla_client::Client;
+use flotilla_model::KindPattern;
+
+use super::{deletions_line, keep_known_keys, lost_by_webhooks, steps_table, webhooks};
+use crate::commands::call;
+use crate::output::{Format, answer, or_dash, remark};
+
+/// The partners of a shared route.
+#[derive(Debug, Args)]
+pub(crate) struct PartnerArguments {
+    /// With --shared: applies to the accounts of this group. May be repeated; `none` removes all groups. [default: unchanged]
+    #[arg(
+        long = "group",
+        value_name = "GROUP",
+        value_delimiter = ',',
+        requires = "shared",
+        conflicts_with = "account"
+    )]
+    groups: Option<Vec<String>>,
+    /// With --shared: applies to these accounts, separated by commas; `none` removes all. [default: unchanged]
+    #[arg(long, value_delimiter = ',', requires = "shared", conflicts_with = "account")]
+    accounts: Option<Vec<String>>,
+}
+
+pub(in crate::commands) fn in_words(kind: &str) -> String {
+    KindPattern::parse(kind).map_or_else(|_| kind.to_owned(), |kind| kind.shared_in_words())
+}
+
+pub(in crate::commands) async fn set(
+    client: &Client,
+    kind: &str,
+    partners: PartnerArguments,
+    change: RouteChange,
+    format: Format,
+) -> Result<()> {
+    let former = call(client.shared_routes(None).await)?.into_iter().find(|row| row.kind == kind);
+    let version = former.as_ref().map(|row| row.version);
+    let former = former.map(SharedRouteRequest::from).unwrap_or_default();
+    let names = |given: Option<Vec<String>>, former| {
+        given.map_or(former, |given| if given == ["none"] { Vec::new() } else { given })
+    };
+    let (groups, accounts) = (names(partners.groups, former.groups), names(partners.accounts, former.accounts));
+    ensure!(!groups.is_empty() || !accounts.is_empty(), "name the partners with --group or --accounts");
+    let RouteChange { mut steps, lane, priority } = change;
+    let former: Vec<WebhookStep> = webhooks(&former.steps).cloned().collect();
+    keep_known_keys(&former, &mut steps);
+    let lost = lost_by_webhooks(&former, &steps);
+    let request = SharedRouteRequest { groups, accounts, steps, lane, priority };
+    let saved = call(client.put_shared_route(kind, &request, version).await)?;
+    for text in lost {
+        remark(&text);
+    }
+    answer(format, &saved, |saved| format!("the {} is set{}", in_words(kind), saved_text(saved)))
+}
+
+pub(in crate::commands) async fn show(client: &Client, kind: &str, format: Format) -> Result<()> {
+    answer(format, &call(client.shared_route(kind).await)?, text)
+}
+
+pub(in crate::commands) async fn remove(client: &Client, kind: &str, format: Format) -> Result<()> {
+    let done = call(client.delete_shared_route(kind).await)?;
+    answer(format, &done, |_| format!("the {} was removed", in_words(kind)))
+}
+
+/// Lists the shared routes whose kind begins with `prefix`.
+pub(in crate::commands) async fn list(
+    client: &Client,
+    prefix: &str,
+    account: Option<&str>,
+    format: Format,
+) -> Result<()> {
+    let mut rows = call(client.shared_routes(account).await)?;
+    rows.retain(|row| row.kind.starts_with(prefix));
+    answer(format, &rows, |rows| rows.iter().map(text).collect::<Vec<_>>().join("\n\n"))
+}
+
+/// The shared routes to mention beside an account's own. A node of an earlier release has none.
+pub(super) async fn beside_own(client: &Client, account: Option<&str>) -> Result<Vec<SharedRouteView>> {
+    match client.shared_routes(account).await {
+        Err(error) if error.problem().is_some_and(|problem| problem.status == 404) => Ok(Vec::new()),
+        found => call(found),
+    }
+}
+
+/// The lines that follow the first one after a route was saved.
+pub(in crate::commands) fn saved_text(saved: &RouteSaved) -> String {
+    let left_out: String =
+        saved.left_out.iter().map(|name| format!("\nleft out, because it was removed: {name}")).collect();
+    reach_text(&saved.reach) + &left_out + &deletions_line(saved.deletes)
+}
+
+fn reach_text(reach: &RouteReach) -> String {
+    let mut text =
+        format!("\nit applies to {} account{}", reach.accounts_total, if reach.accounts_total == 1 { "" } else { "s" });
+    for (heading, rows) in
+        [("runs will fail for these accounts", &reach.lacking), ("these accounts do not use it", &reach.hidden)]
+    {
+        if !rows.is_empty() {
+            text += &format!("\nwarning: {heading}:");
+        }
+        text.extend(rows.iter().map(|row| format!("\n  {}: {}", row.account, row.problem)));
+    }
+    text
+}
+
+pub(super) fn text(row: &SharedRouteView) -> String {
+    let names = |names: &[String]| or_dash((!names.is_empty()).then(|| names.join(", ")));
+    format!(
+        "{}, lane {}, priority {}\ngroups: {}\naccounts: {}\n{}{}",
+        in_words(&row.kind),
+        row.lane.as_deref().unwrap_or("of each account"),
+        row.priority.map_or_else(|| "as usual".to_owned(), |priority| priority.to_string()),
+        names(&row.groups),
+        names(&row.accounts),
+        steps_table(&row.steps),
+        row.reach.as_ref().map(reach_text).unwrap_or_default()
+    )
+}
