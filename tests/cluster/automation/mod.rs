@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `routes` | selection, steps that change names, the failure branch, retention, export |
+//! | `shared_routes` | routes and schedules for groups, and their versions |
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `sites` | schedules and monitors while nodes die |
 //! | `habits` | `fetch` and `send` against mocks of difficult servers |
@@ -22,6 +23,7 @@ mod recover;
 mod restored;
 mod routes;
 mod scanning;
+mod shared_routes;
 mod site_logins;
 mod sites;
 mod tracking;

@@ -66,6 +66,8 @@ fn meaning(name: &str) -> &'static str {
         "node" => "The id of a node",
         "alias" => "The alias of a certificate",
         "account" => "The name of an account",
+        "kind" => "`file.received.NAME` or `file.scheduled.NAME`",
+        "version" => "The number of a version",
         "id" => "Its id",
         "code" => "The code of a problem",
         "fingerprint" => "The SHA-256 of a certificate",

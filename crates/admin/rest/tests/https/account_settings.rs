@@ -2,9 +2,10 @@
 
 use flotilla_api::account_settings::{ALL, HasSettings};
 use flotilla_api::{AccountChange, BASE_PATH, MERGE_PATCH};
+use flotilla_model::{Command, Integration};
 use serde_json::{Value, json};
 
-use crate::harness::{Harness, PASSWORD};
+use crate::harness::{Harness, NOW_MS, PASSWORD};
 use crate::partner_settings::document;
 use crate::scenes::upgraded;
 
@@ -18,6 +19,11 @@ async fn scene() -> Harness {
     client.put_group("banks", &document(json!({})), None).await.unwrap();
     let scanner = json!({"urls": ["clamd://127.0.0.1:1"], "service": {"scanner": {}}});
     client.put_integration("clamav", &document(scanner)).await.unwrap();
+    for (name, kind) in [("ann-sftp", Integration::SITE), ("ann-pgp", Integration::PGP_KEY)] {
+        let (name, integration) =
+            (name.parse().unwrap(), Integration { kind: kind.to_owned(), ..Integration::default() });
+        harness.log.apply(Command::PutIntegration { name, integration, expected_version: None, now_ms: NOW_MS });
+    }
     harness
 }
 

@@ -45,6 +45,8 @@ fn filled(path: &str) -> String {
         .replace("{code}", "not-found")
         .replace("{alias}", "cluster")
         .replace("{fingerprint}", &"0".repeat(64))
+        .replace("{kind}", "file.received.all")
+        .replace("{version}", "7")
         .replace("{account}", "ann")
         .replace("{name}", "ann")
 }
@@ -96,7 +98,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 49] = [
+const FOR_DELEGATES: [&str; 51] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -119,6 +121,7 @@ const FOR_DELEGATES: [&str; 49] = [
     "getCurrentSession",
     "getEvent",
     "getRoute",
+    "getSharedRoute",
     "getStatistics",
     "getTransfer",
     "listAccountSessions",
@@ -132,6 +135,7 @@ const FOR_DELEGATES: [&str; 49] = [
     "listFiles",
     "listRoutes",
     "listSchedules",
+    "listSharedRoutes",
     "listSshKeys",
     "listTransfers",
     "patchAccount",

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
-//! | `accounts`, `account_import`, `account_settings`, `partner_settings`, `integration_changes`, `account_activity`, `routes_by_kind`, `dry_runs` | partners, routes and dry runs |
+//! | `accounts`, `account_import`, `account_settings`, `partner_settings`, `integration_changes`, `account_activity`, `routes_by_kind`, `shared_routes`, `dry_runs` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
 //! | `read_only_endpoints`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
 //! | `audit`, `changes`, `history`, `server_log` | logs and streams |
@@ -45,5 +45,6 @@ mod server_log;
 mod sessions;
 mod set_up;
 mod several_nodes;
+mod shared_routes;
 
 use flotilla_test_admin_server::{browser, harness, queue, scenes};

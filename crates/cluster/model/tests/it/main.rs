@@ -8,6 +8,7 @@
 //! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `carried` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
 //! | `operators`, `resubmission`, `current_route`, `automation` | what operators and routes do with events |
+//! | `shared_routes` | routes for many accounts, and versions of routes |
 //! | `transfer_status`, `file_names` | the state and the names of a file in the transfer log |
 //! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
 //! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
@@ -56,6 +57,7 @@ mod restored;
 mod resubmission;
 mod setup;
 mod shared_folders;
+mod shared_routes;
 mod sites;
 mod snapshots;
 mod ssh;

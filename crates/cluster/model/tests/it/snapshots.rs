@@ -208,6 +208,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
     let mut newest = filled_with_folders();
     crate::automation::fill(&mut newest);
     crate::sites::fill(&mut newest);
+    crate::shared_routes::fill(&mut newest);
     crate::backlog::fill(&mut newest);
     let newest = encoded(&newest);
     let current = version_of(&newest);
