@@ -414,12 +414,15 @@
     renewal = setTimeout(() => (document.querySelector('#files :checked, #files details[open]') ? renewSoon() : renew()), 300);
   };
 
+  // The keys of the uploads of this visit.
+  const taken = new Set();
   // Pairs of a file and its path below the folder that is shown.
   const take = (files) => {
     const folder = [form.dataset.folder, form.elements.into.value.trim().replace(/^\/+|\/+$/g, '')].filter(Boolean).join('/');
     for (const [file, name] of files) {
       const path = folder ? `${folder}/${name}` : name;
       for (const left of list.querySelectorAll('[data-left]')) if (left.dataset.left === `${path}\n${file.size}\n${file.lastModified}`) left.remove();
+      taken.add(`${KEY}${path}\n${file.size}\n${file.lastModified}`);
       batch.add(file, path);
     }
     batch.start();
@@ -448,15 +451,21 @@
   };
 
   // What an earlier visit has left unfinished.
-  const showLeft = () => {
-    for (let at = 0; at < localStorage.length; at += 1) {
-      const key = localStorage.key(at);
-      if (!key.startsWith(KEY)) continue;
+  const showLeft = async () => {
+    batch.show();
+    for (const key of Object.keys(localStorage).filter((one) => one.startsWith(KEY))) {
       const [path, bytes] = key.slice(KEY.length).split('\n');
+      // The last part may have arrived after the page was left. An upload that the server no longer has cannot be resumed.
+      const answer = await ask('HEAD', localStorage.getItem(key), {}).catch(() => undefined);
+      if (taken.has(key)) continue;
+      if (answer?.status === 200 && answer.getResponseHeader('Upload-Offset') === bytes) { localStorage.removeItem(key); continue; }
+      const text = answer?.status === 404
+        ? 'This upload can no longer be resumed. If the file has not arrived, send it again.'
+        : `Interrupted. To resume, choose the same file (${size(Number(bytes))}) again.`;
       const item = element('li', list);
       item.dataset.left = key.slice(KEY.length);
       element('span', item, path).className = 'name';
-      element('span', item, `Interrupted. To resume, choose the same file (${size(Number(bytes))}) again.`).className = 'state';
+      element('span', item, text).className = 'state';
       const keys = element('span', item);
       keys.className = 'keys';
       button(keys, 'Cancel', path, async () => {

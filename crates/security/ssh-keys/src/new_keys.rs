@@ -43,6 +43,8 @@ impl NewKeys<'_> {
         // A single key may span several lines, so its errors have no line number.
         let lines = match parse_public_key(self.text) {
             Ok(key) => vec![Ok(AuthorizedKey { line: 1, key, networks: Vec::new(), expires_ms: None })],
+            // Each line of a private key would otherwise get an error of its own.
+            Err(error @ PublicKeyError::Private) => return Err(error.into()),
             Err(error) => match parse_authorized_keys(self.text) {
                 lines if matches!(lines[..], [] | [Err(LineError::Key { .. })]) => return Err(error.into()),
                 lines => lines,
@@ -86,6 +88,8 @@ mod tests {
         let file = read(&format!("# keys\n{KEY} a\nfrom=\"192.0.2.7\" {KEY} b\n")).unwrap();
         assert_eq!((file.len(), file[1].networks.as_slice()), (2, &["192.0.2.7".to_owned()][..]));
         assert_eq!(read("hello").unwrap_err().to_string(), PublicKeyError::Malformed.to_string());
+        let private = "-----BEGIN OPENSSH PRIVATE KEY-----\nb3Bl\n-----END OPENSSH PRIVATE KEY-----";
+        assert_eq!(read(private).unwrap_err().to_string(), PublicKeyError::Private.to_string());
         let error = read(&format!("{KEY} a\nhello\ncert-authority {KEY}\n")).unwrap_err().to_string();
         assert!(error.contains("line 2: ") && error.contains("line 3: "), "{error}");
     }

@@ -67,7 +67,10 @@ pub(super) async fn change(
     payload: Payload,
 ) -> Result<HttpResponse, Problem> {
     let fields: KeysForm = read_signed(context, head, &session, payload).await?;
-    let (text, is_removal) = (fields.public_keys.clone(), !fields.remove.is_empty());
+    // A private key that was pasted by mistake is not sent back.
+    let is_private = fields.public_keys.contains("PRIVATE KEY") || fields.public_keys.contains("PuTTY-User-Key-File");
+    let text = if is_private { String::new() } else { fields.public_keys.clone() };
+    let is_removal = !fields.remove.is_empty();
     let notice = if is_removal { "key-removed" } else { "key-added" };
     match carry_out(context, head, &session, fields).await {
         Ok(()) => Ok(see_other(&format!("{KEYS}?notice={notice}"))),
