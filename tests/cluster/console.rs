@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `tasks`, `forms`, `keyboard_only` | daily tasks, refused forms, keyboard-only use |
-//! | `accounts`, `administrators`, `routes`, `automation`, `queue_operations`, `statistics` | partners, administrators and their work |
+//! | `accounts`, `administrators`, `routes`, `automation`, `sites`, `queue_operations`, `statistics` | partners, administrators and their work |
 //! | `setup`, `members`, `configuration`, `certificates`, `secret` | the cluster |
 
 mod accounts;
@@ -18,6 +18,7 @@ mod queue_operations;
 mod routes;
 mod secret;
 mod setup;
+mod sites;
 mod statistics;
 mod tasks;
 

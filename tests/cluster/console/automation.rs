@@ -7,7 +7,7 @@ use super::{at, console, picture_name};
 use crate::browser::Browser;
 use crate::common::Scene;
 
-async fn look(browser: &Browser, name: &str) -> Result<()> {
+pub(super) async fn look(browser: &Browser, name: &str) -> Result<()> {
     browser.picture(name).await?;
     let (barriers, wider) = (browser.barriers().await?, browser.scrolls_sideways().await?);
     ensure!(barriers.is_empty() && !wider, "{name}: {barriers:#?}, scrolls sideways: {wider}");

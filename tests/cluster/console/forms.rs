@@ -50,7 +50,7 @@ async fn errors_appear_next_to_their_fields_and_survive_a_refresh() -> Result<()
     // This field has a different name in the REST API.
     browser.open(&console(&scene, 0, "accounts/alice")).await?;
     browser.fill("[name=bandwidth]", "0").await?;
-    browser.click("#limits button").await?;
+    browser.click("#change button").await?;
     browser.find("[name=bandwidth][aria-invalid]").await?;
 
     // The form is in a live section of the page, which refreshes after the refusal.

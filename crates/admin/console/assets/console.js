@@ -64,10 +64,11 @@ function ask(question, verb, isDanger) {
 }
 
 // Says what is wrong at the field, and keeps what was typed.
-function complain(form, field, text, code) {
+function complain(form, field, text, code, isVerbatim) {
+  const type = isVerbatim ? "error verbatim" : "error";
   const input = field && [...form.elements].find((one) => one.name === field && one.type !== "hidden");
   if (!input) {
-    const note = element("p", form, text, "error");
+    const note = element("p", form, text, type);
     note.tabIndex = -1;
     // The next refresh would replace a live part, and the note with it.
     form.closest("[data-live]")?.before(note);
@@ -76,7 +77,7 @@ function complain(form, field, text, code) {
     return;
   }
   input.closest("details")?.setAttribute("open", "");
-  const note = element("span", input.closest("label") ?? input.parentNode, text, "error");
+  const note = element("span", input.closest("label") ?? input.parentNode, text, type);
   note.id = `error-${field}`;
   note.dataset.code = code ?? "";
   input.setAttribute("aria-invalid", "true");
@@ -134,7 +135,7 @@ async function send(form, button) {
     const problem = new DOMParser().parseFromString(text, "text/html");
     const reasons = problem.querySelectorAll(".reasons [data-field]");
     if (answer.ok || reasons.length === 0) return show(text, answer.redirected ? answer.url : target, answer.redirected);
-    for (const reason of reasons) complain(form, reason.dataset.field, reason.querySelector(".reason").textContent, reason.dataset.code);
+    for (const reason of reasons) complain(form, reason.dataset.field, reason.querySelector(".reason").textContent, reason.dataset.code, reason.querySelector(".verbatim") !== null);
     focusFirst(form);
   } catch {
     complain(form, "", "The node did not respond. Check whether the change was made before you repeat it.");

@@ -5,6 +5,8 @@
 
 use askama::Values;
 use askama::filters::Safe;
+use flotilla_api::{StepChange, StepView};
+use flotilla_model::{EventKind, KindPattern, TransferState};
 use jiff::Timestamp;
 
 /// A number behind any depth of references. Templates add references implicitly.
@@ -82,6 +84,60 @@ pub(super) fn state_name(state: &str) -> &str {
 #[askama::filter_fn]
 pub(super) fn event_state(state: &str, _: &dyn Values) -> askama::Result<String> {
     Ok(state_name(state).to_owned())
+}
+
+/// The display name of a transfer state. REST keeps the term of other file-transfer servers.
+#[askama::filter_fn]
+pub(super) fn transfer_state(state: &str, _: &dyn Values) -> askama::Result<String> {
+    Ok(if state == TransferState::FailedSubtransmission.name() { "Route failed" } else { state }.to_owned())
+}
+
+/// The trigger of a route: `file.scheduled.purge` becomes `schedule purge`. An application's own kind stays as it is.
+#[askama::filter_fn]
+pub(super) fn event_kind(kind: &str, _: &dyn Values) -> askama::Result<String> {
+    Ok(match (kind.strip_prefix(KindPattern::SCHEDULE), kind.strip_prefix(KindPattern::NAMED_ROUTE)) {
+        (Some(name), _) => format!("schedule {name}"),
+        (_, Some(name)) => format!("a file arrives: {name}"),
+        _ if kind == EventKind::FILE_RECEIVED => "a file arrives".to_owned(),
+        _ => kind.to_owned(),
+    })
+}
+
+/// The settings of a step without the syntax of the command line: `folder in, older than 90d, with subfolders`.
+#[askama::filter_fn]
+pub(super) fn step_settings(step: &StepView, _: &dyn Values) -> askama::Result<String> {
+    let StepChange::Action(action) = step.as_change() else { return Ok(step.summary().1) };
+    let words = |(name, value): (String, String)| match (name.as_str(), value.as_str()) {
+        ("recursive", "true") => "with subfolders".to_owned(),
+        (_, "true") => name.replace('_', " "),
+        _ => format!("{} {value}", name.replace('_', " ")),
+    };
+    Ok(action.pairs().into_iter().map(words).collect::<Vec<_>>().join(", "))
+}
+
+/// Removes the numbers that follow the operating system's messages, as in `Address already in use (os error 98)`.
+#[askama::filter_fn]
+pub(super) fn without_codes(text: &str, _: &dyn Values) -> askama::Result<String> {
+    let mut parts = text.split(" (os error ");
+    let mut shown = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        match part.split_once(')').filter(|(code, _)| code.parse::<u32>().is_ok()) {
+            Some((_, rest)) => shown.push_str(rest),
+            None => shown.extend([" (os error ", part]),
+        }
+    }
+    Ok(shown)
+}
+
+/// Messages that begin with one of these words get a capital letter. Any other word may be a name, whose spelling must not change.
+const OPENING_WORDS: &str =
+    "a an the this there that these no not only at enter choose give name use write specify finish another";
+
+/// The CSS classes of an error message.
+#[askama::filter_fn]
+pub(super) fn reason_class(text: &str, _: &dyn Values) -> askama::Result<String> {
+    let is_sentence = OPENING_WORDS.split(' ').any(|word| text.split(' ').next() == Some(word));
+    Ok(if is_sentence { "reason" } else { "reason verbatim" }.to_owned())
 }
 
 /// Formats microseconds, such as `0.42 ms`.
@@ -174,6 +230,33 @@ mod tests {
         let sample = Sample { at, none: None, size: 12_345_678, ms: 4_200, us: 420 };
         let time = "<time datetime=\"2026-11-28T00:00:00Z\">2026-11-28 00:00:00 UTC</time>";
         assert_eq!(sample.render().unwrap(), format!("{time} – 12,345,678 4.2 s 0.42 ms"));
+    }
+
+    #[derive(Template)]
+    #[template(
+        source = "{{ state|transfer_state }}; {{ kind|event_kind }}; {{ step|step_settings }}; {{ failure|without_codes }}; {{ failure|reason_class }}",
+        ext = "txt"
+    )]
+    struct Terms {
+        state: String,
+        kind: String,
+        step: StepView,
+        failure: String,
+    }
+
+    #[test]
+    fn internal_terms_are_reworded_and_names_keep_their_spelling() {
+        let pairs =
+            [("older_than", "90d"), ("recursive", "true")].map(|(name, text)| (name.to_owned(), text.to_owned()));
+        let terms = Terms {
+            state: "Failed subtransmission".into(),
+            kind: "file.scheduled.purge".into(),
+            step: StepChange::from_pairs("select", &pairs).unwrap().into(),
+            failure: "hansa-bank is down (os error 111), again".into(),
+        };
+        let expected =
+            "Route failed; schedule purge; older than 90d, with subfolders; hansa-bank is down, again; reason verbatim";
+        assert_eq!(terms.render().unwrap(), expected);
     }
 
     #[test]

@@ -5,7 +5,7 @@ use askama::Template;
 use flotilla_api::{ClusterNode, ClusterStatus, FindingLevel, NodeRole, NodeStatus, from_ms};
 use flotilla_client::alerts::{self, Alert, NO_MAJORITY};
 
-use super::{Answer, Tone, Visitor, page};
+use super::{Answer, Tone, Visitor, filters, page};
 use crate::resources::cluster;
 use crate::server::now_ms;
 use crate::{Admin, statuses};

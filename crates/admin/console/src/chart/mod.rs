@@ -133,8 +133,8 @@ impl Chart {
         self.subject.unit.text(self.end)
     }
 
-    fn marks(&self) -> [&'static str; 3] {
-        self.subject.period.marks()
+    fn marks(&self) -> [String; 3] {
+        self.subject.period.marks(first_step_ms(self.subject))
     }
 
     /// A text alternative for screen readers.
@@ -255,6 +255,12 @@ mod tests {
         let chart = Chart::bars(subject(), vec![line("good", &[(0, 3.0), (0, 4.0)]), line("failed", &[(0, 1.0)])]);
         assert_eq!((chart.top().as_str(), chart.lines[0].last.as_deref()), ("8", Some("7")));
         assert_eq!(chart.lines[1].path, "M591.0 15.0v-15.0h8.0v15.0z");
+    }
+
+    #[test]
+    fn the_axis_of_a_long_period_shows_dates() {
+        let month = Subject { period: Period::MONTH_BY_DAY, now: "2026-12-30T10:00:00Z".parse().unwrap(), ..subject() };
+        assert_eq!(Chart::bars(month, Vec::new()).marks(), ["1 Dec", "16 Dec", "now"]);
     }
 
     #[test]

@@ -6,7 +6,7 @@ use flotilla_api::{Diagnosis, DoctorQuery, Finding, FindingLevel};
 use flotilla_client::alerts::is_closed_port_of_dead_node;
 
 use crate::resources::{cluster, doctor};
-use crate::{Answer, Frame, Section, Tone, Visitor, page};
+use crate::{Answer, Frame, Section, Tone, Visitor, filters, page};
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/doctor").get(examine));

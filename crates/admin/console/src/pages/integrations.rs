@@ -14,7 +14,7 @@ use crate::error::ApiError;
 use crate::form::{Checks, filled, name_taken};
 use crate::resources::integrations;
 use crate::server::{Body, IfMatch, Precondition};
-use crate::{Answer, Form, Frame, Section, Visitor, page, see_other};
+use crate::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
 
 const PATH: &str = "/console/integrations";
 

@@ -1,12 +1,14 @@
 //! *Overview*: items that need attention, incoming traffic, node health and recent changes.
 
-use actix_web::web;
+use actix_web::http::header::{COOKIE, HeaderValue, SET_COOKIE};
+use actix_web::{HttpRequest, web};
 use askama::Template;
 use flotilla_api::{
     AuditQuery, AuditView, ClusterNode, History, NodeRole, NodeStatus, TransferQuery, TransferView, from_ms,
 };
 use flotilla_client::alerts::{Alert, span};
 use jiff::Timestamp;
+use serde::Deserialize;
 
 use super::attention::{self, Cause};
 use super::statistics::{arrival_lines, node_lines};
@@ -18,17 +20,22 @@ use crate::listing::Part;
 use crate::resources::{administrators, audit, cluster, statistics, transfers};
 use crate::server::now_ms;
 use crate::statuses;
-use crate::{Answer, DELEGATES_START_PATH, Frame, Section, Tone, Visitor, audit_text, filters, page, see_other};
+use crate::{
+    Answer, DELEGATES_START_PATH, Form, Frame, START_PATH, Section, Tone, Visitor, audit_text, filters, page, see_other,
+};
 
 const CAUSES_SHOWN: usize = 4;
 const ROWS_SHOWN: usize = 6;
 /// The overview shows changes but omits logins and logouts.
 const LOGINS: [&str; 2] = ["session.open", "session.end"];
 const ROWS_READ: usize = 200;
+/// The browser remembers that *First steps* is hidden, so other administrators still see their own steps.
+const FIRST_STEPS_HIDDEN: &str = "flotilla-first-steps=hidden";
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config
         .service(web::resource("/overview").get(show))
+        .service(web::resource("/overview/first-steps").post(hide_first_steps))
         .service(web::resource("/overview/now").get(now_live))
         .service(web::resource("/overview/load").get(load_live))
         .service(web::resource("/overview/latest").get(latest_live));
@@ -39,6 +46,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct OverviewPage {
     frame: Frame,
     first_steps: Vec<FirstStep>,
+    hides_first_steps: bool,
     now: Now,
     load: Load,
     latest: Latest,
@@ -97,15 +105,31 @@ impl Latest {
     }
 }
 
-async fn show(visitor: Visitor) -> Answer {
+async fn show(visitor: Visitor, request: HttpRequest) -> Answer {
     // This is the default page after a login.
     if visitor.is_delegate() {
         return Ok(see_other(DELEGATES_START_PATH));
     }
     let frame = visitor.frame("Overview", Section::Overview);
     let first_steps = if frame.may_administer { first_steps(&visitor).await } else { Vec::new() };
+    let cookies = request.headers().get_all(COOKIE).filter_map(|value| value.to_str().ok());
+    let hides_first_steps = cookies.flat_map(|line| line.split(';')).any(|cookie| cookie.trim() == FIRST_STEPS_HIDDEN);
     let (now, load) = (now(&visitor, &frame).await?, load(&visitor).await?);
-    Ok(page(&OverviewPage { frame, first_steps, now, load, latest: latest(&visitor).await? }))
+    Ok(page(&OverviewPage { frame, first_steps, hides_first_steps, now, load, latest: latest(&visitor).await? }))
+}
+
+#[derive(Deserialize)]
+struct FirstStepsChoice {
+    hides: bool,
+}
+
+async fn hide_first_steps(Form { fields, .. }: Form<FirstStepsChoice>) -> Answer {
+    let age_s = if fields.hides { 365 * 86_400 } else { 0 };
+    let cookie = format!("{FIRST_STEPS_HIDDEN}; Max-Age={age_s}; Path={START_PATH}; Secure; HttpOnly; SameSite=Strict");
+    let cookie = HeaderValue::from_str(&cookie).map_err(|error| ApiError::internal(error.to_string()))?;
+    let mut answer = see_other(START_PATH);
+    answer.headers_mut().append(SET_COOKIE, cookie);
+    Ok(answer)
 }
 
 async fn now_live(visitor: Visitor) -> Answer {

@@ -10,7 +10,7 @@ use flotilla_model::Integration;
 use super::sites;
 use crate::error::ApiError;
 use crate::form::{SettingsForm, filled};
-use crate::{Answer, Form, Frame, Section, Visitor, page};
+use crate::{Answer, Form, Frame, Section, Visitor, filters, page};
 
 /// The form's labels for one kind of service. A field without a label is hidden.
 pub(super) struct ServiceKind {

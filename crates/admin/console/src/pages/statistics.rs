@@ -142,7 +142,7 @@ pub(super) fn arrival_lines(found: &[(u64, Arrivals)]) -> Vec<Line> {
         name: name.to_owned(),
         points: found.iter().map(|(at_ms, one)| Point { at_ms: *at_ms, value: value(one) as f64 }).collect(),
     };
-    vec![line("OK", |one| one.others), line("failed", |one| one.failed)]
+    vec![line("processed or in progress", |one| one.others), line("failed", |one| one.failed)]
 }
 
 #[derive(Default, Deserialize)]

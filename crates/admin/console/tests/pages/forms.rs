@@ -11,29 +11,40 @@ use crate::harness::{Harness, NOW_MS, PASSWORD, passwords};
 use crate::queue::{add_account, bury, event, publish};
 use crate::scenes::{scene, stored};
 
-struct Console {
+pub(crate) struct Console {
     http: reqwest::Client,
     url: String,
     session: Browser,
 }
 
 impl Console {
-    async fn of(harness: &Harness, name: &str) -> Self {
+    pub(crate) async fn of(harness: &Harness, name: &str) -> Self {
         Self { http: harness.raw(), url: harness.url(), session: Browser::of(harness, name).await }
     }
 
-    async fn open(&self, path: &str) -> Response {
+    pub(crate) async fn open(&self, path: &str) -> Response {
         self.http.get(format!("{}{path}", self.url)).header("cookie", &self.session.cookie).send().await.unwrap()
     }
 
-    async fn read(&self, path: &str) -> String {
+    pub(crate) async fn read(&self, path: &str) -> String {
         let answer = self.open(path).await;
         assert_eq!(answer.status(), StatusCode::OK, "{path}");
         answer.text().await.unwrap()
     }
 
+    /// Submits a form that has a file field.
+    pub(crate) async fn upload(&self, path: &str, fields: &[(&str, &str)]) -> Response {
+        let part = |(name, text): &(&str, &str)| {
+            format!("--part\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n{text}\r\n")
+        };
+        let body =
+            fields.iter().map(part).collect::<String>() + &part(&("csrf", self.session.csrf.as_str())) + "--part--\r\n";
+        let request = self.http.post(format!("{}{path}", self.url)).header("cookie", &self.session.cookie);
+        request.header("content-type", "multipart/form-data; boundary=part").body(body).send().await.unwrap()
+    }
+
     /// Submits a form and follows the redirect.
-    async fn send(&self, path: &str, fields: &[(&str, &str)]) -> Response {
+    pub(crate) async fn send(&self, path: &str, fields: &[(&str, &str)]) -> Response {
         let mut form = reqwest::Url::parse(&self.url).unwrap();
         form.query_pairs_mut().extend_pairs(fields).append_pair("csrf", &self.session.csrf);
         let request = self.http.post(format!("{}{path}", self.url)).header("cookie", &self.session.cookie);
@@ -43,11 +54,11 @@ impl Console {
 }
 
 /// The text after each occurrence of `before` in the page, up to the next quotation mark.
-fn quoted<'a>(page: &'a str, before: &str) -> Vec<&'a str> {
+pub(crate) fn quoted<'a>(page: &'a str, before: &str) -> Vec<&'a str> {
     page.split(before).skip(1).filter_map(|rest| rest.split('"').next()).collect()
 }
 
-fn value(page: &str, field: &str) -> String {
+pub(crate) fn value(page: &str, field: &str) -> String {
     quoted(page, &format!("name=\"{field}\" value=\""))
         .first()
         .unwrap_or_else(|| panic!("no {field}: {page}"))

@@ -3,5 +3,7 @@
 
 mod forms;
 mod long_lists;
+mod retention;
+mod sites;
 
 use flotilla_test_admin_server::{browser, harness, queue, scenes};

@@ -1,4 +1,4 @@
-//! The form *Access*, which changes the settings of an account.
+//! Lists in form fields, and a form that changes only the settings of an account. Pages of the previous release submit that form.
 
 use serde::Deserialize;
 

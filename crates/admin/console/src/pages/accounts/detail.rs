@@ -10,7 +10,7 @@ use serde::Deserialize;
 
 use super::access::read_words;
 use super::retention::Rule;
-use super::{PATH, SettingInputs, of_name, quota};
+use super::{PATH, SentSettings, SettingInputs, of_name, quota};
 use crate::chart::{Chart, Period};
 use crate::form::{Checks, filled, new_password};
 use crate::listing::Part;
@@ -173,17 +173,23 @@ struct Change {
     is_enabled: Option<bool>,
     quota_mb: Option<String>,
     quota_files: Option<String>,
+    /// Whether the form has the fields of `settings`. The form for delegates does not.
+    #[serde(default)]
+    has_settings: bool,
+    #[serde(flatten)]
+    settings: SentSettings,
 }
 
 async fn change(Form { visitor, fields }: Form<Change>, name: Name) -> Answer {
     let mut checks = Checks::default();
+    let settings = if fields.has_settings { fields.settings.read(&mut checks)? } else { AccountChange::default() };
     let change = AccountChange {
         password: checks.take(new_password(fields.password)).filter(|password| !password.is_empty()),
         password_hash: None,
         is_enabled: fields.is_enabled,
         quota_bytes: fields.quota_mb.as_deref().and_then(|text| checks.take(quota::read_megabytes("quota_mb", text))),
         quota_files: fields.quota_files.as_deref().and_then(|text| checks.take(quota::read_count("quota_files", text))),
-        ..AccountChange::default()
+        ..settings
     };
     checks.end()?;
     let (path, expected) = (of_name(&name, "account-saved"), Precondition(Some(fields.version)));

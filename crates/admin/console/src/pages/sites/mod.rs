@@ -12,7 +12,7 @@ use flotilla_model::{Integration, IntegrationName};
 
 use crate::error::ApiError;
 use crate::resources::integrations;
-use crate::{Answer, Frame, Section, Visitor, page};
+use crate::{Answer, Frame, Section, Visitor, filters, page};
 
 pub(super) use pgp_key::key_page;
 pub(super) use site::{save_site, site_page};

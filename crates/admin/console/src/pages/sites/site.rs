@@ -15,7 +15,7 @@ use crate::pages::integrations::store;
 use crate::pages::services::take_secrets;
 use crate::problems::Code;
 use crate::resources::site_checks::all_errors;
-use crate::{Answer, Form, Frame, Refusal, Section, Visitor, page, see_other};
+use crate::{Answer, Form, Frame, Refusal, Section, Visitor, filters, page, see_other};
 
 #[derive(Template)]
 #[template(path = "site.html")]

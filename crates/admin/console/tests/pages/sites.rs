@@ -1,0 +1,127 @@
+//! *Sites and keys*, as used by a browser without scripts.
+
+use flotilla_api::Service;
+use reqwest::StatusCode;
+
+use crate::forms::{Console, quoted, value};
+use crate::scenes::upgraded;
+
+/// Made with GnuPG for these tests. Its passphrase is `open-sesame`.
+const PROTECTED_KEY: &str = include_str!("protected_key.asc");
+const FINGERPRINT: &str = "8BC644B4DE2385BB6527156DD3A72298B1EFCE3D";
+
+#[actix_web::test]
+async fn the_site_form_has_only_the_fields_of_its_protocol() {
+    let harness = upgraded().await;
+    let root = Console::of(&harness, "root").await;
+    for (path, wanted, unwanted) in [
+        ("new-site", ["urls", "user", "password", "private_key"], "region"),
+        ("services/site", ["urls", "user", "password", "host_keys"], "certificates"),
+        ("new-site?protocol=https", ["urls", "user", "password", "certificates"], "host_keys"),
+        ("new-site?protocol=s3", ["urls", "region", "user", "password"], "private_key"),
+        ("new-site?protocol=file", ["name", "urls", "timeout", "skip_size"], "password"),
+    ] {
+        let page = root.read(&format!("/console/{path}")).await;
+        let mut names = quoted(&page, " name=\"");
+        assert!(!names.contains(&unwanted), "{path}: {names:?}");
+        names.retain(|name| wanted.contains(name));
+        assert_eq!(names, wanted, "{path}");
+    }
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_refused_site_shows_all_errors_and_no_secret() {
+    let harness = upgraded().await;
+    let root = Console::of(&harness, "root").await;
+    let key = flotilla_ssh_keys::begin_client_key("").unwrap().private;
+    let fields = [
+        ("name", "the bank"),
+        ("version", "0"),
+        ("protocol", "sftp"),
+        ("urls", "127.0.0.1:1/in"),
+        ("user", ""),
+        ("password", "hush"),
+        ("private_key", "hush, this is no key"),
+        ("host_keys", key.as_str()),
+        ("timeout", "soon"),
+        ("max_connections", "0"),
+    ];
+    let page = root.send("/console/sites", &fields).await.text().await.unwrap();
+    let mut wrong = quoted(&page, "data-field=\"");
+    wrong.sort_unstable();
+    assert_eq!(wrong, ["host_keys", "max_connections", "name", "private_key", "timeout", "user"], "{page}");
+    assert!(!page.contains("hush") && !page.contains(key.lines().nth(1).unwrap()), "{page}");
+    assert!(harness.log.state().integrations.is_empty());
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn exactly_the_shown_host_key_is_trusted_and_a_second_one_needs_confirmation() {
+    let harness = upgraded().await;
+    let root = Console::of(&harness, "root").await;
+    let site =
+        [("name", "bank"), ("protocol", "sftp"), ("urls", "127.0.0.1:1"), ("user", "acme"), ("password", "hush")];
+    let first = value(&root.send("/console/sites", &site).await.text().await.unwrap(), "version");
+    let trusted = async || {
+        let view = harness.local().integration("bank").await.unwrap();
+        assert!(view.has_secret && view.urls == ["sftp://127.0.0.1:1"], "{view:?}");
+        let Some(Service::Site(site)) = view.service else { panic!("{view:?}") };
+        site.host_keys
+    };
+    let trust = async |version: &str, key: &str, more: &[(&str, &str)]| {
+        let fields = [&[("version", version), ("fingerprint", key)], more].concat();
+        root.send("/console/sites/bank/trust", &fields).await
+    };
+    let [old, new] = ["a", "b"].map(|letter| format!("SHA256:{}A", letter.repeat(42)));
+    let operator = Console::of(&harness, "operator").await;
+    let refused = operator.send("/console/sites/bank/trust", &[("version", &first), ("fingerprint", &old)]).await;
+    assert_eq!(refused.status(), StatusCode::FORBIDDEN);
+    let second = value(&trust(&first, &old, &[]).await.text().await.unwrap(), "version");
+    assert_eq!(trust(&second, &new, &[]).await.status(), StatusCode::BAD_REQUEST);
+    let confirmed = [("is_confirmed", "true"), ("replaces", "true")];
+    assert_eq!(trust(&first, &new, &confirmed).await.status(), StatusCode::PRECONDITION_FAILED);
+    assert_eq!(trusted().await, [old]);
+    assert_eq!(trust(&second, &new, &confirmed).await.status(), StatusCode::OK);
+    assert_eq!(trusted().await, [new]);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_generated_key_can_be_downloaded_and_imported_as_a_public_key() {
+    let harness = upgraded().await;
+    let root = Console::of(&harness, "root").await;
+    let generate = async || root.send("/console/new-key/generate", &[("name", "ours"), ("user_id", "ACME")]).await;
+    assert!(generate().await.text().await.unwrap().contains("Our own key"));
+    let public = root.read("/console/keys/ours/public").await;
+    assert!(public.starts_with("-----BEGIN PGP PUBLIC KEY BLOCK") && !public.contains("PRIVATE"), "{public}");
+    assert_eq!(generate().await.status(), StatusCode::BAD_REQUEST, "the name is taken");
+    assert_eq!(root.read("/console/keys/ours/public").await, public);
+    let fields = [("name", "theirs"), ("version", "0"), ("key", public.as_str()), ("file", "")];
+    assert_eq!(root.upload("/console/new-key/import", &fields).await.url().path(), "/console/keys/theirs");
+    assert!(!harness.local().integration("theirs").await.unwrap().has_secret);
+    assert!(root.read("/console/integrations/ours").await.contains("Download public key"));
+    let removed = root.send("/console/integrations/theirs/remove", &[]).await;
+    assert_eq!(removed.url().path(), "/console/sites");
+    let list = removed.text().await.unwrap();
+    assert!(list.contains("/keys/ours/public") && !list.contains("theirs"), "{list}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_protected_key_needs_its_passphrase_and_is_never_sent_back() {
+    let harness = upgraded().await;
+    let root = Console::of(&harness, "root").await;
+    let import = async |field: &str, passphrase: &str| {
+        let fields = [("name", "ours"), ("version", "0"), (field, PROTECTED_KEY), ("passphrase", passphrase)];
+        let page = root.upload("/console/new-key/import", &fields).await.text().await.unwrap();
+        assert!(!page.contains("sesame") && !page.contains(PROTECTED_KEY.lines().nth(3).unwrap()), "{page}");
+        page
+    };
+    for (field, passphrase) in [("key", ""), ("file", "closed-sesame")] {
+        assert_eq!(quoted(&import(field, passphrase).await, "data-field=\""), ["passphrase"]);
+    }
+    let page = import("file", "open-sesame").await;
+    assert!(page.contains(&format!("private key {FINGERPRINT}")), "{page}");
+    harness.stop().await;
+}
