@@ -229,12 +229,17 @@ async fn a_read_only_user_sees_no_buttons_and_cannot_submit_forms() -> Result<()
 }
 
 /// The pages of the console, in a cluster with one file of `alice`.
-const PAGES: [&str; 43] = [
+const PAGES: &[&str] = &[
     "activity",
     "groups",
     "groups/dealers",
     "schedules",
     "quarantine",
+    "sites",
+    "new-site",
+    "new-site?protocol=s3",
+    "new-key",
+    "accounts/alice/retention",
     "integrations/new",
     "integrations/new-sign-on",
     "integrations/new-edge",
