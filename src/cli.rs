@@ -41,6 +41,7 @@ use crate::commands::profile::ProfileCommand;
 use crate::commands::quarantine::QuarantineCommand;
 use crate::commands::queue::arguments::QueueCommand;
 use crate::commands::recover::RecoverArguments;
+use crate::commands::report::MonthlyReportArguments;
 use crate::commands::route::arguments::RouteCommand;
 use crate::commands::schedule::ScheduleCommand;
 use crate::commands::servers::ServersCommand;
@@ -159,6 +160,8 @@ pub(crate) enum Command {
     Transfers(TransfersCommand),
     /// Count the files and events of accounts, by hour or day.
     Statistics(StatisticsArguments),
+    /// Report on a month of a partner or group: files received, delivered and failed, and deadlines met.
+    Report(MonthlyReportArguments),
     /// Show the nodes' metrics for the last hour, one row per ten seconds.
     History(HistoryArguments),
     /// Show the merged server log of all nodes.

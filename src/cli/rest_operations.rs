@@ -142,6 +142,8 @@ const COMMANDS: &[(&str, &str)] = &[
     ("GET /logs/audit/export", "audit export"),
     ("GET /logs/audit/{id}", "audit show"),
     ("GET /serverLog", "log"),
+    ("GET /reports/monthly", "report"),
+    ("GET /reports/monthly/export", "report"),
     ("GET /statistics", "statistics"),
     ("GET /statistics/history", "history"),
     ("GET /events", "queue list"),

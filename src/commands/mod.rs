@@ -9,7 +9,7 @@
 //! | `transfers`, `activity`, `audit`, `audit_chain`, `tracking`, `log` | logs |
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `session`, `profile` | administrators |
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
-//! | `status`, `doctor`, `metrics`, `statistics`, `history` | monitoring |
+//! | `status`, `doctor`, `metrics`, `statistics`, `report`, `history` | monitoring |
 //! | `manual` | `completions` and `man` |
 //! | `added`, `member`, `settings`, `differences` | code shared by several commands |
 
@@ -47,6 +47,7 @@ pub(crate) mod profile;
 pub(crate) mod quarantine;
 pub(crate) mod queue;
 pub(crate) mod recover;
+pub(crate) mod report;
 mod restore;
 pub(crate) mod route;
 pub(crate) mod schedule;
@@ -121,6 +122,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Files(command) => files::run(command, format).await,
         Command::Transfers(command) => transfers::run(command, format).await,
         Command::Statistics(arguments) => statistics::run(arguments, format).await,
+        Command::Report(arguments) => report::run(arguments, format).await,
         Command::History(arguments) => history::run(arguments, format).await,
         Command::Log(arguments) => log::run(arguments, format).await,
         Command::Queue(command) => queue::run(command, format).await,

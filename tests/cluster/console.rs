@@ -273,6 +273,8 @@ const PAGES: &[&str] = &[
     "administrators",
     "audit",
     "log",
+    "report",
+    "report?account=alice",
     "statistics",
     "statistics?period=24h&per=hour",
     "doctor",

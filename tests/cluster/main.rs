@@ -10,7 +10,7 @@
 //! | `certificates`, `port_certificates`, `acme`, `secret` | keys and trust |
 //! | `access`, `client_certificates`, `delegates`, `directory`, `import`, `rules` | logins, rights and accounts |
 //! | `administration`, `parameters`, `command_line`, `profiles`, `rest`, `console` | the interfaces for administrators |
-//! | `doctor`, `storage_reports`, `server_log`, `statistics`, `traces`, `top`, `watch_option` | monitoring |
+//! | `doctor`, `storage_reports`, `server_log`, `statistics`, `report`, `traces`, `top`, `watch_option` | monitoring |
 
 mod access;
 mod acme;
@@ -55,6 +55,7 @@ mod queue;
 mod receiver;
 mod recover;
 mod repair;
+mod report;
 mod rest;
 mod restore;
 mod restored_copy;

@@ -13,7 +13,7 @@
 //! | `administrator`, `session`, `api_token` | administrators |
 //! | `cluster`, `servers`, `join`, `sync`, `backup`, `parameter` | members and settings |
 //! | `certificate`, `authority`, `acme`, `secret` | keys and trust |
-//! | `status`, `doctor`, `statistics`, `history` | monitoring |
+//! | `status`, `doctor`, `statistics`, `report`, `history` | monitoring |
 //! | `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
 //! | `nodes` | requests from one node to another |
 //! | `join_token`, `sealing`, `webhook` | formats that the admin server and the rest of a node share |
@@ -55,6 +55,7 @@ mod parameter;
 mod partner_access;
 mod problem;
 mod queue;
+mod report;
 mod route;
 mod route_version;
 mod rule_text;
@@ -134,6 +135,7 @@ pub use parameter::{
 pub use partner_access::{AccessView, FolderRightsView, SharedFolderView};
 pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
+pub use report::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote};
 pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery};
 pub use route_version::{RouteVersionView, RouteVersionsQuery};
 pub use rule_text::check_rule_folder;

@@ -18,6 +18,7 @@ pub(super) enum Section {
     Queue,
     Activity,
     Statistics,
+    Report,
     Accounts,
     Routes,
     Schedules,
@@ -49,6 +50,7 @@ pub(super) const MENU: [(&str, &[Entry]); 6] = [
             Entry(Section::Queue, QUEUE_PATH, "Event queue"),
             Entry(Section::Activity, "/console/activity", "Partner activity"),
             Entry(Section::Statistics, "/console/statistics", "Statistics"),
+            Entry(Section::Report, "/console/report", "Monthly report"),
         ],
     ),
     (
@@ -97,6 +99,7 @@ const MENU_OF_DELEGATES: [(&str, &[Entry]); 2] = [
             Entry(Section::Queue, DELEGATES_QUEUE_PATH, "Events"),
             Entry(Section::Activity, "/console/activity", "Partner activity"),
             Entry(Section::Statistics, "/console/statistics", "Statistics"),
+            Entry(Section::Report, "/console/report", "Monthly report"),
         ],
     ),
     (

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `overview`, `attention`, `search`, `statistics` | the start page, and entry points to the other pages |
-//! | `files`, `file`, `quarantine`, `activity` | file tracking, and partner activity |
+//! | `files`, `file`, `quarantine`, `activity`, `report` | file tracking, and partner activity |
 //! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that process them, and schedules |
 //! | `accounts`, `groups`, `routes`, `sites`, `integrations`, `services` | partners, their routes, and the company's systems |
 //! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
@@ -32,6 +32,7 @@ mod parameters;
 mod password;
 mod quarantine;
 mod queue;
+mod report;
 mod routes;
 mod schedules;
 mod search;
@@ -68,6 +69,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(file::configure)
         .configure(activity::configure)
         .configure(statistics::configure)
+        .configure(report::configure)
         .configure(control::configure)
         .configure(setup::configure)
         .configure(secret::configure)

@@ -103,6 +103,11 @@ async fn page_size_does_not_grow_with_the_list() {
             assert!(rows <= PAGE_ROWS + 1, "{path} has a table of {rows} rows");
         }
     }
+    let begun = Instant::now();
+    let report = ask("/console/report?page=900&sort=-received".to_owned()).await.unwrap().text().await.unwrap();
+    println!("/console/report: {} ms, {} bytes", begun.elapsed().as_millis(), report.len());
+    // Two rows are headings, and one is the total.
+    assert_eq!(report.matches("<tr>").count(), PAGE_ROWS + 3);
     let table = ask("/console/files?account=plain&sort=-name&as=csv".to_owned()).await.unwrap().text().await.unwrap();
     assert_eq!(table.lines().count() as u64, ROWS / 2 + 1);
     assert!(table.lines().nth(1).unwrap().contains(",in/99999.csv,"));

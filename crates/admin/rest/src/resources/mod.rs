@@ -12,7 +12,7 @@
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
 //! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters` | members and settings |
 //! | `certificates`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret` | keys and trust |
-//! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `history` | monitoring |
+//! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
 //! | `edge_take_over` | an Edge after a restore |
 //! | `description` | the API description |
 
@@ -60,6 +60,7 @@ pub mod pgp_keys;
 pub mod primary;
 pub mod quarantine;
 mod queue;
+pub mod reports;
 mod route_reach;
 mod route_versions;
 pub mod routes;
@@ -70,8 +71,8 @@ pub mod server_log;
 pub mod servers;
 pub mod sessions;
 mod shared_certificate;
-pub mod site_checks;
 pub mod shared_routes;
+pub mod site_checks;
 mod site_probe;
 pub(crate) mod ssh_host_keys;
 pub mod ssh_keys;
@@ -137,6 +138,7 @@ pub(crate) fn add(routes: &mut Routes) {
     tracking::add(routes);
     server_log::add(routes);
     statistics::add(routes);
+    reports::add(routes);
     history::add(routes);
     audit::add(routes);
     certificates::add(routes);

@@ -98,7 +98,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 51] = [
+const FOR_DELEGATES: [&str; 53] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -116,10 +116,12 @@ const FOR_DELEGATES: [&str; 51] = [
     "enrolPartnerFactor",
     "enrolSecondFactor",
     "exportActivity",
+    "exportMonthlyReport",
     "getAccount",
     "getAdministrator",
     "getCurrentSession",
     "getEvent",
+    "getMonthlyReport",
     "getRoute",
     "getSharedRoute",
     "getStatistics",

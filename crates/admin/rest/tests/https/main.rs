@@ -6,7 +6,7 @@
 //! | `accounts`, `account_import`, `account_settings`, `partner_settings`, `integration_changes`, `account_activity`, `routes_by_kind`, `shared_routes`, `dry_runs` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
 //! | `read_only_endpoints`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
-//! | `audit`, `changes`, `history`, `server_log` | logs and streams |
+//! | `audit`, `changes`, `history`, `reports`, `server_log` | logs and streams |
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
@@ -38,6 +38,7 @@ mod partner_settings;
 mod read_only_endpoints;
 mod refusals;
 mod removals;
+mod reports;
 mod requests;
 mod routes_by_kind;
 mod second_factor;

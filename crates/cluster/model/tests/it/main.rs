@@ -10,6 +10,7 @@
 //! | `operators`, `resubmission`, `current_route`, `automation` | what operators and routes do with events |
 //! | `shared_routes` | routes for many accounts, and versions of routes |
 //! | `transfer_status`, `file_names` | the state and the names of a file in the transfer log |
+//! | `reports` | monthly figures |
 //! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
 //! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
 //! | `setup`, `acme` | members, parameters and certificates |
@@ -53,6 +54,7 @@ mod people_of_accounts;
 mod properties;
 mod publishing;
 mod queue;
+mod reports;
 mod restored;
 mod resubmission;
 mod setup;

@@ -5,7 +5,7 @@ use flotilla_model::*;
 
 const WEBHOOK: u32 = 2;
 
-fn home(runs_pending_steps: bool) -> NewHome {
+pub(crate) fn home(runs_pending_steps: bool) -> NewHome {
     NewHome {
         cluster_id: 8,
         name: "new".to_owned(),

@@ -1,0 +1,257 @@
+//! `reports/monthly`: what a partner, a group or all accounts have received and delivered in a month, as JSON or CSV.
+
+use actix_web::http::StatusCode;
+use actix_web::{HttpResponse, web};
+use flotilla_api::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote, from_ms};
+use flotilla_model::{Account, AccountName, GroupName, Month, State};
+
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::listing;
+use crate::problems::Code;
+use crate::server::{ReadOf, Scope, now_ms};
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Logs);
+    routes
+        .get("/reports/monthly", show)
+        .named("getMonthlyReport", "Files received, delivered and failed, and deadlines met, in a calendar month")
+        .explained("Months begin and end in UTC. If the figures do not cover the whole month, `notes` says why.")
+        .refuses(&[Code::NotFound]);
+    routes
+        .get("/reports/monthly/export", export)
+        .named("exportMonthlyReport", "The monthly report as CSV")
+        .answers_as(
+            StatusCode::OK,
+            "text/csv",
+            "A header line, one line per account and, unless `account` is set, a total",
+        )
+        .refuses(&[Code::NotFound]);
+}
+
+pub async fn show(
+    admin: web::Data<Admin>,
+    ReadOf(scope): ReadOf,
+    query: web::Query<MonthlyReportQuery>,
+) -> Result<web::Json<MonthlyReport>, ApiError> {
+    let (state, query, now_ms) = (admin.view().state, query.into_inner(), now_ms());
+    let report = web::block(move || build(&state, &scope, query, now_ms)).await;
+    report.map_err(|error| ApiError::internal(error.to_string()))?.map(web::Json)
+}
+
+async fn export(
+    admin: web::Data<Admin>,
+    guard: ReadOf,
+    query: web::Query<MonthlyReportQuery>,
+) -> Result<HttpResponse, ApiError> {
+    let report = show(admin, guard, query).await?.into_inner();
+    Ok(listing::csv_answer(csv(report).await?))
+}
+
+fn build(state: &State, scope: &Scope, query: MonthlyReportQuery, now_ms: u64) -> Result<MonthlyReport, ApiError> {
+    let month = month_of(query.month.as_deref(), now_ms)?;
+    let items: Vec<_> = accounts_of(state, scope, &query)?.into_iter().map(|row| describe(state, row, month)).collect();
+    let mut notes = gaps(state, month, now_ms);
+    let is_complete = notes.is_empty();
+    notes.extend(remarks(&query, scope, &items));
+    Ok(MonthlyReport {
+        month: month.to_string(),
+        time_zone: "UTC".to_owned(),
+        since: from_ms(month.start_ms()),
+        until: from_ms(month.next().start_ms()),
+        account: query.account,
+        group: query.group,
+        is_complete,
+        notes,
+        total: items.iter().fold(ReportFigures::default(), |sum, row| sum.plus(row.figures)),
+        items,
+    })
+}
+
+fn month_of(text: Option<&str>, now_ms: u64) -> Result<Month, ApiError> {
+    let current = Month::containing(now_ms);
+    let Some(text) = text else { return Ok(current) };
+    match Month::parse(text) {
+        Some(month) if month <= current => Ok(month),
+        Some(month) => Err(ApiError::invalid("month", format!("the month {month} has not begun yet"))
+            .remedy(format!("use {current} or an earlier month"))),
+        None => Err(ApiError::invalid("month", "this is not a valid month")
+            .remedy(format!("give the year and the month, such as {current}"))),
+    }
+}
+
+fn accounts_of<'a>(state: &'a State, scope: &Scope, query: &MonthlyReportQuery) -> Result<Vec<&'a Account>, ApiError> {
+    match (&query.account, &query.group) {
+        (Some(_), Some(_)) => {
+            Err(ApiError::invalid("group", "a report is for an account or for a group, not for both"))
+        }
+        (Some(name), None) => {
+            let name = AccountName::parse(name).map_err(|error| ApiError::invalid("account", error.to_string()))?;
+            scope.require(&name)?;
+            let account = state.accounts.get(&name);
+            Ok(vec![account.ok_or_else(|| ApiError::not_found(format!("there is no account {name}")))?])
+        }
+        (None, Some(name)) => {
+            let name = GroupName::parse(name).map_err(|error| ApiError::invalid("group", error.to_string()))?;
+            let members = state.accounts_in(&name).filter(|account| scope.covers(account));
+            let members: Vec<&'a Account> = members.filter_map(|account| state.accounts.get(account)).collect();
+            // A delegate does not learn whether a group of other accounts exists.
+            if members.is_empty() && scope.is_of_delegate() {
+                let detail = format!("none of the accounts that you manage is in a group {name}");
+                return Err(ApiError::new(Code::Forbidden, detail).remedy("ask an administrator"));
+            }
+            if !state.partner_groups.contains(&name) {
+                return Err(ApiError::not_found(format!("there is no group {name}")));
+            }
+            Ok(members)
+        }
+        (None, None) => Ok(state.accounts.values().filter(|row| scope.covers(&row.name)).collect()),
+    }
+}
+
+fn describe(state: &State, account: &Account, month: Month) -> AccountReport {
+    let (since_ms, counted) = (month.start_ms(), state.monthly_figures(&account.name, month));
+    let deadlines = state.deadline_counts(&account.name, since_ms, month.next().start_ms());
+    AccountReport {
+        account: account.name.to_string(),
+        created_at: (account.created_ms > since_ms).then(|| from_ms(account.created_ms)),
+        figures: ReportFigures {
+            received_files: counted.received.files,
+            received_bytes: counted.received.bytes,
+            delivered_files: counted.delivered.files,
+            delivered_bytes: counted.delivered.bytes,
+            provided_files: counted.provided.files,
+            provided_bytes: counted.provided.bytes,
+            failed_files: counted.failed.files,
+            failed_bytes: counted.failed.bytes,
+            deadlines_met: deadlines.met,
+            deadlines_late: deadlines.late,
+            deadlines_missing: deadlines.missing,
+        },
+    }
+}
+
+fn minute(at: jiff::Timestamp) -> String {
+    at.strftime("%Y-%m-%d %H:%M UTC").to_string()
+}
+
+/// The reasons why the figures do not cover the whole month.
+fn gaps(state: &State, month: Month, now_ms: u64) -> Vec<ReportNote> {
+    let (since_ms, until_ms, mut notes) = (month.start_ms(), month.next().start_ms(), Vec::new());
+    let mut note = |code: &str, text: String| notes.push(ReportNote { code: code.to_owned(), text, is_gap: true });
+    let time = |at_ms: u64| minute(from_ms(at_ms));
+    if now_ms < until_ms {
+        note("month-not-over", format!("The month is not over: the figures are those of {}.", time(now_ms)));
+    }
+    let start = state.report_start();
+    if start.is_none() {
+        note("not-counting", "Nothing is counted until the upgrade of the cluster is finished.".to_owned());
+    }
+    if let Some(start) = start.filter(|start| start.since_ms > since_ms) {
+        let text = format!("The records begin on {}: earlier files are not counted.", time(start.since_ms));
+        note("records-begin-later", text);
+    }
+    if start.is_some_and(|start| start.dropped >= Some(month)) {
+        let text = "Records of this month were dropped to stay within Reports.maxRecords: the figures may be too low.";
+        note("records-dropped", text.to_owned());
+    }
+    let known_ms = state.deadlines_known_since_ms();
+    if known_ms > since_ms {
+        let text =
+            format!("Results of deadlines before {} were dropped: their figures may be too low.", time(known_ms));
+        note("deadlines-dropped", text);
+    }
+    for (left_ms, restored_ms) in state.restore_gaps_ms() {
+        if left_ms < until_ms && restored_ms > since_ms {
+            let (left, restored) = (time(left_ms), time(restored_ms));
+            let text = format!("The cluster was restored from a backup: nothing is counted from {left} to {restored}.");
+            note("restored", text);
+        }
+    }
+    notes
+}
+
+/// Notes on which accounts the report covers.
+fn remarks(query: &MonthlyReportQuery, scope: &Scope, items: &[AccountReport]) -> Vec<ReportNote> {
+    let mut notes = Vec::new();
+    let mut note = |code: &str, text: String| notes.push(ReportNote { code: code.to_owned(), text, is_gap: false });
+    if query.account.is_none() {
+        let text = match &query.group {
+            Some(group) => format!("The report lists today's members of {group}, each with its whole month."),
+            None => "The report lists today's accounts.".to_owned(),
+        };
+        note("current-members", format!("{text} Removed accounts are not counted."));
+        if scope.is_of_delegate() {
+            note("own-accounts", "The report covers only the accounts that you manage.".to_owned());
+        }
+    }
+    let new: Vec<_> = items.iter().filter_map(|row| Some((&row.account, row.created_at?))).collect();
+    let text = match new.as_slice() {
+        [] => None,
+        [(account, at)] => Some(format!("The account {account} was created on {}.", minute(*at))),
+        _ => Some(format!("{} accounts were created after the start of the month.", new.len())),
+    };
+    if let Some(text) = text {
+        note("new-accounts", format!("{text} Files of an earlier account with the same name are not counted."));
+    }
+    notes
+}
+
+const COLUMNS: [&str; 17] = [
+    "month",
+    "time_zone",
+    "account",
+    "received_files",
+    "received_bytes",
+    "delivered_files",
+    "delivered_bytes",
+    "provided_files",
+    "provided_bytes",
+    "failed_files",
+    "failed_bytes",
+    "deadlines_met",
+    "deadlines_late",
+    "deadlines_missing",
+    "created_at",
+    "complete",
+    "notes",
+];
+
+/// The `account` cell of the total. No account can have this name.
+const TOTAL: &str = "(total)";
+
+/// Writes a report as CSV. Every line says whether the report is complete, and the last line has the notes.
+pub async fn csv(report: MonthlyReport) -> Result<Vec<u8>, ApiError> {
+    let write = move || {
+        let total = AccountReport { account: TOTAL.to_owned(), created_at: None, figures: report.total };
+        let rows: Vec<_> = report.items.iter().chain(report.account.is_none().then_some(&total)).collect();
+        let notes = report.notes.iter().map(|note| note.text.as_str()).collect::<Vec<_>>().join(" ");
+        let notes_at = |index: usize| if index + 1 == rows.len() { notes.as_str() } else { "" };
+        listing::table(COLUMNS, rows.iter().enumerate().map(|(index, row)| cells(&report, row, notes_at(index))))
+    };
+    web::block(write).await.map_err(|error| ApiError::internal(error.to_string()))?
+}
+
+fn cells(report: &MonthlyReport, row: &AccountReport, notes: &str) -> [String; 17] {
+    let figures = &row.figures;
+    [
+        report.month.clone(),
+        report.time_zone.clone(),
+        row.account.clone(),
+        figures.received_files.to_string(),
+        figures.received_bytes.to_string(),
+        figures.delivered_files.to_string(),
+        figures.delivered_bytes.to_string(),
+        figures.provided_files.to_string(),
+        figures.provided_bytes.to_string(),
+        figures.failed_files.to_string(),
+        figures.failed_bytes.to_string(),
+        figures.deadlines_met.to_string(),
+        figures.deadlines_late.to_string(),
+        figures.deadlines_missing.to_string(),
+        row.created_at.map(|at| at.to_string()).unwrap_or_default(),
+        if report.is_complete { "yes" } else { "no" }.to_owned(),
+        notes.to_owned(),
+    ]
+}
