@@ -5,6 +5,7 @@
 //! | `routes` | selection, steps that change names, the failure branch, retention, export |
 //! | `shared_routes` | routes and schedules for groups, and their versions |
 //! | `contents` | archives, OpenPGP, programs, and their memory |
+//! | `work_area` | intermediate files, and what stays afterwards |
 //! | `sites` | schedules and monitors while nodes die |
 //! | `habits` | `fetch` and `send` against mocks of difficult servers |
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
@@ -27,6 +28,7 @@ mod shared_routes;
 mod site_logins;
 mod sites;
 mod tracking;
+mod work_area;
 
 use std::path::Path;
 

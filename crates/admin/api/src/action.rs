@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-use crate::ConvertStep;
+use crate::{AfterwardsStep, ConvertStep};
 
 macro_rules! actions {
     ($($name:literal $variant:ident $settings:ident;)*) => {
@@ -56,6 +56,7 @@ actions! {
     "send" Send SendStep;
     "fetch" Fetch FetchStep;
     "notify" Notify NotifyStep;
+    "afterwards" Afterwards AfterwardsStep;
     "on-failure" OnFailure OnFailureStep;
 }
 

@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
-//! | `route`, `step`, `action`, `convert_step`, `dry_run`, `automation`, `integration`, `integration_change` | file processing |
+//! | `route`, `step`, `action`, `convert_step`, `afterwards_step`, `dry_run`, `automation`, `integration`, `integration_change` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
@@ -28,6 +28,7 @@ mod acme;
 mod action;
 mod activity;
 mod administrator;
+mod afterwards_step;
 mod api_token;
 mod argument_lines;
 mod audit;
@@ -96,6 +97,7 @@ pub use administrator::{
     AdministratorCertificateRequest, AdministratorCertificateView, AdministratorChange, AdministratorView,
     SecondFactorConfirmation, SecondFactorEnrolment,
 };
+pub use afterwards_step::{AfterwardsStep, OriginalChoice, ResultsChoice};
 pub use api_token::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView};
 pub use audit::{AuditError, AuditExportQuery, AuditQuery, AuditView};
 pub use authority::{AuthorityView, GenerateAuthority, ImportAuthorities, RemoveAuthorityQuery, RenewAuthority};

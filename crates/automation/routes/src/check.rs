@@ -66,6 +66,7 @@ pub fn step_of(action: &Action) -> Result<Step, SettingError> {
         Action::Send(_) => ActionKind::Send,
         Action::Fetch(_) => ActionKind::Fetch,
         Action::Notify(_) => ActionKind::Notify,
+        Action::Afterwards(_) => ActionKind::Afterwards,
     };
     Ok(Step::Action { kind, settings })
 }
@@ -108,6 +109,7 @@ fn check_values(action: &Action) -> Result<(), SettingError> {
             ("stable_for", "the maximum is 10m")
         }
         Action::Convert(step) => return crate::conversion_of(step).map(drop),
+        Action::Afterwards(step) => return crate::afterwards::check_settings(step),
         Action::Fetch(step) => return crate::fetching::check_fetch(step),
         _ => return Ok(()),
     };
@@ -224,6 +226,10 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, Str
             _ => "needs a file, and events of this kind have none",
         };
         return Err((position, format!("{} {problem}", step.kind())));
+    }
+    if steps.iter().any(Step::is_afterwards) {
+        // In a work area, `convert` replaces no file.
+        return crate::afterwards::check_work_area(steps);
     }
     crate::converting::check_converted_once(steps)
 }

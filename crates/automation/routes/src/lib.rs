@@ -12,8 +12,10 @@
 //! | `converting` | the settings of `convert`, and its place in a route |
 //! | `schedule` | times, and missed runs |
 //! | `cron_lines` | new and ambiguous cron lines |
-//! | `plan` | the dry run |
+//! | `afterwards` | the rules for routes with a work area |
+//! | `plan`, `plan_ending` | the dry run |
 
+mod afterwards;
 mod check;
 mod converting;
 mod counters;
@@ -23,10 +25,12 @@ mod names;
 mod partner;
 mod placeholders;
 mod plan;
+mod plan_ending;
 mod retention;
 mod schedule;
 mod selection;
 
+pub use afterwards::{original_file, paths_of_originals, work_area_bytes_max};
 pub use check::{Reference, action_of, check_order, check_release, references, step_of};
 pub use converting::conversion_of;
 pub use counters::{CounterGap, counter_gaps};

@@ -58,6 +58,7 @@ impl<'a> Naming<'a> {
             Action::Verify(step) => (SAME_FOLDER, step.signature.as_deref()),
             Action::Decompress(step) => (or(&step.folder, SAME_FOLDER), None),
             Action::Convert(step) => (or(&step.folder, SAME_FOLDER), Some(or(&step.name, "{name}"))),
+            Action::Afterwards(step) => (step.kept_in().unwrap_or(SAME_FOLDER), Some("{name}")),
             Action::Fetch(step) => (or(&step.into, ""), None),
             _ => (SAME_FOLDER, None),
         };

@@ -1,8 +1,9 @@
 //! The dry run: which files each action would process, and how it would name the results.
 
 use flotilla_api::Action;
-use flotilla_model::{AccountName, FileSubject, State, WorkFile};
+use flotilla_model::{AccountName, FileSubject, State, Step, WorkFile};
 
+use crate::plan_ending::Ending;
 use crate::{Naming, Placeholders, Selection, awaited, selected};
 
 /// A run that changes nothing.
@@ -15,6 +16,7 @@ pub struct Plan<'a> {
     pub files: Vec<WorkFile>,
     /// The files that the last `select` has left for later runs.
     pub(crate) remaining: usize,
+    pub(crate) ending: Ending,
 }
 
 impl<'a> Plan<'a> {
@@ -24,8 +26,14 @@ impl<'a> Plan<'a> {
         file: Option<FileSubject>,
         (event, at_ms): (u64, u64),
     ) -> Self {
-        let files = file.into_iter().map(|file| WorkFile { account: account.clone(), file }).collect();
-        Self { state, account, event, at_ms, files, remaining: 0 }
+        let files: Vec<_> = file.into_iter().map(|file| WorkFile { account: account.clone(), file }).collect();
+        Self { state, account, event, at_ms, ending: Ending::of(files.clone()), files, remaining: 0 }
+    }
+
+    /// Tells the plan all steps in advance, because the last one decides whether the run has a work area.
+    pub fn of_route(mut self, steps: &[Step]) -> Self {
+        self.ending.has_work_area = steps.iter().any(Step::is_afterwards);
+        self
     }
 
     /// Returns a description of the step, its files (one per line), and the reason why it would fail, if any.
@@ -40,6 +48,7 @@ impl<'a> Plan<'a> {
         }
     }
 
+    /// One match, so that all steps are described in one place.
     fn effect(&mut self, action: &Action) -> Result<(String, Vec<String>), String> {
         let (files, naming) = (self.files.clone(), Naming::of(action, self.files.len()));
         let last = naming.counter().and_then(|pattern| self.state.counters.get(&(self.account.clone(), pattern)));
@@ -73,6 +82,8 @@ impl<'a> Plan<'a> {
             }
             Action::Scan(step) => (format!("scans {{files}} with {}", step.scanner), files.clone(), false),
             Action::Copy(step) => (format!("copies to {{files}}{}", of(&step.account)), results, false),
+            Action::Rename(_) if self.ending.has_work_area => ("renames to {files}".to_owned(), results, true),
+            Action::Afterwards(step) => (self.ending.in_words(step, &naming, &values, &results)?, Vec::new(), false),
             Action::Move(step) | Action::Rename(step) => {
                 (format!("moves to {{files}}{}", of(&step.account)), results, true)
             }
@@ -92,7 +103,11 @@ impl<'a> Plan<'a> {
             }
             Action::Convert(step) => {
                 step.check_results(files.iter().map(|one| &one.file.path), &naming.paths(&values)?)?;
-                let does = if step.is_in_place() { "converts and replaces {files}" } else { "writes {files}" };
+                let does = if step.is_in_place() && !self.ending.has_work_area {
+                    "converts and replaces {files}"
+                } else {
+                    "writes {files}"
+                };
                 (does.to_owned(), results, true)
             }
             Action::Send(step) => (format!("delivers {{files}} to {}", step.site), results, false),
@@ -103,6 +118,8 @@ impl<'a> Plan<'a> {
             ),
             Action::Notify(step) => (format!("sends a mail to {}", step.to.join(", ")), Vec::new(), false),
         };
+        let place = self.ending.follow(action, &files, &shown);
+        let does = does.replacen("{files}", &format!("{{files}}{place}"), 1);
         let names = shown.iter().map(|one| one.file.path.to_string()).collect();
         if continues_with_them {
             self.files = shown;

@@ -9,8 +9,13 @@ use flotilla_model::{AccountName, State, Step};
 
 use crate::{Plan, action_of};
 
-fn deletes(action: &Action) -> bool {
+pub(crate) fn deletes(action: &Action) -> bool {
     matches!(action, Action::Delete(_)) || action.pairs().iter().any(|(name, _)| name == "deletes_original")
+}
+
+/// Whether the step deletes the originals, at once or when they expire.
+fn ends_originals(action: &Action) -> bool {
+    matches!(action, Action::Afterwards(step) if step.deletes_original() || step.keep_for.is_some())
 }
 
 /// Whether the following steps work on new files instead of the current ones.
@@ -28,10 +33,10 @@ pub(crate) fn makes_files(action: &Action) -> bool {
 pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u64) -> Option<Deletions> {
     let steps = crate::steps_for_partner(state, account, steps);
     let steps = steps.split(|step| *step == Step::OnFailure).next()?;
-    if !steps.iter().filter_map(action_of).any(|action| deletes(&action)) {
+    if !steps.iter().filter_map(action_of).any(|action| deletes(&action) || ends_originals(&action)) {
         return None;
     }
-    let mut plan = Plan::new(state, account, None, (0, now_ms));
+    let mut plan = Plan::new(state, account, None, (0, now_ms)).of_route(steps);
     // The run's files, by the paths they have now (a planned move does not update them). `None` while the run works on its own results.
     let (mut taken, mut deleted, mut later) = (None::<Vec<_>>, None::<BTreeSet<_>>, 0);
     for step in steps {
@@ -46,6 +51,10 @@ pub fn deletions(state: &State, account: &AccountName, steps: &[Step], now_ms: u
         plan.advance(&action);
         if matches!(&action, Action::Select(_)) || matches!(&action, Action::WaitFor(step) if step.include) {
             taken.get_or_insert_default().extend(plan.files[known..].iter().map(|one| one.file.path.clone()));
+        }
+        if ends_originals(&action) {
+            deleted.get_or_insert_default().extend(plan.ending.originals.iter().map(|one| one.file.path.clone()));
+            later += std::mem::take(&mut plan.remaining) as u64;
         }
         if let Some(paths) = taken.take_if(|_| deletes(&action) || makes_files(&action)).filter(|_| deletes(&action)) {
             deleted.get_or_insert_default().extend(paths);

@@ -69,11 +69,15 @@ impl Times {
 
 /// Whether selected files stay where they are, so that each run selects them again.
 pub fn repeats_files(route: &Route) -> bool {
+    if crate::afterwards::clears_originals(&route.steps) {
+        return false;
+    }
     let mut are_left = false;
     for step in route.steps.iter().take_while(|step| **step != Step::OnFailure) {
         let deletes =
             || action_of(step).is_some_and(|action| action.pairs().iter().any(|(name, _)| name == "deletes_original"));
         match action_of(step) {
+            Some(Action::Rename(_)) if are_left && route.has_work_area() => return true,
             Some(Action::Move(_) | Action::Rename(_) | Action::Delete(_)) => are_left = false,
             _ if deletes() => are_left = false,
             Some(Action::Select(_)) if !are_left => are_left = true,

@@ -160,6 +160,8 @@ impl Steps {
         !matches!(step.kind(), "select" | "fetch")
             && state.run_files.get(&event).is_some_and(Vec::is_empty)
             && state.run_failure(event).is_none()
+            // The originals of earlier steps still need their end.
+            && (!step.is_afterwards() || state.originals(&work.event).is_empty())
     }
 
     fn end_of(&self, failure: StepFailure, index: u32, step: &Step) -> WorkEnd {

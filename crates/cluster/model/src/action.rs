@@ -26,6 +26,7 @@ pub enum ActionKind {
     Fetch,
     Notify,
     Convert,
+    Afterwards,
 }
 
 impl ActionKind {
@@ -48,6 +49,7 @@ impl ActionKind {
             Self::Send => "send",
             Self::Fetch => "fetch",
             Self::Notify => "notify",
+            Self::Afterwards => "afterwards",
             Self::Convert => "convert",
         }
     }

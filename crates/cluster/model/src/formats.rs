@@ -77,6 +77,8 @@ pub enum Feature {
     ServiceSettings,
     /// [`Command::NoteSite`], [`RunChange::Downloading`], and their tables.
     SiteStates,
+    /// [`ActionKind::Afterwards`](crate::ActionKind::Afterwards), [`RunChange::Conclude`], and their tables.
+    WorkAreas,
     /// [`Transfer::notes`](crate::Transfer::notes), [`RunChange::NameAtSite`] and [`EventAction::RetryWithCurrentRoute`].
     TransferNotes,
     /// The [monthly figures](crate::MonthlyFigures) of accounts, and their tables.
@@ -110,6 +112,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::Attempts, Release::new(0, 9), "strict appending and resuming, and additional temporary names"),
     (Feature::RefusedLogins, Release::new(0, 9), "records of refused administrators and unknown names"),
     (Feature::NamedClusters, Release::new(0, 9), "Edges that refuse copies restored by an earlier release"),
+    (Feature::WorkAreas, Release::new(0, 9), "routes with a work area"),
     (Feature::KeysOnly, Release::new(0, 9), "accounts that are limited to keys"),
     (Feature::AccountImports, Release::new(0, 9), "imports that create all accounts or none"),
     (Feature::ServiceSettings, Release::new(0, 9), "additional settings for sites, mail servers and steps"),
@@ -297,6 +300,7 @@ impl Command {
             Self::PutExpectation { .. } | Self::RemoveExpectation { .. } | Self::AdvanceDeadlines { .. } => {
                 Some(Feature::ExpectedFiles)
             }
+            Self::ChangeRun(ChangeRun { change: RunChange::Conclude(_), .. }) => Some(Feature::WorkAreas),
             Self::StageAccounts { .. } | Self::ImportAccounts { .. } => Some(Feature::AccountImports),
             command if command.needs_transfer_notes() => Some(Feature::TransferNotes),
             command if command.needs_automation() => Some(Feature::Automation),

@@ -164,6 +164,7 @@ impl State {
             site_states,
             downloads
         );
+        table!(run_placements, file_expiries, expiry_sweep);
         self.check_derived_digests()
     }
 
@@ -392,6 +393,9 @@ impl State {
         ensure(self.runs.iter().all(|(id, _)| self.events.contains(id)), || "a run has no event".to_owned())?;
         ensure(self.run_files.iter().all(|(id, _)| self.runs.contains(id)), || {
             "run files exist without a run".to_owned()
+        })?;
+        ensure(self.run_placements.iter().all(|(id, _)| self.runs.contains(id)), || {
+            "placements exist without a run".to_owned()
         })?;
         for ((id, _), _) in self.run_results.iter() {
             let is_leased = self.events.get(id).is_some_and(|event| matches!(event.state, EventState::Leased(_)));

@@ -15,7 +15,7 @@
 //! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the namespace |
 //! | `contents`, `recount` | contents and their copies |
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
-//! | `work`, `route_run`, `action`, `selector` | steps and their runs |
+//! | `work`, `route_run`, `work_area`, `action`, `selector` | steps and their runs |
 //! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `feed`, `report` | logs and monthly figures |
 //! | `expectation` | expected files and their deadlines |
 //! | `ids`, `names`, `mix`, `planted` | identifiers, validated names, hash mixing, planted bugs for the simulation |
@@ -93,6 +93,7 @@ mod transfer_status;
 mod trust;
 mod upload;
 mod work;
+mod work_area;
 
 pub use access::AdministratorCertificate;
 pub use access::ApiToken;
@@ -182,3 +183,4 @@ pub use transfer_status::{TransferNotes, TransferStatus};
 pub use trust::{CertificateRecord, Revocation, SecretRotation, StoppedTm};
 pub use upload::{LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart};
 pub use work::{StepReport, StepResult, WorkEnd, WorkItem, WorkResult};
+pub use work_area::{Conclusion, Original, OriginalFate};

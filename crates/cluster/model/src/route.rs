@@ -132,6 +132,7 @@ impl Step {
     pub(crate) fn feature(&self) -> Option<Feature> {
         match self {
             Self::Action { kind: crate::ActionKind::Convert, .. } => Some(Feature::TextSteps),
+            _ if self.is_afterwards() => Some(Feature::WorkAreas),
             _ if self.is_automation() => Some(Feature::Automation),
             Self::Checksum { reads_file } => reads_file.then_some(Feature::ChecksumOfFile),
             Self::Publish { replaces, .. } => replaces.then_some(Feature::Folders),

@@ -125,6 +125,8 @@ pub enum RunChange {
     Downloading { path: Option<String> },
     /// The names under which a `send` step will deliver its files from position `first` onwards. `Progress` then reports each delivery.
     NameAtSite { site: String, first: u32, paths: Vec<FilePath> },
+    /// Keeps, moves or deletes the originals, and puts the run's files into a folder if they are to stay. Ends the step.
+    Conclude(crate::Conclusion),
 }
 
 /// The state of a fetched file at its site.

@@ -223,6 +223,11 @@ pub struct State {
     pub run_files: Table<EventId, Vec<WorkFile>>,
     /// The results of unfinished steps, in order.
     pub(crate) run_results: Table<(EventId, u32), WorkFile>,
+    pub(crate) run_placements: Table<EventId, crate::work_area::RunPlacements>,
+    /// Files that are kept for a limited time, the earliest first. A row may outlive its file.
+    pub(crate) file_expiries: Table<crate::work_area::ExpiryKey, crate::work_area::FileExpiry>,
+    /// Where the search for expiries without a file continues. At most one row.
+    pub(crate) expiry_sweep: Table<(), crate::work_area::ExpiryKey>,
     /// The last value of `{counter}`, by account and name pattern.
     pub counters: Table<(AccountName, String), u64>,
     pub fetched: Table<(Sha256, Sha256), FetchedFile>,
@@ -385,6 +390,9 @@ impl State {
             self.runs.digest(),
             self.run_files.digest(),
             self.run_results.digest(),
+            self.run_placements.digest(),
+            self.file_expiries.digest(),
+            self.expiry_sweep.digest(),
             self.counters.digest(),
             self.fetched.digest(),
             self.schedules.digest(),

@@ -57,7 +57,8 @@ pub async fn dry_run(
 }
 
 fn rehearse_all(state: &State, account: &AccountName, mut subject: Subject, steps: &[Step]) -> Vec<DryStep> {
-    let mut plan = Plan::new(state, account, subject.file.clone(), (subject.event, subject.received_ms));
+    let mut plan =
+        Plan::new(state, account, subject.file.clone(), (subject.event, subject.received_ms)).of_route(steps);
     let rehearse = |(step, index): (&Step, u32)| {
         subject.file = plan.files.first().map(|one| one.file.clone());
         let (does, sends, problem) = match action_of(step) {

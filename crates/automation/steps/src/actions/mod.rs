@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `file_space` | `select`, `wait-for`, `copy`, `move`, `rename` |
+//! | `afterwards` | `afterwards` and `delete` |
 //! | `results` | new contents: created on a blocking thread, held, released together |
 //! | `transform` | `compress`, `decompress`, OpenPGP, and commands that return files |
 //! | `convert` | character sets, line endings and records |
@@ -10,6 +11,7 @@
 //! | `partner` | the partner's own values in a step |
 //! | `scan`, `notify` | virus scanners and mail |
 
+mod afterwards;
 mod convert;
 mod fetch;
 mod file_space;
@@ -91,7 +93,9 @@ impl<'a> StepRun<'a> {
                     .ok_or_else(|| StepFailure::internal("this node cannot read the step's settings"))?;
                 self.act(&self.with_partner_values(step, action)?).await
             }
-            _ if self.files.is_empty() || !self.state().run_files.contains(&self.work.event.id) => {
+            _ if self.files.is_empty()
+                || !(self.state().run_files.contains(&self.work.event.id) || self.publishes_onto_itself(step)) =>
+            {
                 self.steps.run_step(self.work, self.index, step, self.progress, seen).await
             }
             Step::Publish { account, folder, .. } => {
@@ -101,6 +105,14 @@ impl<'a> StepRun<'a> {
             }
             _ => self.for_each_file(step, seen).await,
         }
+    }
+
+    /// Such a step runs as a copy, which the run remembers, so that a later step does not delete the published file.
+    fn publishes_onto_itself(&self, step: &Step) -> bool {
+        let (Step::Publish { account, folder, .. }, [one]) = (step, self.files.as_slice()) else { return false };
+        let state = self.state();
+        let is_same = |path: FilePath| state.is_same_place((&one.account, &one.file.path), (account, &path));
+        state.formats().has(flotilla_model::Feature::WorkAreas) && one.file.path.inside(folder).is_ok_and(is_same)
     }
 
     async fn act(&self, action: &Action) -> Report {
@@ -118,8 +130,13 @@ impl<'a> StepRun<'a> {
             Action::Select(step) => self.select(step).await,
             Action::WaitFor(step) => self.wait_for(step).await,
             Action::Copy(step) => self.place(step, paths().await?, false).await,
+            Action::Rename(step) if self.work.event.route.has_work_area() => {
+                self.place(step, paths().await?, true).await?;
+                Ok(format!("renamed to {} in the work area", self.names_now()))
+            }
             Action::Move(step) | Action::Rename(step) => self.place(step, paths().await?, true).await,
-            Action::Delete(_) => self.change(RunChange::Delete).await.map(|()| format!("deleted {}", self.names_now())),
+            Action::Delete(_) => self.delete().await,
+            Action::Afterwards(step) => self.afterwards(step, paths().await?).await,
             Action::Compress(step) => self.compress(step, paths().await?).await,
             Action::Decompress(step) => self.decompress(step, naming).await,
             Action::Convert(step) => self.convert(step, paths().await?).await,

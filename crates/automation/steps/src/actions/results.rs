@@ -146,7 +146,10 @@ impl StepRun<'_> {
         let thread = tokio::task::spawn_blocking(move || make(inputs, &Results(sender)));
         // Held results do not count against a quota yet, and many small archives may unpack to any size.
         let account = self.files.first().map_or(&self.work.event.account, |one| &one.account);
-        let mut room_bytes = self.state().quota_bytes(account).unwrap_or(u64::MAX);
+        let mut room_bytes = match self.work_area_bytes_max() {
+            Some(bytes_max) => bytes_max.saturating_sub(self.state().held_result_bytes(self.work.event.id)),
+            None => self.state().quota_bytes(account).unwrap_or(u64::MAX),
+        };
         while let Some(result) = results.recv().await {
             room_bytes -= self.hold(result, room_bytes).await?;
         }
@@ -155,6 +158,10 @@ impl StepRun<'_> {
             Some(reason) => Err(StepFailure::internal(reason)),
             None => made.map_err(StepFailure::permanent),
         }
+    }
+
+    pub(super) fn work_area_bytes_max(&self) -> Option<u64> {
+        flotilla_routes::work_area_bytes_max(&self.work.event.route.steps)
     }
 
     /// Returns the length of the result.
@@ -167,7 +174,12 @@ impl StepRun<'_> {
             // The thread has failed, and its own error gives the reason.
             Err(UploadError::Source(_)) => return Ok(0),
             Err(UploadError::TooLarge { limit_bytes }) if limit_bytes == room_bytes => {
-                return Err(StepFailure::permanent("the results are larger than the account's quota"));
+                return Err(StepFailure::permanent(match self.work_area_bytes_max() {
+                    Some(bytes_max) => format!(
+                        "the results are larger than the work area of {bytes_max} bytes: raise max_size of afterwards"
+                    ),
+                    None => "the results are larger than the account's quota".to_owned(),
+                }));
             }
             stored => stored?,
         };
@@ -215,7 +227,8 @@ impl StepRun<'_> {
 
     pub(super) async fn release(&self, inputs: Inputs) -> Report {
         self.change(RunChange::ReleaseResults { inputs }).await?;
-        Ok(format!("wrote {}", self.names_now()))
+        let place = if self.work.event.route.has_work_area() { " in the work area" } else { "" };
+        Ok(format!("wrote {}{place}", self.names_now()))
     }
 }
 

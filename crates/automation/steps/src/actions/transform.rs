@@ -111,9 +111,13 @@ impl StepRun<'_> {
             CompressionFormat::Gzip => (Format::Gzip, 1),
             CompressionFormat::Zstd => (Format::Zstd, 1),
         };
-        let describing = self.computed(|state, values| {
+        let has_work_area = self.work.event.route.has_work_area();
+        let describing = self.computed(move |state, values| {
             let names = member_names(&values.files.iter().map(|one| &one.file.path).collect::<Vec<_>>());
-            let rows = values.files.iter().map(|one| state.file(&one.account, &one.file.path));
+            // A name in the work area may belong to another file in the folder.
+            let rows = values.files.iter().map(|one| {
+                state.file(&one.account, &one.file.path).filter(|row| !has_work_area || row.blob == one.file.blob)
+            });
             Ok(names.into_iter().zip(rows.map(|row| row.map_or_else(now_ms, |row| row.modified_ms()))).collect())
         });
         let members: Vec<(String, u64)> = describing.await?;
@@ -135,7 +139,8 @@ impl StepRun<'_> {
     }
 
     pub(super) async fn decompress(&self, step: &DecompressStep, naming: Naming<'_>) -> Report {
-        let quota = self.files.first().and_then(|one| self.state().quota_bytes(&one.account)).unwrap_or(u64::MAX);
+        let quota = self.files.first().and_then(|one| self.state().quota_bytes(&one.account));
+        let quota = quota.filter(|_| !self.work.event.route.has_work_area()).unwrap_or(u64::MAX);
         let limits = Limits {
             files_max: step.max_files.unwrap_or(RUN_FILES_MAX as u32),
             bytes_max: step.max_size.as_ref().map_or(UNPACKED_BYTES_MAX, |size| size.bytes()).min(quota),
@@ -220,8 +225,11 @@ impl StepRun<'_> {
 
     async fn verify_detached(&self, signed_by: Vec<PublicKey>, paths: &[FilePath]) -> Report {
         let mut signatures = Vec::new();
+        let own = self.files.iter().filter(|_| self.work.event.route.has_work_area());
+        let in_work_area: std::collections::BTreeMap<_, _> = own.map(|one| (&one.file.path, &one.file)).collect();
         for (one, path) in self.files.iter().zip(paths) {
-            let file = self.state().file(&one.account, path).map(|row| row.subject(path.clone()));
+            let in_folder = || self.state().file(&one.account, path).map(|row| row.subject(path.clone()));
+            let file = in_work_area.get(path).map(|file| (*file).clone()).or_else(in_folder);
             signatures.push(match file {
                 Some(file) => {
                     let reading = flotilla_files::collect(self.steps.read(&file).await?.chunks, SIGNATURE_BYTES_MAX);

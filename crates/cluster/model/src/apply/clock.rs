@@ -68,6 +68,7 @@ impl State {
         self.forget_import_parts();
         self.forget_directory_refusals();
         self.expire_quarantine();
+        self.expire_files()?;
         self.trim_feed();
         self.drop_surplus_figures(super::reports::DROPPED_PER_TICK);
         Ok(Outcome::Done)

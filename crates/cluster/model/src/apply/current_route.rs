@@ -38,7 +38,13 @@ impl State {
         let is_moved = former != current && route.steps.iter().skip(at + 1).any(|later| Some(later) == former);
         let is_same_step = former.map(Step::kind) == current.map(Step::kind) && !is_moved;
         let has_begun_to_deliver = progress.done > 0 && former.is_some_and(delivers);
-        if !steps.iter().take(at).enumerate().all(is_kept) || (has_begun_to_deliver && !is_same_step) {
+        // The run's files are either in a work area or in folders, and the new route would look for them in the other place.
+        let are_files_elsewhere =
+            route.has_work_area() != event.route.has_work_area() && self.run_files.contains(&event.id);
+        if are_files_elsewhere
+            || !steps.iter().take(at).enumerate().all(is_kept)
+            || (has_begun_to_deliver && !is_same_step)
+        {
             if let Some(step) = steps.iter().take(at + usize::from(has_begun_to_deliver)).position(delivers) {
                 return Err(Rejection::WouldDeliverAgain { event: event.id, number: step as u64 + 1 });
             }

@@ -21,6 +21,7 @@ impl State {
         };
         let verb = match command.change {
             RunChange::Delete => "deleted",
+            RunChange::Conclude(_) => "settled what stays of",
             RunChange::Select { .. } => "selected",
             RunChange::Place { moves: true, .. } => "moved",
             RunChange::Place { .. } => "copied",

@@ -10,6 +10,7 @@
 //! | `shared_routes`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and how it ends |
 //! | `run_states`, `run_names`, `lost_reports`, `transfer_notes` | what a run records in the transfers of its files |
+//! | `work_areas`, `file_expiries` | files that exist only in a run, and what stays afterwards |
 //! | `event_operations`, `current_route` | operator actions on events |
 //! | `audit`, `audit_retention`, `activity`, `tracking`, `reports` | logs and monthly figures |
 //! | `expectations` | expected files and their deadlines |
@@ -36,6 +37,7 @@ mod event_ends;
 mod event_operations;
 mod expectations;
 mod fetched;
+mod file_expiries;
 mod files;
 mod integrations;
 mod locks;
@@ -65,6 +67,7 @@ mod tracking;
 mod transfer_notes;
 mod trust;
 mod work;
+mod work_areas;
 
 use crate::command::{Command, ParameterChange};
 use crate::names::KindPattern;

@@ -52,7 +52,7 @@ impl State {
         // If a blob has several reasons, the first one wins.
         let refused: BTreeMap<_, _> = refused.iter().rev().map(|(blob, reason)| (blob, reason)).collect();
         let (mut searched, mut renamed) = (Vec::new(), Renamed::new());
-        for one in self.work_files(event) {
+        for one in self.files_for_quarantine(event, |blob| refused.contains_key(&blob)) {
             match refused.get(&one.file.blob) {
                 Some(reason) => searched.extend(self.put_in_quarantine(event, one, scanner.clone(), reason)),
                 None => self.release_held(one.file.blob, naming, &mut renamed)?,
@@ -69,6 +69,11 @@ impl State {
         }
         let mut searched = Vec::new();
         for one in self.work_files(event) {
+            // Results in a work area end with their run.
+            let is_received = event.file().is_some_and(|file| file.blob == one.file.blob);
+            if event.route.has_work_area() && !is_received && self.record_of(&one).is_none() {
+                continue;
+            }
             if let Some(scanner) = self.blobs.held.get(&one.file.blob).cloned() {
                 let reason = "not scanned: its event ended before the scan";
                 searched.extend(self.put_in_quarantine(event, one, scanner, reason));
@@ -127,7 +132,11 @@ impl State {
         let upload = refused.or_else(|| self.transfer_of_blob.get(&blob).copied());
         if let Some(row) = self.quarantine.get(&blob).cloned() {
             self.check_same_account(&row.original.account, row.since_ms)?;
-            let placed = self.give_name(row.original.clone(), None, false, naming)?;
+            let placed = if self.returns_to_work_area(row.event, blob) {
+                row.original.clone()
+            } else {
+                self.give_name(row.original.clone(), None, false, naming)?
+            };
             self.note_name(placed.file.transfer, &placed.account, &placed.file.path, NameBound::OF_STEPS);
             self.leave_quarantine(&row, None);
             // A newer file has taken the name in the meantime.

@@ -15,8 +15,10 @@ use crate::outcome::{Outcome, Rejection};
 use crate::route::Step;
 use crate::route_run::{Inputs, RouteRun, RunChange, RunFailure, StepProgress, WorkFile};
 use crate::state::State;
+use crate::work_area::Placement;
 
 use super::numbering::Numbering;
+use super::work_areas::with_distinct_names;
 
 /// Longer than any path on a site.
 const DOWNLOAD_PATH_BYTES_MAX: usize = 2048;
@@ -48,7 +50,11 @@ impl State {
         }
         let ends_step = matches!(
             change,
-            RunChange::ReleaseResults { .. } | RunChange::Place { .. } | RunChange::Delete | RunChange::Select { .. }
+            RunChange::ReleaseResults { .. }
+                | RunChange::Place { .. }
+                | RunChange::Delete
+                | RunChange::Select { .. }
+                | RunChange::Conclude(_)
         );
         if ends_step {
             self.keep_spare_report(&event, command);
@@ -72,7 +78,10 @@ impl State {
     ) -> Result<(), Rejection> {
         let uses_own_files = match change {
             RunChange::Place { account, .. } => account.as_ref().is_none_or(|account| *account == event.account),
-            RunChange::ReleaseResults { .. } | RunChange::Select { .. } | RunChange::Fetched { .. } => true,
+            RunChange::ReleaseResults { .. }
+            | RunChange::Select { .. }
+            | RunChange::Fetched { .. }
+            | RunChange::Conclude(_) => true,
             _ => false,
         };
         if uses_own_files {
@@ -82,11 +91,15 @@ impl State {
         match change {
             RunChange::HoldResult { result, holders } => self.hold_result(event.id, result, holders)?,
             RunChange::ReleaseResults { inputs } => self.release_results(event, step, *inputs, naming)?,
+            RunChange::Place { paths, .. } if renames_in_work_area(event, step) => {
+                self.rename_in_work_area(event, paths)?
+            }
             RunChange::Place { account, paths, moves, replaces } => {
                 self.place_files(event, account.as_ref(), paths, (*moves, *replaces), naming)?;
                 self.count_placed(event, step, account.as_ref());
             }
-            RunChange::Delete => self.work_files(event).iter().for_each(|one| self.remove_name(one)),
+            RunChange::Delete => self.work_files(event).iter().for_each(|one| self.remove_unless_copy(event.id, one)),
+            RunChange::Conclude(conclusion) => self.conclude(event, conclusion, naming)?,
             RunChange::Select { files, adds } => self.select_files(event, files, *adds)?,
             RunChange::NotDelivered => progress.is_in_doubt = false,
             RunChange::Progress { done, is_in_doubt }
@@ -164,8 +177,8 @@ impl State {
         inputs: Inputs,
         naming: &mut Naming,
     ) -> Result<(), Rejection> {
-        let mut files = self.work_files(event);
-        if inputs == Inputs::Removed {
+        let (mut files, has_work_area) = (self.work_files(event), event.route.has_work_area());
+        if inputs == Inputs::Removed && !has_work_area {
             files.iter().for_each(|one| self.remove_name(one));
         }
         if inputs != Inputs::Included {
@@ -179,7 +192,10 @@ impl State {
             if let Some(Step::Scan { scanner }) = event.route.steps.get(step as usize + 1) {
                 self.blobs.held.insert(result.file.blob, scanner.clone());
             }
-            files.push(self.give_name(result, None, false, naming)?);
+            files.push(if has_work_area { result } else { self.give_name(result, None, false, naming)? });
+        }
+        if has_work_area {
+            files = with_distinct_names(files);
         }
         self.note_results(event, &files[kept..], inputs != Inputs::Included);
         self.set_work_files(event.id, files)?;
@@ -201,7 +217,9 @@ impl State {
         }
         self.check_run_paths(paths.iter())?;
         let originals: Vec<_> = files.iter().map(|one| self.record_of(one).cloned()).collect();
-        if moves {
+        if moves && event.route.has_work_area() {
+            files.iter().for_each(|one| self.remove_unless_copy(event.id, one));
+        } else if moves {
             files.iter().for_each(|one| self.remove_name(one));
         }
         let (mut placed, mut taken) = (Vec::new(), BTreeSet::new());
@@ -217,6 +235,7 @@ impl State {
             placed.push(one);
         }
         self.note_placed(event.id, &placed);
+        self.remember_placements(event, &placed, if moves { Placement::Moved } else { Placement::Copied });
         if moves { self.set_work_files(event.id, placed) } else { Ok(()) }
     }
 
@@ -268,7 +287,7 @@ impl State {
         if files > limit { Err(Rejection::TooManyFiles { limit: limit as u64 }) } else { Ok(()) }
     }
 
-    fn check_run_paths<'a>(&self, paths: impl Iterator<Item = &'a FilePath>) -> Result<(), Rejection> {
+    pub(super) fn check_run_paths<'a>(&self, paths: impl Iterator<Item = &'a FilePath>) -> Result<(), Rejection> {
         let extents = paths.map(|path| Extent::of(path.as_str()));
         let (names, bytes) = extents.fold((0, 0), |sum, one| (sum.0 + one.names as usize, sum.1 + one.bytes as usize));
         let Limits { run_path_names, run_path_bytes, .. } = self.limits;
@@ -285,8 +304,7 @@ impl State {
         if other.is_some_and(|other| other.id != event.id && awaits_its_scan(other)) {
             return Err(Rejection::ConditionFailed);
         }
-        let waits_first =
-            event.route.steps.iter().map(Step::kind).find(|kind| !matches!(*kind, "scan" | "when")) == Some("wait-for");
+        let waits_first = event.route.waits_first();
         let is_twin = |other: &&EventRecord| {
             // A shared route has the same version in all of its accounts.
             let is_same_route = other.route.version == event.route.version
@@ -299,7 +317,7 @@ impl State {
         }
     }
 
-    fn record_of(&self, one: &WorkFile) -> Option<&FileRecord> {
+    pub(super) fn record_of(&self, one: &WorkFile) -> Option<&FileRecord> {
         self.file(&one.account, &one.file.path).filter(|row| row.blob == one.file.blob)
     }
 
@@ -364,6 +382,7 @@ impl State {
         if self.runs.remove(&event).is_some() {
             self.drop_results(event);
             self.drop_work_files(event);
+            self.run_placements.remove(&event);
             self.downloads.remove(&event);
         }
     }
@@ -393,6 +412,10 @@ impl State {
         self.events.update(&id, |event| event.next_step = progress.step);
         Some(reason)
     }
+}
+
+fn renames_in_work_area(event: &EventRecord, step: u32) -> bool {
+    event.route.has_work_area() && event.route.steps.get(step as usize).is_some_and(|step| step.kind() == "rename")
 }
 
 /// Whether the event has a scan ahead of it that it can reach without waiting for other files.

@@ -300,7 +300,8 @@ impl State {
         let lease = (!self.queue.leased.is_empty()).then_some(self.lease_check_ms);
         let upload = self.upload_expiries.first().map(|(at, ..)| *at);
         let backlog = self.has_backlog().then_some(self.clock_ms());
-        [waiting, expiry, lease, upload, backlog].into_iter().flatten().min()
+        let kept = self.file_expiries.first().map(|((at, ..), _)| *at);
+        [waiting, expiry, lease, upload, kept, backlog].into_iter().flatten().min()
     }
 
     /// Changes an event's state and updates the indexes.

@@ -117,6 +117,9 @@ impl Reader<'_, '_> {
             // In the order of `write`.
             state.report_rows = self.table()?;
             state.report_start = self.table()?;
+            state.run_placements = self.table()?;
+            state.file_expiries = self.table()?;
+            state.expiry_sweep = self.table()?;
             state.shared_routes = self.table_of_named_rows()?;
             state.route_versions = self.table_of_named_rows()?;
             state.expectations = self.table_of_named_rows()?;

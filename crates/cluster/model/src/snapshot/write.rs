@@ -107,6 +107,9 @@ impl Writer<'_, '_> {
             // In the order of `read`.
             self.table(&state.report_rows)?;
             self.table(&state.report_start)?;
+            self.table(&state.run_placements)?;
+            self.table(&state.file_expiries)?;
+            self.table(&state.expiry_sweep)?;
             self.table_of_named_rows(&state.shared_routes)?;
             self.table_of_named_rows(&state.route_versions)?;
             self.table_of_named_rows(&state.expectations)?;

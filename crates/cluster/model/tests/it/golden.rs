@@ -179,6 +179,10 @@ fn steps_and_work_ends_keep_their_encoding() {
     keeps_command(&Command::ChangeEvents { events: Vec::new(), action, now_ms: 0 }, "1d000400");
     let paths = vec![FilePath::parse("p").unwrap()];
     keeps(RunChange::NameAtSite { site: "s".to_owned(), first: 2, paths }, "0c017302010170");
+    let (originals, results) = (OriginalFate::Moved(vec![FilePath::parse("p").unwrap()]), Some(Vec::new()));
+    keeps(RunChange::Conclude(Conclusion { originals, results, keep_ms: Some(300) }), "0d02010170010001ac02");
+    keeps([OriginalFate::Kept, OriginalFate::Deleted], "0001");
+    keeps_step(Step::Action { kind: ActionKind::Afterwards, settings: "{}".to_owned() }, "0811027b7d");
     keeps(RunChange::Downloading { path: Some("p".to_owned()) }, "0b010170");
     keeps_step(Step::Scan { scanner: name("a") }, "0a0161");
     keeps_step(Step::Action { kind: ActionKind::Notify, settings: "{}".to_owned() }, "080f027b7d");

@@ -7,7 +7,7 @@
 //! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
 //! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `carried` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
-//! | `operators`, `resubmission`, `current_route`, `automation` | what operators and routes do with events |
+//! | `operators`, `resubmission`, `current_route`, `work_areas`, `automation` | what operators and routes do with events |
 //! | `shared_routes` | routes for many accounts, and versions of routes |
 //! | `transfer_status`, `file_names` | the state and the names of a file in the transfer log |
 //! | `reports` | monthly figures |
@@ -66,3 +66,4 @@ mod ssh;
 mod times;
 mod transfer_status;
 mod uploads;
+mod work_areas;

@@ -209,6 +209,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
     crate::automation::fill(&mut newest);
     crate::sites::fill(&mut newest);
     crate::shared_routes::fill(&mut newest);
+    crate::work_areas::fill(&mut newest);
     crate::backlog::fill(&mut newest);
     let newest = encoded(&newest);
     let current = version_of(&newest);
@@ -242,6 +243,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         assert_eq!(since_16, [usize::from(version >= 16); 6], "version {version}");
         let counted = state.monthly_figures(&name("b"), Month::containing(CREATED_MS)).received;
         assert_eq!(counted.files > 0, version >= 20, "version {version}");
+        assert_eq!(state.pending_expiries(), usize::from(version >= 20), "version {version}");
         let since_18 = [state.site_states.len(), state.downloads.len()];
         assert_eq!(since_18, [usize::from(version >= 18); 2], "version {version}");
         assert_eq!(State::check_snapshot(&mut sample.as_slice()).ok(), Some(state.digest()), "version {version}");

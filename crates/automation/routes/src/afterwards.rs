@@ -1,0 +1,145 @@
+//! The rules for routes with a work area, and the words for what stays after a run.
+
+use flotilla_api::settings::SettingError;
+use flotilla_api::{Action, AfterwardsStep, SelectStep};
+use flotilla_model::{BlobId, FilePath, FileSubject, Original, Sha256, Step, TransferId, WorkFile};
+
+use crate::check::example;
+use crate::retention::makes_files;
+use crate::{Naming, Placeholders, action_of};
+
+/// The default of `max_size`.
+const WORK_AREA_BYTES_MAX: u64 = 10_000_000_000;
+
+fn afterwards_of(steps: &[Step]) -> Option<(usize, AfterwardsStep)> {
+    let position = steps.iter().position(Step::is_afterwards)?;
+    let Action::Afterwards(step) = action_of(&steps[position])? else { return None };
+    Some((position, step))
+}
+
+/// The limit on the results of one step; `None` if the steps have no work area.
+pub fn work_area_bytes_max(steps: &[Step]) -> Option<u64> {
+    afterwards_of(steps).map(|(_, step)| step.max_size.map_or(WORK_AREA_BYTES_MAX, |size| size.bytes()))
+}
+
+/// Whether the originals leave their folder when the run ends.
+pub(crate) fn clears_originals(steps: &[Step]) -> bool {
+    afterwards_of(steps).is_some_and(|(_, step)| step.deletes_original() || step.kept_in().is_some())
+}
+
+pub(crate) fn check_settings(step: &AfterwardsStep) -> Result<(), SettingError> {
+    let keeps_nothing = step.deletes_original() && !step.keeps_results();
+    let time = step.keep_for.as_ref();
+    let (field, message) = if keeps_nothing && (time.is_some() || step.kept_in().is_some()) {
+        (if time.is_some() { "for" } else { "folder" }, "nothing is kept: keep the original or the results".to_owned())
+    } else if let Some(time) = time.filter(|time| begins_with_bare_m(&time.to_string())) {
+        ("for", format!("\"{time}\" could be meant as minutes or as months: write the unit as \"min\" or \"months\""))
+    } else if time.is_some_and(|time| time.milliseconds() < 1000) {
+        ("for", "the minimum is 1s; to keep nothing, set original=delete".to_owned())
+    } else if step.max_size.as_ref().is_some_and(|size| size.bytes() == 0) {
+        ("max_size", "the work area needs some room".to_owned())
+    } else {
+        return Ok(());
+    };
+    Err(SettingError::new(field, message))
+}
+
+/// After a larger unit, as in `1h30m`, the letter is clear.
+fn begins_with_bare_m(time: &str) -> bool {
+    time.split(|letter: char| !letter.is_alphabetic()).find(|unit| !unit.is_empty()) == Some("m")
+}
+
+/// Whether the following steps work on new contents.
+pub(crate) fn transforms(action: &Action) -> bool {
+    makes_files(action) || matches!(action, Action::Convert(_))
+}
+
+/// Refuses steps that contradict the `afterwards` step. The error holds the position of the step to change.
+pub(crate) fn check_work_area(steps: &[Step]) -> Result<(), (usize, String)> {
+    let Some((end, afterwards)) = afterwards_of(steps) else { return Ok(()) };
+    let wrong = |position, problem: &str| Err((position, problem.to_owned()));
+    if steps[..end].contains(&Step::OnFailure) {
+        return wrong(end, "afterwards must come before on-failure: a failed run keeps its original");
+    }
+    if steps.get(end + 1).is_some_and(|next| *next != Step::OnFailure) {
+        return wrong(end, "afterwards must be the last step, or the last one before on-failure");
+    }
+    if let Some(second) = steps.iter().rposition(Step::is_afterwards).filter(|last| *last != end) {
+        return wrong(second, "afterwards can appear only once");
+    }
+    let mut has_unused_results = false;
+    for (position, step) in steps.iter().enumerate() {
+        match action_of(step) {
+            Some(Action::Rename(step)) if step.account.is_some() || step.folder.is_some() => {
+                return wrong(
+                    position,
+                    "rename changes only the name in the work area: use move to put a file into a folder",
+                );
+            }
+            _ if position >= end => {}
+            Some(action) if crate::retention::deletes(&action) => {
+                return wrong(
+                    position,
+                    "a failed run must keep its original: delete it with afterwards original=delete instead",
+                );
+            }
+            Some(Action::Select(_)) if has_unused_results => {
+                return wrong(
+                    position,
+                    "select would discard the results before it: deliver them, or move them to a folder first",
+                );
+            }
+            Some(Action::Select(select)) if finds_kept_files(&select, &afterwards) => {
+                return wrong(
+                    end,
+                    "afterwards would keep files where select finds them again: set a folder outside the selection",
+                );
+            }
+            Some(action) if transforms(&action) => has_unused_results = true,
+            _ if matches!(step.kind(), "send" | "publish" | "copy" | "move" | "command") => has_unused_results = false,
+            _ => {}
+        }
+    }
+    if has_unused_results && afterwards.deletes_original() && !afterwards.keeps_results() {
+        return wrong(
+            end,
+            "no step delivers the results, so the file would be lost: add one, or keep the results or the original",
+        );
+    }
+    Ok(())
+}
+
+/// Names are not considered, because those in an archive are unknown.
+fn finds_kept_files(select: &SelectStep, afterwards: &AfterwardsStep) -> bool {
+    let Some(kept_in) = afterwards.kept_in() else { return afterwards.keeps_results() };
+    let filled = |pattern: &str, files: &[WorkFile]| {
+        let values = Placeholders { account: "account", files, ..Placeholders::default() };
+        values.folder(pattern, 0).unwrap_or_else(|_| pattern.trim_matches('/').to_owned())
+    };
+    let source = filled(select.folder.as_deref().unwrap_or_default(), &[]);
+    let target = filled(kept_in, example(&format!("{source}/a.csv")).as_slice());
+    target == source || (select.recursive && (source.is_empty() || target.starts_with(&format!("{source}/"))))
+}
+
+/// The new paths of the originals, whose placeholders refer to the originals themselves.
+pub fn paths_of_originals(
+    naming: &Naming<'_>,
+    originals: &[WorkFile],
+    values: &Placeholders<'_>,
+) -> Result<Vec<FilePath>, String> {
+    naming.paths(&Placeholders { files: originals, ..*values })
+}
+
+/// An original as placeholders see it. One that is gone has only its name.
+pub fn original_file(state: &flotilla_model::State, account: &flotilla_model::AccountName, one: Original) -> WorkFile {
+    let file = match state.file(account, &one.path).filter(|row| row.blob == one.blob) {
+        Some(row) => row.subject(one.path),
+        None => {
+            FileSubject { path: one.path, blob: BlobId(0), length: 0, sha256: Sha256([0; 32]), transfer: TransferId(0) }
+        }
+    };
+    WorkFile { account: account.clone(), file }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,82 @@
+//! The steps that remove files from folders, `afterwards` and `delete`. Both name the files that they leave.
+
+use flotilla_api::{Action, AfterwardsStep};
+use flotilla_model::{Conclusion, FilePath, OriginalFate, RunChange, State, WorkFile};
+use flotilla_routes::{Naming, original_file, paths_of_originals};
+
+use super::{Report, StepFailure, StepRun, listed};
+
+fn is_in_folder(state: &State, one: &WorkFile) -> bool {
+    state.is_in_folder(&one.account, &one.file.path, one.file.blob)
+}
+
+/// A part of a report, if there are any files for it.
+fn part(before: &str, files: &[&WorkFile], behind: &str) -> Option<String> {
+    (!files.is_empty()).then(|| format!("{before}{}{behind}", listed(files.iter().map(|one| &one.file.path))))
+}
+
+impl StepRun<'_> {
+    /// `paths` are the places at which the run's files would be kept.
+    pub(super) async fn afterwards(&self, step: &AfterwardsStep, paths: Vec<FilePath>) -> Report {
+        let (originals, mut parts) = self.fate_of_originals(step).await?;
+        let keep_ms = step.keep_for.as_ref().map(|time| time.milliseconds());
+        let results = step.keeps_results().then_some(paths);
+        self.change(RunChange::Conclude(Conclusion { originals, results, keep_ms })).await?;
+        parts.push(if step.keeps_results() {
+            format!("kept {}", self.names_now())
+        } else {
+            "discarded the work area".to_owned()
+        });
+        parts.extend(step.keep_for.iter().map(|time| format!("the kept files expire after {time}")));
+        Ok(parts.join("; "))
+    }
+
+    /// Also returns the report's words for the originals. Exceptions come first, because long reports are truncated.
+    async fn fate_of_originals(&self, step: &AfterwardsStep) -> Result<(OriginalFate, Vec<String>), StepFailure> {
+        let (event, step) = (std::sync::Arc::clone(&self.work.event), step.clone());
+        self.computed(move |state, values| {
+            let originals = state.originals(&event).into_iter();
+            let originals: Vec<_> = originals.map(|one| original_file(state, &event.account, one)).collect();
+            let (there, gone): (Vec<&WorkFile>, Vec<&WorkFile>) =
+                originals.iter().partition(|one| is_in_folder(state, one));
+            let is_placed = |one: &&WorkFile| state.is_placed(event.id, &one.account, &one.file.path, one.file.blob);
+            let (placed, settled): (Vec<&WorkFile>, Vec<&WorkFile>) = there.into_iter().partition(is_placed);
+            let (fate, words) = match step.kept_in() {
+                _ if step.deletes_original() => (OriginalFate::Deleted, part("deleted the original ", &settled, "")),
+                None => (OriginalFate::Kept, part("kept the original ", &settled, "")),
+                Some(_) => {
+                    let action = Action::Afterwards(step.clone());
+                    let paths = paths_of_originals(&Naming::of(&action, originals.len()), &originals, values)?;
+                    let folder = paths.first().and_then(|path| path.as_str().rsplit_once('/')).unwrap_or_default().0;
+                    let words = part("moved the original ", &settled, &format!(" to /{folder}"));
+                    (OriginalFate::Moved(paths), words)
+                }
+            };
+            let exceptions = [
+                part("left ", &placed, ", which a step has put there"),
+                part("moved, replaced or deleted earlier: ", &gone, ""),
+            ];
+            Ok((fate, exceptions.into_iter().chain([words]).flatten().collect()))
+        })
+        .await
+    }
+
+    pub(super) async fn delete(&self) -> Report {
+        let (before, has_work_area) = (self.state(), self.work.event.route.has_work_area());
+        self.change(RunChange::Delete).await?;
+        let state = self.state();
+        let (copies, others): (Vec<&WorkFile>, Vec<&WorkFile>) = self.files.iter().partition(|one| {
+            state.is_placed(self.work.event.id, &one.account, &one.file.path, one.file.blob)
+                && is_in_folder(&state, one)
+        });
+        let (deleted, unseen): (Vec<&WorkFile>, Vec<&WorkFile>) =
+            others.into_iter().partition(|one| !has_work_area || is_in_folder(&before, one));
+        let parts = [
+            part("left ", &copies, ", which is also the copy that a step has made"),
+            part("left ", &unseen, " in the work area for a retry"),
+            part("deleted ", &deleted, ""),
+        ];
+        let report = parts.into_iter().flatten().collect::<Vec<_>>().join("; ");
+        Ok(if report.is_empty() { "deleted no files".to_owned() } else { report })
+    }
+}
