@@ -26,6 +26,7 @@ use crate::commands::backup::{BackupArguments, RestoreArguments};
 use crate::commands::certificate::arguments::CertificateCommand;
 use crate::commands::doctor::DoctorArguments;
 use crate::commands::edge::EdgeCommand;
+use crate::commands::expect::ExpectCommand;
 use crate::commands::files::FilesCommand;
 use crate::commands::group::GroupCommand;
 use crate::commands::history::HistoryArguments;
@@ -131,6 +132,9 @@ pub(crate) enum Command {
     /// Routes that run at fixed times: transfers, folder monitors, retention.
     #[command(subcommand)]
     Schedule(ScheduleCommand),
+    /// Files that must arrive, be delivered or be fetched by a deadline.
+    #[command(subcommand)]
+    Expect(ExpectCommand),
     /// OpenPGP keys for route steps.
     #[command(subcommand)]
     Pgp(PgpCommand),

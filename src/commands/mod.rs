@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `node`, `token`, `servers`, `primary`, `upgrade`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run` |
 //! | `account`, `account_import`, `account_activity`, `account_settings`, `group`, `ssh_keys`, `files`, `quarantine` | partners and their files |
-//! | `route`, `schedule`, `integration`, `service`, `pgp` | file processing |
+//! | `route`, `schedule`, `expect`, `integration`, `service`, `pgp` | file processing |
 //! | `queue`, `transaction_manager` | events; `transaction_manager` is `tm` |
 //! | `transfers`, `activity`, `audit`, `audit_chain`, `tracking`, `log` | logs |
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `session`, `profile` | administrators |
@@ -31,6 +31,7 @@ pub(crate) mod certificate;
 mod differences;
 pub(crate) mod doctor;
 pub(crate) mod edge;
+pub(crate) mod expect;
 pub(crate) mod files;
 pub(crate) mod group;
 pub(crate) mod history;
@@ -116,6 +117,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Session(command) => session::run(command, format).await,
         Command::Route(command) => route::run(command, format).await,
         Command::Schedule(command) => schedule::run(command, format).await,
+        Command::Expect(command) => expect::run(command, format).await,
         Command::Pgp(command) => pgp::run(command, format).await,
         Command::Quarantine(command) => quarantine::run(command, format).await,
         Command::Tracking(command) => tracking::run(command, format).await,

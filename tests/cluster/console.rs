@@ -234,6 +234,7 @@ const PAGES: &[&str] = &[
     "groups",
     "groups/dealers",
     "schedules",
+    "expected-files",
     "quarantine",
     "sites",
     "new-site",

@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
-//! | `route`, `step`, `action`, `convert_step`, `afterwards_step`, `dry_run`, `automation`, `integration`, `integration_change` | file processing |
+//! | `route`, `step`, `action`, `convert_step`, `afterwards_step`, `dry_run`, `automation`, `expectation`, `integration`, `integration_change` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
@@ -42,6 +42,7 @@ mod convert_step;
 mod doctor;
 mod dry_run;
 mod event;
+mod expectation;
 mod file;
 mod group;
 mod history;
@@ -119,6 +120,10 @@ pub use dry_run::{Deletions, DryRun, DryRunRequest, DryStep};
 pub use event::{
     CHANGED_EVENTS_MAX, CauseView, EventQuery, EventSelection, EventView, EventsChanged, RefusedEvent, Resolution,
     ResolveManyRequest, ResolveRequest, RetryManyRequest,
+};
+pub use expectation::{
+    CountedFileView, DeadlineResultView, DeadlineView, DeadlinesQuery, ExpectationOwnerQuery, ExpectationSettings,
+    ExpectationView, ExpectationsQuery, ExpectedMove,
 };
 pub use file::{FileList, FileName, FileQuery, FileView};
 pub use group::{GroupChange, GroupView};

@@ -41,6 +41,8 @@ const DEEDS: &[(&str, &str)] = &[
     ("event.discard", "discarded {}"),
     ("event.resolve", "resolved the unknown outcome of {}"),
     ("event.retry", "retried {}"),
+    ("expectation.put", "changed the expectation {}"),
+    ("expectation.remove", "removed the expectation {}"),
     ("file.delete", "deleted the file {}"),
     ("group.put", "changed the partner group {}"),
     ("group.remove", "removed the partner group {}"),

@@ -15,6 +15,7 @@ pub(super) enum Section {
     Overview,
     Files,
     Attention,
+    ExpectedFiles,
     Queue,
     Activity,
     Statistics,
@@ -45,6 +46,7 @@ pub(super) const MENU: [(&str, &[Entry]); 6] = [
         "Transfers",
         &[
             Entry(Section::Files, "/console/files", "File tracking"),
+            Entry(Section::ExpectedFiles, "/console/expected-files", "Expected files"),
             Entry(Section::Attention, "/console/attention", "Needs attention"),
             Entry(Section::Quarantine, "/console/quarantine", "Quarantine"),
             Entry(Section::Queue, QUEUE_PATH, "Event queue"),
@@ -108,6 +110,7 @@ const MENU_OF_DELEGATES: [(&str, &[Entry]); 2] = [
             Entry(Section::Accounts, "/console/accounts", "Accounts"),
             Entry(Section::Routes, "/console/routes", "Routes"),
             Entry(Section::Schedules, "/console/schedules", "Schedules"),
+            Entry(Section::ExpectedFiles, "/console/expected-files", "Expected files"),
         ],
     ),
 ];

@@ -11,6 +11,7 @@
 //! | `fetching` | markers, and the folder for fetched files |
 //! | `converting` | the settings of `convert`, and its place in a route |
 //! | `schedule` | times, and missed runs |
+//! | `expectations`, `deadlines` | the settings of expected files, and the instants of their deadlines |
 //! | `cron_lines` | new and ambiguous cron lines |
 //! | `afterwards` | the rules for routes with a work area |
 //! | `plan`, `plan_ending` | the dry run |
@@ -20,6 +21,8 @@ mod check;
 mod converting;
 mod counters;
 mod cron_lines;
+mod deadlines;
+mod expectations;
 mod fetching;
 mod names;
 mod partner;
@@ -35,6 +38,8 @@ pub use check::{Reference, action_of, check_order, check_release, references, st
 pub use converting::conversion_of;
 pub use counters::{CounterGap, counter_gaps};
 pub use cron_lines::{check_new_cron_line, cron_warning};
+pub use deadlines::DeadlinePlanner;
+pub use expectations::{expectation_of, expectation_problem, expectation_settings, expectation_summary};
 pub use fetching::{Marker, archive_of};
 pub use names::Naming;
 pub use partner::{

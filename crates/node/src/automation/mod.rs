@@ -1,6 +1,7 @@
 //! Work that the cluster starts on its own. It runs on the primary, and each command is safe even if two nodes briefly both act as the
 //! primary.
 
+mod deadlines;
 mod feed;
 mod object_store;
 mod scheduler;
@@ -30,10 +31,12 @@ pub(crate) struct Automation {
 
 impl Automation {
     /// The loops run until the node stops.
-    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 4] {
+    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 5] {
         let (schedules, feed, objects) = (self.clone(), self.clone(), self.clone());
+        let deadlines = self.clone();
         [
             tokio::spawn(loops.keep("schedules", move || schedules.clone().fire_schedules())),
+            tokio::spawn(loops.keep("deadlines", move || deadlines.clone().judge_deadlines())),
             tokio::spawn(loops.keep("tracking", move || feed.clone().send_feed())),
             tokio::spawn(loops.keep("object-stores", move || objects.clone().move_contents())),
             tokio::spawn(loops.keep("services", move || self.clone().probe_services())),

@@ -14,11 +14,12 @@ use crate::shutdown;
 use crate::testing::wait_until;
 
 /// The loops of a node without peers. `memory` belongs to the process; traces and links are tested in their own crates.
-const KNOWN: [&str; 22] = [
+const KNOWN: [&str; 23] = [
     "carried-contents",
     "contents-check",
     "contents-sweep",
     "dead-letters",
+    "deadlines",
     "directories",
     "disk-probe",
     "divergence",

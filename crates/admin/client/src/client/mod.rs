@@ -8,7 +8,7 @@
 //! | `endpoints`, `resolver` | the nodes to use, and their addresses |
 //! | `calls` | accounts, routes, parameters and other plain calls |
 //! | `shared_routes` | shared routes, and the versions of all routes |
-//! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `files`, `queue`, `reports` | calls about that subject |
+//! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `expectations`, `files`, `queue`, `reports` | calls about that subject |
 
 mod access;
 mod acme;
@@ -19,6 +19,7 @@ mod certificates;
 mod cluster;
 mod endpoints;
 mod error;
+mod expectations;
 mod files;
 mod queue;
 mod reports;

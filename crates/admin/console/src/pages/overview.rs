@@ -48,6 +48,7 @@ struct OverviewPage {
     first_steps: Vec<FirstStep>,
     hides_first_steps: bool,
     now: Now,
+    expected: super::expected_files::ExpectedBlock,
     load: Load,
     latest: Latest,
 }
@@ -115,7 +116,8 @@ async fn show(visitor: Visitor, request: HttpRequest) -> Answer {
     let cookies = request.headers().get_all(COOKIE).filter_map(|value| value.to_str().ok());
     let hides_first_steps = cookies.flat_map(|line| line.split(';')).any(|cookie| cookie.trim() == FIRST_STEPS_HIDDEN);
     let (now, load) = (now(&visitor, &frame).await?, load(&visitor).await?);
-    Ok(page(&OverviewPage { frame, first_steps, hides_first_steps, now, load, latest: latest(&visitor).await? }))
+    let (expected, latest) = (super::expected_files::block(&visitor)?, latest(&visitor).await?);
+    Ok(page(&OverviewPage { frame, first_steps, hides_first_steps, now, expected, load, latest }))
 }
 
 #[derive(Deserialize)]

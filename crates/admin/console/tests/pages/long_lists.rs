@@ -87,6 +87,7 @@ async fn page_size_does_not_grow_with_the_list() {
         "/console/attention",
         "/console/search?q=9",
         "/console/schedules",
+        "/console/expected-files",
         "/console/routes/edit?account=partner-000000",
         "/console/queue",
         "/console/cluster",

@@ -278,6 +278,9 @@ fn user_of(state: &State, name: &IntegrationName) -> Option<String> {
     if let Some((holder, _)) = holders.find(|(_, settings)| settings.hold_until_scanned() == Some(name)) {
         return Some(format!("uploads of {holder} are held until it has scanned them"));
     }
+    if let Some(user) = super::expectations::user_of(state, name) {
+        return Some(user);
+    }
     let is_store =
         |row: &Integration| matches!(Service::of(row), Some(Service::Store(store)) if store.site == name.as_str());
     state.integrations.iter().find(|(_, row)| is_store(row)).map(|(store, _)| format!("the store {store} uses it"))

@@ -42,6 +42,7 @@ async fn metrics(admin: web::Data<Admin>, _: Read) -> Result<HttpResponse, ApiEr
     access(&mut registry, &admin, &view);
     lane_metrics::queue(&mut registry, &view.state);
     lane_metrics::lanes(&mut registry, &view.state);
+    super::deadlines::metrics(&mut registry, &view.state);
     links(&mut registry, &facts.peers());
     facts.register(&mut registry);
     let mut text = String::new();

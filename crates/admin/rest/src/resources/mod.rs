@@ -7,6 +7,7 @@
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_checks`, `site_probe`, `pgp_keys`, `mappings` | file processing |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_probe`, `mappings` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
+//! | `expectations`, `deadlines` | expected files |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
@@ -32,6 +33,7 @@ pub mod certificate_authorities;
 pub mod certificates;
 mod changes;
 pub mod cluster;
+pub mod deadlines;
 mod description;
 pub mod doctor;
 pub mod dry_run;
@@ -40,6 +42,7 @@ mod event_filter;
 pub mod event_operations;
 mod event_view;
 pub mod events;
+pub mod expectations;
 pub mod files;
 pub mod groups;
 mod health;
@@ -130,6 +133,8 @@ pub(crate) fn add(routes: &mut Routes) {
     shared_routes::add(routes);
     route_versions::add(routes);
     schedules::add(routes);
+    expectations::add(routes);
+    deadlines::add(routes);
     quarantine::add(routes);
     events::add(routes);
     lanes::add(routes);

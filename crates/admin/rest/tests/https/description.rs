@@ -98,7 +98,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 53] = [
+const FOR_DELEGATES: [&str; 54] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -132,6 +132,7 @@ const FOR_DELEGATES: [&str; 53] = [
     "listActivity",
     "listAdministratorCertificates",
     "listCauses",
+    "listDeadlines",
     "listEventIds",
     "listEvents",
     "listFiles",

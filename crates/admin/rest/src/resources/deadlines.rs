@@ -1,0 +1,175 @@
+//! `deadlines`: how each account stands with each of its expectations.
+
+use actix_web::web;
+use flotilla_api::{CountedFileView, DeadlineResultView, DeadlineView, DeadlinesQuery, Page, from_ms};
+use flotilla_model::{
+    AccountName, CountedFile, Deadline, DeadlineState, DeadlineWatch, Expectation, ExpectationKey, ExpectationOwner,
+    State,
+};
+use prometheus_client::encoding::EncodeLabelSet;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::Gauge;
+use prometheus_client::registry::Registry;
+
+use super::expectations::{page_of, part_of};
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::listing::{Found, Part, SortKey, select};
+use crate::server::{ReadOf, now_ms};
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Routes);
+    routes
+        .get("/deadlines", list)
+        .named("listDeadlines", "The states of expected files")
+        .explained("One item for each account and each expectation that applies to it, ordered by account.");
+}
+
+/// One account and one of its expectations.
+struct DeadlineRow<'a> {
+    account: &'a AccountName,
+    key: &'a ExpectationKey,
+    expectation: &'a Expectation,
+    watch: Option<&'a DeadlineWatch>,
+    shown: Option<&'a Deadline>,
+}
+
+impl DeadlineRow<'_> {
+    fn state(&self) -> &'static str {
+        match self.shown {
+            _ if self.expectation.is_paused => DeadlineView::PAUSED,
+            Some(deadline) => deadline.state.name(),
+            None => DeadlineState::Waiting.name(),
+        }
+    }
+
+    fn group(&self) -> Option<&str> {
+        if let ExpectationOwner::Group(group) = &self.key.owner { Some(group.as_str()) } else { None }
+    }
+
+    fn due_ms(&self) -> u64 {
+        self.shown.map_or(u64::MAX, |deadline| deadline.times.due_ms)
+    }
+
+    /// The position of the state in [`DeadlineView::states`].
+    fn urgency(&self) -> usize {
+        DeadlineView::states().position(|name| name == self.state()).unwrap_or_default()
+    }
+}
+
+fn rows<'a>(state: &'a State, is_wanted: impl Fn(&AccountName) -> bool) -> impl Iterator<Item = DeadlineRow<'a>> {
+    let (now_ms, most) = (now_ms(), if state.expectations.is_empty() { 0 } else { usize::MAX });
+    let accounts = state.accounts.iter().take(most).map(|(account, _)| account);
+    accounts.filter(move |account| is_wanted(account)).flat_map(move |account| {
+        state.expectations_for(account).map(move |(key, expectation)| {
+            let watch = state.deadline_watch(&(account.clone(), key.clone()), expectation);
+            DeadlineRow { account, key, expectation, watch, shown: watch.and_then(|watch| watch.shown(now_ms)) }
+        })
+    })
+}
+
+pub async fn list(
+    admin: web::Data<Admin>,
+    reader: ReadOf,
+    query: web::Query<DeadlinesQuery>,
+) -> Result<web::Json<Page<DeadlineView>>, ApiError> {
+    let part = part_of(query.cursor, query.limit)?;
+    Ok(page_of(&part, search(&admin, &reader, (&query, ""), &part)?))
+}
+
+/// Returns a range of the matching rows, and their number. `text` is a part of the account's or the expectation's name.
+pub fn search(
+    admin: &Admin,
+    ReadOf(scope): &ReadOf,
+    (query, text): (&DeadlinesQuery, &str),
+    part: &Part,
+) -> Result<Found<DeadlineView>, ApiError> {
+    if query.state.as_deref().is_some_and(|wanted| !DeadlineView::states().any(|name| name == wanted)) {
+        let names: Vec<_> = DeadlineView::states().collect();
+        return Err(ApiError::invalid("state", format!("the state must be one of {}", names.join(", "))));
+    }
+    let (state, text) = (admin.view().state, text.trim().to_lowercase());
+    let is = |wanted: &Option<String>, value: Option<&str>| wanted.is_none() || wanted.as_deref() == value;
+    let has_text = |name: &str| text.is_empty() || name.to_lowercase().contains(&text);
+    let all = rows(&state, |account| scope.covers(account) && is(&query.account, Some(account.as_str())));
+    let matching = all.filter(|row| {
+        is(&query.group, row.group())
+            && is(&query.name, Some(row.key.name.as_str()))
+            && is(&query.state, Some(row.state()))
+            && (has_text(row.account.as_str()) || has_text(row.key.name.as_str()))
+    });
+    let found = select(matching, part, |row, column| match column {
+        "name" => SortKey::Text(row.key.name.as_str()),
+        "due" => SortKey::Number(row.due_ms()),
+        // Within one state, the earliest deadline comes first. Times in milliseconds need fewer than 56 bits.
+        "state" => SortKey::Number(((row.urgency() as u64) << 56) | (row.due_ms() & (u64::MAX >> 8))),
+        _ => SortKey::Text(row.account.as_str()),
+    });
+    Ok(found.map(|row| describe(&state, &row)))
+}
+
+fn count<'a>(rows: impl Iterator<Item = DeadlineRow<'a>>) -> Vec<(&'static str, u64)> {
+    let mut counts: Vec<_> = DeadlineView::states().map(|name| (name, 0)).collect();
+    rows.for_each(|row| counts[row.urgency()].1 += 1);
+    counts
+}
+
+/// The number of rows in each state, the most urgent first.
+pub fn counts(admin: &Admin, ReadOf(scope): &ReadOf) -> Vec<(&'static str, u64)> {
+    let state = admin.view().state;
+    count(rows(&state, |account| scope.covers(account)))
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
+struct DeadlineLabels {
+    state: &'static str,
+}
+
+pub(super) fn metrics(registry: &mut Registry, state: &State) {
+    let family = Family::<DeadlineLabels, Gauge>::default();
+    for (state, count) in count(rows(state, |_| true)) {
+        family.get_or_create(&DeadlineLabels { state }).set(super::metrics::clamp(count));
+    }
+    registry.register("deadlines", "Expectations of accounts, by the state of their deadline", family);
+}
+
+fn describe(state: &State, row: &DeadlineRow<'_>) -> DeadlineView {
+    let (times, mail) = (row.shown.map(|shown| shown.times), row.shown.and_then(|shown| shown.mail.as_ref()));
+    let next = row.watch.and_then(|watch| watch.next.as_ref());
+    let results = row.watch.into_iter().flat_map(|watch| {
+        let passed = watch.passed.iter().map(|passed| (passed.times.due_ms, passed.state));
+        passed.chain(watch.earlier.iter().rev().copied())
+    });
+    let file = |file: &CountedFile| CountedFileView {
+        path: file.path.to_string(),
+        size_bytes: file.length,
+        at: from_ms(file.at_ms),
+        transfer: file.transfer.map(|transfer| transfer.0),
+    };
+    let of_mail = mail.and_then(|mail| match mail {
+        Err(reason) => Some(format!("no mail was sent: {reason}")),
+        Ok(id) => state.reason_of(state.events.get(id)?).map(|reason| format!("the mail has not been sent: {reason}")),
+    });
+    let has_ended = next.is_none() && row.watch.is_some_and(|watch| watch.versions.0 == row.expectation.version);
+    DeadlineView {
+        account: row.account.to_string(),
+        name: row.key.name.to_string(),
+        group: row.group().map(str::to_owned),
+        summary: flotilla_routes::expectation_summary(row.expectation),
+        state: row.state().to_owned(),
+        due_at: times.map(|times| from_ms(times.due_ms)),
+        opens_at: times.map(|times| from_ms(times.opens_ms)),
+        closes_at: times.map(|times| from_ms(times.closes_ms)),
+        needed: row.shown.map_or(row.expectation.files.count, |shown| shown.needed),
+        files: row.shown.iter().flat_map(|shown| &shown.files).map(file).collect(),
+        mail_event: mail.and_then(|mail| mail.as_ref().ok()).map(|event| event.0),
+        next_due_at: next.map(|next| from_ms(next.times.due_ms)),
+        results: results
+            .map(|(due_ms, result)| DeadlineResultView { due_at: from_ms(due_ms), state: result.name().to_owned() })
+            .collect(),
+        problem: flotilla_routes::expectation_problem(state, row.expectation)
+            .or(of_mail)
+            .or_else(|| has_ended.then(|| "there is no further deadline".to_owned())),
+    }
+}

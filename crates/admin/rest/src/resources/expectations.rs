@@ -1,0 +1,135 @@
+//! `expectations`: the files that must arrive or leave by a deadline. Their states are in `deadlines`.
+
+use actix_web::web;
+use flotilla_api::{Done, ExpectationOwnerQuery, ExpectationSettings, ExpectationView, ExpectationsQuery, Page};
+use flotilla_model::{Command, Expectation, ExpectationKey, ExpectationOwner, IntegrationName, NameError, State};
+use flotilla_routes::{expectation_of, expectation_problem, expectation_settings, expectation_summary};
+
+use super::{changed, done, page_size, typed_name};
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::listing::{Found, Part, SortKey, select};
+use crate::problems::Code;
+use crate::server::{Administer, Body, IfMatch, Precondition, Read, Tagged, Versioned, now_ms};
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Routes);
+    routes.get("/expectations", list).named("listExpectations", "The expected files of accounts and groups");
+    routes.get("/expectations/{name}", show).named("getExpectation", "One expectation of an account or a group");
+    routes
+        .put("/expectations/{name}", put)
+        .named("putExpectation", "Creates or replaces an expectation")
+        .explained("Files that were counted for the next deadline keep counting if they match the new settings.")
+        .refuses(&[Code::WrongState]);
+    routes.delete("/expectations/{name}", remove).named("deleteExpectation", "Removes an expectation");
+}
+
+/// The rows that a cursor and a limit select. The cursor is the number of rows before the page.
+pub(super) fn part_of(cursor: Option<u64>, limit: Option<usize>) -> Result<Part, ApiError> {
+    let skip = usize::try_from(cursor.unwrap_or(0)).unwrap_or(usize::MAX);
+    Ok(Part { skip, ..Part::first(page_size(limit)?) })
+}
+
+pub(super) fn page_of<T>(part: &Part, found: Found<T>) -> web::Json<Page<T>> {
+    let end = part.skip.saturating_add(part.take);
+    web::Json(Page { items: found.items, next_cursor: (end < found.total).then_some(end as u64) })
+}
+
+fn owner_of(account: Option<&str>, group: Option<&str>) -> Result<Option<ExpectationOwner>, ApiError> {
+    let invalid = |field: &'static str| move |error: NameError| ApiError::invalid(field, error.to_string());
+    match (account, group) {
+        (None, None) => Ok(None),
+        (Some(account), None) => Ok(Some(ExpectationOwner::Account(account.parse().map_err(invalid("account"))?))),
+        (None, Some(group)) => Ok(Some(ExpectationOwner::Group(group.parse().map_err(invalid("group"))?))),
+        (Some(_), Some(_)) => Err(ApiError::invalid("group", "name either an account or a group, not both")),
+    }
+}
+
+fn key_of(name: &str, owner: &ExpectationOwnerQuery) -> Result<ExpectationKey, ApiError> {
+    let owner = owner_of(owner.account.as_deref(), owner.group.as_deref())?;
+    let owner =
+        owner.ok_or_else(|| ApiError::invalid("account", "name the account or the group of the expectation"))?;
+    Ok(ExpectationKey { owner, name: typed_name(name)? })
+}
+
+pub async fn list(
+    admin: web::Data<Admin>,
+    _: Read,
+    query: web::Query<ExpectationsQuery>,
+) -> Result<web::Json<Page<ExpectationView>>, ApiError> {
+    let (state, part) = (admin.view().state, part_of(query.cursor, query.limit)?);
+    let owner = owner_of(query.account.as_deref(), query.group.as_deref())?;
+    let rows = state.expectations.iter().filter(|(key, _)| owner.as_ref().is_none_or(|owner| *owner == key.owner));
+    let found = select(rows, &part, |(key, _), _| SortKey::Text(key.name.as_str()));
+    Ok(page_of(&part, found.map(|(key, row)| describe(&state, key, row))))
+}
+
+pub async fn show(
+    admin: web::Data<Admin>,
+    _: Read,
+    name: web::Path<String>,
+    owner: web::Query<ExpectationOwnerQuery>,
+) -> Result<Tagged<ExpectationView>, ApiError> {
+    let (key, state) = (key_of(&name, &owner)?, admin.view().state);
+    let row =
+        state.expectations.get(&key).ok_or_else(|| ApiError::not_found(format!("there is no expectation {key}")))?;
+    Ok(Tagged { version: row.version, document: describe(&state, &key, row) })
+}
+
+pub async fn put(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    name: web::Path<String>,
+    owner: web::Query<ExpectationOwnerQuery>,
+    Precondition(expected_version): Precondition,
+    Body(settings): Body<ExpectationSettings>,
+) -> Result<Versioned<Done>, ApiError> {
+    let key = key_of(&name, &owner)?;
+    let expectation = Box::new(checked(&admin.fresh_view().await?.state, &settings)?);
+    let command = Command::PutExpectation { key, expectation, expected_version, now_ms: now_ms() };
+    Ok(changed(&admin.change(&caller, command).await?))
+}
+
+/// Checks the settings, and builds the row.
+fn checked(state: &State, settings: &ExpectationSettings) -> Result<Expectation, ApiError> {
+    for address in &settings.to {
+        flotilla_mail::check_address(address).map_err(|error| ApiError::invalid("to", error))?;
+    }
+    Ok(expectation_of(state, settings, now_ms())?)
+}
+
+pub async fn remove(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    name: web::Path<String>,
+    owner: web::Query<ExpectationOwnerQuery>,
+    IfMatch(expected_version): IfMatch,
+) -> Result<web::Json<Done>, ApiError> {
+    let command = Command::RemoveExpectation { key: key_of(&name, &owner)?, expected_version };
+    Ok(done(&admin.change(&caller, command).await?))
+}
+
+/// Names an expectation that needs the mail server or calendar.
+pub(super) fn user_of(state: &State, name: &IntegrationName) -> Option<String> {
+    let needs = |row: &Expectation| {
+        row.rule.calendar.as_ref() == Some(name) || row.mail.as_ref().is_some_and(|mail| mail.server == *name)
+    };
+    state.expectations.iter().find(|(_, row)| needs(row)).map(|(key, _)| format!("the expectation {key} uses it"))
+}
+
+fn describe(state: &State, key: &ExpectationKey, row: &Expectation) -> ExpectationView {
+    let (account, group) = match &key.owner {
+        ExpectationOwner::Account(account) => (Some(account.to_string()), None),
+        ExpectationOwner::Group(group) => (None, Some(group.to_string())),
+    };
+    ExpectationView {
+        name: key.name.to_string(),
+        account,
+        group,
+        settings: expectation_settings(row),
+        summary: expectation_summary(row),
+        problem: expectation_problem(state, row),
+        version: row.version,
+    }
+}

@@ -1,0 +1,198 @@
+//! Turns the rules of expectations into instants, and finds the deadlines that the primary has to advance.
+
+use std::collections::BTreeMap;
+
+use flotilla_api::Service;
+use flotilla_api::settings::SettingError;
+use flotilla_model::{
+    AccountName, Command, DeadlinePlan, DeadlineRule, DeadlineTimes, DeadlineWatch, Expectation, ExpectationKey,
+    NodeId, State,
+};
+use flotilla_timetable::{Holidays, Timetable, Zone};
+
+use crate::schedule::zone;
+
+/// How long files count as late for a deadline that has no successor.
+const LATE_FOR_LAST_MS: u64 = 86_400_000;
+const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
+
+/// Reads `mon-fri` or `sat,sun`, and lists each day. A range may wrap around, as `sun-thu` does.
+fn weekdays(text: &str) -> Option<String> {
+    let number = |day: &str| WEEKDAYS.iter().position(|name| name.eq_ignore_ascii_case(day.trim()));
+    let mut days = Vec::new();
+    for part in text.split(',') {
+        let (first, last) = part.split_once('-').unwrap_or((part, part));
+        let (first, last) = (number(first)?, number(last)?);
+        days.extend((0..=(last + 7 - first) % 7).map(|step| WEEKDAYS[(first + step) % 7]));
+    }
+    Some(days.join(","))
+}
+
+fn clock_time(text: &str) -> Option<(u8, u8)> {
+    let (hour, minute) = text.split_once(':').filter(|(_, minute)| minute.len() == 2)?;
+    Some((hour.parse().ok()?, minute.parse().ok()?)).filter(|(hour, minute)| *hour < 24 && *minute < 60)
+}
+
+fn cron_line(rule: &DeadlineRule) -> Result<String, SettingError> {
+    match (&rule.by, &rule.days, &rule.cron) {
+        (Some(by), days, None) => {
+            let invalid = || SettingError::new("by", format!("{by:?} is not a time from 00:00 to 23:59"));
+            let (hour, minute) = clock_time(by).ok_or_else(invalid)?;
+            let days = days.as_deref().map_or_else(|| Some("*".to_owned()), weekdays);
+            let days = days.ok_or_else(|| SettingError::new("days", "write weekdays such as mon-fri or mon,thu"))?;
+            Ok(format!("{minute} {hour} * * {days}"))
+        }
+        (None, None, Some(line)) => Ok(line.clone()),
+        (None, Some(_), Some(_)) => Err(SettingError::new("days", "a cron line has its own weekdays")),
+        _ => Err(SettingError::new("by", "an expectation needs either a clock time or a cron line")),
+    }
+}
+
+pub(crate) fn holidays(state: &State, rule: &DeadlineRule) -> Result<Holidays, SettingError> {
+    let Some(name) = &rule.calendar else { return Ok(Holidays::default()) };
+    let Some(Service::Calendar(calendar)) = state.integrations.get(name).and_then(Service::of) else {
+        return Err(SettingError::new("calendar", format!("there is no calendar {name}")));
+    };
+    Holidays::parse(&calendar.holidays).map_err(|error| SettingError::new("calendar", error))
+}
+
+pub(crate) fn timetable(rule: &DeadlineRule, zone: Zone, holidays: Holidays) -> Result<Timetable, SettingError> {
+    let field = if rule.cron.is_some() { "cron" } else { "by" };
+    Timetable::cron(&cron_line(rule)?, zone, holidays).map_err(|error| SettingError::new(field, error))
+}
+
+/// The first deadline after `after_ms`.
+fn times_after(timetable: &Timetable, rule: &DeadlineRule, after_ms: u64) -> Option<DeadlineTimes> {
+    let due_ms = timetable.next_after(after_ms)?;
+    let gap_ms = timetable.next_after(due_ms).map(|next_ms| next_ms - due_ms);
+    let late_for_ms = rule.late_for_ms.unwrap_or(gap_ms.map_or(LATE_FOR_LAST_MS, |gap_ms| gap_ms / 2));
+    // Once the next deadline's window has opened, a file belongs to that deadline.
+    let room_ms = gap_ms.map_or(u64::MAX, |gap_ms| gap_ms.saturating_sub(rule.opens_before_ms.unwrap_or(0)));
+    Some(DeadlineTimes {
+        opens_ms: rule.opens_before_ms.map_or(0, |before_ms| due_ms.saturating_sub(before_ms)),
+        at_risk_ms: rule.warn_before_ms.map(|before_ms| due_ms.saturating_sub(before_ms)),
+        due_ms,
+        closes_ms: due_ms.saturating_add(late_for_ms.min(room_ms)),
+    })
+}
+
+/// Plans deadlines. Thousands of expectations usually share a few rules, so parsed zones and timetables are cached.
+#[derive(Default)]
+pub struct DeadlinePlanner {
+    /// The digests of the expectations and the integrations for which `timetables` is valid.
+    digests: (u64, u64),
+    zones: BTreeMap<Option<String>, Option<Zone>>,
+    /// By cron line, time zone and version of the calendar.
+    timetables: BTreeMap<(String, Option<String>, u64), Option<Timetable>>,
+}
+
+impl DeadlinePlanner {
+    /// Up to `most` commands that bring the deadlines up to date. The `nodes` take turns sending mail.
+    pub fn commands(&mut self, state: &State, nodes: &[NodeId], now_ms: u64, most: usize) -> Vec<Command> {
+        let digests = (state.expectations.digest(), state.integrations.digest());
+        if self.digests != digests {
+            self.digests = digests;
+            self.timetables.clear();
+        }
+        let watched = state.accounts.iter().flat_map(|(account, _)| {
+            let rows = state.expectations_for(account).filter(|(_, row)| !row.is_paused);
+            rows.map(move |(key, row)| (account, key, row))
+        });
+        let changed = watched.filter_map(|(account, key, row)| {
+            let watch = state.deadline_watch(&(account.clone(), key.clone()), row);
+            let plan = self.plan(state, row, watch, now_ms);
+            (plan.is_some() || watch.is_some_and(|watch| watch.needs_judging(now_ms))).then_some((account, key, plan))
+        });
+        let void = state.deadline_watches.iter().filter(|(key, _)| state.watched_expectation(key).is_none());
+        let void = void.map(|((account, key), _)| (account, key, None));
+        let command = |((account, key, plan), node): ((&AccountName, &ExpectationKey, _), &NodeId)| {
+            Command::AdvanceDeadlines { account: account.clone(), key: key.clone(), plan, node: *node, now_ms }
+        };
+        changed.chain(void).zip(nodes.iter().cycle()).take(most).map(command).collect()
+    }
+
+    fn plan(
+        &mut self,
+        state: &State,
+        expectation: &Expectation,
+        watch: Option<&DeadlineWatch>,
+        now_ms: u64,
+    ) -> Option<DeadlinePlan> {
+        let rule = &expectation.rule;
+        let calendar = rule.calendar.as_ref().and_then(|name| state.integrations.get(name));
+        let versions = (expectation.version, calendar.map_or(0, |row| row.version));
+        let unchanged = watch.filter(|watch| watch.versions == versions);
+        if unchanged.is_some_and(|watch| watch.next.as_ref().is_some_and(|next| next.times.due_ms >= now_ms)) {
+            return None;
+        }
+        let after_ms = watch.map_or(0, |watch| watch.passed_ms(now_ms));
+        // An unchanged rule continues without a gap, even after an outage. A new one makes no demands on the past.
+        let from_ms = if unchanged.is_some() && after_ms > 0 { after_ms } else { after_ms.max(now_ms) };
+        let times = self.timetable(state, rule, versions.1).and_then(|table| times_after(table, rule, from_ms));
+        (unchanged.is_none() || times.is_some()).then_some(DeadlinePlan { versions, after_ms, times })
+    }
+
+    fn timetable(&mut self, state: &State, rule: &DeadlineRule, calendar_version: u64) -> Option<&Timetable> {
+        let Self { zones, timetables, .. } = self;
+        let key = (cron_line(rule).ok()?, rule.time_zone.clone(), calendar_version);
+        let parse = || {
+            let known = zones.entry(rule.time_zone.clone()).or_insert_with(|| zone(rule.time_zone.as_deref()).ok());
+            // Without its calendar, the rule also applies on holidays: a false alarm is better than none.
+            timetable(rule, known.clone()?, holidays(state, rule).unwrap_or_default()).ok()
+        };
+        timetables.entry(key).or_insert_with(parse).as_ref()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const HOUR: u64 = 3_600_000;
+
+    fn at(text: &str) -> u64 {
+        text.parse::<jiff::Timestamp>().unwrap().as_millisecond() as u64
+    }
+
+    fn rule(by: &str, days: &str) -> DeadlineRule {
+        DeadlineRule { by: Some(by.to_owned()), days: Some(days.to_owned()), ..DeadlineRule::default() }
+    }
+
+    fn times(rule: &DeadlineRule, after: &str) -> DeadlineTimes {
+        let holidays = Holidays::parse(&["2027-01-18".to_owned()]).unwrap();
+        let table = timetable(rule, Zone::parse("Europe/Berlin").unwrap(), holidays).unwrap();
+        times_after(&table, rule, at(after)).unwrap()
+    }
+
+    #[test]
+    fn deadlines_follow_weekdays_holidays_and_daylight_saving_time() {
+        for (by, days, after, due) in [
+            ("06:00", "mon-fri", "2027-01-08T05:00:00Z", "2027-01-11T05:00:00Z"),
+            ("6:00", "Mon-Fri", "2027-01-15T05:00:00Z", "2027-01-19T05:00:00Z"),
+            ("06:00", "sun-thu", "2027-01-07T05:00:00Z", "2027-01-10T05:00:00Z"),
+            // The clock skips 02:30 in March, and shows it twice in October.
+            ("02:30", "sun", "2027-03-27T00:00:00Z", "2027-03-28T01:00:00Z"),
+            ("02:30", "sun", "2027-10-30T00:00:00Z", "2027-10-31T00:30:00Z"),
+            ("02:30", "sun", "2027-10-31T00:30:00Z", "2027-11-07T01:30:00Z"),
+        ] {
+            assert_eq!(times(&rule(by, days), after).due_ms, at(due), "{by} {days} after {after}");
+        }
+        for (by, days) in [("24:00", "mon"), ("6", "mon"), ("06:0", "mon"), ("06:00", "1-5"), ("06:00", "mon,")] {
+            assert!(cron_line(&rule(by, days)).is_err(), "{by} {days}");
+        }
+    }
+
+    #[test]
+    fn files_count_as_late_only_until_the_next_window_opens() {
+        for (opens_before, late_for, hours) in [(None, None, 12), (None, Some(2), 2), (Some(20), Some(9), 4)] {
+            let ms = |hours: Option<u64>| hours.map(|hours| hours * HOUR);
+            let rule = DeadlineRule {
+                opens_before_ms: ms(opens_before),
+                late_for_ms: ms(late_for),
+                ..rule("06:00", "mon-sun")
+            };
+            let times = times(&rule, "2027-01-05T00:00:00Z");
+            assert_eq!(times.closes_ms - times.due_ms, hours * HOUR);
+        }
+    }
+}

@@ -1,0 +1,241 @@
+//! Checks the settings of an expectation, and converts them to and from the stored row.
+
+use flotilla_api::ExpectationSettings;
+use flotilla_api::settings::SettingError;
+use flotilla_model::{
+    DeadlineMail, DeadlineRule, DeadlineState, Expectation, ExpectationKind, ExpectedFiles, FilePath, Integration,
+    IntegrationName, State,
+};
+use flotilla_timetable::CronAmbiguity;
+
+use crate::deadlines::{holidays, timetable};
+use crate::schedule::zone;
+
+const SPAN_MAX_S: u64 = 366 * 86_400;
+const USUAL_MAILS: [DeadlineState; 3] = [DeadlineState::AtRisk, DeadlineState::Missing, DeadlineState::Late];
+
+/// Why a pattern would not match what its author means.
+fn pattern_problem(pattern: &str) -> Option<&'static str> {
+    let is_list = pattern.contains([';', '|'])
+        || pattern.contains(",*")
+        || (pattern.contains(" *") && (pattern.starts_with('*') || pattern.contains(", *")));
+    if pattern.is_empty() || pattern.trim() != pattern || pattern.len() > FilePath::MAX_COMPONENT_LENGTH {
+        Some("must have 1 to 255 bytes, and no space at either end")
+    } else if is_list {
+        Some(
+            "looks like several patterns: give each one separately, or write ? for a separator that is part of the name",
+        )
+    } else if pattern.contains(['/', '\\']) || pattern.contains(char::is_control) {
+        Some("must be a name without a folder")
+    } else if pattern.contains(['[', '{']) {
+        Some("has a bracket, but only * and ? are special: write ? for any one character")
+    } else {
+        None
+    }
+}
+
+fn files_of(state: &State, settings: &ExpectationSettings) -> Result<ExpectedFiles, SettingError> {
+    let ExpectationSettings { min_bytes, max_bytes, .. } = *settings;
+    let (kind, count) = (ExpectationKind::from(settings.kind), settings.count.unwrap_or(1));
+    let folder = settings.folder.as_deref().unwrap_or_default().trim_matches('/');
+    if folder.contains(['*', '?']) {
+        return Err(SettingError::new("folder", "a folder cannot be a pattern; its subfolders count as well"));
+    }
+    if !folder.is_empty() {
+        FilePath::parse(folder).map_err(|error| SettingError::new("folder", error))?;
+    }
+    for name in &settings.names {
+        let is_temporary = kind == ExpectationKind::Arrive && state.temporary_names().contain(name);
+        let temporary =
+            is_temporary.then_some("is a temporary name (Files.temporaryNames), and such files never count");
+        if let Some(problem) = pattern_problem(name).or(temporary) {
+            return Err(SettingError::new("names", format!("{name:?} {problem}")));
+        }
+    }
+    if !(1..=ExpectedFiles::COUNT_MAX).contains(&count) {
+        return Err(SettingError::new("count", format!("expect 1 to {} files", ExpectedFiles::COUNT_MAX)));
+    }
+    let has_wildcard = settings.names.iter().any(|name| name.contains(['*', '?']));
+    if !has_wildcard && (1..count as usize).contains(&settings.names.len()) {
+        return Err(SettingError::new("count", "files with the same name count once: use a pattern with * or ?"));
+    }
+    if max_bytes.is_some_and(|most| most < min_bytes.unwrap_or(1)) {
+        return Err(SettingError::new("max_bytes", "the maximum size is below the minimum, which is 1 by default"));
+    }
+    Ok(ExpectedFiles { kind, folder: folder.to_owned(), names: settings.names.clone(), count, min_bytes, max_bytes })
+}
+
+fn integration(field: &str, name: &str) -> Result<IntegrationName, SettingError> {
+    IntegrationName::parse(name).map_err(|error| SettingError::new(field, error))
+}
+
+fn rule_of(state: &State, settings: &ExpectationSettings, now_ms: u64) -> Result<DeadlineRule, SettingError> {
+    let span = |field, seconds: Option<u64>, least: u64| match seconds {
+        Some(seconds) if !(least..=SPAN_MAX_S).contains(&seconds) => {
+            Err(SettingError::new(field, format!("the time must be between {least} s and 366 days")))
+        }
+        seconds => Ok(seconds.map(|seconds| seconds * 1000)),
+    };
+    let rule = DeadlineRule {
+        by: settings.by.clone(),
+        days: settings.days.clone(),
+        cron: settings.cron.clone(),
+        time_zone: settings.time_zone.clone(),
+        calendar: settings.calendar.as_deref().map(|name| integration("calendar", name)).transpose()?,
+        opens_before_ms: span("opens_before_s", settings.opens_before_s, 1)?,
+        warn_before_ms: span("warn_before_s", settings.warn_before_s, 1)?,
+        late_for_ms: span("late_for_s", settings.late_for_s, 0)?,
+    };
+    let table = timetable(&rule, zone(rule.time_zone.as_deref())?, holidays(state, &rule)?)?;
+    if let Some(ambiguity) = rule.cron.as_deref().and_then(CronAmbiguity::of) {
+        return Err(SettingError::new("cron", ambiguity.advice));
+    }
+    if table.next_after(now_ms).is_none() && !settings.paused {
+        return Err(SettingError::new("cron", "all times in this line are in the past; check its years"));
+    }
+    if rule.warn_before_ms.zip(rule.opens_before_ms).is_some_and(|(warn, opens)| warn >= opens) {
+        return Err(SettingError::new("warn_before_s", "the warning would come before any file can count"));
+    }
+    Ok(rule)
+}
+
+fn has_mail_server(state: &State, name: &IntegrationName) -> bool {
+    state.integrations.get(name).is_some_and(|row| row.kind == Integration::MAIL)
+}
+
+fn mail_of(state: &State, settings: &ExpectationSettings) -> Result<Option<DeadlineMail>, SettingError> {
+    let Some(name) = &settings.mail else {
+        let is_silent = settings.to.is_empty() && settings.mail_on.is_empty();
+        return if is_silent { Ok(None) } else { Err(SettingError::new("mail", "name the mail server")) };
+    };
+    let server = integration("mail", name)?;
+    if !has_mail_server(state, &server) {
+        return Err(SettingError::new(
+            "mail",
+            format!("there is no mail server {name}: add it under integrations first"),
+        ));
+    }
+    if settings.to.is_empty() {
+        return Err(SettingError::new("to", "name at least one address"));
+    }
+    let parse = |text: &String| {
+        let found = DeadlineState::ALL.into_iter().find(|one| *one != DeadlineState::Waiting && one.name() == text);
+        found.ok_or_else(|| SettingError::new("mail_on", format!("{text:?} is none of at-risk, missing, late and met")))
+    };
+    let on: Vec<_> = settings.mail_on.iter().map(parse).collect::<Result<_, _>>()?;
+    if on.contains(&DeadlineState::AtRisk) && settings.warn_before_s.is_none() {
+        return Err(SettingError::new("warn_before_s", "a mail for at-risk needs the time of the warning"));
+    }
+    Ok(Some(DeadlineMail {
+        server,
+        to: settings.to.clone(),
+        on: if on.is_empty() { USUAL_MAILS.to_vec() } else { on },
+    }))
+}
+
+/// Checks everything except the form of the mail addresses, and builds the row.
+pub fn expectation_of(state: &State, settings: &ExpectationSettings, now_ms: u64) -> Result<Expectation, SettingError> {
+    Ok(Expectation {
+        files: files_of(state, settings)?,
+        rule: rule_of(state, settings, now_ms)?,
+        mail: mail_of(state, settings)?,
+        is_paused: settings.paused,
+        ..Expectation::default()
+    })
+}
+
+/// The settings from which [`expectation_of`] builds the same row. Defaults are left out.
+pub fn expectation_settings(expectation: &Expectation) -> ExpectationSettings {
+    let Expectation { files, rule, mail, .. } = expectation.clone();
+    let seconds = |ms: Option<u64>| ms.map(|ms| ms / 1000);
+    let on = mail.iter().filter(|mail| mail.on != USUAL_MAILS).flat_map(|mail| &mail.on);
+    ExpectationSettings {
+        kind: files.kind.into(),
+        folder: Some(files.folder).filter(|folder| !folder.is_empty()),
+        names: files.names,
+        count: Some(files.count).filter(|count| *count != 1),
+        min_bytes: files.min_bytes,
+        max_bytes: files.max_bytes,
+        by: rule.by,
+        days: rule.days,
+        cron: rule.cron,
+        time_zone: rule.time_zone,
+        calendar: rule.calendar.map(|name| name.to_string()),
+        opens_before_s: seconds(rule.opens_before_ms),
+        warn_before_s: seconds(rule.warn_before_ms),
+        late_for_s: seconds(rule.late_for_ms),
+        mail_on: on.map(|state| state.name().to_owned()).collect(),
+        mail: mail.as_ref().map(|mail| mail.server.to_string()),
+        to: mail.map(|mail| mail.to).unwrap_or_default(),
+        paused: expectation.is_paused,
+    }
+}
+
+/// Such as `1 file *.csv in /in must arrive by 06:00 mon-fri (Europe/Berlin)`.
+pub fn expectation_summary(expectation: &Expectation) -> String {
+    let rule = &expectation.rule;
+    let when = match (&rule.by, &rule.cron) {
+        (Some(by), _) => format!("{by} {}", rule.days.as_deref().unwrap_or("daily")),
+        (None, line) => format!("the times of '{}'", line.as_deref().unwrap_or_default()),
+    };
+    let holidays = rule.calendar.as_ref().map(|name| format!(", except on the holidays of {name}")).unwrap_or_default();
+    format!("{} by {when} ({}){holidays}", expectation.files.in_words(), rule.time_zone.as_deref().unwrap_or("UTC"))
+}
+
+/// Names an integration that the expectation needs and that is gone.
+pub fn expectation_problem(state: &State, expectation: &Expectation) -> Option<String> {
+    let lost = expectation.mail.as_ref().filter(|mail| !has_mail_server(state, &mail.server));
+    let of_mail = lost.map(|mail| format!("there is no mail server {}, so each mail fails", mail.server));
+    let of_calendar = || holidays(state, &expectation.rule).err();
+    of_mail.or_else(|| of_calendar().map(|error| format!("{}, so holidays have deadlines too", error.message)))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    fn checked(mut settings: Value) -> Result<(ExpectationSettings, Expectation), SettingError> {
+        if settings.get("cron").is_none() {
+            settings["by"] = "06:00".into();
+        }
+        let settings = serde_json::from_value(settings).unwrap();
+        expectation_of(&State::default(), &settings, 1_800_000_000_000).map(|row| (settings, row))
+    }
+
+    #[test]
+    fn settings_that_could_never_work_are_refused() {
+        for (settings, field) in [
+            (json!({ "names": ["*.csv; *.xml"] }), "names"),
+            (json!({ "names": ["*.csv,*.xml"] }), "names"),
+            (json!({ "names": ["*.csv *.xml"] }), "names"),
+            (json!({ "names": ["in/*.csv"] }), "names"),
+            (json!({ "names": ["pay-{date}.csv"] }), "names"),
+            (json!({ "names": ["*.tmp"] }), "names"),
+            (json!({ "names": ["pay.csv"], "count": 2 }), "count"),
+            (json!({ "count": 0 }), "count"),
+            (json!({ "folder": "in/../out" }), "folder"),
+            (json!({ "min_bytes": 9, "max_bytes": 8 }), "max_bytes"),
+            (json!({ "time_zone": "Mars" }), "time_zone"),
+            (json!({ "calendar": "bank" }), "calendar"),
+            (json!({ "cron": "0 6 * * *", "days": "mon" }), "days"),
+            (json!({ "cron": "0 0 6 1 1 * 2020" }), "cron"),
+            (json!({ "late_for_s": u64::MAX }), "late_for_s"),
+            (json!({ "warn_before_s": 60, "opens_before_s": 60 }), "warn_before_s"),
+            (json!({ "to": ["ops@example.com"] }), "mail"),
+            (json!({ "mail": "smtp", "to": ["ops@example.com"] }), "mail"),
+        ] {
+            assert_eq!(checked(settings.clone()).unwrap_err().field, field, "{settings}");
+        }
+    }
+
+    #[test]
+    fn settings_are_read_back_as_they_were_given() {
+        let given =
+            json!({ "folder": "in", "names": ["Report *.csv"], "count": 2, "days": "mon-fri", "late_for_s": 0 });
+        let (settings, row) = checked(given).unwrap();
+        assert_eq!(expectation_settings(&row), settings);
+        assert_eq!(expectation_summary(&row), "2 files Report *.csv in /in must arrive by 06:00 mon-fri (UTC)");
+    }
+}

@@ -1,0 +1,293 @@
+//! `flotilla expect`
+
+use anyhow::Result;
+use clap::{ArgGroup, Args, Subcommand};
+use flotilla_api::{
+    DeadlineView, DeadlinesQuery, ExpectationOwnerQuery, ExpectationSettings, ExpectationView, ExpectationsQuery,
+    ExpectedMove,
+};
+use flotilla_client::Client;
+use serde::Serialize;
+
+use super::call;
+use crate::cli::{ConnectionArguments, units};
+use crate::connection::connect;
+use crate::output::{Format, answer, or_dash, printable, table};
+
+const PAGE_ROWS: usize = 1000;
+const SPAN_MAX_S: u64 = 366 * 86_400;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ExpectCommand {
+    /// Show the state of each account's expected files.
+    Status {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// Only this account, including the expectations of its groups.
+        #[arg(long)]
+        account: Option<String>,
+        /// Only this group's expectations.
+        #[arg(long)]
+        group: Option<String>,
+        /// Only this state.
+        #[arg(long, value_parser = ["missing", "at-risk", "late", "waiting", "met", "paused"])]
+        state: Option<String>,
+    },
+    /// Show the expectations of accounts and groups.
+    List {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// Only this account's own expectations.
+        #[arg(long, conflicts_with = "group")]
+        account: Option<String>,
+        /// Only this group's expectations.
+        #[arg(long)]
+        group: Option<String>,
+    },
+    /// Show an expectation, its deadlines and the files that have counted.
+    Show(WhichExpectation),
+    /// Create an expectation, or replace all of its settings.
+    Set(Box<ExpectArguments>),
+    /// Stop judging deadlines. This also clears the current state.
+    Pause(WhichExpectation),
+    /// Judge deadlines again, starting with the next one.
+    Resume(WhichExpectation),
+    /// Remove an expectation. Reports keep its results.
+    Remove(WhichExpectation),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct WhichExpectation {
+    #[command(flatten)]
+    connection: ConnectionArguments,
+    /// The name of the expectation.
+    #[arg(value_name = "NAME")]
+    expectation: String,
+    /// The account that the expectation belongs to.
+    #[arg(long, required_unless_present = "group", conflicts_with = "group")]
+    account: Option<String>,
+    /// The group that the expectation belongs to. Each of its accounts has to meet it.
+    #[arg(long)]
+    group: Option<String>,
+}
+
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("deadline").required(true).args(["by", "cron"])))]
+pub(crate) struct ExpectArguments {
+    #[command(flatten)]
+    which: WhichExpectation,
+    /// Whether the files must arrive, a send step must deliver them, or the partner must fetch them.
+    #[arg(long, value_parser = ["arrive", "deliver", "fetch"], default_value = "arrive")]
+    kind: String,
+    /// The files are in this folder or below it. [default: all folders]
+    #[arg(long)]
+    folder: Option<String>,
+    /// A pattern for the names, such as '*.csv'. Repeat the option for alternatives.
+    #[arg(long = "pattern", value_name = "PATTERN")]
+    patterns: Vec<String>,
+    /// The number of different files. [default: 1]
+    #[arg(long)]
+    count: Option<u32>,
+    /// Smaller files do not count, such as 10KB. With 0, empty files count. [default: 1]
+    #[arg(long, value_parser = units::bytes)]
+    min_size: Option<u64>,
+    /// Larger files do not count.
+    #[arg(long, value_parser = units::bytes)]
+    max_size: Option<u64>,
+    /// The deadline as a clock time, such as 06:00.
+    #[arg(long)]
+    by: Option<String>,
+    /// The weekdays for --by, such as mon-fri. [default: every day]
+    #[arg(long, conflicts_with = "cron")]
+    days: Option<String>,
+    /// The deadlines as a cron line, such as '0 6 1 * *'.
+    #[arg(long)]
+    cron: Option<String>,
+    /// Time zone, such as Europe/Berlin. [default: UTC]
+    #[arg(long)]
+    time_zone: Option<String>,
+    /// A calendar of holidays, which have no deadline.
+    #[arg(long)]
+    calendar: Option<String>,
+    /// Files count only from this long before the deadline, such as 8h. [default: from the previous deadline]
+    #[arg(long, value_parser = units::seconds::<1, SPAN_MAX_S>)]
+    opens_before: Option<u64>,
+    /// The deadline is at risk if files are lacking this long before it, such as 30m.
+    #[arg(long, value_parser = units::seconds::<1, SPAN_MAX_S>)]
+    warn_before: Option<u64>,
+    /// Lacking files count as late for this long after the deadline. [default: half the time to the next one]
+    #[arg(long, value_parser = units::seconds::<0, SPAN_MAX_S>)]
+    late_for: Option<u64>,
+    /// The mail server.
+    #[arg(long, requires = "to")]
+    mail: Option<String>,
+    /// The recipients' addresses.
+    #[arg(long, value_delimiter = ',', requires = "mail")]
+    to: Vec<String>,
+    /// The states that send a mail. [default: at-risk,missing,late]
+    #[arg(long, value_delimiter = ',', value_parser = ["at-risk", "missing", "late", "met"], requires = "mail")]
+    mail_on: Vec<String>,
+    /// Create the expectation paused.
+    #[arg(long)]
+    paused: bool,
+}
+
+/// The output of `expect show`.
+#[derive(Serialize)]
+struct ExpectationWithDeadlines {
+    #[serde(flatten)]
+    expectation: ExpectationView,
+    deadlines: Vec<DeadlineView>,
+}
+
+impl WhichExpectation {
+    fn owner(&self) -> ExpectationOwnerQuery {
+        ExpectationOwnerQuery { account: self.account.clone(), group: self.group.clone() }
+    }
+
+    async fn show(&self, format: Format) -> Result<()> {
+        let client = connect(&self.connection)?;
+        let expectation = call(client.expectation(&self.owner(), &self.expectation).await)?;
+        let (account, group, name) = (self.account.clone(), self.group.clone(), Some(self.expectation.clone()));
+        let mut deadlines = deadlines(&client, DeadlinesQuery { account, group, name, ..Default::default() }).await?;
+        // One of the account's groups may have an expectation with the same name.
+        deadlines.retain(|row| row.group == self.group);
+        answer(format, &ExpectationWithDeadlines { expectation, deadlines }, |both| match &both.deadlines[..] {
+            [one] => format!("{}\n{}", describe(&both.expectation), describe_deadline(one)),
+            all => format!("{}\n{}", describe(&both.expectation), status(all)),
+        })
+    }
+
+    async fn put(&self, settings: &ExpectationSettings, version: Option<u64>, format: Format) -> Result<()> {
+        let client = connect(&self.connection)?;
+        call(client.put_expectation(&self.owner(), &self.expectation, settings, version).await)?;
+        answer(format, &call(client.expectation(&self.owner(), &self.expectation).await)?, describe)
+    }
+
+    async fn set_paused(&self, paused: bool, format: Format) -> Result<()> {
+        let row = call(connect(&self.connection)?.expectation(&self.owner(), &self.expectation).await)?;
+        self.put(&ExpectationSettings { paused, ..row.settings }, Some(row.version), format).await
+    }
+}
+
+async fn deadlines(client: &Client, query: DeadlinesQuery) -> Result<Vec<DeadlineView>> {
+    let (mut rows, mut query) = (Vec::new(), DeadlinesQuery { limit: Some(PAGE_ROWS), ..query });
+    loop {
+        let page = call(client.deadlines(&query).await)?;
+        rows.extend(page.items);
+        query.cursor = page.next_cursor;
+        if query.cursor.is_none() {
+            return Ok(rows);
+        }
+    }
+}
+
+async fn expectations(client: &Client, query: ExpectationsQuery) -> Result<Vec<ExpectationView>> {
+    let (mut rows, mut query) = (Vec::new(), ExpectationsQuery { limit: Some(PAGE_ROWS), ..query });
+    loop {
+        let page = call(client.expectations(&query).await)?;
+        rows.extend(page.items);
+        query.cursor = page.next_cursor;
+        if query.cursor.is_none() {
+            return Ok(rows);
+        }
+    }
+}
+
+async fn set(arguments: ExpectArguments, format: Format) -> Result<()> {
+    let settings = ExpectationSettings {
+        kind: match arguments.kind.as_str() {
+            "deliver" => ExpectedMove::Deliver,
+            "fetch" => ExpectedMove::Fetch,
+            _ => ExpectedMove::Arrive,
+        },
+        folder: arguments.folder,
+        names: arguments.patterns,
+        count: arguments.count,
+        min_bytes: arguments.min_size,
+        max_bytes: arguments.max_size,
+        by: arguments.by,
+        days: arguments.days,
+        cron: arguments.cron,
+        time_zone: arguments.time_zone,
+        calendar: arguments.calendar,
+        opens_before_s: arguments.opens_before,
+        warn_before_s: arguments.warn_before,
+        late_for_s: arguments.late_for,
+        mail: arguments.mail,
+        to: arguments.to,
+        mail_on: arguments.mail_on,
+        paused: arguments.paused,
+    };
+    arguments.which.put(&settings, None, format).await
+}
+
+pub(super) async fn run(command: ExpectCommand, format: Format) -> Result<()> {
+    match command {
+        ExpectCommand::Status { connection, account, group, state } => {
+            let query = DeadlinesQuery { account, group, state, ..DeadlinesQuery::default() };
+            answer(format, &deadlines(&connect(&connection)?, query).await?, |rows| status(rows))
+        }
+        ExpectCommand::List { connection, account, group } => {
+            let query = ExpectationsQuery { account, group, ..ExpectationsQuery::default() };
+            let line = |row: &ExpectationView| {
+                let note = row.problem.clone().or_else(|| row.settings.paused.then(|| "paused".to_owned()));
+                [owner(row), row.name.clone(), row.summary.clone(), or_dash(note)]
+            };
+            answer(format, &expectations(&connect(&connection)?, query).await?, |rows| {
+                table(["owner", "expectation", "expects", "note"], rows.iter().map(line))
+            })
+        }
+        ExpectCommand::Show(which) => which.show(format).await,
+        ExpectCommand::Set(arguments) => set(*arguments, format).await,
+        ExpectCommand::Pause(which) => which.set_paused(true, format).await,
+        ExpectCommand::Resume(which) => which.set_paused(false, format).await,
+        ExpectCommand::Remove(which) => {
+            let done = call(connect(&which.connection)?.delete_expectation(&which.owner(), &which.expectation).await)?;
+            answer(format, &done, |_| format!("the expectation {} was removed", which.expectation))
+        }
+    }
+}
+
+fn owner(row: &ExpectationView) -> String {
+    row.group.as_ref().map(|group| format!("group {group}")).or_else(|| row.account.clone()).unwrap_or_default()
+}
+
+fn status(rows: &[DeadlineView]) -> String {
+    let line = |row: &DeadlineView| {
+        let files = format!("{} of {}", row.files.len(), row.needed);
+        let (due, problem) = (or_dash(row.due_at), or_dash(row.problem.as_ref()));
+        [row.account.clone(), row.name.clone(), row.state.clone(), due, files, problem]
+    };
+    table(["account", "expectation", "state", "deadline", "files", "problem"], rows.iter().map(line))
+}
+
+fn describe(row: &ExpectationView) -> String {
+    let settings = &row.settings;
+    let span = |seconds: u64| format!("{:#}", jiff::SignedDuration::from_secs(seconds as i64));
+    let on =
+        if settings.mail_on.is_empty() { "at-risk, missing, late".to_owned() } else { settings.mail_on.join(", ") };
+    let lines = [
+        Some(format!("{} of {}: {}", row.name, owner(row), row.summary)),
+        settings.opens_before_s.map(|seconds| format!("files count from {} before the deadline", span(seconds))),
+        settings.warn_before_s.map(|seconds| format!("at risk from {} before the deadline", span(seconds))),
+        settings.late_for_s.map(|seconds| format!("files count as late for {}", span(seconds))),
+        settings.mail.as_ref().map(|server| format!("mail through {server} to {} when {on}", settings.to.join(", "))),
+        settings.paused.then(|| "paused: no deadline is judged".to_owned()),
+        row.problem.as_ref().map(|problem| format!("warning: {problem}")),
+    ];
+    lines.into_iter().flatten().collect::<Vec<_>>().join("\n")
+}
+
+fn describe_deadline(row: &DeadlineView) -> String {
+    let mut lines = vec![format!("state of {}: {}", row.account, row.state)];
+    if let (Some(due), Some(opens), Some(closes)) = (row.due_at, row.opens_at, row.closes_at) {
+        lines.push(format!("deadline: {due}; files count from {opens:.0}, and as late until {closes:.0}"));
+        lines.push(format!("files: {} of {}", row.files.len(), row.needed));
+    }
+    lines.extend(row.files.iter().map(|file| format!("  {:.0}  {}", file.at, printable(&file.path))));
+    lines.extend(row.next_due_at.filter(|next| Some(*next) != row.due_at).map(|next| format!("next deadline: {next}")));
+    lines.extend(row.results.iter().map(|result| format!("result of {}: {}", result.due_at, result.state)));
+    lines.extend(row.problem.iter().map(|problem| format!("warning: {problem}")));
+    lines.join("\n")
+}
