@@ -6,6 +6,7 @@
 //! | `shared_routes` | routes and schedules for groups, and their versions |
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `work_area` | intermediate files, and what stays afterwards |
+//! | `converting` | character sets, line endings and records |
 //! | `sites` | schedules and monitors while nodes die |
 //! | `habits` | `fetch` and `send` against mocks of difficult servers |
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
@@ -16,6 +17,7 @@
 //! | `restored` | counters, the database and the bucket after a restore |
 
 mod contents;
+mod converting;
 mod failures;
 mod fetching;
 mod habits;

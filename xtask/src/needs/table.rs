@@ -1,6 +1,6 @@
 //! Every requirement, with the tests that depend on it. Add a new test here if it starts a program, unless its module is already listed.
 //!
-//! The shell, coreutils, diffutils, util-linux and awk are taken for granted.
+//! The shell, coreutils, diffutils, util-linux, awk and the C library's `iconv` are taken for granted.
 
 use super::debian::{Package, Probe};
 use super::filter::Tests;

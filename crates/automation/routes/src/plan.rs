@@ -102,7 +102,9 @@ impl<'a> Plan<'a> {
                 ("writes {files}".to_owned(), results, true)
             }
             Action::Convert(step) => {
-                step.check_results(files.iter().map(|one| &one.file.path), &naming.paths(&values)?)?;
+                if !self.ending.has_work_area {
+                    step.check_results(files.iter().map(|one| &one.file.path), &naming.paths(&values)?)?;
+                }
                 let does = if step.is_in_place() && !self.ending.has_work_area {
                     "converts and replaces {files}"
                 } else {

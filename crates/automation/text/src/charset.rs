@@ -90,7 +90,7 @@ fn simplified(name: &str) -> String {
 impl Charset {
     pub const UTF_8: Self = Self { name: "UTF-8", number: 1208, encoding: Encoding::Utf8 };
 
-    /// For tests.
+    /// For tests, which compare each set with `iconv`.
     pub fn all() -> &'static [Self] {
         ALL
     }

@@ -8,6 +8,7 @@
 //! | `proxy`, `edge`, `mesh` | connection preambles, frames and Raft requests |
 //! | `ber` | certificates and keys in BER |
 //! | `routes` | cron lines, placeholders |
+//! | `text` | files for the step `convert` |
 //! | `log`, `snapshot` | stored data |
 
 mod ber;
@@ -21,6 +22,7 @@ mod routes;
 mod scanner;
 mod sftp;
 mod snapshot;
+mod text;
 
 use flotilla_model::{AccountName, FilePath};
 
@@ -41,6 +43,7 @@ pub const TARGETS: &[FuzzTarget] = &[
     FuzzTarget { name: "ber", check: ber::check, seeds: ber::seeds, rounds: 2000 },
     FuzzTarget { name: "cron", check: routes::check_cron, seeds: routes::cron_lines, rounds: 500 },
     FuzzTarget { name: "placeholder", check: routes::check_pattern, seeds: routes::patterns, rounds: 500 },
+    FuzzTarget { name: "text", check: text::check, seeds: text::seeds, rounds: 1000 },
     FuzzTarget { name: "log-segment", check: log::check_segment, seeds: log::segments, rounds: 500 },
     FuzzTarget { name: "command-batch", check: log::check_batch, seeds: log::batches, rounds: 5000 },
     FuzzTarget { name: "snapshot", check: snapshot::check_state, seeds: snapshot::states, rounds: 100 },

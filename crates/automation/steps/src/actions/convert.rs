@@ -10,7 +10,9 @@ impl StepRun<'_> {
     /// One command removes the originals, names the results and ends the step. A repeated attempt therefore always reads the originals.
     pub(super) async fn convert(&self, step: &ConvertStep, paths: Vec<FilePath>) -> Report {
         let conversion = conversion_of(step).map_err(StepFailure::permanent)?;
-        step.check_results(self.files.iter().map(|one| &one.file.path), &paths).map_err(StepFailure::permanent)?;
+        if !self.work.event.route.has_work_area() {
+            step.check_results(self.files.iter().map(|one| &one.file.path), &paths).map_err(StepFailure::permanent)?;
+        }
         let making = self.make(move |files, results| {
             let mut remarks = Vec::new();
             for (index, (mut input, path)) in files.into_iter().zip(paths).enumerate() {

@@ -108,6 +108,14 @@ fn releases_are_compared_numerically() {
 }
 
 #[test]
+fn a_route_that_converts_text_waits_for_the_upgrade() {
+    let steps = vec![Step::Action { kind: flotilla_model::ActionKind::Convert, settings: "{}".to_owned() }];
+    let command = Command::PutRoute { account: name("a"), steps, expected_version: None };
+    assert_eq!(command.feature(), Some(Feature::TextSteps));
+    assert!(!Release::parse("0.8").unwrap().has(Feature::TextSteps));
+}
+
+#[test]
 fn a_route_needs_the_latest_feature_of_any_of_its_steps() {
     let publish = Step::Publish { account: name("b"), folder: String::new(), replaces: true };
     let mut steps = vec![publish, Step::Checksum { reads_file: true }, Step::CHECKSUM];
