@@ -261,6 +261,15 @@ groups:
           description: What many events have in common is broken, a receiver most likely.
           runbook_url: docs/runbooks/dead-letters.md
 
+      # The deadline has passed, so there is no reason to wait. Make it critical where a missing file stops payments.
+      - alert: FlotillaFilesMissing
+        expr: max by (job) (flotilla_deadlines{state="missing"}) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has {{ $value }} deadlines with missing files"
+          description: Expected files have not arrived or left in time.
+          runbook_url: docs/runbooks/files-missing.md
+
       # Nothing repeats it, so it is safe until the morning. Make it critical where a webhook moves money before a cut-off time.
       - alert: FlotillaOutcomeUnknown
         expr: max by (job) (flotilla_queue_outcome_unknown) > 0

@@ -8,6 +8,7 @@
 //! | `work_area` | intermediate files, and what stays afterwards |
 //! | `converting` | character sets, line endings and records |
 //! | `sites` | schedules and monitors while nodes die |
+//! | `expected_files` | deadlines and their mail while nodes die |
 //! | `habits` | `fetch` and `send` against mocks of difficult servers |
 //! | `fetching` | wrong passwords, unreadable files, markers, the probe |
 //! | `site_logins` | parts of secrets, proxies, client certificates |
@@ -18,6 +19,7 @@
 
 mod contents;
 mod converting;
+mod expected_files;
 mod failures;
 mod fetching;
 mod habits;

@@ -5,7 +5,7 @@ use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-/// What has to happen to the files: they `arrive`, a `send` step has to `deliver` them, or the partner has to `fetch` them.
+/// The required movement of the files: they `arrive`, a `send` step has to `deliver` them, or the partner has to `fetch` them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum ExpectedMove {

@@ -35,7 +35,8 @@ fn known_types() -> Vec<String> {
     let changes =
         changes.iter().map(TransferChange::name).chain(["step.ended", "sent"]).map(|name| format!("transfer.{name}"));
     let kinds = ActivityKind::ALL.map(|kind| format!("activity.{}", kind.name()));
-    changes.chain(kinds).chain(["audit", "gap"].map(String::from)).collect()
+    let deadlines = flotilla_model::DeadlineState::ALL.map(|state| format!("deadline.{}", state.name()));
+    changes.chain(kinds).chain(deadlines).chain(["audit", "gap"].map(String::from)).collect()
 }
 
 pub(crate) fn selects(pattern: &str, short_type: &str) -> bool {

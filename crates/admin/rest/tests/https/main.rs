@@ -8,6 +8,7 @@
 //! | `read_only_endpoints`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
 //! | `audit`, `changes`, `history`, `reports`, `server_log` | logs and streams |
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
+//! | `expectations` | expected files and their deadlines |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod access;
@@ -28,6 +29,7 @@ mod dry_runs;
 mod event_changes;
 mod event_filters;
 mod events;
+mod expectations;
 mod history;
 mod integration_changes;
 mod joining;

@@ -50,7 +50,7 @@ impl fmt::Display for ExpectationKey {
     }
 }
 
-/// What has to happen to the files.
+/// The movement that is required of the files.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ExpectationKind {
@@ -151,7 +151,7 @@ pub struct DeadlineRule {
     pub late_for_ms: Option<u64>,
 }
 
-/// Who is told about which states.
+/// The recipients of mail, and the states that send it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DeadlineMail {

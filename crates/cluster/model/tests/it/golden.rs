@@ -123,6 +123,7 @@ fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::automation::samples());
     samples.extend(crate::account_import::samples());
     samples.extend(crate::sites::samples());
+    samples.extend(crate::expectations::samples());
     samples.extend(crate::shared_routes::samples());
     let mut runner = TestRunner::deterministic();
     samples.extend((0..2000).map(|_| any_command().new_tree(&mut runner).unwrap().current()));

@@ -14,6 +14,7 @@
 //! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
 //! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
 //! | `setup`, `acme` | members, parameters and certificates |
+//! | `expectations` | expected files and their deadlines |
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
@@ -35,6 +36,7 @@ mod deep_trees;
 mod disabling;
 mod drawn;
 mod drawn_limits;
+mod expectations;
 mod file_names;
 mod files;
 mod folders;

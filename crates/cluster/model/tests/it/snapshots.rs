@@ -210,6 +210,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
     crate::sites::fill(&mut newest);
     crate::shared_routes::fill(&mut newest);
     crate::work_areas::fill(&mut newest);
+    crate::expectations::fill(&mut newest);
     crate::backlog::fill(&mut newest);
     let newest = encoded(&newest);
     let current = version_of(&newest);
@@ -244,6 +245,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         let counted = state.monthly_figures(&name("b"), Month::containing(CREATED_MS)).received;
         assert_eq!(counted.files > 0, version >= 20, "version {version}");
         assert_eq!(state.pending_expiries(), usize::from(version >= 20), "version {version}");
+        assert_eq!([state.expectations.len(), state.deadline_watches.len()], [usize::from(version >= 20); 2]);
         let since_18 = [state.site_states.len(), state.downloads.len()];
         assert_eq!(since_18, [usize::from(version >= 18); 2], "version {version}");
         assert_eq!(State::check_snapshot(&mut sample.as_slice()).ok(), Some(state.digest()), "version {version}");

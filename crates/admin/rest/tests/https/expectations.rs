@@ -1,0 +1,55 @@
+//! Expected files: their settings, their paged states, and who may see them.
+
+use flotilla_api::{DeadlinesQuery, ExpectationOwnerQuery, ExpectationSettings, ExpectationsQuery};
+use flotilla_model::{Command, NodeId, Release};
+use flotilla_routes::DeadlinePlanner;
+
+use crate::harness::{Harness, NOW_MS, code};
+use crate::scenes::scene;
+
+const DAY_MS: u64 = 86_400_000;
+
+fn of(account: &str) -> ExpectationOwnerQuery {
+    ExpectationOwnerQuery { account: Some(account.to_owned()), group: None }
+}
+
+/// Does the primary's work at the given time, one command at a time. Returns the number of commands.
+fn judge(harness: &Harness, now_ms: u64) -> usize {
+    harness.log.apply(Command::Tick { now_ms });
+    let mut planner = DeadlinePlanner::default();
+    let commands = std::iter::from_fn(|| planner.commands(&harness.log.state(), &[NodeId(2)], now_ms, 1).pop());
+    commands.take(100).map(|command| harness.log.apply(command)).count()
+}
+
+#[actix_web::test]
+async fn expectations_are_set_judged_paged_and_removed() {
+    let (harness, dora) = scene().await;
+    harness.log.apply(harness.log.state().use_formats(Release::newest(), "", NOW_MS));
+    let client = harness.local();
+    let settings = ExpectationSettings { by: Some("06:00".to_owned()), ..ExpectationSettings::default() };
+    for account in ["ann", "bob"] {
+        client.put_expectation(&of(account), "daily", &settings, Some(0)).await.unwrap();
+    }
+    let listed = ExpectationSettings { names: vec!["*.csv; *.xml".to_owned()], ..settings.clone() };
+    assert_eq!(code(client.put_expectation(&of("ann"), "daily", &listed, None).await), "invalid-value");
+    assert_eq!(code(client.put_expectation(&of("eve"), "daily", &settings, None).await), "not-found");
+    assert_eq!(code(client.expectation(&ExpectationOwnerQuery::default(), "daily").await), "invalid-value");
+    assert_eq!(client.expectation(&of("ann"), "daily").await.unwrap().settings, settings);
+    let page = client.expectations(&ExpectationsQuery { limit: Some(1), ..Default::default() }).await.unwrap();
+    assert_eq!((page.items.len(), page.next_cursor), (1, Some(1)));
+
+    let start_ms = harness.log.state().clock_ms().next_multiple_of(DAY_MS);
+    assert_eq!([judge(&harness, start_ms), judge(&harness, start_ms + 2 * DAY_MS)], [2, 4]);
+    let page = client.deadlines(&DeadlinesQuery { cursor: Some(1), ..Default::default() }).await.unwrap();
+    let rows: Vec<_> = page.items.iter().map(|row| (&*row.account, &*row.state, row.results.len())).collect();
+    assert_eq!((rows, page.next_cursor), (vec![("bob", "missing", 2)], None));
+    assert!(client.metrics().await.unwrap().contains("flotilla_deadlines{state=\"missing\"} 2"));
+    let own = dora.deadlines(&DeadlinesQuery::default()).await.unwrap().items;
+    assert_eq!(own.iter().map(|row| &*row.account).collect::<Vec<_>>(), ["ann"]);
+
+    client.put_expectation(&of("ann"), "daily", &ExpectationSettings { paused: true, ..settings }, None).await.unwrap();
+    client.delete_expectation(&of("bob"), "daily").await.unwrap();
+    assert_eq!((judge(&harness, start_ms + 3 * DAY_MS), harness.log.state().deadline_watches.len()), (2, 0));
+    assert_eq!(client.deadlines(&DeadlinesQuery::default()).await.unwrap().items[0].state, "paused");
+    harness.stop().await;
+}
