@@ -20,7 +20,7 @@ async fn saving_names_the_partners_for_whom_the_route_does_not_work() {
     let client = harness.local();
     client.put_group("banks", &document(json!({})), None).await.unwrap();
     for name in ["first", "second"] {
-        let site = json!({"urls": ["sftp://127.0.0.1:1"], "service": {"site": {"user": "us"}}, "secret": "hush"});
+        let site = json!({"urls": ["sftp://127.0.0.1:1"], "service": {"site": {"user": "us"}}, "password": "hush"});
         client.put_integration(name, &document(site)).await.unwrap();
     }
     for (name, site, variables) in [
