@@ -20,7 +20,7 @@ pub struct MonthlyReportQuery {
     pub month: Option<String>,
 }
 
-/// What accounts have received and delivered in a calendar month.
+/// The files and deadlines of accounts in a calendar month.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct MonthlyReport {
     /// Such as `2026-11`.
