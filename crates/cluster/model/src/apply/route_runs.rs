@@ -264,7 +264,10 @@ impl State {
             }
             files.extend(file.map(|file| WorkFile { account: event.account.clone(), file }));
         }
-        self.reserve(event.id, &files)?;
+        // Files in the work area, or in another account, are not originals.
+        let is_found = |one: &&WorkFile| one.account == event.account && self.record_of(one).is_some();
+        let found: Vec<_> = files.iter().filter(|one| !event.route.has_work_area() || is_found(one)).cloned().collect();
+        self.reserve(event.id, &found)?;
         self.note_selection(event.id, &files, adds);
         self.set_work_files(event.id, files)
     }

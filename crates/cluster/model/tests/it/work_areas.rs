@@ -225,6 +225,16 @@ fn a_run_whose_file_another_run_has_taken_over_has_no_originals() {
 }
 
 #[test]
+fn an_awaited_file_is_an_original_but_a_result_is_not() {
+    let (mut state, event) = run_of([ActionKind::Decrypt, ActionKind::WaitFor].map(action));
+    makes(&mut state, event, &[("plain", 2)]);
+    apply(&mut state, [stored("a", "y", 3, 1)]);
+    change(&mut state, event, RunChange::Select { files: vec![(path("y"), BlobId(3))], adds: true });
+    let originals = state.originals(state.events.get(&event).unwrap());
+    assert_eq!(originals.into_iter().map(|one| one.path).collect::<Vec<_>>(), paths(&["x", "y"]));
+}
+
+#[test]
 fn a_retry_with_a_route_that_has_no_work_area_starts_again() {
     let steps = [ActionKind::Decrypt, ActionKind::Send].map(action);
     let (mut state, event) = run_of(steps.clone());
