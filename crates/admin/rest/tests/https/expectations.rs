@@ -18,7 +18,8 @@ fn judge(harness: &Harness, now_ms: u64) -> usize {
     harness.log.apply(Command::Tick { now_ms });
     let mut planner = DeadlinePlanner::default();
     let commands = std::iter::from_fn(|| planner.commands(&harness.log.state(), &[NodeId(2)], now_ms, 1).pop());
-    commands.take(100).map(|command| harness.log.apply(command)).count()
+    let outcomes: Vec<_> = commands.take(100).map(|command| harness.log.apply(command)).collect();
+    outcomes.len()
 }
 
 #[actix_web::test]
