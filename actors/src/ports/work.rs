@@ -72,6 +72,13 @@ impl Progress {
         Self { noted: Arc::new(Mutex::new(noted)), fence }
     }
 
+    /// Creates a progress tracker for a run that no pool monitors, such as the test of a route.
+    pub fn unwatched() -> Self {
+        let fence = Fence::new(Arc::new(super::SystemClock::default()));
+        fence.close_at(u64::MAX);
+        Self::behind(fence)
+    }
+
     /// Waits until this node may start a step. A waiting run does not count as hung; it is stopped if another node takes over the event.
     pub async fn may_begin(&self) {
         while self.fence.is_closed() && tokio::time::timeout(BETWEEN_STEPS / 4, self.fence.opened()).await.is_err() {

@@ -8,6 +8,7 @@
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
 //! | `route`, `step`, `action`, `convert_step`, `afterwards_step`, `dry_run`, `automation`, `expectation`, `integration`, `integration_change` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
+//! | `route_test` | the test of a route on a copy |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
 //! | `administrator`, `session`, `api_token` | administrators |
@@ -59,6 +60,7 @@ mod problem;
 mod queue;
 mod report;
 mod route;
+mod route_test;
 mod route_version;
 mod rule_text;
 mod schemas;
@@ -144,6 +146,9 @@ pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
 pub use report::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote};
 pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery};
+pub use route_test::{
+    RouteTest, RouteTestOutcome, RouteTestRequest, TestedFile, TestedFiles, TestedStep, TestedStepOutcome,
+};
 pub use route_version::{RouteVersionView, RouteVersionsQuery};
 pub use rule_text::check_rule_folder;
 pub use sealing::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};

@@ -77,6 +77,11 @@ impl Session {
         }
     }
 
+    /// Checks the base folder without changing anything, as the test of a site does.
+    pub async fn probe(&self) -> Result<()> {
+        self.link().await?.protocol().probe().await.map(drop)
+    }
+
     pub(crate) async fn look(&self, path: &str) -> Result<FileExistence> {
         match self.stat(path).await {
             Ok(Some(mut file)) => {

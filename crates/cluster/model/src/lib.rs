@@ -109,6 +109,7 @@ pub use added::Added;
 pub use administrator::{Administrator, AdministratorRole};
 pub use apply::{
     CLOCK_TOLERANCE_MS, Firing, NewHome, ObjectChange, QuarantinedFile, REST_MS, Schedule, ScheduleRun, StoredObject,
+    TestSubject,
 };
 pub use audit::{AuditId, AuditRecord, Origin};
 pub use audit_chain::{ChainCheck, ChainError};

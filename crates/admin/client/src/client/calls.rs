@@ -13,7 +13,7 @@ use flotilla_api::{
     GroupChange, GroupView, ImportedAccount, IntegrationCheck, IntegrationPatch, IntegrationRequest, IntegrationView,
     JoinAnswer, JoinRequest, JoinTokenAnswer, JoinTokenRequest, NodeStatus, Page, ParameterChange, ParameterQuery,
     ParameterVersionView, ParameterView, ParametersChange, ReadyStatus, Resubmitted, RouteChange, RouteQuery,
-    RouteView, RoutesQuery, ServerView, TransferQuery, TransferView,
+    RouteTest, RouteTestRequest, RouteView, RoutesQuery, ServerView, TransferQuery, TransferView,
 };
 
 impl Client {
@@ -289,6 +289,12 @@ impl Client {
     /// Reports what a route would do with a transfer or an event, without running it.
     pub async fn dry_run_route(&self, account: &str, request: &DryRunRequest) -> Result<DryRun, ClientError> {
         self.send(Method::POST, &format!("routes/{}/operations/dry-run", segment(account)), request, None).await
+    }
+
+    /// Runs a route's steps on a private copy. Nothing is delivered or changed.
+    pub async fn test_route(&self, account: &str, test: &RouteTestRequest) -> Result<RouteTest, ClientError> {
+        let request = self.request(Method::POST, &format!("routes/{}/operations/test", segment(account)));
+        self.read(request.json(test).timeout(RouteTestRequest::DEADLINE + self.patience)).await
     }
 
     /// Lists partner activity, newest first.

@@ -11,6 +11,7 @@
 //! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and how it ends |
 //! | `run_states`, `run_names`, `lost_reports`, `transfer_notes` | what a run records in the transfers of its files |
 //! | `work_areas`, `file_expiries` | files that exist only in a run, and what stays afterwards |
+//! | `test_runs` | runs in a private copy of the state, for tests of routes |
 //! | `event_operations`, `current_route` | operator actions on events |
 //! | `audit`, `audit_retention`, `activity`, `tracking`, `reports` | logs and monthly figures |
 //! | `expectations` | expected files and their deadlines |
@@ -63,6 +64,7 @@ mod schedules;
 mod secret;
 mod shared_routes;
 mod ssh;
+mod test_runs;
 mod tracking;
 mod transfer_notes;
 mod trust;
@@ -80,6 +82,7 @@ pub use object_store::{ObjectChange, StoredObject};
 pub use quarantine::QuarantinedFile;
 pub use restored::NewHome;
 pub use schedules::{Firing, Schedule, ScheduleRun};
+pub use test_runs::TestSubject;
 
 /// Node clocks may differ by this much.
 pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
