@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `tasks`, `forms`, `keyboard_only` | daily tasks, refused forms, keyboard-only use |
-//! | `accounts`, `administrators`, `routes`, `automation`, `sites`, `queue_operations`, `statistics` | partners, administrators and their work |
+//! | `accounts`, `administrators`, `routes`, `automation`, `sites`, `expectations`, `queue_operations`, `statistics` | partners, administrators and their work |
 //! | `setup`, `members`, `configuration`, `certificates`, `secret` | the cluster |
 
 mod accounts;
@@ -11,6 +11,7 @@ mod administrators;
 mod automation;
 mod certificates;
 mod configuration;
+mod expectations;
 mod forms;
 mod keyboard_only;
 mod members;
@@ -235,6 +236,9 @@ const PAGES: &[&str] = &[
     "groups/dealers",
     "schedules",
     "expected-files",
+    "expectations",
+    "expectations/new",
+    "expectations/edit?account=alice",
     "quarantine",
     "sites",
     "new-site",

@@ -17,6 +17,8 @@ const NOTICES: &[(&str, &str)] = &[
     ("pgp-key-removed", "The key was removed."),
     ("retention-saved", "The retention rule was saved."),
     ("retention-removed", "The retention rule was removed."),
+    ("expectation-saved", "The expectation was saved."),
+    ("expectation-removed", "The expectation was removed."),
     ("group-saved", "The group was saved."),
     ("group-removed", "The group was removed."),
     ("administrator-disabled", "The administrator is disabled. Their sessions and API tokens were revoked."),

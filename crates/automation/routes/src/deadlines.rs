@@ -17,7 +17,7 @@ const LATE_FOR_LAST_MS: u64 = 86_400_000;
 const WEEKDAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
 
 /// Reads `mon-fri` or `sat,sun`, and lists each day. A range may wrap around, as `sun-thu` does.
-fn weekdays(text: &str) -> Option<String> {
+pub fn listed_weekdays(text: &str) -> Option<String> {
     let number = |day: &str| WEEKDAYS.iter().position(|name| name.eq_ignore_ascii_case(day.trim()));
     let mut days = Vec::new();
     for part in text.split(',') {
@@ -38,7 +38,7 @@ fn cron_line(rule: &DeadlineRule) -> Result<String, SettingError> {
         (Some(by), days, None) => {
             let invalid = || SettingError::new("by", format!("{by:?} is not a time from 00:00 to 23:59"));
             let (hour, minute) = clock_time(by).ok_or_else(invalid)?;
-            let days = days.as_deref().map_or_else(|| Some("*".to_owned()), weekdays);
+            let days = days.as_deref().map_or_else(|| Some("*".to_owned()), listed_weekdays);
             let days = days.ok_or_else(|| SettingError::new("days", "write weekdays such as mon-fri or mon,thu"))?;
             Ok(format!("{minute} {hour} * * {days}"))
         }
@@ -59,6 +59,19 @@ pub(crate) fn holidays(state: &State, rule: &DeadlineRule) -> Result<Holidays, S
 pub(crate) fn timetable(rule: &DeadlineRule, zone: Zone, holidays: Holidays) -> Result<Timetable, SettingError> {
     let field = if rule.cron.is_some() { "cron" } else { "by" };
     Timetable::cron(&cron_line(rule)?, zone, holidays).map_err(|error| SettingError::new(field, error))
+}
+
+/// Up to `count` deadlines after `now_ms`, in the rule's time zone.
+pub fn next_deadlines(
+    state: &State,
+    rule: &DeadlineRule,
+    now_ms: u64,
+    count: usize,
+) -> Result<Vec<jiff::Zoned>, SettingError> {
+    let local = zone(rule.time_zone.as_deref())?;
+    let (time_zone, table) = (local.time_zone(), timetable(rule, local, holidays(state, rule)?)?);
+    let times = std::iter::successors(table.next_after(now_ms), |due_ms| table.next_after(*due_ms));
+    Ok(times.take(count).map(|due_ms| flotilla_api::from_ms(due_ms).to_zoned(time_zone.clone())).collect())
 }
 
 /// The first deadline after `after_ms`.
@@ -180,6 +193,14 @@ mod tests {
         for (by, days) in [("24:00", "mon"), ("6", "mon"), ("06:0", "mon"), ("06:00", "1-5"), ("06:00", "mon,")] {
             assert!(cron_line(&rule(by, days)).is_err(), "{by} {days}");
         }
+    }
+
+    #[test]
+    fn the_next_deadlines_are_in_the_zone_of_the_rule() {
+        let rule = DeadlineRule { time_zone: Some("Europe/Berlin".to_owned()), ..rule("06:00", "mon-fri") };
+        let next = next_deadlines(&State::default(), &rule, at("2027-03-25T12:00:00Z"), 3).unwrap();
+        let shown: Vec<_> = next.iter().map(|due| due.strftime("%a %d %H:%M %Z").to_string()).collect();
+        assert_eq!(shown, ["Fri 26 06:00 CET", "Mon 29 06:00 CEST", "Tue 30 06:00 CEST"]);
     }
 
     #[test]

@@ -34,42 +34,54 @@ fn pattern_problem(pattern: &str) -> Option<&'static str> {
     }
 }
 
-fn files_of(state: &State, settings: &ExpectationSettings) -> Result<ExpectedFiles, SettingError> {
+/// The errors in the settings, in the order of the checks.
+#[derive(Default)]
+struct Findings(Vec<SettingError>);
+
+impl Findings {
+    fn add(&mut self, field: &str, message: impl ToString) {
+        self.0.push(SettingError::new(field, message));
+    }
+
+    fn take<T>(&mut self, checked: Result<T, SettingError>) -> Option<T> {
+        checked.map_err(|error| self.0.push(error)).ok()
+    }
+}
+
+fn files_of(state: &State, settings: &ExpectationSettings, findings: &mut Findings) -> ExpectedFiles {
     let ExpectationSettings { min_bytes, max_bytes, .. } = *settings;
     let (kind, count) = (ExpectationKind::from(settings.kind), settings.count.unwrap_or(1));
     let folder = settings.folder.as_deref().unwrap_or_default().trim_matches('/');
     if folder.contains(['*', '?']) {
-        return Err(SettingError::new("folder", "a folder cannot be a pattern; its subfolders count as well"));
-    }
-    if !folder.is_empty() {
-        FilePath::parse(folder).map_err(|error| SettingError::new("folder", error))?;
+        findings.add("folder", "a folder cannot be a pattern; its subfolders count as well");
+    } else if !folder.is_empty() {
+        findings.take(FilePath::parse(folder).map_err(|error| SettingError::new("folder", error)));
     }
     for name in &settings.names {
         let is_temporary = kind == ExpectationKind::Arrive && state.temporary_names().contain(name);
         let temporary =
             is_temporary.then_some("is a temporary name (Files.temporaryNames), and such files never count");
         if let Some(problem) = pattern_problem(name).or(temporary) {
-            return Err(SettingError::new("names", format!("{name:?} {problem}")));
+            findings.add("names", format!("{name:?} {problem}"));
         }
     }
-    if !(1..=ExpectedFiles::COUNT_MAX).contains(&count) {
-        return Err(SettingError::new("count", format!("expect 1 to {} files", ExpectedFiles::COUNT_MAX)));
-    }
     let has_wildcard = settings.names.iter().any(|name| name.contains(['*', '?']));
-    if !has_wildcard && (1..count as usize).contains(&settings.names.len()) {
-        return Err(SettingError::new("count", "files with the same name count once: use a pattern with * or ?"));
+    if !(1..=ExpectedFiles::COUNT_MAX).contains(&count) {
+        findings.add("count", format!("expect 1 to {} files", ExpectedFiles::COUNT_MAX));
+    } else if !has_wildcard && (1..count as usize).contains(&settings.names.len()) {
+        findings.add("count", "files with the same name count once: use a pattern with * or ?");
     }
     if max_bytes.is_some_and(|most| most < min_bytes.unwrap_or(1)) {
-        return Err(SettingError::new("max_bytes", "the maximum size is below the minimum, which is 1 by default"));
+        findings.add("max_bytes", "the maximum size is below the minimum, which is 1 by default");
     }
-    Ok(ExpectedFiles { kind, folder: folder.to_owned(), names: settings.names.clone(), count, min_bytes, max_bytes })
+    ExpectedFiles { kind, folder: folder.to_owned(), names: settings.names.clone(), count, min_bytes, max_bytes }
 }
 
 fn integration(field: &str, name: &str) -> Result<IntegrationName, SettingError> {
     IntegrationName::parse(name).map_err(|error| SettingError::new(field, error))
 }
 
-fn rule_of(state: &State, settings: &ExpectationSettings, now_ms: u64) -> Result<DeadlineRule, SettingError> {
+fn rule_of(state: &State, settings: &ExpectationSettings, now_ms: u64, findings: &mut Findings) -> DeadlineRule {
     let span = |field, seconds: Option<u64>, least: u64| match seconds {
         Some(seconds) if !(least..=SPAN_MAX_S).contains(&seconds) => {
             Err(SettingError::new(field, format!("the time must be between {least} s and 366 days")))
@@ -81,67 +93,82 @@ fn rule_of(state: &State, settings: &ExpectationSettings, now_ms: u64) -> Result
         days: settings.days.clone(),
         cron: settings.cron.clone(),
         time_zone: settings.time_zone.clone(),
-        calendar: settings.calendar.as_deref().map(|name| integration("calendar", name)).transpose()?,
-        opens_before_ms: span("opens_before_s", settings.opens_before_s, 1)?,
-        warn_before_ms: span("warn_before_s", settings.warn_before_s, 1)?,
-        late_for_ms: span("late_for_s", settings.late_for_s, 0)?,
+        calendar: settings.calendar.as_deref().and_then(|name| findings.take(integration("calendar", name))),
+        opens_before_ms: findings.take(span("opens_before_s", settings.opens_before_s, 1)).flatten(),
+        warn_before_ms: findings.take(span("warn_before_s", settings.warn_before_s, 1)).flatten(),
+        late_for_ms: findings.take(span("late_for_s", settings.late_for_s, 0)).flatten(),
     };
-    let table = timetable(&rule, zone(rule.time_zone.as_deref())?, holidays(state, &rule)?)?;
-    if let Some(ambiguity) = rule.cron.as_deref().and_then(CronAmbiguity::of) {
-        return Err(SettingError::new("cron", ambiguity.advice));
-    }
-    if table.next_after(now_ms).is_none() && !settings.paused {
-        return Err(SettingError::new("cron", "all times in this line are in the past; check its years"));
+    // If the zone or the calendar is wrong, the times are still checked: in UTC, and without holidays.
+    let local = findings.take(zone(rule.time_zone.as_deref())).or_else(|| zone(None).ok());
+    let days_off = findings.take(holidays(state, &rule)).unwrap_or_default();
+    if let Some(table) = local.and_then(|local| findings.take(timetable(&rule, local, days_off))) {
+        if let Some(ambiguity) = rule.cron.as_deref().and_then(CronAmbiguity::of) {
+            findings.add("cron", ambiguity.advice);
+        } else if table.next_after(now_ms).is_none() && !settings.paused {
+            findings.add("cron", "all times in this line are in the past; check its years");
+        }
     }
     if rule.warn_before_ms.zip(rule.opens_before_ms).is_some_and(|(warn, opens)| warn >= opens) {
-        return Err(SettingError::new("warn_before_s", "the warning would come before any file can count"));
+        findings.add("warn_before_s", "the warning would come before any file can count");
     }
-    Ok(rule)
+    rule
 }
 
 fn has_mail_server(state: &State, name: &IntegrationName) -> bool {
     state.integrations.get(name).is_some_and(|row| row.kind == Integration::MAIL)
 }
 
-fn mail_of(state: &State, settings: &ExpectationSettings) -> Result<Option<DeadlineMail>, SettingError> {
+fn mail_of(state: &State, settings: &ExpectationSettings, findings: &mut Findings) -> Option<DeadlineMail> {
     let Some(name) = &settings.mail else {
-        let is_silent = settings.to.is_empty() && settings.mail_on.is_empty();
-        return if is_silent { Ok(None) } else { Err(SettingError::new("mail", "name the mail server")) };
+        if !(settings.to.is_empty() && settings.mail_on.is_empty()) {
+            findings.add("mail", "name the mail server");
+        }
+        return None;
     };
-    let server = integration("mail", name)?;
-    if !has_mail_server(state, &server) {
-        return Err(SettingError::new(
-            "mail",
-            format!("there is no mail server {name}: add it under integrations first"),
-        ));
+    let server = findings.take(integration("mail", name));
+    if server.as_ref().is_some_and(|server| !has_mail_server(state, server)) {
+        findings.add("mail", format!("there is no mail server {name}: add it under integrations first"));
     }
     if settings.to.is_empty() {
-        return Err(SettingError::new("to", "name at least one address"));
+        findings.add("to", "name at least one address");
     }
     let parse = |text: &String| {
         let found = DeadlineState::ALL.into_iter().find(|one| *one != DeadlineState::Waiting && one.name() == text);
         found.ok_or_else(|| SettingError::new("mail_on", format!("{text:?} is none of at-risk, missing, late and met")))
     };
-    let on: Vec<_> = settings.mail_on.iter().map(parse).collect::<Result<_, _>>()?;
+    let on: Vec<_> = settings.mail_on.iter().filter_map(|text| findings.take(parse(text))).collect();
     if on.contains(&DeadlineState::AtRisk) && settings.warn_before_s.is_none() {
-        return Err(SettingError::new("warn_before_s", "a mail for at-risk needs the time of the warning"));
+        findings.add("warn_before_s", "a mail for at-risk needs the time of the warning");
     }
-    Ok(Some(DeadlineMail {
-        server,
+    Some(DeadlineMail {
+        server: server?,
         to: settings.to.clone(),
         on: if on.is_empty() { USUAL_MAILS.to_vec() } else { on },
-    }))
+    })
+}
+
+/// The row is valid only if there are no errors.
+fn build(state: &State, settings: &ExpectationSettings, now_ms: u64) -> (Expectation, Vec<SettingError>) {
+    let mut findings = Findings::default();
+    let row = Expectation {
+        files: files_of(state, settings, &mut findings),
+        rule: rule_of(state, settings, now_ms, &mut findings),
+        mail: mail_of(state, settings, &mut findings),
+        is_paused: settings.paused,
+        ..Expectation::default()
+    };
+    (row, findings.0)
 }
 
 /// Checks everything except the form of the mail addresses, and builds the row.
 pub fn expectation_of(state: &State, settings: &ExpectationSettings, now_ms: u64) -> Result<Expectation, SettingError> {
-    Ok(Expectation {
-        files: files_of(state, settings)?,
-        rule: rule_of(state, settings, now_ms)?,
-        mail: mail_of(state, settings)?,
-        is_paused: settings.paused,
-        ..Expectation::default()
-    })
+    let (row, errors) = build(state, settings, now_ms);
+    errors.into_iter().next().map_or(Ok(row), Err)
+}
+
+/// All errors, of which [`expectation_of`] returns the first.
+pub fn expectation_errors(state: &State, settings: &ExpectationSettings, now_ms: u64) -> Vec<SettingError> {
+    build(state, settings, now_ms).1
 }
 
 /// The settings from which [`expectation_of`] builds the same row. Defaults are left out.
@@ -228,6 +255,14 @@ mod tests {
         ] {
             assert_eq!(checked(settings.clone()).unwrap_err().field, field, "{settings}");
         }
+    }
+
+    #[test]
+    fn one_error_hides_no_other() {
+        let given = json!({ "folder": "*", "count": 0, "time_zone": "Mars", "by": "25:00", "mail": "smtp" });
+        let errors = expectation_errors(&State::default(), &serde_json::from_value(given).unwrap(), 0);
+        let fields: Vec<_> = errors.iter().map(|error| error.field.as_str()).collect();
+        assert_eq!(fields, ["folder", "count", "time_zone", "by", "mail", "to"]);
     }
 
     #[test]

@@ -38,8 +38,10 @@ pub use check::{Reference, action_of, check_order, check_release, references, st
 pub use converting::conversion_of;
 pub use counters::{CounterGap, counter_gaps};
 pub use cron_lines::{check_new_cron_line, cron_warning};
-pub use deadlines::DeadlinePlanner;
-pub use expectations::{expectation_of, expectation_problem, expectation_settings, expectation_summary};
+pub use deadlines::{DeadlinePlanner, listed_weekdays, next_deadlines};
+pub use expectations::{
+    expectation_errors, expectation_of, expectation_problem, expectation_settings, expectation_summary,
+};
 pub use fetching::{Marker, archive_of};
 pub use names::Naming;
 pub use partner::{

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `overview`, `attention`, `search`, `statistics` | the start page, and entry points to the other pages |
-//! | `files`, `file`, `expected_files`, `quarantine`, `activity`, `report` | file tracking, and partner activity |
+//! | `files`, `file`, `expected_files`, `expectations`, `quarantine`, `activity`, `report` | file tracking, and partner activity |
 //! | `queue`, `event`, `bulk`, `control`, `schedules` | events, the nodes that process them, and schedules |
 //! | `accounts`, `groups`, `routes`, `sites`, `integrations`, `services` | partners, their routes, and the company's systems |
 //! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
@@ -21,6 +21,7 @@ mod cluster;
 mod control;
 mod doctor;
 mod event;
+mod expectations;
 mod expected_files;
 mod file;
 mod files;
@@ -82,6 +83,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(routes::configure)
         .configure(schedules::configure)
         .configure(expected_files::configure)
+        .configure(expectations::configure)
         .configure(services::configure)
         .configure(sites::configure)
         .configure(quarantine::configure)

@@ -1,6 +1,7 @@
 //! Black-box tests of the console, over real HTTPS on loopback and with the real state machine.
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
+mod expectations;
 mod forms;
 mod long_lists;
 mod retention;

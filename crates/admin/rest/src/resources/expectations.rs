@@ -65,6 +65,40 @@ pub async fn list(
     Ok(page_of(&part, found.map(|(key, row)| describe(&state, key, row))))
 }
 
+/// Returns a range of the expectations, and their number. `text` is a part of the name or of the owner's name.
+pub fn search(
+    admin: &Admin,
+    _: &Read,
+    (owner, text): (&ExpectationOwnerQuery, &str),
+    part: &Part,
+) -> Result<Found<ExpectationView>, ApiError> {
+    let (state, text) = (admin.view().state, text.trim().to_lowercase());
+    let owner = owner_of(owner.account.as_deref(), owner.group.as_deref())?;
+    let has_text = |name: &str| text.is_empty() || name.to_lowercase().contains(&text);
+    let rows = state.expectations.iter().filter(|(key, _)| {
+        owner.as_ref().is_none_or(|owner| *owner == key.owner)
+            && (has_text(owner_name(key)) || has_text(key.name.as_str()))
+    });
+    let found = select(rows, part, |(key, _), column| {
+        SortKey::Text(if column == "name" { key.name.as_str() } else { owner_name(key) })
+    });
+    Ok(found.map(|(key, row)| describe(&state, key, row)))
+}
+
+fn owner_name(key: &ExpectationKey) -> &str {
+    match &key.owner {
+        ExpectationOwner::Account(account) => account.as_str(),
+        ExpectationOwner::Group(group) => group.as_str(),
+    }
+}
+
+/// Repeats the checks of `PUT`, which stops at the first error.
+pub fn all_errors(state: &State, settings: &ExpectationSettings) -> Vec<ApiError> {
+    let addresses = settings.to.iter().filter_map(|address| flotilla_mail::check_address(address).err());
+    let others = flotilla_routes::expectation_errors(state, settings, now_ms()).into_iter().map(ApiError::from);
+    others.chain(addresses.map(|error| ApiError::invalid("to", error))).collect()
+}
+
 pub async fn show(
     admin: web::Data<Admin>,
     _: Read,
