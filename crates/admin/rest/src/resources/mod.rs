@@ -6,6 +6,7 @@
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_checks`, `site_probe`, `pgp_keys`, `mappings` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
+//! | `route_drafts` | the checks and the preview behind the console's route editor |
 //! | `expectations`, `deadlines` | expected files |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
@@ -63,8 +64,9 @@ pub mod primary;
 pub mod quarantine;
 mod queue;
 pub mod reports;
+pub mod route_drafts;
 mod route_reach;
-mod route_versions;
+pub mod route_versions;
 pub mod routes;
 pub mod schedules;
 pub mod second_factor;

@@ -29,7 +29,7 @@ fn route_of(query: &RouteVersionsQuery) -> Result<(Option<AccountName>, KindPatt
     Ok((account, routes::kind_of(&RouteQuery { kind: query.kind.clone() })?))
 }
 
-async fn list(
+pub async fn list(
     admin: web::Data<Admin>,
     _: Read,
     query: web::Query<RouteVersionsQuery>,
@@ -60,7 +60,7 @@ async fn restore(
 }
 
 /// Takes out the groups and accounts that have been removed since, and names them. A new account of the same name is another partner.
-fn leave_out_removed(state: &State, row: &mut RouteVersion) -> Vec<String> {
+pub(super) fn leave_out_removed(state: &State, row: &mut RouteVersion) -> Vec<String> {
     let saved_ms = row.saved_ms.unwrap_or(u64::MAX);
     let groups = row.groups.extract_if(.., |name| !state.partner_groups.contains(name));
     let mut names: Vec<_> = groups.map(|name| format!("group {name}")).collect();
@@ -71,7 +71,7 @@ fn leave_out_removed(state: &State, row: &mut RouteVersion) -> Vec<String> {
     names
 }
 
-fn describe(row: &RouteVersion) -> RouteVersionView {
+pub(super) fn describe(row: &RouteVersion) -> RouteVersionView {
     RouteVersionView {
         version: row.route.version,
         is_in_use: false,

@@ -54,7 +54,7 @@ pub async fn list(
     Ok(web::Json(Page { items, next_cursor: None }))
 }
 
-fn is_visible(state: &State, scope: &Scope, kind: &KindPattern) -> bool {
+pub(super) fn is_visible(state: &State, scope: &Scope, kind: &KindPattern) -> bool {
     match scope {
         Scope::All => true,
         Scope::Accounts(accounts) => {
@@ -154,7 +154,7 @@ fn preview(state: &State, account: Option<AccountName>, kind: &KindPattern, want
     RouteSaved { reach: reach(state, shared, steps, &accounts), deletes, ..RouteSaved::default() }
 }
 
-fn check_shared(state: &State, wanted: &RouteVersion) -> Result<(), ApiError> {
+pub(super) fn check_shared(state: &State, wanted: &RouteVersion) -> Result<(), ApiError> {
     if wanted.groups.is_empty() && wanted.accounts.is_empty() {
         return Err(ApiError::invalid("groups", "a shared route needs at least one group or account"));
     }
@@ -181,7 +181,7 @@ fn check_shared(state: &State, wanted: &RouteVersion) -> Result<(), ApiError> {
     }
 }
 
-async fn remove(
+pub async fn remove(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     kind: web::Path<String>,
@@ -203,7 +203,7 @@ pub(super) fn name_at<N: FromStr<Err = NameError>>(field: &str, text: &str) -> R
     text.parse().map_err(|error: NameError| ApiError::invalid(field, format!("{text:?}: {error}")))
 }
 
-fn kind_of(text: &str) -> Result<KindPattern, ApiError> {
+pub(super) fn kind_of(text: &str) -> Result<KindPattern, ApiError> {
     let Some(name) = text.strip_prefix(KindPattern::NAMED_ROUTE).or(text.strip_prefix(KindPattern::SCHEDULE)) else {
         let error = ApiError::invalid("kind", "only named routes for files and schedules can be shared");
         return Err(error.remedy("use file.received.NAME or file.scheduled.NAME"));
