@@ -3,6 +3,7 @@
 use actix_web::web;
 use flotilla_api::{Done, ExpectationOwnerQuery, ExpectationSettings, ExpectationView, ExpectationsQuery, Page};
 use flotilla_model::{Command, Expectation, ExpectationKey, ExpectationOwner, IntegrationName, NameError, State};
+pub use flotilla_routes::listed_weekdays;
 use flotilla_routes::{expectation_of, expectation_problem, expectation_settings, expectation_summary};
 
 use super::{changed, done, page_size, typed_name};
@@ -97,6 +98,20 @@ pub fn all_errors(state: &State, settings: &ExpectationSettings) -> Vec<ApiError
     let addresses = settings.to.iter().filter_map(|address| flotilla_mail::check_address(address).err());
     let others = flotilla_routes::expectation_errors(state, settings, now_ms()).into_iter().map(ApiError::from);
     others.chain(addresses.map(|error| ApiError::invalid("to", error))).collect()
+}
+
+/// The meaning of settings that are not saved yet.
+pub struct ExpectationPreview {
+    pub row: Expectation,
+    pub summary: String,
+    /// The next three deadlines, in the expectation's time zone.
+    pub deadlines: Vec<jiff::Zoned>,
+}
+
+pub fn preview(state: &State, settings: &ExpectationSettings) -> Result<ExpectationPreview, ApiError> {
+    let row = checked(state, settings)?;
+    let deadlines = flotilla_routes::next_deadlines(state, &row.rule, now_ms(), 3)?;
+    Ok(ExpectationPreview { summary: expectation_summary(&row), row, deadlines })
 }
 
 pub async fn show(

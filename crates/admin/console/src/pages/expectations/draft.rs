@@ -3,10 +3,10 @@
 use flotilla_api::{ExpectationSettings, ExpectedMove};
 use flotilla_config::{Mismatch, parse_duration, parse_seconds, parse_size};
 use flotilla_model::{ExpectationKind, ExpectedFiles};
-use flotilla_routes::listed_weekdays;
 
 use crate::error::ApiError;
 use crate::form::filled;
+use crate::resources::expectations::listed_weekdays;
 
 /// The values and labels of the boxes and menus.
 pub(super) const WEEKDAYS: [(&str, &str); 7] =

@@ -6,7 +6,6 @@ use actix_web::web;
 use askama::Template;
 use flotilla_api::{ExpectationOwnerQuery, ExpectationSettings, ExpectationView};
 use flotilla_model::{Expectation, ExpectationName, Integration};
-use flotilla_routes::{expectation_of, expectation_summary, next_deadlines};
 use serde::Deserialize;
 
 use super::draft::{ExpectationDraft, KINDS, MAIL_STATES, WEEKDAYS};
@@ -15,11 +14,11 @@ use crate::error::ApiError;
 use crate::form::name_taken;
 use crate::listing::Part;
 use crate::problems::Code;
+use crate::resources::expectations::ExpectationPreview;
 use crate::resources::{accounts, expectations, files, groups};
-use crate::server::{Body, IfMatch, Precondition, now_ms};
+use crate::server::{Body, IfMatch, Precondition};
 use crate::{Answer, Form, Frame, Refusal, Section, Visitor, filters, page, see_other};
 
-const DEADLINES_SHOWN: usize = 3;
 /// The form suggests the folders of this many files in each of this many accounts. Other folders must be typed.
 const FILES_READ: usize = 500;
 const ACCOUNTS_READ: usize = 5;
@@ -220,18 +219,15 @@ pub(super) async fn submit(Form { visitor, fields }: Form<Vec<(String, String)>>
         saved.map_err(|error| if which.version == 0 { name_taken(error) } else { error })?;
         return Ok(see_other(&format!("{}&done=expectation-saved", which.list_link())));
     }
-    let state = visitor.admin.view().state;
-    let row = expectation_of(&state, &settings, now_ms()).map_err(ApiError::from)?;
-    let next = next_deadlines(&state, &row.rule, now_ms(), DEADLINES_SHOWN).map_err(ApiError::from)?;
+    let ExpectationPreview { row, summary, deadlines } = expectations::preview(&visitor.admin.view().state, &settings)?;
     let in_words = |due: &jiff::Zoned| {
         let format = if due.second() == 0 { "%a %-d %b %Y, %H:%M %Z" } else { "%a %-d %b %Y, %H:%M:%S %Z" };
         due.strftime(format).to_string()
     };
-    let summary = expectation_summary(&row);
     Ok(page(&ExpectationReviewPage {
         frame: which.frame(&visitor),
         former: former.map(|former| former.summary).filter(|former| *former != summary),
-        deadlines: next.iter().map(in_words).collect(),
+        deadlines: deadlines.iter().map(in_words).collect(),
         which,
         draft,
         row,
