@@ -20,9 +20,12 @@ use flotilla_pki::{
     IssueParameters, KeyAlgorithm, Purpose, RevokedSerials, SecretHandle, SecretSet, TrustStore,
 };
 use flotilla_replicated_log::{MemoryLog, ReplicatedLog};
+use flotilla_rest::error::ApiError;
 use flotilla_rest::{
-    Admin, AdminParts, AdminServer, ContentSource, ContentStream, NodeFacts, PeerFacts, SyncFacts, WantedContent,
+    Admin, AdminParts, AdminServer, ContentSource, ContentStream, NodeFacts, PeerFacts, RouteTester, SyncFacts,
+    WantedContent,
 };
+use flotilla_routes::TestOrder;
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
 
@@ -67,6 +70,23 @@ struct NoContents;
 impl ContentSource for NoContents {
     async fn open(&self, _: &WantedContent) -> Result<ContentStream, String> {
         Err("there are no files".to_owned())
+    }
+}
+
+/// A stub that runs no step, and reports each as skipped.
+struct NoSteps;
+
+#[async_trait]
+impl RouteTester for NoSteps {
+    async fn run(&self, order: TestOrder) -> Result<api::RouteTest, ApiError> {
+        let steps = order.route.steps.iter().zip(0..).map(|(step, index)| api::TestedStep {
+            step: index,
+            kind: step.kind().to_owned(),
+            outcome: api::TestedStepOutcome::Skipped,
+            detail: "this server runs no steps".to_owned(),
+            files: api::TestedFiles::default(),
+        });
+        Ok(api::RouteTest { account: order.account.to_string(), steps: steps.collect(), ..api::RouteTest::default() })
     }
 }
 
@@ -259,6 +279,7 @@ fn serve(
         facts: Arc::new(FixedFacts),
         nodes: Arc::new(NoNodes),
         contents: Arc::new(NoContents),
+        route_tests: Arc::new(NoSteps),
         passwords: passwords(),
         directories: None,
         sign_ons: None,

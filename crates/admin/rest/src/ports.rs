@@ -6,10 +6,13 @@ use std::pin::Pin;
 
 use actix_web::web::Bytes;
 use async_trait::async_trait;
-use flotilla_api::{LinkStatus, NodeRole, NodeStatus, ReadyStatus};
+use flotilla_api::{LinkStatus, NodeRole, NodeStatus, ReadyStatus, RouteTest};
 use flotilla_model::{BlobId, NodeId, Sha256};
+use flotilla_routes::TestOrder;
 use futures::Stream;
 use prometheus_client::registry::Registry;
+
+use crate::error::ApiError;
 
 /// The status of another member, as last received by this node.
 #[derive(Debug, Clone, PartialEq)]
@@ -67,4 +70,11 @@ pub type ContentStream = Pin<Box<dyn Stream<Item = io::Result<Bytes>> + Send>>;
 #[async_trait]
 pub trait ContentSource: Send + Sync + 'static {
     async fn open(&self, content: &WantedContent) -> Result<ContentStream, String>;
+}
+
+/// Runs the steps of a route on a private copy.
+#[async_trait]
+pub trait RouteTester: Send + Sync + 'static {
+    /// Dropping the future ends the test. The result's `kind`, `is_shared` and `remarks` are left to the caller.
+    async fn run(&self, order: TestOrder) -> Result<RouteTest, ApiError>;
 }

@@ -15,6 +15,7 @@
 //! | `cron_lines` | new and ambiguous cron lines |
 //! | `afterwards` | the rules for routes with a work area |
 //! | `plan`, `plan_ending` | the dry run |
+//! | `test_order` | the input of a test on a copy |
 
 mod afterwards;
 mod check;
@@ -32,6 +33,7 @@ mod plan_ending;
 mod retention;
 mod schedule;
 mod selection;
+mod test_order;
 
 pub use afterwards::{original_file, paths_of_originals, work_area_bytes_max};
 pub use check::{Reference, action_of, check_order, check_release, references, step_of};
@@ -52,3 +54,4 @@ pub use plan::Plan;
 pub use retention::deletions;
 pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
+pub use test_order::{TestInput, TestOrder};

@@ -10,23 +10,34 @@ use flotilla_model::BlobId;
 use flotilla_sites::{Chunks, Source};
 use futures::{StreamExt, TryStreamExt};
 
+use crate::TestStore;
+
 pub struct ContentReader {
     files: Files,
     log: Arc<dyn ReplicatedLog>,
     blob: BlobId,
     /// The progress of the step that reads the contents.
     progress: Option<Progress>,
+    test_store: Option<Arc<TestStore>>,
 }
 
 impl ContentReader {
     pub fn new(files: &Files, log: &Arc<dyn ReplicatedLog>, blob: BlobId, progress: Option<Progress>) -> Self {
-        Self { files: files.clone(), log: Arc::clone(log), blob, progress }
+        Self { files: files.clone(), log: Arc::clone(log), blob, progress, test_store: None }
+    }
+
+    /// In a test of a route, contents are first looked for in its private store.
+    pub(crate) fn with_test_store(self, test_store: Option<Arc<TestStore>>) -> Self {
+        Self { test_store, ..self }
     }
 }
 
 #[async_trait]
 impl Source for ContentReader {
     async fn read_from(&self, offset: u64) -> io::Result<Chunks> {
+        if let Some(chunks) = self.test_store.as_ref().and_then(|store| store.read(self.blob, offset)) {
+            return Ok(chunks);
+        }
         let row = self.log.view().state.blobs.get(&self.blob).cloned();
         let row = row.ok_or_else(|| io::Error::other("the file was deleted"))?;
         let (digest, range) =

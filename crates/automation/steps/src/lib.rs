@@ -5,6 +5,7 @@
 //! | `checksum`, `publish`, `log_line`, `command`, `webhook` | the step of that name |
 //! | `actions` | steps that select, change and move files |
 //! | `subject`, `failure`, `restored`, `plain_text` | what a step works on, and how it ends |
+//! | `route_test` | the test of a route on a copy |
 //! | `content_source` | stored contents as a stream |
 //! | `clients`, `cpu`, `instrumentation`, `metrics` | HTTP clients, compute threads, spans and metrics |
 
@@ -21,6 +22,7 @@ mod metrics;
 mod plain_text;
 mod publish;
 mod restored;
+mod route_test;
 mod subject;
 mod webhook;
 
@@ -48,6 +50,7 @@ use failure::StepFailure;
 pub use instrumentation::Watch;
 use instrumentation::{RunWatch, StepWatch};
 pub use metrics::WorkMetrics;
+pub use route_test::{RouteTests, TestError, TestStore};
 pub use webhook::quoted_from;
 
 /// How long a step without its own timeout may run without progress.
@@ -72,6 +75,8 @@ pub struct Steps {
     /// The folder for the output files of these programs. It is emptied when the node starts.
     pub scratch_dir: PathBuf,
     pub services: Arc<Services>,
+    /// In a test of a route, receives all new contents instead of `files`.
+    pub test_store: Option<Arc<TestStore>>,
 }
 
 #[async_trait]

@@ -1,8 +1,9 @@
 //! Access to an event's subject, such as its file, in the forms that steps need.
 
 use bytes::Bytes;
-use flotilla_files::{BlobDigest, ByteRange, ReadRequest};
+use flotilla_files::{BlobDigest, ByteRange, ReadRequest, StreamError};
 use flotilla_model::{BlobId, EventRecord, FileSubject, NodeId, Payload};
+use futures::{StreamExt, TryStreamExt};
 
 use super::{StepFailure, Steps};
 
@@ -27,6 +28,10 @@ impl Steps {
 
     /// The whole contents, verified as they are read.
     pub(super) async fn read(&self, file: &FileSubject) -> Result<flotilla_files::Download, StepFailure> {
+        if let Some(chunks) = self.test_store.as_ref().and_then(|store| store.read(file.blob, 0)) {
+            let chunks = chunks.map_err(|error| StreamError::Aborted(error.to_string())).boxed();
+            return Ok(flotilla_files::Download { length: file.length, chunks });
+        }
         let digest = BlobDigest { sha256: file.sha256, length: file.length };
         let request = ReadRequest { blob: file.blob, digest, range: ByteRange::ALL, holders: self.holders(file.blob) };
         self.files.read(request).await.map_err(StepFailure::internal)

@@ -41,6 +41,8 @@ pub(crate) struct Actors {
     pub(crate) mesh_listener: ActorHandle<()>,
     /// Notifies the certificates actor that another component has written to the certificate store.
     pub(crate) store_changed: watch::Sender<()>,
+    /// The steps that the workers run. Tests of routes share their clients and compute threads.
+    pub(crate) steps: Arc<Steps>,
 }
 
 pub(super) fn start_actors(
@@ -68,7 +70,8 @@ pub(super) fn start_actors(
         FailoverPorts { log: log(), raft: raft(), links: links.clone(), beats: beats(), fitness, clock: clock() };
     let membership = MembershipPorts { log: log(), raft: raft(), links: links.clone(), clock: clock() };
     let announcement = announcement(ground);
-    let runner = Arc::new(steps(ground, core, files, watch)?);
+    let steps = Arc::new(steps(ground, core, files, watch)?);
+    let runner = steps.clone();
     let pool = GmpPorts { log: log(), raft: raft(), runner, clock: clock(), cpu: Arc::new(ProcStat::default()) };
     let store =
         NodeCredentials { node, store: ground.pki.clone(), ports: ground.ports.clone(), mesh: core.mesh.clone() };
@@ -105,6 +108,7 @@ pub(super) fn start_actors(
         secret_rotation: secret_rotation::start(supervisor, rotation, node)?,
         config_sync: config_sync::start(supervisor, config_sync)?,
         store_changed,
+        steps,
     })
 }
 
@@ -131,5 +135,6 @@ fn steps(ground: &Ground, core: &Core, files: &Files, watch: &Watch) -> Result<S
         guard: Guard::default(),
         scratch_dir: ground.dir.fresh_scratch(),
         services: Arc::clone(&core.services),
+        test_store: None,
     })
 }

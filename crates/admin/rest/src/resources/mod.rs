@@ -7,6 +7,7 @@
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_checks`, `site_probe`, `pgp_keys`, `mappings` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `route_drafts` | the checks and the preview behind the console's route editor |
+//! | `route_test` | the test of a route on a copy |
 //! | `expectations`, `deadlines` | expected files |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
@@ -66,6 +67,7 @@ mod queue;
 pub mod reports;
 pub mod route_drafts;
 mod route_reach;
+pub mod route_test;
 pub mod route_versions;
 pub mod routes;
 pub mod schedules;
@@ -131,6 +133,7 @@ pub(crate) fn add(routes: &mut Routes) {
     site_probe::add(routes);
     edge_take_over::add(routes);
     routes::add(routes);
+    route_test::add(routes);
     shared_routes::add(routes);
     route_versions::add(routes);
     schedules::add(routes);

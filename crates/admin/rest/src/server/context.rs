@@ -20,7 +20,7 @@ use crate::api_token::LastUse;
 use crate::changes::STREAMS_MAX;
 use crate::error::ApiError;
 use crate::login_guard::LoginGuard;
-use crate::ports::{ContentSource, NodeFacts};
+use crate::ports::{ContentSource, NodeFacts, RouteTester};
 use crate::statuses::Statuses;
 use flotilla_api::nodes::{NodeAnswer, NodeOperations, NodeRequest};
 
@@ -36,6 +36,7 @@ pub struct AdminParts {
     pub facts: Arc<dyn NodeFacts>,
     pub nodes: Arc<dyn NodeOperations>,
     pub contents: Arc<dyn ContentSource>,
+    pub route_tests: Arc<dyn RouteTester>,
     pub passwords: Passwords,
     /// Checks passwords against the company's directories. `None` in tests.
     pub directories: Option<Arc<Directories>>,

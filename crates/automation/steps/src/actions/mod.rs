@@ -10,6 +10,7 @@
 //! | `send`, `fetch` | transfers to and from sites |
 //! | `partner` | the partner's own values in a step |
 //! | `scan`, `notify` | virus scanners and mail |
+//! | `tested` | each step in a test on a copy |
 
 mod afterwards;
 mod convert;
@@ -20,6 +21,7 @@ mod partner;
 mod results;
 mod scan;
 mod send;
+mod tested;
 mod transform;
 
 use std::sync::Arc;
@@ -33,6 +35,7 @@ use flotilla_model::{
 };
 use flotilla_routes::{Naming, Placeholders, action_of};
 
+pub(crate) use self::tested::{Tested, reads_contents};
 use super::instrumentation::StepWatch;
 use super::{SPARE_TIMEOUT, StepFailure, Steps};
 
@@ -72,16 +75,8 @@ impl<'a> StepRun<'a> {
     }
 
     pub(super) async fn run(&self, step: &Step, seen: &StepWatch<'_>) -> Report {
-        let held = self.files.iter().find(|one| self.state().is_held(one.file.blob));
-        if let Some(one) = held.filter(|_| !FOR_HELD_FILES.contains(&step.kind())) {
-            let reason = format!("the virus scanner has not released {}", one.file.path);
-            // Later failure-handling steps, such as a mail, still have to run.
-            let is_for_failures = self.state().run_failure(self.work.event.id).is_some();
-            return if is_for_failures {
-                Ok(format!("skipped: {reason}"))
-            } else {
-                Err(StepFailure::permanent(reason))
-            };
+        if let Some(report) = self.refuse_held_files(step) {
+            return report;
         }
         self.check_partner_values(step)?;
         match step {
@@ -107,6 +102,16 @@ impl<'a> StepRun<'a> {
         }
     }
 
+    /// Returns the step's report if it must not run because a file is held for a scanner.
+    fn refuse_held_files(&self, step: &Step) -> Option<Report> {
+        let held = self.files.iter().find(|one| self.state().is_held(one.file.blob));
+        let one = held.filter(|_| !FOR_HELD_FILES.contains(&step.kind()))?;
+        let reason = format!("the virus scanner has not released {}", one.file.path);
+        // Later failure-handling steps, such as a mail, still have to run.
+        let is_for_failures = self.state().run_failure(self.work.event.id).is_some();
+        Some(if is_for_failures { Ok(format!("skipped: {reason}")) } else { Err(StepFailure::permanent(reason)) })
+    }
+
     /// Such a step runs as a copy, which the run remembers, so that a later step does not delete the published file.
     fn publishes_onto_itself(&self, step: &Step) -> bool {
         let (Step::Publish { account, folder, .. }, [one]) = (step, self.files.as_slice()) else { return false };
@@ -115,16 +120,22 @@ impl<'a> StepRun<'a> {
         state.formats().has(flotilla_model::Feature::WorkAreas) && one.file.path.inside(folder).is_ok_and(is_same)
     }
 
+    /// Reserves the values of `{counter}`, if the step's names use it.
+    async fn take_numbers(&self, naming: Naming<'_>) -> Result<(), StepFailure> {
+        let Some(pattern) = naming.counter() else { return Ok(()) };
+        self.change(RunChange::TakeNumbers { pattern, count: naming.count(self.files.len()).max(1) as u32 }).await
+    }
+
+    /// The paths of the step's results.
+    async fn paths(&self, action: &Action) -> Result<Vec<FilePath>, StepFailure> {
+        let action = action.clone();
+        self.computed(move |_, values| Naming::of(&action, values.files.len()).paths(values)).await
+    }
+
     async fn act(&self, action: &Action) -> Report {
         let naming = Naming::of(action, self.files.len());
-        if let Some(pattern) = naming.counter() {
-            self.change(RunChange::TakeNumbers { pattern, count: naming.count(self.files.len()).max(1) as u32 })
-                .await?;
-        }
-        let paths = || {
-            let action = action.clone();
-            self.computed(move |_, values| Naming::of(&action, values.files.len()).paths(values))
-        };
+        self.take_numbers(naming).await?;
+        let paths = || self.paths(action);
         match action {
             Action::When(_) | Action::Schedule(_) | Action::OnFailure(_) => Ok(action.in_words()),
             Action::Select(step) => self.select(step).await,

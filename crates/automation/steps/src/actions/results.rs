@@ -124,6 +124,7 @@ impl Results {
 impl StepRun<'_> {
     pub(super) fn source(&self, file: &FileSubject) -> ContentReader {
         ContentReader::new(&self.steps.files, &self.steps.log, file.blob, Some(self.progress.clone()))
+            .with_test_store(self.steps.test_store.clone())
     }
 
     /// Runs `make` on the run's files, and holds the results that it writes.
@@ -204,12 +205,22 @@ impl StepRun<'_> {
         chunks: Chunks,
     ) -> Result<(BlobId, StoredBlob), UploadError> {
         let (blob, node) = (BlobId(new_id()), self.steps.node);
+        let limit_bytes = {
+            let state = self.state();
+            let parameters = Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone()));
+            parameters.files_size_max_bytes().min(bytes_max)
+        };
+        if let Some(store) = &self.steps.test_store {
+            let (length, sha256) = store.put(blob, limit_bytes, chunks).await?;
+            // The copy of the state requires as many holders as the real one.
+            let nodes = self.state().servers().to_vec();
+            return Ok((blob, StoredBlob { sha256, length, nodes, gathered: None }));
+        }
         let request = {
             let state = self.state();
             let too_few = |_| UploadError::TooFewNodes { wanted: state.needed_replicas(), reached: 1 };
             let copies = ReplicaPlan::plan(&state, node).map_err(too_few)?;
-            let parameters = Parameters(|name: &str| state.parameter(name, Some(node)).map(|row| row.value.clone()));
-            let (limit_bytes, candidates) = (parameters.files_size_max_bytes().min(bytes_max), copies.rotated(blob));
+            let candidates = copies.rotated(blob);
             UploadRequest {
                 blob,
                 length,

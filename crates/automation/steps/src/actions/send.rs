@@ -21,6 +21,13 @@ impl From<SiteError> for StepFailure {
     }
 }
 
+pub(super) fn check_distinct(paths: &[FilePath]) -> Result<(), StepFailure> {
+    let mut names = BTreeSet::new();
+    paths.iter().find(|path| !names.insert(*path)).map_or(Ok(()), |path| {
+        Err(StepFailure::permanent(format!("several files would be named {path}: use {{folder}} or {{counter}}")))
+    })
+}
+
 impl StepRun<'_> {
     pub(super) async fn connect(&self, site: &str) -> Result<Session, StepFailure> {
         let has_waited_enough = now_ms().saturating_sub(self.work.event.created_ms) > HELD_BACK_MS_MAX;
@@ -38,12 +45,7 @@ impl StepRun<'_> {
     }
 
     pub(super) async fn send(&self, step: &SendStep, paths: Vec<FilePath>) -> Report {
-        let mut names = BTreeSet::new();
-        if let Some(path) = paths.iter().find(|path| !names.insert(*path)) {
-            return Err(StepFailure::permanent(format!(
-                "several files would be named {path}: use {{folder}} or {{counter}}"
-            )));
-        }
+        check_distinct(&paths)?;
         let mut report = self.send_rest(step, &paths).await;
         let delivered = paths.len().min(self.noted().done as usize);
         if let Err(StepFailure::Failed { message, .. } | StepFailure::OutcomeUnknown { message }) = &mut report

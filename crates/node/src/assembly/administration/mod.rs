@@ -2,6 +2,7 @@
 
 mod contents;
 mod facts;
+mod route_tests;
 
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -11,8 +12,11 @@ use flotilla_client::LocalToken;
 use flotilla_model::Protocol;
 pub(super) use flotilla_rest::AdminServer;
 use flotilla_rest::{Admin, AdminParts};
+use flotilla_steps::RouteTests;
+use tokio::runtime::Handle;
 
 use self::contents::Contents;
+use self::route_tests::Tester;
 use super::parts::Parts;
 use crate::wiring::AnyNode;
 
@@ -25,6 +29,7 @@ pub(super) fn start(listener: TcpListener, parts: &Parts) -> Result<AdminServer>
         facts: facts.clone(),
         nodes: Arc::new(AnyNode { own: parts.operations(), mesh: core.mesh.clone() }),
         contents: Arc::new(Contents(parts.files.clone())),
+        route_tests: Arc::new(Tester(RouteTests::new(Arc::clone(&parts.actors.steps), Handle::current()))),
         passwords: logins.passwords.clone(),
         directories: Some(Arc::clone(&logins.directories)),
         sign_ons: Some(Arc::clone(&logins.sign_ons)),

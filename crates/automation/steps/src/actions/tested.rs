@@ -1,0 +1,128 @@
+//! Decides what a test on a copy does with each kind of step. The matches have no catch-all arm, so a new step needs a decision here.
+
+use flotilla_api::{Action, SendStep, TestedFile, TestedFiles, TestedStepOutcome};
+use flotilla_model::Step;
+use flotilla_routes::{Naming, action_of};
+
+use super::send::check_distinct;
+use super::{StepFailure, StepRun, listed};
+use crate::instrumentation::StepWatch;
+
+/// A step that has succeeded in a test.
+pub(crate) struct Tested {
+    pub(crate) outcome: TestedStepOutcome,
+    pub(crate) detail: String,
+    /// The files that a `send` step would deliver.
+    pub(crate) at_site: Option<TestedFiles>,
+}
+
+impl Tested {
+    pub(crate) fn new(outcome: TestedStepOutcome, detail: String) -> Self {
+        Self { outcome, detail, at_site: None }
+    }
+}
+
+/// Whether the step reads the contents of its files in a test.
+pub(crate) fn reads_contents(step: &Step) -> bool {
+    matches!(step, Step::Checksum { reads_file: true })
+        || ["scan", "compress", "decompress", "convert", "encrypt", "decrypt", "sign", "verify"].contains(&step.kind())
+}
+
+fn not_run(what: String) -> Tested {
+    Tested::new(TestedStepOutcome::NotRun, format!("a real run would {what}"))
+}
+
+impl StepRun<'_> {
+    pub(crate) async fn test(&self, step: &Step, seen: &StepWatch<'_>) -> Result<Tested, StepFailure> {
+        if let Some(report) = self.refuse_held_files(step) {
+            return Ok(Tested::new(TestedStepOutcome::Skipped, report?));
+        }
+        self.check_partner_values(step)?;
+        match step {
+            Step::Checksum { .. } => self.really(step, seen).await,
+            Step::Publish { .. } => self.simulated(step, seen).await,
+            Step::Webhook(webhook) => Ok(not_run(format!("call {}", webhook.url))),
+            Step::Command { program, .. } => Ok(not_run(format!("start the program {program}"))),
+            Step::Log { message } => Ok(not_run(format!("write {message:?} to the log"))),
+            Step::Action { .. } | Step::When { .. } | Step::Scan { .. } | Step::OnFailure => {
+                self.test_action(step, seen).await
+            }
+        }
+    }
+
+    async fn test_action(&self, step: &Step, seen: &StepWatch<'_>) -> Result<Tested, StepFailure> {
+        let action =
+            action_of(step).ok_or_else(|| StepFailure::internal("this node cannot read the step's settings"))?;
+        let action = self.with_partner_values(step, action)?;
+        match &action {
+            Action::Rename(_) if self.work.event.route.has_work_area() => self.really(step, seen).await,
+            Action::When(_)
+            | Action::OnFailure(_)
+            | Action::Select(_)
+            | Action::WaitFor(_)
+            | Action::Scan(_)
+            | Action::Compress(_)
+            | Action::Decompress(_)
+            | Action::Convert(_)
+            | Action::Encrypt(_)
+            | Action::Decrypt(_)
+            | Action::Sign(_)
+            | Action::Verify(_) => self.really(step, seen).await,
+            Action::Copy(_) | Action::Move(_) | Action::Rename(_) | Action::Delete(_) | Action::Afterwards(_) => {
+                self.simulated(step, seen).await
+            }
+            Action::Schedule(_) => Ok(not_run("start at the scheduled time; the test starts now".to_owned())),
+            Action::Send(send) => self.test_send(&action, send).await,
+            Action::Fetch(fetch) => {
+                let detail = self.log_in(&fetch.site).await? + "; nothing was fetched";
+                Ok(Tested::new(TestedStepOutcome::LoggedIn, detail))
+            }
+            Action::Notify(notify) => {
+                self.steps.services.mailer(&notify.mail).map_err(StepFailure::permanent)?;
+                notify
+                    .to
+                    .iter()
+                    .try_for_each(|to| flotilla_integrations::check_address(to))
+                    .map_err(StepFailure::permanent)?;
+                Ok(not_run(format!("send a mail to {}", notify.to.join(", "))))
+            }
+        }
+    }
+
+    async fn really(&self, step: &Step, seen: &StepWatch<'_>) -> Result<Tested, StepFailure> {
+        Ok(Tested::new(TestedStepOutcome::Ran, Box::pin(self.run(step, seen)).await?))
+    }
+
+    /// The step runs as usual, but its commands reach only the copy of the state.
+    async fn simulated(&self, step: &Step, seen: &StepWatch<'_>) -> Result<Tested, StepFailure> {
+        let report = Box::pin(self.run(step, seen)).await?;
+        Ok(Tested::new(TestedStepOutcome::Simulated, format!("only in the copy: {report}")))
+    }
+
+    async fn test_send(&self, action: &Action, step: &SendStep) -> Result<Tested, StepFailure> {
+        self.take_numbers(Naming::of(action, self.files.len())).await?;
+        let paths = self.paths(action).await?;
+        check_distinct(&paths)?;
+        let names = listed(paths.iter());
+        let login = self.log_in(&step.site).await?;
+        let at_site = self.files.iter().zip(&paths).map(|(one, path)| TestedFile {
+            account: None,
+            path: path.to_string(),
+            size_bytes: one.file.length,
+        });
+        let detail = format!("{login}; a real run would deliver {names}");
+        Ok(Tested { outcome: TestedStepOutcome::LoggedIn, detail, at_site: Some(at_site.collect()) })
+    }
+
+    /// The login counts like that of a real run, so that repeated tests cannot make the partner lock the account.
+    async fn log_in(&self, site: &str) -> Result<String, StepFailure> {
+        let session = self.connect(site).await?;
+        // Over HTTP, only a request shows whether the login works.
+        match Box::pin(session.probe()).await {
+            Err(error) if !error.concerns_site() => {
+                Ok(format!("logged in to {site}, but its folder could not be checked: {error}"))
+            }
+            answer => self.answer_of(site, answer).await.map(|()| format!("logged in to {site}")),
+        }
+    }
+}

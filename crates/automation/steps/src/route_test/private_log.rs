@@ -1,0 +1,67 @@
+//! Applies a test's commands to a copy of the state. No command reaches the cluster.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use flotilla_actors::ports::{Applied, Changes, ProposalError, ReplicatedLog, View};
+use flotilla_model::{AccountName, ChangeRun, Command, RunChange, State, WorkItem};
+use parking_lot::Mutex;
+
+pub(super) struct PrivateLog {
+    view: Mutex<View>,
+    /// The accounts that steps have named as targets.
+    targets: Mutex<BTreeSet<AccountName>>,
+}
+
+fn target_of(command: &Command) -> Option<&AccountName> {
+    match command {
+        Command::ChangeRun(ChangeRun { change: RunChange::Place { account, .. }, .. }) => account.as_ref(),
+        Command::PublishFile(publish) => Some(&publish.target_account),
+        _ => None,
+    }
+}
+
+impl PrivateLog {
+    pub(super) fn new(state: State) -> Self {
+        Self { view: Mutex::new(View { state: Arc::new(state), ..View::default() }), targets: Mutex::default() }
+    }
+
+    pub(super) fn targets(&self) -> BTreeSet<AccountName> {
+        self.targets.lock().clone()
+    }
+
+    /// Returns the work for the route's failure steps, if it has any.
+    pub(super) fn fail(&self, work: &WorkItem, reason: &str) -> Option<WorkItem> {
+        Arc::make_mut(&mut self.view.lock().state).fail_test_run(work, reason)
+    }
+}
+
+#[async_trait]
+impl ReplicatedLog for PrivateLog {
+    fn view(&self) -> View {
+        self.view.lock().clone()
+    }
+
+    async fn latest(&self) -> Result<View, ProposalError> {
+        Ok(self.view())
+    }
+
+    /// Only the test changes the copy, so there is nothing to wait for.
+    fn changes(&self) -> Changes {
+        Box::pin(futures::stream::empty())
+    }
+
+    async fn propose_many(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
+        self.targets.lock().extend(commands.iter().filter_map(target_of).cloned());
+        let mut view = self.view.lock();
+        view.index += 1;
+        let state = Arc::make_mut(&mut view.state);
+        let answers = commands.iter().map(|command| state.apply(command)).collect();
+        Ok(Applied { index: view.index, answers })
+    }
+
+    async fn propose_as_primary(&self, commands: &[Command]) -> Result<Applied, ProposalError> {
+        self.propose_many(commands).await
+    }
+}
