@@ -76,13 +76,13 @@ pub struct TestedStep {
     pub step: u32,
     pub kind: String,
     pub outcome: TestedStepOutcome,
-    /// What the step did or would do, or why it was skipped. If it failed or stopped the test, the reason.
+    /// The step's report, or the reason why it failed, stopped the test or was skipped.
     pub detail: String,
     /// The files that the next step gets. For `send`, the names at the site. Empty unless the step succeeded.
     pub files: TestedFiles,
 }
 
-/// What a test did with a step.
+/// The treatment of a step in a test.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum TestedStepOutcome {

@@ -12,7 +12,7 @@ pub struct TestOrder {
     pub input: TestInput,
 }
 
-/// What a test starts with.
+/// The file or schedule that a test starts with.
 pub enum TestInput {
     File(FileSubject),
     Sample { path: FilePath, contents: Vec<u8> },

@@ -11,7 +11,7 @@ use crate::route::Route;
 use crate::state::State;
 use crate::work::WorkItem;
 
-/// What starts a test run.
+/// The file or schedule that starts a test run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TestSubject {
     /// A file of the account.
