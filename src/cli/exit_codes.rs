@@ -18,3 +18,4 @@ pub(crate) const DEMO: &str =
     "Exit codes: 0 if the file went through the cluster and the nodes shut down cleanly, otherwise 1.";
 pub(crate) const IMPORT: &str = "Exit codes: with --dry-run, 0 if the import would succeed, 1 if it would be refused.";
 pub(crate) const PROFILE_SHOW: &str = "Exit codes: 1 if no profile is in use or one of its files is missing, 2 if a file with a secret is readable by other users.";
+pub(crate) const ROUTE_TEST: &str = "Exit codes: 0 if the test passed, 1 if a step failed or the test is incomplete.";

@@ -132,6 +132,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("PUT /routes/{account}", "route set"),
     ("DELETE /routes/{account}", "route remove"),
     ("POST /routes/{account}/operations/dry-run", "route dry-run"),
+    ("POST /routes/{account}/operations/test", "route test"),
     ("GET /sharedRoutes", "route list"),
     ("GET /sharedRoutes/{kind}", "route show"),
     ("PUT /sharedRoutes/{kind}", "route set"),

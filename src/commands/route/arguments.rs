@@ -70,6 +70,9 @@ pub(crate) enum RouteCommand {
         #[command(flatten)]
         steps: StepArguments,
     },
+    /// Test a route on a private copy of a file. Steps that check and transform really run; nothing is delivered or changed.
+    #[command(after_help = crate::cli::exit_codes::ROUTE_TEST)]
+    Test(super::on_copy::TestArguments),
     /// Remove an account's route, or a shared route.
     Remove(RouteName),
     #[command(flatten)]

@@ -4,10 +4,12 @@
 //! |---|---|
 //! | `arguments`, `steps` | the arguments, and steps as users type them |
 //! | `shared`, `versions` | shared routes; the saved versions of routes |
+//! | `on_copy` | `route test` |
 //! | `exchange`, `protected` | `route export` and `route import` |
 
 pub(crate) mod arguments;
 mod exchange;
+mod on_copy;
 mod protected;
 pub(crate) mod shared;
 mod steps;
@@ -67,6 +69,7 @@ pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
             let found = call(connect(&connection)?.dry_run_route(&account, &request).await)?;
             answer(format, &found, rehearsal)
         }
+        RouteCommand::Test(arguments) => on_copy::run(arguments, format).await,
         RouteCommand::Steps { kind } => settings::explain(&StepChange::kinds(), kind.as_deref(), format),
         RouteCommand::Export { connection } => {
             let client = connect(&connection)?;

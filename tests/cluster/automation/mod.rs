@@ -6,6 +6,7 @@
 //! | `shared_routes` | routes and schedules for groups, and their versions |
 //! | `contents` | archives, OpenPGP, programs, and their memory |
 //! | `work_area` | intermediate files, and what stays afterwards |
+//! | `on_copy` | tests of routes on a copy |
 //! | `converting` | character sets, line endings and records |
 //! | `sites` | schedules and monitors while nodes die |
 //! | `expected_files` | deadlines and their mail while nodes die |
@@ -24,6 +25,7 @@ mod failures;
 mod fetching;
 mod habits;
 mod object_store;
+mod on_copy;
 mod recover;
 mod restored;
 mod routes;

@@ -98,7 +98,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 54] = [
+const FOR_DELEGATES: [&str; 55] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -153,6 +153,7 @@ const FOR_DELEGATES: [&str; 54] = [
     "retryEvent",
     "retryEvents",
     "revokeApiToken",
+    "testRoute",
 ];
 
 #[actix_web::test]

@@ -9,6 +9,7 @@
 //! | `audit`, `changes`, `history`, `reports`, `server_log` | logs and streams |
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
 //! | `expectations` | expected files and their deadlines |
+//! | `route_tests` | tests of routes on a copy |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod access;
@@ -42,6 +43,7 @@ mod refusals;
 mod removals;
 mod reports;
 mod requests;
+mod route_tests;
 mod routes_by_kind;
 mod second_factor;
 mod server_log;
