@@ -12,7 +12,7 @@
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
 //! | `administrator`, `session`, `api_token` | administrators |
-//! | `cluster`, `servers`, `join`, `sync`, `backup`, `parameter` | members and settings |
+//! | `cluster`, `servers`, `join`, `sync`, `backup`, `parameter`, `configuration` | members and settings |
 //! | `certificate`, `authority`, `acme`, `secret` | keys and trust |
 //! | `status`, `doctor`, `statistics`, `report`, `history` | monitoring |
 //! | `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
@@ -39,6 +39,7 @@ mod backup;
 mod certificate;
 mod change;
 mod cluster;
+mod configuration;
 mod convert_step;
 mod doctor;
 mod dry_run;
@@ -115,6 +116,9 @@ pub use change::{Change, ChangeKind, NodeStanding};
 pub use cluster::{
     ClusterNode, ClusterStatus, HandOverAnswer, HandOverRequest, LinkStatus, NodeRole, OlderNode, PrimaryView,
     PromotionView, UpgradeView, label,
+};
+pub use configuration::{
+    ConfigurationExport, ConfigurationReport, ConfigurationRequest, ItemAction, ItemChange, KeyChange,
 };
 pub use convert_step::{ConvertStep, LineEndings};
 pub use doctor::{Diagnosis, DoctorQuery, Finding, FindingLevel};

@@ -160,6 +160,7 @@ fn code_of(rejection: &Rejection) -> Code {
         R::ClusterDisabled | R::NotAlone { .. } => Code::WrongState,
         R::AlreadyRevoked { .. } | R::RotationUnderWay { .. } | R::SecretNotAdopted { .. } => Code::WrongState,
         R::RequestRepeated | R::ImportIncomplete | R::ImportRefused { .. } => Code::WrongState,
+        R::BatchIncomplete | R::BatchRefused { .. } | R::ConfigurationChanged => Code::WrongState,
         R::RequestKeyReused => Code::IdempotencyKeyReused,
         R::LastMember | R::LastAdministrator => Code::LastOfItsKind,
         R::WrongEventState { .. }

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::account_settings::StoredSetting;
 use crate::names::AccountName;
+use crate::ordered_map::OrderedSet;
 use crate::password::Password;
 use crate::state::State;
 use crate::table::{Table, row_digest};
@@ -49,6 +50,12 @@ impl Account {
 pub struct Accounts {
     rows: Table<AccountName, Account>,
     settings_digest: u64,
+    /// Each name after its lower-case form.
+    by_folded_name: OrderedSet<(String, AccountName)>,
+}
+
+fn folded(name: &AccountName) -> String {
+    name.as_str().to_ascii_lowercase()
 }
 
 impl Accounts {
@@ -56,10 +63,12 @@ impl Accounts {
     pub(crate) fn insert(&mut self, account: Account) {
         let former = self.rows.get(&account.name).map_or(0, Account::settings_digest);
         self.settings_digest = self.settings_digest.wrapping_sub(former).wrapping_add(account.settings_digest());
+        self.by_folded_name.insert((folded(&account.name), account.name.clone()));
         self.rows.insert(account.name.clone(), account);
     }
 
     pub(crate) fn remove(&mut self, name: &AccountName) {
+        self.by_folded_name.remove(&(folded(name), name.clone()));
         let former = self.rows.remove(name).map_or(0, |account| account.settings_digest());
         self.settings_digest = self.settings_digest.wrapping_sub(former);
     }
@@ -86,9 +95,11 @@ impl State {
     /// Looks up an account by a user-supplied name. Case is ignored unless several accounts match.
     pub fn account_named(&self, name: &AccountName) -> Option<&Account> {
         self.accounts.get(name).or_else(|| {
-            let is_same = |row: &&Account| row.name.as_str().eq_ignore_ascii_case(name.as_str());
-            let mut similar = self.accounts.values().filter(is_same);
-            similar.next().filter(|_| similar.next().is_none())
+            let wanted = folded(name);
+            let names = self.accounts.by_folded_name.range((wanted.clone(), AccountName::lowest())..);
+            let mut similar = names.take_while(|(other, _)| *other == wanted);
+            let (_, only) = similar.next().filter(|_| similar.next().is_none())?;
+            self.accounts.get(only)
         })
     }
 }

@@ -91,6 +91,8 @@ pub enum Feature {
     SharedRoutes,
     /// [`Command::PutExpectation`], [`Command::AdvanceDeadlines`], and their tables.
     ExpectedFiles,
+    /// [`Command::StageBatch`] and [`Command::CommitBatch`].
+    Batches,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -131,6 +133,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
         "shared routes, versions of routes, and partners' sites, keys and variables",
     ),
     (Feature::ExpectedFiles, Release::new(0, 9), "expected files"),
+    (Feature::Batches, Release::new(0, 9), "configuration files"),
 ];
 
 /// The snapshot version used from each release onwards.
@@ -301,6 +304,12 @@ impl Command {
                 Some(Feature::ExpectedFiles)
             }
             Self::ChangeRun(ChangeRun { change: RunChange::Conclude(_), .. }) => Some(Feature::WorkAreas),
+            Self::StageBatch { commands, .. } => {
+                let commands =
+                    commands.iter().filter_map(crate::EncodedCommand::decode).filter(Self::is_of_configuration);
+                latest(commands.filter_map(|command| command.feature()).chain([Feature::Batches]))
+            }
+            Self::CommitBatch { .. } => Some(Feature::Batches),
             Self::StageAccounts { .. } | Self::ImportAccounts { .. } => Some(Feature::AccountImports),
             command if command.needs_transfer_notes() => Some(Feature::TransferNotes),
             command if command.needs_automation() => Some(Feature::Automation),

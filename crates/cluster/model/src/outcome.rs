@@ -359,6 +359,19 @@ pub enum Rejection {
     TooManyExpectations { of_owner: u64, all: u64 },
     #[error("an expectation can ask for 1 to {files} files, and its settings can have at most {bytes} bytes")]
     ExpectationTooLarge { files: u64, bytes: u64 },
+    #[error("a part of the change is missing, so nothing was changed: apply the file again")]
+    BatchIncomplete,
+    #[error(
+        "a file can make at most {commands} changes of {bytes} bytes in total, and remove at most {removals} accounts, groups and \
+         integrations: make the change in several steps"
+    )]
+    BatchTooLarge { commands: u64, removals: u64, bytes: u64 },
+    #[error("nothing was changed: {reason}")]
+    BatchRefused { reason: String },
+    #[error(
+        "the configuration has changed since the file was compared with it, so nothing was changed: apply the file again"
+    )]
+    ConfigurationChanged,
 }
 
 fn how_to_finish(older: &[String]) -> String {

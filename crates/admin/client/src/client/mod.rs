@@ -8,7 +8,7 @@
 //! | `endpoints`, `resolver` | the nodes to use, and their addresses |
 //! | `calls` | accounts, routes, parameters and other plain calls |
 //! | `shared_routes` | shared routes, and the versions of all routes |
-//! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `expectations`, `files`, `queue`, `reports` | calls about that subject |
+//! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `expectations`, `files`, `queue`, `reports` | calls about that subject |
 
 mod access;
 mod acme;
@@ -17,6 +17,7 @@ mod backup;
 mod calls;
 mod certificates;
 mod cluster;
+mod configuration;
 mod endpoints;
 mod error;
 mod expectations;

@@ -126,7 +126,6 @@ impl State {
     pub fn with_accounts(&self, accounts: &[NewAccount], now_ms: u64) -> (Self, Vec<(usize, Rejection)>) {
         let mut state = self.clone();
         state.advance_clock(now_ms);
-        // `account_named` would search all accounts for each new one.
         let folded = |name: &AccountName| name.as_str().to_ascii_lowercase();
         let mut names: BTreeMap<_, _> = self.accounts.values().map(|row| (folded(&row.name), &row.name)).collect();
         let mut refusals = Vec::new();

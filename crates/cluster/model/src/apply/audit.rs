@@ -78,10 +78,14 @@ impl State {
         }
     }
 
-    fn carried_out(&mut self, by: Author<'_>, command: &Command, now_ms: u64) -> Result<Outcome, Rejection> {
+    pub(super) fn carried_out(&mut self, by: Author<'_>, command: &Command, now_ms: u64) -> Result<Outcome, Rejection> {
         if let Command::ImportAccounts { import, parts } = command {
             self.check_formats(command)?;
             return self.import_accounts(by, *import, *parts, now_ms);
+        }
+        if let Command::CommitBatch { batch, parts, configuration } = command {
+            self.check_formats(command)?;
+            return self.commit_batch(by, (*batch, *parts), *configuration, now_ms);
         }
         let audit_action = described(command).ok_or(Rejection::NestedCommand)?;
         if let Command::RecordOperation { before, after, .. } = command {

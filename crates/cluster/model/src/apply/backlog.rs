@@ -16,6 +16,7 @@ use crate::state::State;
 use crate::work::StepReport;
 
 use super::account_import::ImportPart;
+use super::batches::BatchPart;
 use super::transfer_notes::AddressedNote;
 
 /// The number of queued reference-update rows that a tick processes while the cluster uses the formats of release 0.8.
@@ -39,6 +40,8 @@ pub(crate) enum Job {
     ImportPart(ImportPart),
     /// Adds notes to the transfers of a run's files, starting with the last.
     Notes(Vec<AddressedNote>),
+    /// Waits for the command that commits its batch. Other commands skip it.
+    BatchPart(BatchPart),
 }
 
 impl Job {
@@ -54,7 +57,10 @@ impl State {
     }
 
     fn next_job(&self) -> Option<u64> {
-        self.jobs.iter().find(|(_, job)| job.import_part().is_none()).map(|(number, _)| *number)
+        self.jobs
+            .iter()
+            .find(|(_, job)| !matches!(job, Job::ImportPart(_) | Job::BatchPart(_)))
+            .map(|(number, _)| *number)
     }
 
     pub(super) fn work_off_backlog(&mut self, is_tick: bool) {
@@ -109,7 +115,7 @@ impl State {
                 Job::DropNames { blobs, after } => self.drop_names(blobs, after, &mut items),
                 Job::DropKeys { account, up_to, after } => self.drop_keys(account, up_to, after, &mut items),
                 Job::Notes(notes) => self.work_on_notes(notes, &mut items),
-                part @ Job::ImportPart(_) => Some(part),
+                part @ (Job::ImportPart(_) | Job::BatchPart(_)) => Some(part),
                 Job::Report { mut transfers, worker, reports } => {
                     while let Some(transfer) = transfers.pop_if(|_| items > 0) {
                         self.report_to_transfer(transfer, worker, &reports);

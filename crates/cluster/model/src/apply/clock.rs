@@ -66,6 +66,7 @@ impl State {
         self.forget_locks();
         self.forget_requests();
         self.forget_import_parts();
+        self.forget_batch_parts();
         self.forget_directory_refusals();
         self.expire_quarantine();
         self.expire_files()?;

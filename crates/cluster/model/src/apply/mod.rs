@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `members`, `trust`, `acme`, `secret`, `parameters`, `restored` | the cluster |
 //! | `accounts`, `administrators`, `account_import`, `partner_groups`, `partner_sessions`, `ssh`, `integrations` | partners and the company's systems |
+//! | `batches` | many changes of the configuration in one step |
 //! | `login`, `access` | administrators |
 //! | `files`, `entries`, `locks`, `partial_uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
 //! | `routes`, `schedules`, `publish` | what starts events |
@@ -28,6 +29,7 @@ mod attempts;
 mod audit;
 mod audit_retention;
 mod backlog;
+mod batches;
 mod budget;
 mod carried;
 mod clock;
@@ -113,6 +115,7 @@ impl State {
                 | C::WithContents { .. }
                 | C::ContentsWritten { .. }
                 | C::StageAccounts { .. }
+                | C::StageBatch { .. }
                 | C::PutExpectation { .. }
                 | C::ChangeSharedRoutes { .. }
                 | C::PutPartnerGroup(_)
@@ -148,6 +151,7 @@ impl State {
             C::StageAccounts { import, part, accounts, now_ms } => {
                 self.stage_accounts(*import, *part, accounts, *now_ms)
             }
+            C::StageBatch { batch, part, commands, now_ms } => self.stage_batch(*batch, *part, commands, *now_ms),
             C::RemoveAccount { name } => self.remove_account(name),
             C::PutPartnerGroup(command) => self.put_partner_group(command),
             C::RemovePartnerGroup { name, expected_version } => self.remove_partner_group(name, *expected_version),
@@ -192,9 +196,11 @@ impl State {
                 self.attributed((origin, credential), command, *now_ms)
             }
             // These are only valid inside `Attributed`, which writes to the audit log.
-            C::RecordOperation { .. } | C::IfVersion { .. } | C::Once { .. } | C::ImportAccounts { .. } => {
-                Err(Rejection::NestedCommand)
-            }
+            C::RecordOperation { .. }
+            | C::IfVersion { .. }
+            | C::Once { .. }
+            | C::ImportAccounts { .. }
+            | C::CommitBatch { .. } => Err(Rejection::NestedCommand),
             C::SetParameters { changes, changed_by, now_ms } => self.set_parameters(changes, changed_by, *now_ms),
             C::ReportCertificates { node, session, certificates, now_ms } => {
                 self.report_certificates(*node, *session, certificates, *now_ms)

@@ -38,7 +38,7 @@ impl<'de> Deserialize<'de> for Fields<Command> {
 }
 
 /// A nested command. It is kept as bytes, so that even untrusted input is decoded only one level at a time.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct EncodedCommand(Vec<u8>);
 
 impl EncodedCommand {
@@ -49,6 +49,10 @@ impl EncodedCommand {
 
     pub fn decode(&self) -> Option<Command> {
         Some(Command::decode(&self.0).ok()?.0)
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        self.0.len()
     }
 }
 
@@ -99,6 +103,9 @@ impl Command {
     /// Whether this version can also decode the nested commands. A node that skipped a partly unreadable command would diverge from the
     /// others. Every version rejects deeper nesting.
     pub fn is_readable(&self) -> bool {
+        if let Self::StageBatch { commands, .. } = self {
+            return commands.iter().all(|command| command.decode().is_some());
+        }
         let Some(inner) = self.inner() else { return true };
         inner.decode().is_some_and(|inner| inner.inner().is_none_or(|innermost| innermost.decode().is_some()))
     }

@@ -610,6 +610,21 @@ pub enum Command {
         node: NodeId,
         now_ms: u64,
     },
+    /// Stages one part of a batch until [`Command::CommitBatch`]. None of its commands is applied yet.
+    StageBatch {
+        batch: u128,
+        /// Counted from 0.
+        part: u32,
+        commands: Vec<EncodedCommand>,
+        now_ms: u64,
+    },
+    /// Inside `Attributed`: applies the commands of all staged parts, or none of them.
+    CommitBatch {
+        batch: u128,
+        parts: u32,
+        /// The digest of the configuration for which the commands were planned.
+        configuration: u64,
+    },
 }
 
 /// The kinds of existing entry that a file or folder may replace.

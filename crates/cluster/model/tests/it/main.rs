@@ -13,6 +13,7 @@
 //! | `reports` | monthly figures |
 //! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
 //! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
+//! | `batches` | many changes of the configuration in one step |
 //! | `setup`, `acme` | members, parameters and certificates |
 //! | `expectations` | expected files and their deadlines |
 
@@ -27,6 +28,7 @@ mod attempts;
 mod audit;
 mod automation;
 mod backlog;
+mod batches;
 mod carried;
 mod common;
 mod copies;

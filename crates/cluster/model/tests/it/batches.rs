@@ -1,0 +1,108 @@
+//! A batch makes all of its changes or none.
+
+use flotilla_model::*;
+
+use crate::common::{CREATED_MS, account, attributed, kind_route, name, stored, three_nodes};
+
+pub(crate) fn samples() -> Vec<Command> {
+    let commands = vec![EncodedCommand::new(&Command::RemoveAccount { name: name("a") })];
+    vec![
+        Command::StageBatch { batch: 7, part: 0, commands, now_ms: CREATED_MS },
+        Command::CommitBatch { batch: 7, parts: 1, configuration: 9 },
+    ]
+}
+
+fn upgraded() -> State {
+    let mut state = three_nodes();
+    state.apply(&state.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
+    state
+}
+
+fn partner(number: usize) -> Command {
+    let settings = vec![StoredSetting::KeysOnly(true), StoredSetting::Notes("n".repeat(10_000))];
+    Command::PutAccount(PutAccount { settings, ..PutAccount::new(name(&format!("p{number}")), CREATED_MS) })
+}
+
+/// Stages the commands, and returns the final command as an administrator proposes it.
+fn stage(state: &mut State, commands: &[Command], batch: u128) -> Command {
+    let (parts, commit) = state.batch_of(commands, batch, CREATED_MS).unwrap();
+    parts.iter().for_each(|part| assert_eq!(state.apply(part), Ok(Outcome::Done)));
+    attributed("password", &commit)
+}
+
+#[test]
+fn only_the_final_command_changes_the_configuration() {
+    let mut state = upgraded();
+    let commands: Vec<_> = (0..120).map(partner).chain([kind_route("p119", "order.*", None)]).collect();
+    let (parts, commit) = state.batch_of(&commands, 1, CREATED_MS).unwrap();
+    let commit = attributed("password", &commit);
+    assert!(parts.len() > 2 && parts.iter().all(|part| part.encoded_bytes() <= Command::BYTES_MAX));
+    for part in &parts {
+        assert_eq!(state.apply(&commit), Err(Rejection::BatchIncomplete));
+        (0..2).for_each(|_| assert_eq!(state.apply(part), Ok(Outcome::Done)));
+        assert_eq!((state.accounts.len(), state.has_backlog()), (2, false));
+    }
+    // A node that restarts midway gets the parts from its snapshot.
+    let mut snapshot = Vec::new();
+    state.encode_snapshot(&mut snapshot).unwrap();
+    let mut restarted = State::decode_snapshot(&mut snapshot.as_slice()).unwrap();
+    for state in [&mut state, &mut restarted] {
+        state.apply(&commit).unwrap();
+        assert_eq!((state.accounts.len(), state.route_versions.len(), state.audit.len()), (122, 1, 122));
+        assert_eq!(state.apply(&commit), Err(Rejection::BatchIncomplete), "the parts are gone");
+        state.check_invariants().unwrap();
+    }
+    assert_eq!(state.digest(), restarted.digest());
+}
+
+#[test]
+fn a_change_of_the_configuration_since_the_plan_rejects_the_batch_but_an_upload_does_not() {
+    let mut state = upgraded();
+    let commit = stage(&mut state, &[partner(1)], 1);
+    let mut changed = state.clone();
+    changed.apply(&account("other")).unwrap();
+    assert_eq!(changed.apply(&commit), Err(Rejection::ConfigurationChanged));
+    state.apply(&stored("a", "file", 1, 1)).unwrap();
+    state.apply(&commit).unwrap();
+}
+
+#[test]
+fn one_rejected_command_leaves_the_state_unchanged() {
+    let mut state = upgraded();
+    let removal = stage(&mut state, &[partner(1), Command::RemoveAccount { name: name("a") }], 1);
+    let similar = stage(&mut state, &[partner(1), account("P1")], 2);
+    let foreign = stage(&mut state, &[partner(1), Command::RemoveAdministrator { name: name("root") }], 3);
+    state.apply(&stored("a", "file", 1, 1)).unwrap();
+    let before = state.digest();
+    for commit in [removal, similar] {
+        assert!(matches!(state.apply(&commit), Err(Rejection::BatchRefused { .. })));
+    }
+    assert_eq!(state.apply(&foreign), Err(Rejection::NestedCommand));
+    assert_eq!(state.digest(), before);
+}
+
+#[test]
+fn abandoned_parts_are_bounded_and_expire() {
+    let mut state = upgraded();
+    let mut untouched = state.clone();
+    let commit = stage(&mut state, &[account("c")], 1);
+    let mut crowded = state.clone();
+    for state in [&mut state, &mut untouched] {
+        state.apply(&Command::Tick { now_ms: CREATED_MS + 600_000 }).unwrap();
+    }
+    assert_eq!(state.digest(), untouched.digest());
+    let commits: Vec<_> = (2..200).map(|batch| stage(&mut crowded, &[account("c")], batch)).collect();
+    assert_eq!(crowded.apply(&commit), Err(Rejection::BatchIncomplete));
+    crowded.apply(commits.last().unwrap()).unwrap();
+}
+
+#[test]
+fn a_batch_is_refused_if_it_is_too_large_or_an_upgrade_is_pending() {
+    let removals = vec![Command::RemoveAccount { name: name("a") }; Command::BATCH_REMOVALS_MAX + 1];
+    assert!(matches!(upgraded().batch_of(&removals, 1, CREATED_MS), Err(Rejection::BatchTooLarge { .. })));
+    let mut state = three_nodes();
+    state.apply(&state.use_formats(Release::parse("0.8").unwrap(), "", CREATED_MS)).unwrap();
+    for command in samples() {
+        assert!(matches!(state.check_formats(&command), Err(Rejection::FeatureNotActive { .. })));
+    }
+}
