@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `run`, `scenario`, `report`, `chaos` | scenarios with faults, their reports, and random rounds |
 //! | `histories` | the model-based test of puts, appends and resumes |
-//! | `figures`, `events`, `growth`, `flames`, `compare` | measurements |
+//! | `figures`, `events`, `growth`, `partners`, `flames`, `compare` | measurements |
 //! | `testbed`, `partner`, `publisher`, `sink` | the cluster under test, and its clients |
 //! | `arguments`, `collector`, `meter`, `statistics`, `terminal` | flags, figures and their output |
 
@@ -19,6 +19,7 @@ mod growth;
 mod histories;
 mod meter;
 mod partner;
+mod partners;
 mod publisher;
 mod report;
 mod run;
@@ -66,6 +67,8 @@ enum Command {
     Events(events::EventsArguments),
     /// Compare two local three-node clusters, one with many files and accounts and one with few, by measuring them alternately.
     Growth(growth::GrowthArguments),
+    /// Measure uploads and console pages with many partners in one shared route, each with an expected file.
+    Partners(partners::PartnersArguments),
     /// Draw flame graphs of the CPU time of three local nodes under load. Needs `perf`.
     Flames(flames::FlamesArguments),
     /// Measure Flotilla and its rivals (NATS JetStream, RabbitMQ, etcd, nginx, OpenSSH) alternately, and print the ratios.
@@ -110,6 +113,7 @@ fn carry_out(cli: Cli) -> Result<()> {
         Command::Figures(arguments) => runtime.block_on(unless_ended(figures::run(&arguments))),
         Command::Events(arguments) => runtime.block_on(unless_ended(events::run(&arguments))),
         Command::Growth(arguments) => runtime.block_on(unless_ended(growth::run(&arguments))),
+        Command::Partners(arguments) => runtime.block_on(unless_ended(partners::run(&arguments))),
         Command::Flames(arguments) => runtime.block_on(unless_ended(flames::run(&arguments))),
         Command::Compare(arguments) => runtime.block_on(unless_ended(compare::run(&arguments))),
         Command::Report(arguments) => report::run(&arguments),

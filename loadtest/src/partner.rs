@@ -9,19 +9,24 @@ use crate::testbed::{PASSWORD, Testbed};
 pub(crate) struct Partner {
     client: reqwest::Client,
     base: String,
-    account: &'static str,
+    account: String,
 }
 
 impl Partner {
     /// Connects through the node with this index, wrapping around after the last node.
-    pub(crate) fn of(testbed: &Testbed, index: usize, account: &'static str) -> Result<Self> {
-        Ok(Self { client: testbed.client()?, base: testbed.node(index).transfer_url(), account })
+    pub(crate) fn of(testbed: &Testbed, index: usize, account: &str) -> Result<Self> {
+        Ok(Self { client: testbed.client()?, base: testbed.node(index).transfer_url(), account: account.to_owned() })
+    }
+
+    /// Another account that shares this partner's connections.
+    pub(crate) fn with_account(&self, account: String) -> Self {
+        Self { client: self.client.clone(), base: self.base.clone(), account }
     }
 
     /// Returns when the file is acknowledged.
     pub(crate) async fn put(&self, path: &str, body: Bytes) -> Result<()> {
         let request = self.client.put(format!("{}/files/{path}", self.base)).body(body);
-        let answer = request.basic_auth(self.account, Some(PASSWORD)).send().await?;
+        let answer = request.basic_auth(&self.account, Some(PASSWORD)).send().await?;
         let (status, text) = (answer.status(), answer.text().await?);
         ensure!(status.is_success(), "the upload of {path} was refused: {status} {text}");
         Ok(())
@@ -30,7 +35,7 @@ impl Partner {
     /// Downloads a file and returns its contents.
     pub(crate) async fn get(&self, path: &str) -> Result<Bytes> {
         let request = self.client.get(format!("{}/files/{path}", self.base));
-        let answer = request.basic_auth(self.account, Some(PASSWORD)).send().await?;
+        let answer = request.basic_auth(&self.account, Some(PASSWORD)).send().await?;
         let (status, contents) = (answer.status(), answer.bytes().await?);
         ensure!(status.is_success(), "the download of {path} failed: {status}");
         Ok(contents)
@@ -39,7 +44,7 @@ impl Partner {
     /// Requests a nonexistent file, which opens the connection and logs in.
     pub(crate) async fn warm_up(&self) -> Result<()> {
         let request = self.client.head(format!("{}/files/warm-up", self.base));
-        request.basic_auth(self.account, Some(PASSWORD)).send().await?;
+        request.basic_auth(&self.account, Some(PASSWORD)).send().await?;
         Ok(())
     }
 }

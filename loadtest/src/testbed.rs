@@ -29,7 +29,12 @@ impl Testbed {
     }
 
     pub(crate) async fn start_at(network: NodeNetwork, binary: &Path, dir: &Path) -> Result<Self> {
-        let cluster = LocalCluster::start_at(network, binary, dir, 3, free_base_port(3)?, &[], |_| {}).await?;
+        Self::start_on(network, binary, dir, free_base_port(3)?).await
+    }
+
+    /// The nodes use some of the hundred ports from `base_port`.
+    pub(crate) async fn start_on(network: NodeNetwork, binary: &Path, dir: &Path, base_port: u16) -> Result<Self> {
+        let cluster = LocalCluster::start_at(network, binary, dir, 3, base_port, &[], |_| {}).await?;
         let testbed = Self { cluster };
         testbed.settled().await?;
         let password = format!("{PASSWORD}\n");

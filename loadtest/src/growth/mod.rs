@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use anyhow::Result;
 
+pub(crate) use shares::share_out;
+
 use crate::arguments::{ClusterArguments, RunArguments};
 use crate::collector::{Collector, progress};
 use crate::statistics::Figure;

@@ -14,7 +14,7 @@ const MOMENT: Duration = Duration::from_secs(5);
 
 /// Each client takes the next number when it finishes the previous one, until `count` are done. `what` names the items in progress
 /// messages.
-pub(super) async fn share_out<C, W>(
+pub(crate) async fn share_out<C, W>(
     what: &str,
     count: u64,
     clients: impl IntoIterator<Item = Result<C>>,

@@ -1,0 +1,146 @@
+//! Measures uploads and their routes in both clusters, in pairs of runs.
+
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, ensure};
+use bytes::Bytes;
+
+use super::{PartnersArguments, account};
+use crate::collector::{Collector, progress};
+use crate::events::Queue;
+use crate::growth::share_out;
+use crate::meter::Meter;
+use crate::partner::Partner;
+use crate::statistics::Figure;
+use crate::testbed::{PLAIN_ACCOUNT, Testbed};
+
+const CLIENTS: usize = 32;
+const DRAIN_DEADLINE: Duration = Duration::from_secs(300);
+
+/// The clients of one cluster. They keep their connections from run to run.
+struct Uploaders<'a> {
+    testbed: &'a Testbed,
+    /// For each client, a connection to each node.
+    clients: Vec<Vec<Partner>>,
+    numbers: Arc<Vec<u64>>,
+    files: u64,
+}
+
+/// The cost of one run.
+struct UploadCost {
+    /// The length of the run, divided by its uploads.
+    elapsed_us: f64,
+    /// The processor time of the nodes, for each upload.
+    processor_us: f64,
+    /// The share of the machine that other processes used. The waiting cluster is among them.
+    others_percent: f64,
+}
+
+/// 1 KiB. Files with the same contents would count only once for a deadline.
+fn contents(number: u64, file: u64) -> Bytes {
+    Bytes::from(format!("{:<1024}", format!("file {file} of partner {number}")))
+}
+
+impl<'a> Uploaders<'a> {
+    fn of(testbed: &'a Testbed, arguments: &PartnersArguments) -> Result<Self> {
+        let connect = |_| -> Result<Vec<Partner>> {
+            (0..testbed.cluster.nodes.len()).map(|node| Partner::of(testbed, node, PLAIN_ACCOUNT)).collect()
+        };
+        let clients = (0..CLIENTS).map(connect).collect::<Result<_>>()?;
+        Ok(Self { testbed, clients, numbers: Arc::new(arguments.uploader_numbers()), files: arguments.files })
+    }
+
+    /// Ends when the route of each file has ended.
+    async fn run(&self, run: u64) -> Result<UploadCost> {
+        let (queue, numbers, first_file) = (Queue::of(self.testbed)?, Arc::clone(&self.numbers), run * self.files);
+        let (before, uploaders) = (queue.statistics().await?.completed_total, numbers.len() as u64);
+        let (count, clients) = (uploaders * self.files, self.clients.iter().cloned().map(Ok));
+        let (meter, begun) = (Meter::start(self.testbed.process_ids())?, Instant::now());
+        share_out("uploads", count, clients, move |nodes: Arc<Vec<Partner>>, upload| {
+            let (position, file) = ((upload % uploaders) as usize, first_file + upload / uploaders);
+            // An account always uses the same node, which has its password in the cache.
+            let (number, node) = (numbers[position], &nodes[position % nodes.len()]);
+            let partner = node.with_account(account(number));
+            async move { partner.put(&format!("in/{file}.csv"), contents(number, file)).await }
+        })
+        .await?;
+        queue.wait_completed(before + count, DRAIN_DEADLINE).await?;
+        let (elapsed_us, usage) = (begun.elapsed().as_secs_f64() * 1e6 / count as f64, meter.stop()?);
+        Ok(UploadCost { elapsed_us, processor_us: usage.nodes_us_each(count), others_percent: usage.others_percent })
+    }
+
+    /// Downloads one file of each account, under the name that its route gave it.
+    async fn check_renamed(&self, file: u64) -> Result<()> {
+        for (position, number) in self.numbers.iter().enumerate() {
+            let nodes = &self.clients[0];
+            let partner = nodes[position % nodes.len()].with_account(account(*number));
+            let found = partner.get(&format!("in/{number}-{file}.csv")).await?;
+            ensure!(found == contents(*number, file), "a file of {} has other contents", account(*number));
+        }
+        Ok(())
+    }
+}
+
+/// The first cluster is the baseline.
+pub(super) async fn compare(
+    clusters: [&Testbed; 2],
+    arguments: &PartnersArguments,
+    collector: &mut Collector,
+) -> Result<()> {
+    let sides = [Uploaders::of(clusters[0], arguments)?, Uploaders::of(clusters[1], arguments)?];
+    let mut costs = [Vec::new(), Vec::new()];
+    progress("logging in");
+    for side in &sides {
+        side.run(0).await?;
+    }
+    for run in 1..=arguments.runs {
+        progress(format!("run {run} of {}", arguments.runs));
+        // The order alternates, so that a machine that slows down favours neither cluster.
+        for side in if run % 2 == 1 { [0, 1] } else { [1, 0] } {
+            costs[side].push(sides[side].run(run).await?);
+        }
+    }
+    for side in &sides {
+        side.check_renamed(arguments.files_of_each() - 1).await?;
+    }
+    report("time of an upload", &costs, |cost| cost.elapsed_us, collector);
+    report("processor time of an upload", &costs, |cost| cost.processor_us, collector);
+    collector.add_of("other processes, baseline", "%", &costs[0], |cost| cost.others_percent);
+    collector.add_of("other processes, shared", "%", &costs[1], |cost| cost.others_percent);
+    let completed = Queue::of(clusters[1])?.statistics().await?.completed_total;
+    collector.add(Figure::of("runs of the shared route", "", vec![completed as f64]));
+    Ok(())
+}
+
+fn report(
+    what: &str,
+    [baseline, shared]: &[Vec<UploadCost>; 2],
+    value: fn(&UploadCost) -> f64,
+    collector: &mut Collector,
+) {
+    collector.add_of(format!("{what}, baseline"), "µs", baseline, value);
+    collector.add_of(format!("{what}, shared"), "µs", shared, value);
+    let extra: Vec<f64> =
+        baseline.iter().zip(shared).map(|(one, other)| (value(other) / value(one) - 1.0) * 100.0).collect();
+    let (mean, error) = mean_and_error(&extra);
+    collector.add(Figure::of(format!("{what}, extra in each pair"), "%", extra));
+    collector.add(Figure::of("  … mean", "%", vec![mean]));
+    collector.add(Figure::of("  … standard error of the mean", "%", vec![error]));
+}
+
+/// Needs at least two values.
+fn mean_and_error(values: &[f64]) -> (f64, f64) {
+    let count = values.len() as f64;
+    let mean = values.iter().sum::<f64>() / count;
+    let variance = values.iter().map(|value| (value - mean).powi(2)).sum::<f64>() / (count - 1.0);
+    (mean, (variance / count).sqrt())
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn the_standard_error_uses_the_variance_of_a_sample() {
+        assert_eq!(super::mean_and_error(&[2.0, 6.0]), (4.0, 2.0));
+    }
+}
