@@ -64,13 +64,13 @@ pub fn search(admin: &Admin, ReadOf(scope): &ReadOf, part_of_name: &str, part: &
     let (state, wanted) = (admin.view().state, part_of_name.trim().to_lowercase());
     let is_wanted =
         |row: &&Account| scope.covers(&row.name) && row.name.as_str().to_lowercase().contains(wanted.as_str());
-    let rows = state.accounts.values().filter(is_wanted).map(|row| describe(row, &state));
-    select(rows, part, |row, column| match column {
-        "files" => SortKey::Number(row.used_files),
-        "size" => SortKey::Number(row.used_bytes),
-        "time" => SortKey::Number(flotilla_api::to_ms(row.created_at)),
-        _ => SortKey::Text(&row.name),
-    })
+    let found = select(state.accounts.values().filter(is_wanted), part, |row, column| match column {
+        "files" => SortKey::Number(state.usage(&row.name).files),
+        "size" => SortKey::Number(state.usage(&row.name).bytes),
+        "time" => SortKey::Number(row.created_ms),
+        _ => SortKey::Text(row.name.as_str()),
+    });
+    found.map(|row| describe(row, &state))
 }
 
 pub async fn show(
