@@ -27,8 +27,8 @@ impl State {
             return Err(Rejection::IntegrationTooLong { limit: INTEGRATION_MAX_BYTES as u64 });
         }
         let limit = if integration.is_of_partners() { OF_PARTNERS_MAX } else { INTEGRATIONS_MAX };
-        let similar = self.integrations.values().filter(|row| row.is_of_partners() == integration.is_of_partners());
-        if former.is_none() && self.integrations.len() >= limit && similar.count() >= limit {
+        let similar = || self.integrations.values().filter(|row| row.is_of_partners() == integration.is_of_partners());
+        if former.is_none() && self.integrations.len() >= limit && similar().count() >= limit {
             return Err(Rejection::TooManyIntegrations { limit: limit as u64 });
         }
         if former.is_some_and(|former| {
