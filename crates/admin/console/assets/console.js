@@ -1,5 +1,4 @@
 // What pages do beyond forms and links. Without this script they work all the same, and are fresh when they are loaded.
-"use strict";
 
 const EVERY_MS = 2000;
 // A form that takes longer shows a progress bar.
@@ -113,7 +112,7 @@ function show(text, url, isRedirected) {
   begin(main);
   const place = document.getElementById(new URL(url).hash.slice(1));
   if (place) place.scrollIntoView(); else window.scrollTo(0, 0);
-  main.focus({ preventScroll: true });
+  (main.querySelector("[autofocus]") ?? main).focus({ preventScroll: true });
 }
 // A link within the page is no other page.
 let shown = window.location.pathname + window.location.search;
@@ -303,6 +302,7 @@ async function refresh(part) {
 
 function begin(root) {
   prepare(root);
+  prepareEditor(root);
   for (const part of root.querySelectorAll("[data-live]")) {
     const every = Number(part.dataset.every ?? EVERY_MS);
     const again = async () => {

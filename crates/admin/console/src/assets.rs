@@ -7,6 +7,9 @@ use ring::digest::{SHA256, digest};
 
 /// The length of the hash prefix that appears in the URL, hex-encoded.
 const HASH_BYTES: usize = 8;
+const STYLE: &str = concat!(include_str!("../assets/console.css"), include_str!("../assets/route-editor.css"));
+/// `console.js` comes last, because its last line starts the page.
+const SCRIPT: &str = concat!(include_str!("../assets/route-editor.js"), include_str!("../assets/console.js"));
 
 pub(super) struct Assets {
     pub(super) style: Asset,
@@ -22,8 +25,8 @@ pub(super) struct Asset {
 }
 
 pub(super) static ASSETS: LazyLock<Assets> = LazyLock::new(|| Assets {
-    style: Asset::new("console.css", "text/css; charset=utf-8", include_str!("../assets/console.css")),
-    script: Asset::new("console.js", "text/javascript; charset=utf-8", include_str!("../assets/console.js")),
+    style: Asset::new("console.css", "text/css; charset=utf-8", STYLE),
+    script: Asset::new("console.js", "text/javascript; charset=utf-8", SCRIPT),
     icon: Asset::new("icon.svg", "image/svg+xml", include_str!("../assets/icon.svg")),
 });
 

@@ -5,7 +5,6 @@
 
 use askama::Values;
 use askama::filters::Safe;
-use flotilla_api::{StepChange, StepView};
 use flotilla_model::{EventKind, KindPattern, TransferState};
 use jiff::Timestamp;
 
@@ -101,18 +100,6 @@ pub(super) fn event_kind(kind: &str, _: &dyn Values) -> askama::Result<String> {
         _ if kind == EventKind::FILE_RECEIVED => "a file arrives".to_owned(),
         _ => kind.to_owned(),
     })
-}
-
-/// The settings of a step without the syntax of the command line: `folder in, older than 90d, with subfolders`.
-#[askama::filter_fn]
-pub(super) fn step_settings(step: &StepView, _: &dyn Values) -> askama::Result<String> {
-    let StepChange::Action(action) = step.as_change() else { return Ok(step.summary().1) };
-    let words = |(name, value): (String, String)| match (name.as_str(), value.as_str()) {
-        ("recursive", "true") => "with subfolders".to_owned(),
-        (_, "true") => name.replace('_', " "),
-        _ => format!("{} {value}", name.replace('_', " ")),
-    };
-    Ok(action.pairs().into_iter().map(words).collect::<Vec<_>>().join(", "))
 }
 
 /// Removes the numbers that follow the operating system's messages, as in `Address already in use (os error 98)`.
@@ -234,28 +221,23 @@ mod tests {
 
     #[derive(Template)]
     #[template(
-        source = "{{ state|transfer_state }}; {{ kind|event_kind }}; {{ step|step_settings }}; {{ failure|without_codes }}; {{ failure|reason_class }}",
+        source = "{{ state|transfer_state }}; {{ kind|event_kind }}; {{ failure|without_codes }}; {{ failure|reason_class }}",
         ext = "txt"
     )]
     struct Terms {
         state: String,
         kind: String,
-        step: StepView,
         failure: String,
     }
 
     #[test]
     fn internal_terms_are_reworded_and_names_keep_their_spelling() {
-        let pairs =
-            [("older_than", "90d"), ("recursive", "true")].map(|(name, text)| (name.to_owned(), text.to_owned()));
         let terms = Terms {
             state: "Failed subtransmission".into(),
             kind: "file.scheduled.purge".into(),
-            step: StepChange::from_pairs("select", &pairs).unwrap().into(),
             failure: "hansa-bank is down (os error 111), again".into(),
         };
-        let expected =
-            "Route failed; schedule purge; older than 90d, with subfolders; hansa-bank is down, again; reason verbatim";
+        let expected = "Route failed; schedule purge; hansa-bank is down, again; reason verbatim";
         assert_eq!(terms.render().unwrap(), expected);
     }
 

@@ -2,7 +2,7 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{Deletions, DryRunRequest, ScheduleView, SchedulesQuery, to_ms};
+use flotilla_api::{AccountView, Deletions, DryRunRequest, ScheduleView, SchedulesQuery, to_ms};
 use serde::Deserialize;
 
 use super::routes::steps_text;
@@ -23,6 +23,7 @@ struct SchedulesPage {
     frame: Frame,
     account: String,
     schedules: Vec<ScheduleView>,
+    accounts: Vec<AccountView>,
     pager: Pager,
 }
 
@@ -62,6 +63,7 @@ async fn list(visitor: Visitor, list: ListRequest, which: web::Query<WhichSchedu
         account: which.into_inner().account,
         pager: list.pager("/console/schedules", "account", found.total),
         schedules: found.items,
+        accounts: super::routes::offered(&visitor).await?,
     }))
 }
 
@@ -72,7 +74,7 @@ fn cells(row: ScheduleView) -> [String; 6] {
 }
 
 /// The deletions that need confirmation: all of them, unless the visitor has already `confirmed` at least that many.
-pub(super) async fn unconfirmed_deletions(
+async fn unconfirmed_deletions(
     visitor: &Visitor,
     account: &str,
     request: DryRunRequest,

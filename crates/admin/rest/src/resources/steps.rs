@@ -29,15 +29,6 @@ pub(super) fn read_all(
     changes.into_iter().enumerate().map(|(position, step)| read(step, position, former, secrets)).collect()
 }
 
-/// Returns the first error of one step, for forms that report on all steps together. Whether a key can be kept is checked only when the
-/// route is saved.
-pub fn check(change: StepChange, position: usize, secrets: &SecretHandle) -> Result<(), ApiError> {
-    match read(change, position, &[], secrets) {
-        Err(error) if !error.field.as_ref().is_some_and(|field| field.ends_with(".keep_key")) => Err(error),
-        _ => Ok(()),
-    }
-}
-
 /// `position` is used in error messages.
 fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHandle) -> Result<Step, ApiError> {
     let field = |name: &str| format!("steps[{position}].{name}");

@@ -1,11 +1,35 @@
 //! *Routes*: the processing steps for each account's files and events.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `editor`, `view` | the editor's requests, and its page |
+//! | `draft`, `step`, `weekly` | the user's input |
+//! | `editing` | the checks of a draft |
+//! | `inputs`, `choices`, `partners`, `menu`, `starters` | fields, lists, menus and templates |
+//! | `sentence`, `labels`, `difference` | steps and changes in words |
+//! | `trial`, `review`, `versions` | tests, the review before saving, and earlier versions |
 
+mod choices;
+mod difference;
 mod draft;
+mod editing;
 mod editor;
+mod inputs;
+mod labels;
+mod menu;
+mod partners;
+mod review;
+mod sentence;
+mod starters;
+mod step;
+mod trial;
+mod versions;
+mod view;
+mod weekly;
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{AccountView, AccountsQuery, RouteView, SharedRouteView, SharedRoutesQuery, StepView};
+use flotilla_api::{AccountView, AccountsQuery, RouteView, SharedRouteView, SharedRoutesQuery};
 use serde::Deserialize;
 
 use crate::error::ApiError;
@@ -13,8 +37,11 @@ use crate::pagination::{ListRequest, Pager, table};
 use crate::resources::{accounts, routes, shared_routes};
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 
+pub(super) use sentence::{step_list, steps_text};
+use starters::Starter;
+
 pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(web::resource("/routes").get(list)).configure(editor::configure);
+    config.service(web::resource("/routes").get(list)).configure(editor::configure).configure(versions::configure);
 }
 
 #[derive(Template)]
@@ -90,13 +117,12 @@ pub(super) fn shared_partners(route: &SharedRouteView) -> String {
     if names.is_empty() { "no partner".to_owned() } else { names.join(", ") }
 }
 
-/// Summarises the steps for a table cell.
-pub(super) fn steps_text(steps: &[StepView]) -> String {
-    let texts = steps.iter().map(StepView::summary).map(|(kind, on)| format!("{kind} {on}").trim_end().to_owned());
-    texts.collect::<Vec<_>>().join("; ")
+/// The templates for a new route or for a new schedule.
+pub(super) fn starters(are_schedules: bool) -> Vec<&'static Starter> {
+    starters::STARTERS.iter().filter(|starter| (starter.trigger == draft::SCHEDULED) == are_schedules).collect()
 }
 
-async fn offered(visitor: &Visitor) -> Result<Vec<AccountView>, ApiError> {
+pub(super) async fn offered(visitor: &Visitor) -> Result<Vec<AccountView>, ApiError> {
     let query = AccountsQuery { limit: Some(ACCOUNTS_OFFERED), ..AccountsQuery::default() };
     Ok(accounts::list(visitor.admin.clone(), visitor.read_of()?, web::Query(query)).await?.into_inner().items)
 }

@@ -1,0 +1,112 @@
+// The route editor works without a script. This one keeps its sentences current, inserts placeholders at the cursor, and protects the draft.
+"use strict";
+
+// The pause in typing after which the sentences are brought up to date.
+const FOLLOW_MS = 400;
+const TEST_FIELDS = ["partner", "subject", "size"];
+// The key under which this tab keeps the draft that the page shows.
+let draftKey = null;
+
+function keepDraft(form) {
+  const fields = [...new FormData(form)].filter(([name]) => name !== "csrf");
+  const kinds = new Map(fields);
+  const isSecret = ([name, value]) => value !== "" && name.startsWith("key.") && kinds.get(`kind${name.slice(3)}`) === "webhook";
+  try {
+    sessionStorage.setItem(draftKey, JSON.stringify({ fields: fields.filter((field) => !isSecret(field)), hadSecret: fields.some(isSecret) }));
+  } catch {
+    // The storage is full or switched off. The warning on leaving still protects the draft.
+  }
+}
+
+function takeDraft(shouldRemove) {
+  try {
+    const draft = JSON.parse(sessionStorage.getItem(draftKey));
+    if (shouldRemove) sessionStorage.removeItem(draftKey);
+    return draft;
+  } catch {
+    return null;
+  }
+}
+
+function offerDraft(editor, draft) {
+  const form = document.createElement("form");
+  Object.assign(form, { id: "kept-draft", method: "post", className: "alert warn deeds" });
+  form.setAttribute("action", editor.getAttribute("action"));
+  const secret = draft.hadSecret ? " The new signing key of its webhook was not kept; enter it again." : "";
+  element("span", form, `You left this page with a draft that is not saved.${secret}`).setAttribute("role", "alert");
+  for (const [name, value] of [["csrf", editor.elements.csrf.value], ...draft.fields]) {
+    Object.assign(element("input", form), { type: "hidden", name, value });
+  }
+  Object.assign(element("button", form, "Continue with the draft", "primary"), { name: "do", value: "stay" });
+  Object.assign(element("button", form, "Discard it"), { type: "button" }).addEventListener("click", () => {
+    if (!("changed" in editor.dataset)) takeDraft(true);
+    form.remove();
+  });
+  editor.before(form);
+}
+
+// Replaces the parts of the page that follow from the fields. A failure leaves them as they are, until the next button is pressed.
+async function follow(form, signal) {
+  const body = new URLSearchParams(new FormData(form));
+  body.set("do", "stay");
+  const text = await fetch(form.getAttribute("action"), { method: "POST", body, signal }).then((answer) => answer.text()).catch(() => "");
+  for (const part of new DOMParser().parseFromString(text, "text/html").querySelectorAll("[data-follows]")) {
+    const shownPart = form.isConnected && document.getElementById(part.id);
+    if (shownPart && shownPart.innerHTML !== part.innerHTML) shownPart.replaceChildren(...part.childNodes);
+  }
+}
+
+function insertPlaceholder(event) {
+  const [deed, place, setting, placeholder] = event.target.closest("button")?.value.split(" ") ?? [];
+  const input = deed === "insert" && event.currentTarget.elements[`${setting}.${place}`];
+  if (!input) return;
+  event.preventDefault();
+  const [isList, end] = [setting === "to", input.value.length];
+  if (isList || !("hadFocus" in input.dataset)) input.setSelectionRange(end, end);
+  input.setRangeText(isList && end > 0 ? `,${placeholder}` : placeholder, input.selectionStart, input.selectionEnd, "end");
+  input.focus();
+  input.dispatchEvent(new Event("input", { bubbles: true }));
+}
+
+function prepareEditor(root) {
+  const form = root.querySelector("[data-draft]:not([data-read-only])");
+  // A page that takes the editor's place without a load means that the route was saved or removed.
+  if (!form) {
+    if (draftKey) takeDraft(true);
+    draftKey = null;
+    return;
+  }
+  draftKey ??= `draft ${window.location.search}`;
+  if ("fresh" in form.dataset) {
+    const draft = takeDraft(false);
+    if (draft) offerDraft(form, draft);
+  } else if ("changed" in form.dataset) keepDraft(form);
+  let [timer, request] = [0, null];
+  const followSoon = () => {
+    clearTimeout(timer);
+    request?.abort();
+    request = new AbortController();
+    timer = setTimeout(() => form.isConnected && follow(form, request.signal), FOLLOW_MS);
+  };
+  form.addEventListener("input", ({ target }) => {
+    followSoon();
+    if (TEST_FIELDS.includes(target.name)) return;
+    form.dataset.changed = "";
+    keepDraft(form);
+  });
+  form.addEventListener("focusin", ({ target }) => { target.dataset.hadFocus = ""; });
+  form.addEventListener("click", insertPlaceholder);
+  // A new schedule starts in the browser's time zone.
+  const zones = form.querySelector("#when:has([name='at.0']) [name='time_zone.0']");
+  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+  const isNew = "fresh" in form.dataset && form.elements.origin_version.value === "0";
+  if (isNew && zones && [...zones.options].some((option) => option.value === zone)) {
+    zones.value = zone;
+    followSoon();
+  }
+}
+
+window.addEventListener("beforeunload", (event) => {
+  if (document.querySelector("[data-draft][data-changed]")) event.preventDefault();
+});
+

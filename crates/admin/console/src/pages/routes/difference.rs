@@ -1,0 +1,61 @@
+//! The difference between two versions of a route, in sentences.
+
+use std::collections::BTreeSet;
+
+use askama::Template;
+use flotilla_api::{RouteVersionView, StepView};
+
+use super::labels::first_few;
+use super::sentence::Sentence;
+
+#[derive(Template)]
+#[template(path = "route_difference.html")]
+pub(super) struct Difference {
+    /// `added`, `removed` or `same`, and the sentence.
+    lines: Vec<(&'static str, Sentence)>,
+}
+
+fn only_in<'a>(one: &'a [String], other: &[String]) -> Vec<&'a String> {
+    let other: BTreeSet<_> = other.iter().collect();
+    one.iter().filter(|name| !other.contains(name)).collect()
+}
+
+fn settings_only_in(one: &RouteVersionView, other: &RouteVersionView) -> impl Iterator<Item = Sentence> + use<> {
+    let lane = one.lane.clone().filter(|_| one.lane != other.lane);
+    let priority = one.priority.filter(|_| one.priority != other.priority).map(|priority| priority.to_string());
+    let texts = [
+        ("Groups", first_few(&only_in(&one.groups, &other.groups))),
+        ("Partners", first_few(&only_in(&one.accounts, &other.accounts))),
+        ("Lane", lane.unwrap_or_default()),
+        ("Priority", priority.unwrap_or_default()),
+    ];
+    let sentence = |(verb, text): (&str, String)| Sentence {
+        verb: verb.to_owned(),
+        rest: format!(" {text}"),
+        details: String::new(),
+    };
+    texts.into_iter().filter(|(_, text)| !text.is_empty()).map(sentence)
+}
+
+impl Difference {
+    pub(super) fn new(old: &RouteVersionView, new: &RouteVersionView) -> Self {
+        let removed = settings_only_in(old, new).map(|sentence| ("removed", sentence));
+        let mut lines: Vec<_> = removed.chain(settings_only_in(new, old).map(|sentence| ("added", sentence))).collect();
+        // The alignment of the steps is that of `flotilla route diff`: one line for each step, which begins with its mark.
+        let only_steps = |steps: &[StepView]| RouteVersionView { steps: steps.to_vec(), ..RouteVersionView::default() };
+        let (mut old_steps, mut new_steps) = (old.steps.iter(), new.steps.iter());
+        for line in only_steps(&old.steps).difference(&only_steps(&new.steps)) {
+            let (change, step) = match line.chars().next() {
+                Some('-') => ("removed", old_steps.next()),
+                Some('+') => ("added", new_steps.next()),
+                _ => ("same", old_steps.next().and(new_steps.next())),
+            };
+            lines.extend(step.map(|step| (change, Sentence::of_view(step))));
+        }
+        Self { lines }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.lines.iter().all(|(change, _)| *change == "same")
+    }
+}

@@ -1,0 +1,119 @@
+//! The editor's words for settings and their values, and the settings that an open step shows first.
+
+use super::weekly::Weekdays;
+
+pub(super) const PARTNERS_SITE: &str = "{partner.site}";
+pub(super) const PARTNERS_KEY: &str = "{partner.key}";
+pub(super) const PARTNERS_CONTACT: &str = "{partner.contact}";
+
+/// The usual settings of a kind, in the order of the form. The others are behind *More options*.
+pub(super) fn usual(kind: &str) -> &'static [&'static str] {
+    match kind {
+        "when" => &["names", "folder"],
+        "schedule" => &["repeat", "days", "at", "every", "time_zone", "calendar"],
+        "select" => &["folder", "names", "older_than", "recursive"],
+        "wait-for" => &["names", "timeout"],
+        "fetch" => &["site", "folder", "into", "deletes"],
+        "scan" => &["scanner"],
+        "verify" => &["signed_by"],
+        "checksum" => &["reads_file"],
+        "decrypt" => &["keys", "signed_by"],
+        "convert" => &["from", "to", "line_endings"],
+        "compress" => &["format"],
+        "encrypt" => &["to", "sign_with"],
+        "sign" => &["key", "detached"],
+        "rename" => &["name"],
+        "move" | "copy" | "publish" => &["account", "folder"],
+        "send" => &["site", "folder"],
+        "command" => &["program", "arguments"],
+        "notify" => &["to", "mail"],
+        "webhook" => &["url", "key", "keep_key"],
+        "log" => &["message"],
+        "afterwards" => &["original", "results", "folder", "for"],
+        _ => &[],
+    }
+}
+
+pub(super) fn label(kind: &str, name: &str) -> String {
+    let known = match (kind, name) {
+        ("rename", "name") => "New name",
+        ("send" | "fetch", "folder") => "Folder at the site",
+        ("afterwards", "folder") => "Folder for what is kept",
+        ("convert", "from") => "From character set",
+        ("convert", "to") => "To character set",
+        ("encrypt", "to") => "Recipient’s key",
+        ("webhook", "key") => "Signing key",
+        (_, "to") => "Recipients",
+        (_, "keys" | "key") => "Our key",
+        (_, "mail") => "Mail server",
+        (_, "names") => "File names",
+        (_, "into") => "Into folder",
+        (_, "for") => "Delete what is kept after",
+        (_, "at") => "Time",
+        (_, "every") => "Interval",
+        (_, "cron") => "Cron line",
+        (_, "calendar") => "Holidays",
+        (_, "missed") => "Missed runs",
+        (_, "min_size") => "Minimum size",
+        (_, "max_size") => "Maximum size",
+        (_, "ca_pem") => "CA certificates",
+        (_, "url") => "URL",
+        _ => "",
+    };
+    if !known.is_empty() {
+        return known.to_owned();
+    }
+    let words = name.trim_end_matches("_ms").replace('_', " ");
+    let mut letters = words.chars();
+    letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
+}
+
+/// The choices of a setting with their words. The first is the default.
+pub(super) fn choices_in_words(name: &str) -> &'static [(&'static str, &'static str)] {
+    match name {
+        "original" => &[("keep", "Keep it"), ("delete", "Delete it")],
+        "results" => &[("discard", "Discard them"), ("keep", "Keep them")],
+        "missed" => &[("once", "Catch up once"), ("all", "Run them all"), ("skip", "Skip them")],
+        "format" => &[("zip", "ZIP"), ("gzip", "gzip"), ("zstd", "zstd")],
+        "line_endings" => &[
+            ("", "Unchanged"),
+            ("lf", "Unix (LF)"),
+            ("crlf", "Windows (CRLF)"),
+            ("nl", "Mainframe (NL)"),
+            ("cr", "CR"),
+        ],
+        _ => &[],
+    }
+}
+
+pub(super) fn value_in_words(name: &str, value: &str) -> String {
+    let one = |value: &str| match value.trim() {
+        PARTNERS_SITE => "the partner’s site".to_owned(),
+        PARTNERS_KEY => "the partner’s key".to_owned(),
+        PARTNERS_CONTACT => "the partner’s contact".to_owned(),
+        other => other.to_owned(),
+    };
+    match name {
+        "days" => Weekdays::parse(value).map_or_else(|| value.to_owned(), Weekdays::in_words),
+        "to" | "keys" | "signed_by" | "names" | "metadata" | "arguments" => {
+            value.split([',', '\n']).map(one).collect::<Vec<_>>().join(", ")
+        }
+        "timeout_ms" => crate::filters::shown(value, "ms"),
+        "ca_pem" => format!("{} bytes", value.len()),
+        _ => one(value),
+    }
+}
+
+/// Names the first few, and counts the rest.
+pub(super) fn first_few<T: AsRef<str>>(names: &[T]) -> String {
+    const NAMED_MAX: usize = 5;
+    let named = names.iter().take(NAMED_MAX).map(|name| name.as_ref()).collect::<Vec<_>>().join(", ");
+    match names.len().saturating_sub(NAMED_MAX) {
+        0 => named,
+        more => format!("{named} and {} more", crate::filters::grouped(more as u64)),
+    }
+}
+
+pub(super) fn partners(count: usize) -> String {
+    if count == 1 { "1 partner".to_owned() } else { format!("{} partners", crate::filters::grouped(count as u64)) }
+}

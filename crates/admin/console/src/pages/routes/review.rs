@@ -1,0 +1,122 @@
+//! The review before saving: what changes, for which partners, and which files a schedule would delete.
+
+use std::collections::BTreeSet;
+
+use actix_web::HttpResponse;
+use askama::Template;
+use flotilla_api::{Deletions, PartnerProblem, RouteVersionView};
+
+use super::difference::Difference;
+use super::editing::Editing;
+use super::editor::list_of;
+use super::labels::{first_few, partners};
+use super::step::AFTERWARDS;
+use super::view::frame_of;
+use crate::error::ApiError;
+use crate::resources::route_drafts::{CheckedRoute, RouteEffects};
+use crate::{Frame, page, see_other};
+
+/// The number of partners whose problem is spelled out.
+const PROBLEMS_MAX: usize = 5;
+const WITH_RESULTS: [&str; 5] = ["decrypt", "decompress", "compress", "encrypt", "sign"];
+
+#[derive(Template)]
+#[template(path = "route_review.html")]
+struct ReviewPage {
+    frame: Frame,
+    /// The draft, as the editor's form sent it.
+    fields: Vec<(String, String)>,
+    version: u64,
+    difference: Difference,
+    findings: Vec<Finding>,
+    deletions: Option<Deletions>,
+    partners: String,
+}
+
+struct Finding {
+    /// `ok` or `warn`.
+    tone: &'static str,
+    text: String,
+    /// Accounts with their problems.
+    problems: Vec<PartnerProblem>,
+}
+
+fn finding(tone: &'static str, text: impl Into<String>) -> Finding {
+    Finding { tone, text: text.into(), problems: Vec::new() }
+}
+
+fn about_partners(problems: &[PartnerProblem], beginning: &str) -> Option<Finding> {
+    let names: Vec<_> = problems.iter().map(|one| &one.account).collect::<BTreeSet<_>>().into_iter().collect();
+    let text = format!("{beginning} {}: {}.", partners(names.len()), first_few(&names));
+    let problems = problems.iter().take(PROBLEMS_MAX).cloned().collect();
+    (!names.is_empty()).then_some(Finding { tone: "warn", text, problems })
+}
+
+fn findings(editing: &Editing, effects: &RouteEffects) -> Vec<Finding> {
+    let (draft, names) = (&editing.draft, effects.accounts.iter().map(|name| name.as_str()).collect::<Vec<_>>());
+    let mut found = vec![match names.len() {
+        0 => finding("warn", "It applies to no partner yet, because its groups are empty."),
+        count => finding("ok", format!("It applies to {}: {}.", partners(count), first_few(&names))),
+    }];
+    found.extend(about_partners(&effects.reach.lacking, "A value is missing or wrong, so runs will fail for"));
+    found.extend(about_partners(&effects.reach.hidden, "Another route comes first for"));
+    let has = |kinds: &[&str]| draft.used_steps().any(|(_, step)| kinds.contains(&step.kind.as_str()));
+    if has(&WITH_RESULTS) {
+        found.push(if has(&[AFTERWARDS]) {
+            finding("ok", "Intermediate files stay in the work area, where no partner sees them.")
+        } else {
+            finding("warn", "There is no work area, so intermediate files are written to the partner’s folders.")
+        });
+    }
+    if effects.repeats_files {
+        found.push(finding("warn", "Each run selects the same files again, because no step moves or deletes them."));
+    }
+    found.extend(effects.cron_warning.iter().map(|warning| finding("warn", format!("Check the times: {warning}."))));
+    if draft.steps.iter().any(|step| step.kind == "webhook" && !step.get("key").is_empty()) {
+        found.push(finding("ok", "A webhook gets a new signing key."));
+    }
+    found
+}
+
+fn review_page(
+    editing: &Editing,
+    fields: &[(String, String)],
+    route: &CheckedRoute,
+    effects: &RouteEffects,
+) -> HttpResponse {
+    let nothing = RouteVersionView::default();
+    let is_of_draft = |(name, _): &&(String, String)| !["csrf", "do", "deletes", "version"].contains(&name.as_str());
+    page(&ReviewPage {
+        frame: frame_of(&editing.visitor, &editing.draft),
+        fields: fields.iter().filter(is_of_draft).cloned().collect(),
+        version: editing.draft.version,
+        difference: Difference::new(editing.in_use.as_ref().map_or(&nothing, |route| &route.view), &route.view()),
+        findings: findings(editing, effects),
+        deletions: effects.deletes,
+        partners: partners(effects.accounts.len()),
+    })
+}
+
+pub(super) async fn review(editing: &Editing, fields: &[(String, String)]) -> Result<HttpResponse, Vec<ApiError>> {
+    let route = editing.check()?;
+    let effects = route.effects(&editing.visitor.admin).await.map_err(|error| vec![error])?;
+    Ok(review_page(editing, fields, &route, &effects))
+}
+
+/// Saves the route. If a schedule would delete more files than the visitor has `confirmed`, the review is shown again instead.
+pub(super) async fn save(
+    editing: &Editing,
+    fields: &[(String, String)],
+    confirmed: Option<u64>,
+) -> Result<HttpResponse, Vec<ApiError>> {
+    let (route, Editing { visitor, draft, .. }) = (editing.check()?, editing);
+    if draft.is_schedule() {
+        let effects = route.effects(&visitor.admin).await.map_err(|error| vec![error])?;
+        if effects.deletes.is_some_and(|deletions| confirmed < Some(deletions.files)) {
+            return Ok(review_page(editing, fields, &route, &effects));
+        }
+    }
+    let guard = visitor.administer().map_err(|error| vec![error])?;
+    route.save(&visitor.admin, guard, draft.version).await.map_err(|error| vec![error])?;
+    Ok(see_other(&format!("{}?done=route-set", list_of(&draft.trigger))))
+}

@@ -1,0 +1,198 @@
+//! A step as one plain sentence. The editor, the lists and the comparison of versions all use these sentences.
+
+use askama::Template;
+use flotilla_api::StepView;
+use flotilla_api::settings::without_defaults;
+use serde_json::Value;
+
+use super::labels::{label, value_in_words};
+use super::step::{AFTERWARDS, ON_FAILURE, SCHEDULE, Texts, WHEN};
+use super::weekly::WeeklyTime;
+
+/// For each kind: the verb, and the rest of the sentence. `[site: to {}| to …]` is the first text if the setting has a value, and
+/// otherwise the second.
+const PATTERNS: &[(&str, &str, &str)] = &[
+    (
+        WHEN,
+        "When",
+        " a file[names: named {}] arrives[folder: in folder {}][days:, {}][hours:, during {}][time_zone:, {} time][min_size:, of at least {}][max_size:, of at most {}][metadata:, with {}]",
+    ),
+    (
+        SCHEDULE,
+        "Run",
+        "[cron: {}][every: every {}][time_zone:, {} time|, UTC][calendar:, except on the holidays of {}][paused: (paused)]",
+    ),
+    (
+        "select",
+        "Select",
+        " the files[names: named {}] in [folder:folder {}|the top folder][recursive: and its subfolders][older_than: that are older than {}][fetched_before:, if downloaded at least {} ago][required:, and fail if there is none]",
+    ),
+    (
+        "wait-for",
+        "Wait",
+        " for [names:{}|…][folder: in folder {}][timeout:, at most {}][include:, and process those files too]",
+    ),
+    (
+        "fetch",
+        "Fetch",
+        " new files[names: named {}] from [site:{}|…][folder:, folder {}][recursive: and its subfolders][into:, into {}][deletes:, and delete them there][move_to:, and move them there to {}]",
+    ),
+    ("scan", "Scan", " for viruses with [scanner:{}|…]"),
+    ("verify", "Verify", " the signature[signature: {}] with [signed_by:{}|…]"),
+    ("checksum", "Report", " the checksum[reads_file:, after reading the file again]"),
+    ("decrypt", "Decrypt", " with [keys:the key {}|…][signed_by:, and require a signature by {}][name:, as {}]"),
+    ("decompress", "Unpack", " each archive[folder: into folder {}]"),
+    (
+        "convert",
+        "Convert",
+        " the text from [from:{}|UTF-8][from_record_length: in records of {} bytes] to [to:{}|UTF-8][to_record_length: in records of {} bytes][line_endings:, with line endings {}][folder:, into folder {}][name:, as {}]",
+    ),
+    ("compress", "Compress", " with [format:{}|zip][name:, as {}]"),
+    ("encrypt", "Encrypt", " for [to:{}|…][sign_with:, and sign with {}][name:, as {}]"),
+    ("sign", "Sign", " with [key:{}|…][detached:, in a separate file]"),
+    ("rename", "Rename", " each file to [name:{}|…][account:, in the account {}][folder:, in folder {}]"),
+    ("move", "Move", " each file[account: to the account {}][folder: into folder {}][name: as {}]"),
+    ("copy", "Copy", " each file[account: to the account {}][folder: into folder {}][name: as {}]"),
+    ("delete", "Delete", " the files"),
+    ("send", "Send", " to [site:{}|…][folder:, folder {}][name:, as {}]"),
+    ("publish", "Give", " the file to the account [account:{}|…][folder:, folder {}]"),
+    ("command", "Run", " the program [program:{}|…][arguments: with {}][returns_files:, and continue with its files]"),
+    ("notify", "Mail", " [to:{}|…][mail: through {}]"),
+    ("webhook", "Call", " [url:{}|…][keep_key:, signed][key:, signed with a new key]"),
+    ("log", "Write", " “[message:{}|…]” to the log"),
+    (
+        AFTERWARDS,
+        "Afterwards",
+        " [original:{}|keep] the original and [results:{}|discard] the results[folder:; put what is kept in folder {}][for:; delete what is kept after {}]",
+    ),
+    (ON_FAILURE, "If a step fails", ""),
+];
+/// The endings that several kinds have.
+const COMMON: &str = "[replaces:, replacing files of the same name][deletes_original:, and delete the original]";
+
+pub(super) struct Sentence {
+    pub(super) verb: String,
+    /// Begins with a space.
+    pub(super) rest: String,
+    /// The settings that the sentence leaves out.
+    pub(super) details: String,
+}
+
+pub(super) fn verb_of(kind: &str) -> &str {
+    PATTERNS.iter().find(|(known, ..)| *known == kind).map_or(kind, |(_, verb, _)| verb)
+}
+
+fn cron_in_words(line: &str) -> String {
+    let in_words = |time: WeeklyTime| format!("{} at {}", time.days.in_words(), time.clock());
+    WeeklyTime::of_cron(line).map_or_else(|| format!("at the times of the cron line “{line}”"), in_words)
+}
+
+impl Sentence {
+    pub(super) fn new(kind: &str, mut settings: Texts) -> Self {
+        let pattern = PATTERNS.iter().find(|(known, ..)| *known == kind).map_or("", |(.., pattern)| pattern);
+        let mut rest = String::new();
+        for part in pattern.split_inclusive(']').chain(COMMON.split_inclusive(']')) {
+            let (plain, choice) = part.trim_end_matches(']').split_once('[').unwrap_or((part, ""));
+            rest += plain;
+            let Some((name, texts)) = choice.split_once(':') else { continue };
+            let (present, absent) = texts.split_once('|').unwrap_or((texts, ""));
+            match settings.remove(name) {
+                Some(line) if name == "cron" => rest += &present.replace("{}", &cron_in_words(&line)),
+                Some(value) => {
+                    rest += &present.replace("{}", &value_in_words(name, &value)).replace("the key the ", "the ")
+                }
+                None => rest += absent,
+            }
+        }
+        let detail = |(name, value): (&String, &String)| match value.as_str() {
+            "true" => label(kind, name),
+            _ => format!("{}: {}", label(kind, name), value_in_words(name, value)),
+        };
+        let details = settings.iter().map(detail).collect::<Vec<_>>().join("; ");
+        Self { verb: verb_of(kind).to_owned(), rest, details }
+    }
+
+    pub(super) fn of_view(step: &StepView) -> Self {
+        fn text(value: &Value) -> String {
+            match value {
+                Value::String(text) => text.clone(),
+                Value::Array(values) => values.iter().map(text).collect::<Vec<_>>().join(","),
+                other => other.to_string(),
+            }
+        }
+        let values = without_defaults(step.as_change());
+        let fields = values.as_object().into_iter().flatten().filter(|(name, _)| *name != "type");
+        Self::new(step.as_change().kind(), fields.map(|(name, value)| (name.clone(), text(value))).collect())
+    }
+}
+
+/// The sentences of a route in one paragraph.
+#[derive(Template)]
+#[template(
+    ext = "html",
+    source = r#"<ol class="sentences">{% for one in sentences %}<li><strong>{{ one.verb }}</strong>{{ one.rest }}.</li>{% endfor %}</ol>"#
+)]
+pub(in crate::pages) struct StepList {
+    sentences: Vec<Sentence>,
+}
+
+/// `on-failure` is not a sentence of its own, but the beginning of those that follow it.
+pub(in crate::pages) fn step_list(steps: &[StepView]) -> StepList {
+    let (mut sentences, mut has_failed) = (Vec::new(), false);
+    for step in steps {
+        if step.as_change().kind() == ON_FAILURE {
+            has_failed = true;
+            continue;
+        }
+        let mut sentence = Sentence::of_view(step);
+        if has_failed {
+            sentence.verb = format!("If a step fails, {}", sentence.verb.to_lowercase());
+        }
+        sentences.push(sentence);
+    }
+    StepList { sentences }
+}
+
+/// The sentences for a cell of a CSV file.
+pub(in crate::pages) fn steps_text(steps: &[StepView]) -> String {
+    step_list(steps).sentences.iter().map(|one| format!("{}{}.", one.verb, one.rest)).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_api::StepChange;
+    use flotilla_api::settings::Settings;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn every_kind_has_a_sentence_that_names_only_its_settings() {
+        for kind in StepChange::kinds() {
+            let (.., pattern) = PATTERNS.iter().find(|(known, ..)| *known == kind).expect(kind);
+            let fields = Settings::of(kind).unwrap().fields;
+            for name in pattern.split('[').skip(1).map(|choice| choice.split(':').next().unwrap()) {
+                assert!(fields.iter().any(|field| field.name == name), "{kind} has no {name}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_route_reads_as_sentences() {
+        let steps = json!([
+            {"type": "schedule", "cron": "0 6 * * mon-fri", "time_zone": "Europe/Berlin"},
+            {"type": "select", "names": ["*.pgp", "[a]*"], "older_than": "90d"},
+            {"type": "decrypt", "keys": ["acme"], "signed_by": ["{partner.key}"]},
+            {"type": "send", "site": "bank", "folder": "in", "replaces": true},
+            {"type": "on-failure"},
+            {"type": "notify", "mail": "relay", "to": ["ops@example.org", "{partner.contact}"]},
+        ]);
+        let steps = serde_json::from_value::<Vec<StepView>>(steps).unwrap();
+        let expected = "Run Monday to Friday at 06:00, Europe/Berlin time. \
+            Select the files named *.pgp, [a]* in the top folder that are older than 90d. \
+            Decrypt with the key acme, and require a signature by the partner’s key. \
+            Send to bank, folder in, replacing files of the same name. \
+            If a step fails, mail ops@example.org, the partner’s contact through relay.";
+        assert_eq!(steps_text(&steps), expected);
+    }
+}

@@ -1,0 +1,82 @@
+//! The templates from which a new route or schedule starts.
+
+use flotilla_model::{EventKind, Integration};
+
+use super::choices::Choices;
+use super::draft::{Draft, SCHEDULED};
+use super::labels::PARTNERS_CONTACT;
+use super::step::{ON_FAILURE, SCHEDULE, WHEN};
+
+type Steps = &'static [(&'static str, &'static [(&'static str, &'static str)])];
+
+pub(in crate::pages) struct Starter {
+    /// The name in addresses, and the suggested name of the route.
+    pub(in crate::pages) name: &'static str,
+    pub(in crate::pages) title: &'static str,
+    pub(in crate::pages) about: &'static str,
+    pub(super) trigger: &'static str,
+    steps: Steps,
+}
+
+pub(super) const WORKING_DAYS: &[(&str, &str)] = &[("days", "mon,tue,wed,thu,fri"), ("at", "06:00")];
+
+pub(super) const STARTERS: &[Starter] = &[
+    Starter {
+        name: "forward",
+        title: "Forward",
+        about: "Send each file that arrives to a site.",
+        trigger: EventKind::FILE_RECEIVED,
+        steps: &[("send", &[])],
+    },
+    Starter {
+        name: "decrypt-and-deliver",
+        title: "Decrypt and deliver",
+        about: "Decrypt, unpack and rename each file that arrives, and send it to a site.",
+        trigger: EventKind::FILE_RECEIVED,
+        steps: &[
+            (WHEN, &[("names", "*.pgp,*.gpg,*.asc")]),
+            ("decrypt", &[]),
+            ("decompress", &[]),
+            ("rename", &[("name", "{account}_{date}_{name}")]),
+            ("send", &[]),
+        ],
+    },
+    Starter {
+        name: "fetch",
+        title: "Fetch",
+        about: "Collect new files from a site at set times.",
+        trigger: SCHEDULED,
+        steps: &[(SCHEDULE, WORKING_DAYS), ("fetch", &[])],
+    },
+    Starter {
+        name: "delete-old-files",
+        title: "Delete old files",
+        about: "Every night, delete the files that have reached a certain age.",
+        trigger: SCHEDULED,
+        steps: &[
+            (SCHEDULE, &[("days", "mon,tue,wed,thu,fri,sat,sun"), ("at", "03:00")]),
+            ("select", &[("older_than", "90 days")]),
+            ("delete", &[]),
+        ],
+    },
+];
+
+impl Starter {
+    pub(super) fn named(name: &str) -> Option<&'static Self> {
+        STARTERS.iter().find(|starter| starter.name == name)
+    }
+
+    /// Replaces the steps of the draft. If the cluster has a mail server, a failed route for files sends a mail.
+    pub(super) fn apply(&self, draft: &mut Draft, choices: &Choices) {
+        draft.steps = self.steps.iter().map(|(kind, fields)| choices.new_step(kind, fields)).collect();
+        if draft.is_of_files() && !choices.names(Integration::MAIL).is_empty() {
+            draft.steps.push(choices.new_step(ON_FAILURE, &[]));
+            draft.steps.push(choices.new_step("notify", &[("to", PARTNERS_CONTACT)]));
+        }
+        // A route with a work area cannot have the step `delete`.
+        draft.has_work_area = choices.has_work_areas && self.steps.iter().all(|(kind, _)| *kind != "delete");
+        draft.complete_blocks();
+        // The user should see the folder and the age before files are deleted.
+        draft.steps.iter_mut().for_each(|step| step.is_open = step.kind == "select");
+    }
+}
