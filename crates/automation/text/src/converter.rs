@@ -6,6 +6,7 @@ use std::{fmt, mem};
 
 use crate::decoder::Decoder;
 use crate::encoder::Encoder;
+use crate::signature::{SIGNATURE_BYTES_MAX, contradiction};
 use crate::{BYTE_ORDER_MARK, Conversion, LineEnding, NL, TextError, TextPosition, TextProblem};
 
 const BUFFER_BYTES: usize = 64 << 10;
@@ -22,6 +23,7 @@ pub enum TextRemark {
     MixedLineEndings,
     NlKept,
     LfKept,
+    NulKept,
 }
 
 impl fmt::Display for TextRemark {
@@ -32,6 +34,7 @@ impl fmt::Display for TextRemark {
             Self::MixedLineEndings => "found several kinds of line endings",
             Self::NlKept => "wrote NL as U+0085 because line_endings is not set",
             Self::LfKept => "wrote LF as 0x25 because line_endings is not set",
+            Self::NulKept => "found NUL characters, which may belong to binary data",
         })
     }
 }
@@ -70,14 +73,17 @@ struct Converter<'a> {
     /// The start of the character that is being read.
     position: TextPosition,
     read_bytes: u64,
+    first_bytes: Vec<u8>,
     /// The offset at which the current input record starts.
     record_start: u64,
     follows_cr: bool,
     endings: EndingCounts,
+    first_nl: Option<TextPosition>,
+    has_lf: bool,
     /// Spaces that are padding unless another character follows in their record.
     held_spaces: u32,
-    /// A Ctrl-Z that is left out unless another character follows.
-    held_ctrl_z: Option<TextPosition>,
+    /// The start and length of a run of Ctrl-Z that is left out unless another character follows.
+    held_ctrl_z: Option<(TextPosition, u64)>,
     remarks: BTreeSet<TextRemark>,
     output: TextOutput<'a>,
 }
@@ -90,9 +96,12 @@ impl<'a> Converter<'a> {
             decoder: Decoder::new(conversion.from),
             position: TextPosition { is_in_record, line: 1, column: 1, offset_bytes: 0 },
             read_bytes: 0,
+            first_bytes: Vec::new(),
             record_start: 0,
             follows_cr: false,
             endings: EndingCounts::default(),
+            first_nl: None,
+            has_lf: false,
             held_spaces: 0,
             held_ctrl_z: None,
             remarks: BTreeSet::new(),
@@ -106,8 +115,18 @@ impl<'a> Converter<'a> {
 
     fn read_byte(&mut self, byte: u8) -> Result<(), TextError> {
         self.read_bytes += 1;
+        if self.first_bytes.len() < SIGNATURE_BYTES_MAX {
+            self.first_bytes.push(byte);
+            if let Some(problem) = contradiction(&self.first_bytes, self.conversion.from) {
+                let position = TextPosition { line: 1, column: 1, offset_bytes: 0, ..self.position };
+                return Err(TextError::Input { position, problem });
+            }
+        }
         if let Some(character) = self.decoder.push(byte).map_err(|problem| self.failure(problem))? {
             let is_first = self.position.offset_bytes == 0;
+            if character == '\0' {
+                self.note_nul()?;
+            }
             match character {
                 BYTE_ORDER_MARK if is_first => self.skip_mark(),
                 REVERSED_MARK if is_first && self.conversion.from.is_utf_16() => {
@@ -129,6 +148,28 @@ impl<'a> Converter<'a> {
         self.record_start = self.read_bytes;
         if !self.conversion.starts_with_mark() {
             self.remarks.insert(TextRemark::MarkLeftOut);
+        }
+    }
+
+    /// Mainframes fill fields with NUL. Elsewhere it indicates UTF-16 or binary data, which new line endings would destroy.
+    fn note_nul(&mut self) -> Result<(), TextError> {
+        if self.conversion.rewrites_lines() && !self.conversion.from.is_ebcdic() && !self.position.is_in_record {
+            return Err(self.failure(TextProblem::NulInLine));
+        }
+        self.remarks.insert(TextRemark::NulKept);
+        Ok(())
+    }
+
+    /// The NL of ISO 8859 is the ellipsis of Windows-1252 and a part of many letters in UTF-8.
+    fn check_nl(&mut self, line_break: char) -> Result<(), TextError> {
+        self.has_lf |= line_break == '\n';
+        self.first_nl = self.first_nl.or((line_break == NL).then_some(self.position));
+        let charset = self.conversion.from;
+        match self.first_nl {
+            Some(position) if self.has_lf && !charset.is_unicode() && !charset.is_ebcdic() => {
+                Err(TextError::Input { position, problem: TextProblem::DoubtfulNl { charset } })
+            }
+            _ => Ok(()),
         }
     }
 
@@ -161,11 +202,11 @@ impl<'a> Converter<'a> {
     }
 
     fn read_in_line(&mut self, character: char) -> Result<(), TextError> {
-        self.write_held_ctrl_z()?;
         // In EBCDIC, the same character only stands for one that an earlier conversion has lost.
         if character == CTRL_Z && self.conversion.rewrites_lines() && !self.conversion.from.is_ebcdic() {
-            self.held_ctrl_z = Some(self.position);
+            self.held_ctrl_z.get_or_insert((self.position, 0)).1 += 1;
         } else {
+            self.write_held_ctrl_z()?;
             self.output.put(character, self.position)?;
         }
         self.follows_cr = false;
@@ -191,18 +232,23 @@ impl<'a> Converter<'a> {
                 ('\n', false, true) => Some(TextRemark::LfKept),
                 _ => None,
             });
-        } else if !completes_pair {
-            self.output.end_line(self.position)?;
+        } else {
+            self.check_nl(character)?;
+            if !completes_pair {
+                self.output.end_line(self.position)?;
+            }
         }
         (self.position.line, self.position.column) = (self.position.line + u64::from(!completes_pair), 1);
         Ok(())
     }
 
     fn write_held_ctrl_z(&mut self) -> Result<(), TextError> {
-        match self.held_ctrl_z.take() {
-            Some(position) => self.output.put(CTRL_Z, position),
-            None => Ok(()),
-        }
+        let Some((start, count)) = self.held_ctrl_z.take() else { return Ok(()) };
+        let character_bytes = if self.conversion.from.is_utf_16() { 2 } else { 1 };
+        (0..count).try_for_each(|index| {
+            let (column, offset_bytes) = (start.column + index, start.offset_bytes + index * character_bytes);
+            self.output.put(CTRL_Z, TextPosition { column, offset_bytes, ..start })
+        })
     }
 
     fn finish(mut self) -> Result<BTreeSet<TextRemark>, TextError> {

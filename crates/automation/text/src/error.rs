@@ -44,6 +44,18 @@ pub enum TextProblem {
     MissingMark,
     #[error("the byte order mark shows the opposite byte order; set `from` to UTF-16")]
     ReversedMark,
+    #[error("the file has the byte order mark of {marked}, so it is not in {charset}; check the setting `from`")]
+    ForeignMark { marked: &'static str, charset: Charset },
+    #[error("the file has the byte order mark of UTF-32, which is not supported")]
+    Utf32,
+    #[error("the file is a ZIP or gzip archive, not text; put `decompress` before this step")]
+    Compressed,
+    #[error("the line contains NUL, so the file is binary or in another character set; check the setting `from`")]
+    NulInLine,
+    #[error(
+        "0x85 would end a line in {charset}, but other lines end with LF; the file may be in Windows-1252 or UTF-8, so check the setting `from`"
+    )]
+    DoubtfulNl { charset: Charset },
     #[error("{} does not exist in {charset}; correct the file, or change the setting `to`", described(.character))]
     Unwritable { character: char, charset: Charset },
     #[error("the line ending NL (U+0085) does not exist in {charset}; set `line_endings`")]

@@ -5,6 +5,7 @@
 //! | `charset`, `tables` | the character sets and their names |
 //! | `conversion` | the settings, and the combinations that are refused |
 //! | `decoder`, `encoder` | bytes to characters, and characters to bytes |
+//! | `signature` | first bytes that contradict the settings |
 //! | `converter` | lines and records |
 //! | `error` | failures, and their positions |
 
@@ -14,6 +15,7 @@ mod converter;
 mod decoder;
 mod encoder;
 mod error;
+mod signature;
 mod tables;
 
 pub use charset::{Charset, UnknownCharset};

@@ -28,6 +28,11 @@ fn without_contents(error: &TextError) -> String {
         }
         TextProblem::MissingMark
         | TextProblem::ReversedMark
+        | TextProblem::ForeignMark { .. }
+        | TextProblem::Utf32
+        | TextProblem::Compressed
+        | TextProblem::NulInLine
+        | TextProblem::DoubtfulNl { .. }
         | TextProblem::UnwritableNl { .. }
         | TextProblem::PartialRecord { .. } => problem.to_string(),
     };

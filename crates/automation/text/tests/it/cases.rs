@@ -126,6 +126,9 @@ fn an_empty_file_stays_empty() {
 fn only_a_final_ctrl_z_is_left_out_and_only_when_lines_are_rewritten() {
     gives(to_records("utf8", 2), b"a\r\n\x1A", b"a ", &[TextRemark::CtrlZLeftOut]);
     gives(lines("cp850", "utf8", LineEnding::Lf), b"\x1Aa\x1A\r\n", b"\x1Aa\x1A\n", &[]);
+    gives(to_records("utf8", 2), b"a\r\n\x1A\x1A\x1A", b"a ", &[TextRemark::CtrlZLeftOut]);
+    gives(to_records("utf8", 3), b"\x1A\x1Aa", b"\x1A\x1Aa", &[]);
+    fails(to_records("utf8", 2), b"a\x1A\x1Ab", "line 1, column 3, byte offset 2:");
     gives(between("cp850", "037"), b"\x1A", b"\x3F", &[]);
     gives(lines("037", "utf8", LineEnding::Lf), b"\x3F", b"\x1A", &[]);
 }
@@ -144,4 +147,42 @@ fn an_error_names_the_position_and_the_character() {
     fails(between("cp1252", "utf8"), b"a\x81", "line 1, column 2, byte offset 1: 0x81 is not");
     fails(between("utf16be", "utf8"), b"\0a\xDC\0", "line 1, column 2, byte offset 2: 0xDC 0x00 is not");
     fails(between("utf16be", "utf8"), b"\xD8\0\0a", "line 1, column 1, byte offset 0: 0xD8 0x00 0x00 0x61 is not");
+}
+
+#[test]
+fn first_bytes_that_contradict_the_character_set_fail() {
+    let cases: [(&str, &[u8], &str); 7] = [
+        ("cp1252", b"\xEF\xBB\xBFM\xC3\xBC", "has the byte order mark of UTF-8"),
+        ("utf16le", b"\xEF\xBB\xBFa", "has the byte order mark of UTF-8"),
+        ("latin1", b"\xFF\xFEa\0", "has the byte order mark of UTF-16"),
+        ("037", b"\xFE\xFF\0a", "has the byte order mark of UTF-16"),
+        ("utf16", b"\xFF\xFE\0\0a\0\0\0", "has the byte order mark of UTF-32"),
+        ("latin1", b"PK\x03\x04\x14", "is a ZIP or gzip archive"),
+        ("037", b"\x1F\x8B\x08\0", "is a ZIP or gzip archive"),
+    ];
+    for (from, input, problem) in cases {
+        fails(between(from, "utf8"), input, &format!("line 1, column 1, byte offset 0: the file {problem}"));
+    }
+    gives(between("latin1", "utf8"), b"a\xFF\xFE", "aÿþ".as_bytes(), &[]);
+}
+
+#[test]
+fn nul_fails_where_line_endings_would_be_rewritten_and_is_named_elsewhere() {
+    fails(
+        lines("utf8", "utf8", LineEnding::Lf),
+        b"a\0\r\0\n\0",
+        "line 1, column 2, byte offset 1: the line contains NUL",
+    );
+    gives(between("latin1", "utf8"), b"a\0", b"a\0", &[TextRemark::NulKept]);
+    gives(lines("037", "utf8", LineEnding::Lf), b"\xC1\0\x15", b"A\0\n", &[TextRemark::NulKept]);
+    gives(from_records("037", 2, true), b"\xC1\0", b"A\0\n", &[TextRemark::NulKept]);
+}
+
+#[test]
+fn an_ellipsis_that_is_read_as_latin_1_does_not_split_its_line() {
+    let conversion = lines("latin1", "latin1", LineEnding::CrLf);
+    fails(conversion, b"ab\x85 c\n", "line 1, column 3, byte offset 2: 0x85 would end a line");
+    fails(conversion, b"a\r\n\xC3\x85ke", "line 2, column 2, byte offset 4: 0x85 would end a line");
+    gives(conversion, b"a\x85b\x85", b"a\r\nb\r\n", &[]);
+    gives(between("latin1", "latin1"), b"a\x85\n", b"a\x85\n", &[]);
 }

@@ -50,7 +50,7 @@ fn every_character_is_written_or_refused_as_by_iconv() {
 
 #[test]
 fn unicode_is_converted_as_by_iconv() {
-    let text: String = (0..=0x10_FFFF).step_by(251).filter_map(char::from_u32).collect();
+    let text: String = (1..=0x10_FFFF).step_by(251).filter_map(char::from_u32).collect();
     for name in ["UTF-16", "UTF-16LE", "UTF-16BE"] {
         let theirs = iconv("UTF-8", name, text.as_bytes());
         assert_eq!(converted(between("UTF-8", name), text.as_bytes()).unwrap(), theirs, "{name}");
