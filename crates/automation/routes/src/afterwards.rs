@@ -96,7 +96,7 @@ pub(crate) fn check_work_area(steps: &[Step]) -> Result<(), (usize, String)> {
                 );
             }
             Some(action) if transforms(&action) => has_unused_results = true,
-            _ if matches!(step.kind(), "send" | "publish" | "copy" | "move" | "command") => has_unused_results = false,
+            _ if delivers(step) => has_unused_results = false,
             _ => {}
         }
     }
@@ -106,18 +106,55 @@ pub(crate) fn check_work_area(steps: &[Step]) -> Result<(), (usize, String)> {
             "no step delivers the results, so the file would be lost: add one, or keep the results or the original",
         );
     }
+    check_nothing_is_passed_over(&steps[..end], &afterwards)
+}
+
+fn delivers(step: &Step) -> bool {
+    matches!(step.kind(), "send" | "publish" | "copy" | "move" | "command")
+}
+
+/// Refuses steps that look as if they delivered files, but do not. `steps` are those before `afterwards`.
+fn check_nothing_is_passed_over(steps: &[Step], afterwards: &AfterwardsStep) -> Result<(), (usize, String)> {
+    let ends_originals =
+        afterwards.deletes_original() || afterwards.kept_in().is_some() || afterwards.keep_for.is_some();
+    let mut has_unused_selection = false;
+    for (position, step) in steps.iter().enumerate() {
+        let is_delivered_later = steps[position..].iter().any(delivers);
+        let problem = match action_of(step) {
+            Some(Action::Select(_)) if has_unused_selection && is_delivered_later && ends_originals => {
+                "select replaces the files of the select before it, so afterwards would clear them away undelivered: \
+                 deliver them first"
+            }
+            Some(Action::Convert(step))
+                if step.folder.is_some() && !is_delivered_later && !afterwards.keeps_results() =>
+            {
+                "convert writes to the work area, so its result would never appear in the folder: \
+                 set afterwards results=keep"
+            }
+            action => {
+                has_unused_selection =
+                    matches!(action, Some(Action::Select(_))) || (has_unused_selection && !delivers(step));
+                continue;
+            }
+        };
+        return Err((position, problem.to_owned()));
+    }
     Ok(())
 }
 
 /// Names are not considered, because those in an archive are unknown.
 fn finds_kept_files(select: &SelectStep, afterwards: &AfterwardsStep) -> bool {
-    let Some(kept_in) = afterwards.kept_in() else { return afterwards.keeps_results() };
+    afterwards.kept_in().map_or(afterwards.keeps_results(), |folder| searches(select, folder))
+}
+
+/// Whether `select` looks in the folder that this pattern gives for its files.
+pub(crate) fn searches(select: &SelectStep, folder: &str) -> bool {
     let filled = |pattern: &str, files: &[WorkFile]| {
         let values = Placeholders { account: "account", files, ..Placeholders::default() };
         values.folder(pattern, 0).unwrap_or_else(|_| pattern.trim_matches('/').to_owned())
     };
     let source = filled(select.folder.as_deref().unwrap_or_default(), &[]);
-    let target = filled(kept_in, example(&format!("{source}/a.csv")).as_slice());
+    let target = filled(folder, example(&format!("{source}/a.csv")).as_slice());
     target == source || (select.recursive && (source.is_empty() || target.starts_with(&format!("{source}/"))))
 }
 
@@ -142,4 +179,4 @@ pub fn original_file(state: &flotilla_model::State, account: &flotilla_model::Ac
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -1,7 +1,7 @@
 //! The settings of `convert`, and the rules that keep a file from being converted twice.
 
 use flotilla_api::settings::SettingError;
-use flotilla_api::{Action, ConvertStep, LineEndings};
+use flotilla_api::{Action, ConvertStep, LineEndings, SelectStep};
 use flotilla_model::Step;
 use flotilla_text::{Charset, Conversion, LineEnding};
 
@@ -37,7 +37,7 @@ pub fn conversion_of(step: &ConvertStep) -> Result<Conversion, SettingError> {
 /// Refuses a `convert` that replaces files where the run has found them. If a later step failed, or none moved them, the next run would
 /// find the results under the same names and convert them again.
 pub(crate) fn check_converted_once(steps: &[Step]) -> Result<(), (usize, String)> {
-    let mut are_found_again = false;
+    let (mut are_found_again, mut selection) = (false, None::<SelectStep>);
     for (position, step) in steps.iter().enumerate() {
         match action_of(step) {
             Some(Action::Convert(step)) if are_found_again && step.is_in_place() => {
@@ -45,7 +45,16 @@ pub(crate) fn check_converted_once(steps: &[Step]) -> Result<(), (usize, String)
                                set its folder, or move the files first";
                 return Err((position, problem.to_owned()));
             }
-            Some(Action::Select(_)) => are_found_again = true,
+            Some(Action::Convert(step))
+                if are_found_again
+                    && selection.as_ref().is_some_and(|select| selects_results(select, &step))
+                    && !steps[position..].iter().take_while(|later| **later != Step::OnFailure).any(takes_away) =>
+            {
+                let problem = "convert would put its results where select finds them, and the next run would convert \
+                               them again: set another folder, or limit the names of select";
+                return Err((position, problem.to_owned()));
+            }
+            Some(Action::Select(select)) => (are_found_again, selection) = (true, Some(select)),
             Some(Action::WaitFor(step)) if step.include => are_found_again = true,
             Some(Action::Move(_) | Action::Rename(_)) => are_found_again = false,
             Some(action) if crate::retention::makes_files(&action) => are_found_again = false,
@@ -53,6 +62,16 @@ pub(crate) fn check_converted_once(steps: &[Step]) -> Result<(), (usize, String)
         }
     }
     Ok(())
+}
+
+/// Patterns for names are trusted to tell originals from results.
+fn selects_results(select: &SelectStep, step: &ConvertStep) -> bool {
+    let folder = step.folder.as_deref().filter(|folder| !folder.is_empty());
+    select.names.is_empty() && folder.is_none_or(|folder| crate::afterwards::searches(select, folder))
+}
+
+fn takes_away(step: &Step) -> bool {
+    matches!(step.kind(), "move" | "delete")
 }
 
 #[cfg(test)]
@@ -107,6 +126,10 @@ mod tests {
             ("wait-for names=a; convert to=037", None),
             ("select; convert to=037 folder=out; convert from=037", None),
             ("select; move folder=out; convert to=037", None),
+            ("select folder=a; convert to=037 name={name}.e deletes_original", Some(1)),
+            ("select recursive; convert to=037 folder=out deletes_original", Some(1)),
+            ("select names=*.txt; convert to=037 name={stem}.e deletes_original", None),
+            ("select; convert to=037 name={name}.e deletes_original; send site=s; delete", None),
             ("select; decompress; convert to=037", None),
             ("delete; on-failure; convert to=037", Some(2)),
         ] {

@@ -14,7 +14,7 @@ fn step(line: &str) -> Result<Step, SettingError> {
     step_of(&serde_json::from_value(fields.into()).unwrap())
 }
 
-fn steps(lines: &str) -> Vec<Step> {
+pub(crate) fn steps(lines: &str) -> Vec<Step> {
     lines.split("; ").map(|line| step(line).unwrap()).collect()
 }
 
@@ -58,6 +58,15 @@ fn routes_that_would_lose_or_repeat_files_are_refused() {
         ("select recursive; send site=s; afterwards folder=sent", Some(2)),
         ("select folder=out; compress; afterwards results=keep folder=out/done", None),
         ("select folder=out recursive; send site=s; afterwards folder=outer", None),
+        ("select folder=a; select folder=b; send site=s; afterwards original=delete", Some(1)),
+        (
+            "select folder=a; compress; send site=s; select folder=c; select folder=b; send site=s; afterwards folder=sent",
+            Some(4),
+        ),
+        ("select folder=a; send site=s; select folder=b; send site=s; afterwards original=delete", None),
+        ("select folder=a; select folder=b; afterwards original=delete", None),
+        ("convert to=037 folder=host; afterwards", Some(0)),
+        ("convert to=037 folder=host; afterwards results=keep", None),
         ("select; convert to=037; send site=s; afterwards original=delete", None),
     ] {
         let refused = check_order(&KindPattern::parse("file.received").unwrap(), &steps(lines)).err();
