@@ -35,6 +35,14 @@ async fn a_converted_file_replaces_its_original_or_gets_its_own_place() -> Resul
     assert_eq!(scene.process("d.txt", RECORDS).await?, "");
     assert_eq!(scene.get(0, "alice", "copies/d.txt").await?.1, "A€ B  ".as_bytes());
     assert_eq!(scene.get(0, "alice", "d.txt").await?.1, RECORDS);
+
+    // The report does not claim a path that an earlier file has.
+    scene.run("route set alice --step 'copy folder=copies name=d.txt' --step 'afterwards folder=out'").await?;
+    let ended = scene.ended(0, scene.upload(0, "alice", "new/b.txt", b"new".to_vec()).await?).await?;
+    let steps = format!("{:?}", ended.steps);
+    for path in ["copies/d.txt", "out/b.txt"] {
+        assert!(steps.contains(&format!("added a number, because another file is at {path}")), "{steps}");
+    }
     Ok(())
 }
 

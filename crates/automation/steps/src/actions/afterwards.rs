@@ -4,6 +4,7 @@ use flotilla_api::{Action, AfterwardsStep};
 use flotilla_model::{Conclusion, FilePath, OriginalFate, RunChange, State, WorkFile};
 use flotilla_routes::{Naming, original_file, paths_of_originals};
 
+use super::file_space::at;
 use super::{Report, StepFailure, StepRun, listed};
 
 fn is_in_folder(state: &State, one: &WorkFile) -> bool {
@@ -18,10 +19,11 @@ fn part(before: &str, files: &[&WorkFile], behind: &str) -> Option<String> {
 impl StepRun<'_> {
     /// `paths` are the places at which the run's files would be kept.
     pub(super) async fn afterwards(&self, step: &AfterwardsStep, paths: Vec<FilePath>) -> Report {
-        let (originals, mut parts) = self.fate_of_originals(step).await?;
+        let (originals, targets, mut parts) = self.fate_of_originals(step).await?;
         let keep_ms = step.keep_for.as_ref().map(|time| time.milliseconds());
         let results = step.keeps_results().then_some(paths);
         self.change(RunChange::Conclude(Conclusion { originals, results, keep_ms })).await?;
+        parts.extend(self.numbered(&targets));
         parts.push(if step.keeps_results() {
             format!("kept {}", self.names_now())
         } else {
@@ -31,8 +33,11 @@ impl StepRun<'_> {
         Ok(parts.join("; "))
     }
 
-    /// Also returns the report's words for the originals. Exceptions come first, because long reports are truncated.
-    async fn fate_of_originals(&self, step: &AfterwardsStep) -> Result<(OriginalFate, Vec<String>), StepFailure> {
+    /// Also returns the places to which originals move, and the report's words. Exceptions come first, because long reports are truncated.
+    async fn fate_of_originals(
+        &self,
+        step: &AfterwardsStep,
+    ) -> Result<(OriginalFate, Vec<WorkFile>, Vec<String>), StepFailure> {
         let (event, step) = (std::sync::Arc::clone(&self.work.event), step.clone());
         self.computed(move |state, values| {
             let originals = state.originals(&event).into_iter();
@@ -41,6 +46,7 @@ impl StepRun<'_> {
                 originals.iter().partition(|one| is_in_folder(state, one));
             let is_placed = |one: &&WorkFile| state.is_placed(event.id, &one.account, &one.file.path, one.file.blob);
             let (placed, settled): (Vec<&WorkFile>, Vec<&WorkFile>) = there.into_iter().partition(is_placed);
+            let mut targets = Vec::new();
             let (fate, words) = match step.kept_in() {
                 _ if step.deletes_original() => (OriginalFate::Deleted, part("deleted the original ", &settled, "")),
                 None => (OriginalFate::Kept, part("kept the original ", &settled, "")),
@@ -49,6 +55,9 @@ impl StepRun<'_> {
                     let paths = paths_of_originals(&Naming::of(&action, originals.len()), &originals, values)?;
                     let folder = paths.first().and_then(|path| path.as_str().rsplit_once('/')).unwrap_or_default().0;
                     let words = part("moved the original ", &settled, &format!(" to /{folder}"));
+                    let moved =
+                        originals.iter().zip(&paths).filter(|(one, _)| is_in_folder(state, one) && !is_placed(one));
+                    targets.extend(moved.map(|(one, path)| at(one, None, path)));
                     (OriginalFate::Moved(paths), words)
                 }
             };
@@ -56,7 +65,7 @@ impl StepRun<'_> {
                 part("left ", &placed, ", which a step has put there"),
                 part("moved, replaced or deleted earlier: ", &gone, ""),
             ];
-            Ok((fate, exceptions.into_iter().chain([words]).flatten().collect()))
+            Ok((fate, targets, exceptions.into_iter().chain([words]).flatten().collect()))
         })
         .await
     }

@@ -14,6 +14,14 @@ fn with_remark(remark: Option<&str>, report: String) -> String {
     remark.map(|remark| format!("{remark}; {report}")).unwrap_or(report)
 }
 
+/// The file as it would be at another place.
+pub(super) fn at(one: &WorkFile, account: Option<&AccountName>, path: &FilePath) -> WorkFile {
+    let mut placed = one.clone();
+    placed.account = account.unwrap_or(&one.account).clone();
+    placed.file.path = path.clone();
+    placed
+}
+
 impl StepRun<'_> {
     pub(super) async fn select(&self, step: &SelectStep) -> Report {
         let (account, own) = (self.work.event.account.clone(), step.clone());
@@ -61,7 +69,21 @@ impl StepRun<'_> {
         let account = step.account.as_deref().map(AccountName::parse).transpose().map_err(StepFailure::permanent)?;
         let (wanted, owner) =
             (listed(paths.iter()), account.as_ref().map(|name| format!(" of {name}")).unwrap_or_default());
+        let targets: Vec<_> =
+            self.files.iter().zip(&paths).map(|(one, path)| at(one, account.as_ref(), path)).collect();
         self.change(RunChange::Place { account, paths, moves, replaces: step.replaces }).await?;
-        Ok(if moves { format!("moved to {}{owner}", self.names_now()) } else { format!("copied to {wanted}{owner}") })
+        if moves {
+            return Ok(format!("moved to {}{owner}", self.names_now()));
+        }
+        Ok(with_remark(self.numbered(&targets).as_deref(), format!("copied to {wanted}{owner}")))
+    }
+
+    /// Names the targets at which another file lies after the change.
+    pub(super) fn numbered(&self, targets: &[WorkFile]) -> Option<String> {
+        let state = self.state();
+        let is_taken =
+            |one: &&WorkFile| state.file(&one.account, &one.file.path).is_some_and(|row| row.blob != one.file.blob);
+        let taken: Vec<_> = targets.iter().filter(is_taken).map(|one| &one.file.path).collect();
+        (!taken.is_empty()).then(|| format!("added a number, because another file is at {}", listed(taken.into_iter())))
     }
 }
