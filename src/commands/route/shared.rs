@@ -105,6 +105,7 @@ fn reach_text(reach: &RouteReach) -> String {
         }
         text.extend(rows.iter().map(|row| format!("\n  {}: {}", row.account, row.problem)));
     }
+    text.extend(reach.warnings.iter().map(|warning| format!("\nwarning: {warning}")));
     text
 }
 

@@ -33,6 +33,9 @@ pub struct RouteReach {
     pub lacking: Vec<PartnerProblem>,
     /// Accounts that never use the route, because another one comes first.
     pub hidden: Vec<PartnerProblem>,
+    /// Effects of a shared route that are probably not intended, such as taking all files of another route.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub warnings: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -5,6 +5,7 @@
 //! | `check` | settings, order and references of steps |
 //! | `placeholders`, `names` | the names of results |
 //! | `partner` | the partner's own site, key, contact and variables |
+//! | `sharing` | routes that hide each other, and partners' files that replace each other |
 //! | `retention` | the files that a deleting schedule would delete |
 //! | `counters` | the values of `{counter}` after a restore |
 //! | `selection` | the files of `select` and `wait-for` |
@@ -33,6 +34,7 @@ mod plan_ending;
 mod retention;
 mod schedule;
 mod selection;
+mod sharing;
 mod test_order;
 
 pub use afterwards::{original_file, paths_of_originals, work_area_bytes_max};
@@ -54,4 +56,5 @@ pub use plan::Plan;
 pub use retention::deletions;
 pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
+pub use sharing::{replaces_across_partners, takes_all_files_of};
 pub use test_order::{TestInput, TestOrder};

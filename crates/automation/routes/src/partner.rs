@@ -132,17 +132,25 @@ fn value_of<'a>(settings: AccountSettings<'a>, name: &str) -> Option<&'a str> {
     }
 }
 
-/// The step with the account's values. The error names the account and the value.
+/// The step with the account's values. The error names the account and all values that it lacks for this step.
 pub fn for_partner(state: &State, account: &AccountName, action: &Action) -> Result<Action, SettingError> {
     let settings = state.settings_of(account);
+    let lacking = |name: &String| {
+        let flag = match name.as_str() {
+            "site" | "contact" => name.clone(),
+            "key" => "pgp-key".to_owned(),
+            _ => format!("variable {name}=VALUE"),
+        };
+        format!("no value for {{partner.{name}}}: set it with --{flag}")
+    };
     replace(action, &mut |name, place| {
         let Some(value) = value_of(settings, name) else {
-            let flag = match name {
-                "site" | "contact" => name.to_owned(),
-                "key" => "pgp-key".to_owned(),
-                _ => format!("variable {name}=VALUE"),
-            };
-            return Err(format!("the account {account} has no value for {{partner.{name}}}: set it with --{flag}"));
+            let mut names = names_in(action);
+            names.retain(|name| value_of(settings, name).is_none());
+            names.sort();
+            names.dedup();
+            let all: Vec<_> = names.iter().map(lacking).collect();
+            return Err(format!("the account {account} has {}", all.join("; and ")));
         };
         place
             .written(value)
@@ -239,6 +247,11 @@ mod tests {
             (json!({"type": "send", "site": used}), "a b", "valid name"),
             (json!({"type": "send", "site": used}), "", "ann has no value for {partner.contact}"),
             (json!({"type": "send", "site": "{partner.numb}"}), "", "no value for {partner.numb}"),
+            (
+                json!({"type": "send", "site": "{partner.site}", "name": "{partner.a}"}),
+                "",
+                "no value for {partner.site}",
+            ),
         ] {
             let error = with_contact(step.clone(), value).unwrap_err();
             assert!(error.message.contains(problem), "{step} with {value:?}: {error:?}");

@@ -1,10 +1,11 @@
 //! Works out what a route means for each of its accounts. The work grows with the accounts, so call it on a blocking thread.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use flotilla_api::{Action, Deletions, PartnerProblem, RouteReach};
 use flotilla_model::{AccountName, IntegrationName, KindPattern, Route, State, Step};
-use flotilla_routes::{action_of, checked_for_partner, deletions, may_use_partner, partner_names};
+use flotilla_routes::{action_of, checked_for_partner, deletions, may_use_partner, partner_names, takes_all_files_of};
 
 use crate::server::now_ms;
 
@@ -18,18 +19,18 @@ pub(super) fn partner_step(state: &State, account: &AccountName, action: &Action
 }
 
 /// Names the route that keeps an account from ever using the shared route of this kind.
-fn hidden_by(state: &State, account: &AccountName, kind: &KindPattern) -> Option<String> {
+fn hidden_by(state: &State, account: &AccountName, kind: &KindPattern, steps: &[Step]) -> Option<String> {
     if kind.schedule_name().is_some() {
         let has_own = state.kind_routes.contains(&(account.clone(), kind.clone()));
         return has_own.then(|| "its own schedule of this name comes first".to_owned());
     }
-    let (other, route) =
-        state.file_routes(account).find(|(_, route)| !matches!(route.steps.first(), Some(Step::When { .. })))?;
+    let (other, route) = state.file_routes(account).find(|(_, route)| takes_all_files_of(&route.steps, steps))?;
+    let files = if matches!(route.steps.first(), Some(Step::When { .. })) { "the same files" } else { "all files" };
     match KindPattern::parse(other).ok().filter(|other| is_shared(state, other, route)) {
         Some(other) => {
-            (other < *kind).then(|| format!("the {} comes first and takes all files", other.shared_in_words()))
+            (other < *kind).then(|| format!("the {} comes first and takes {files}", other.shared_in_words()))
         }
-        None => Some(format!("its own route {other} comes first and takes all files")),
+        None => Some(format!("its own route {other} comes first and takes {files}")),
     }
 }
 
@@ -49,7 +50,7 @@ pub(super) fn reach(
     let mut reach = RouteReach { accounts_total: accounts.len() as u64, ..RouteReach::default() };
     for account in accounts {
         let of_account = |problem| PartnerProblem { account: account.to_string(), problem };
-        if let Some(problem) = shared.and_then(|kind| hidden_by(state, account, kind)) {
+        if let Some(problem) = shared.and_then(|kind| hidden_by(state, account, kind, steps)) {
             reach.hidden.push(of_account(problem));
             continue;
         }
@@ -61,7 +62,35 @@ pub(super) fn reach(
         problems.dedup();
         reach.lacking.extend(problems.into_iter().map(of_account));
     }
+    reach.warnings = shared.map(|kind| warnings(state, kind, steps, accounts)).unwrap_or_default();
     reach
+}
+
+fn warnings(state: &State, kind: &KindPattern, steps: &[Step], accounts: &[AccountName]) -> Vec<String> {
+    let mut warnings = Vec::new();
+    if let Some(position) = flotilla_routes::replaces_across_partners(steps).filter(|_| accounts.len() > 1) {
+        warnings.push(format!(
+            "step {} can replace one partner's file with another's: use {{account}} in its folder or name, or remove replaces",
+            position + 1
+        ));
+    }
+    if kind.schedule_name().is_some() {
+        if flotilla_routes::repeats_files(&Route { steps: steps.to_vec(), ..Route::default() }) {
+            warnings.push("no step moves or deletes the selected files, so each run selects them again".to_owned());
+        }
+        return warnings;
+    }
+    let mut displaced = BTreeMap::<&KindPattern, u64>::new();
+    for (other, row) in accounts.iter().flat_map(|account| state.shared_routes_of(account)) {
+        if other > kind && other.route_name().is_some() && takes_all_files_of(steps, &row.route.steps) {
+            *displaced.entry(other).or_default() += 1;
+        }
+    }
+    warnings.extend(displaced.into_iter().map(|(other, count)| {
+        let (other, plural) = (other.shared_in_words(), if count == 1 { "" } else { "s" });
+        format!("this route comes first and takes all files of the {other}, for {count} account{plural}")
+    }));
+    warnings
 }
 
 /// The files that a schedule would delete now in all of its accounts.
@@ -71,7 +100,8 @@ pub(super) fn total_deletions(
     steps: &[Step],
     accounts: &[AccountName],
 ) -> Option<Deletions> {
-    let used = accounts.iter().filter(|account| shared.is_none_or(|kind| hidden_by(state, account, kind).is_none()));
+    let used =
+        accounts.iter().filter(|account| shared.is_none_or(|kind| hidden_by(state, account, kind, steps).is_none()));
     used.map_while(|account| deletions(state, account, steps, now_ms())).reduce(|sum, one| Deletions {
         files: sum.files + one.files,
         files_later: sum.files_later + one.files_later,

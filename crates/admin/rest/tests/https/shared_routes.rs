@@ -101,3 +101,29 @@ async fn a_delegate_only_reads_the_shared_routes_of_their_accounts() {
     assert_eq!(code(dora.put_account("ann", &document(json!({"variables": ["a=1"]})), None).await), "forbidden");
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn saving_warns_of_hidden_routes_replaced_files_and_repeated_runs() {
+    let harness = upgraded().await;
+    let client = harness.local();
+    for name in ["ann", "bob"] {
+        client.put_account(name, &document(json!({"password": PASSWORD})), None).await.unwrap();
+    }
+    let save = async |kind: &str, steps: serde_json::Value| {
+        let request = document(json!({"accounts": ["ann", "bob"], "steps": steps}));
+        client.put_shared_route(kind, &request, None).await.unwrap().reach
+    };
+    let steps = json!([{"type": "when", "folder": "out"}, {"type": "checksum"}]);
+    assert!(save("file.received.b", steps.clone()).await.warnings.is_empty());
+    assert_eq!(names(&save("file.received.c", steps.clone()).await.hidden), ["ann", "bob"]);
+    let first = save("file.received.a", steps).await;
+    assert_eq!(first.warnings.len(), 2, "{first:?}");
+    assert!(first.warnings[0].ends_with("all files of the shared route b, for 2 accounts"), "{first:?}");
+
+    let copy = json!({"type": "copy", "account": "ann", "folder": "all", "replaces": true});
+    let schedule =
+        save("file.scheduled.d", json!([{"type": "schedule", "every": "1h"}, {"type": "select"}, copy])).await;
+    assert!(schedule.warnings[0].starts_with("step 3 can replace"), "{schedule:?}");
+    assert!(schedule.warnings[1].ends_with("selects them again"), "{schedule:?}");
+    harness.stop().await;
+}

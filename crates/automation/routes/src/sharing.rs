@@ -1,0 +1,96 @@
+//! Finds what goes wrong only when several routes or several partners meet: hidden routes, and files that replace each other.
+
+use flotilla_api::Action;
+use flotilla_model::{Selector, Step};
+
+use crate::action_of;
+use crate::partner::PARTNER;
+
+/// Placeholders whose values differ between accounts. `{counter}` is not among them: each account counts from 1.
+const DISTINCT: [&str; 5] = ["{account}", PARTNER, "{event}", "{transfer}", "{sha256}"];
+
+fn selector_of(steps: &[Step]) -> Option<&Selector> {
+    match steps.first() {
+        Some(Step::When { selector, .. }) => Some(selector),
+        _ => None,
+    }
+}
+
+/// Whether a route with the steps `first` takes every file that one with the steps `second` would take. Patterns are compared as text,
+/// so `false` does not prove that a file is left for the second route.
+pub fn takes_all_files_of(first: &[Step], second: &[Step]) -> bool {
+    let (Some(wide), all) = (selector_of(first), Selector::default()) else { return true };
+    let narrow = selector_of(second).unwrap_or(&all);
+    let below = narrow.folder.strip_prefix(wide.folder.as_str());
+    let has_names = !narrow.names.is_empty() && narrow.names.iter().all(|name| wide.names.contains(name));
+    (wide.folder.is_empty() || below.is_some_and(|rest| rest.is_empty() || rest.starts_with('/')))
+        && (wide.names.is_empty() || has_names)
+        && wide.min_bytes.unwrap_or(0) <= narrow.min_bytes.unwrap_or(0)
+        && wide.max_bytes.unwrap_or(u64::MAX) >= narrow.max_bytes.unwrap_or(u64::MAX)
+        && wide.metadata.iter().all(|condition| narrow.metadata.contains(condition))
+        && (wide.window.is_none() || wide.window == narrow.window)
+}
+
+/// The position of the first step with which one partner's file can replace another partner's.
+pub fn replaces_across_partners(steps: &[Step]) -> Option<usize> {
+    let is_distinct = |pattern: &str| DISTINCT.iter().any(|placeholder| pattern.contains(placeholder));
+    let mut has_distinct_name = false;
+    steps.iter().position(|step| {
+        let (is_common, folder, name) = match (step, action_of(step)) {
+            (Step::Publish { replaces, .. }, _) => return *replaces && !has_distinct_name,
+            (_, Some(Action::Send(step))) => (step.replaces && !is_distinct(&step.site), step.folder, step.name),
+            (_, Some(Action::Copy(step) | Action::Move(step) | Action::Rename(step))) => {
+                (step.replaces && step.account.is_some(), step.folder, step.name)
+            }
+            (_, Some(Action::Compress(step))) => (false, None, step.name),
+            (_, Some(Action::Convert(step))) => (false, None, step.name),
+            _ => return false,
+        };
+        let is_named_apart = name.as_deref().map_or(has_distinct_name, |name| {
+            is_distinct(name) || (has_distinct_name && (name.contains("{name}") || name.contains("{stem}")))
+        });
+        if !matches!(step.kind(), "send" | "copy") {
+            has_distinct_name = is_named_apart;
+        }
+        is_common && !is_named_apart && !folder.as_deref().is_some_and(is_distinct)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::afterwards::tests::steps;
+
+    #[test]
+    fn a_route_is_hidden_by_one_with_wider_conditions() {
+        for (first, second, hides) in [
+            ("delete", "when folder=out", true),
+            ("when folder=out", "delete", false),
+            ("when folder=out", "when folder=out", true),
+            ("when folder=out", "when folder=out/a names=*.xml", true),
+            ("when folder=out", "when folder=outer", false),
+            ("when names=*.xml,*.csv", "when names=*.csv", true),
+            ("when names=*.csv", "when folder=out", false),
+            ("when max_size=1MB", "when max_size=2MB", false),
+            ("when days=mon", "when folder=out", false),
+        ] {
+            assert_eq!(takes_all_files_of(&steps(first), &steps(second)), hides, "{first}, then {second}");
+        }
+    }
+
+    #[test]
+    fn files_replace_each_other_unless_their_place_depends_on_the_partner() {
+        for (lines, position) in [
+            ("send site=s name=PAY-{counter} replaces", Some(0)),
+            ("rename name=PAY-{counter}; move account=ledger replaces", Some(1)),
+            ("copy name={account}; send site=s replaces", Some(1)),
+            ("send site=s", None),
+            ("move folder=done replaces", None),
+            ("send site={partner.site} replaces", None),
+            ("send site=s folder={account} replaces", None),
+            ("rename name={partner.number}-{name}; send site=s name={name}.x replaces", None),
+        ] {
+            assert_eq!(replaces_across_partners(&steps(lines)), position, "{lines}");
+        }
+    }
+}
