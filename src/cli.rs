@@ -24,6 +24,7 @@ use crate::commands::audit::AuditCommand;
 use crate::commands::authority::AuthorityCommand;
 use crate::commands::backup::{BackupArguments, RestoreArguments};
 use crate::commands::certificate::arguments::CertificateCommand;
+use crate::commands::configuration::{ApplyArguments, ExportArguments};
 use crate::commands::doctor::DoctorArguments;
 use crate::commands::edge::EdgeCommand;
 use crate::commands::expect::ExpectCommand;
@@ -120,6 +121,10 @@ pub(crate) enum Command {
     /// Cluster parameters.
     #[command(subcommand)]
     Param(ParameterCommand),
+    /// Write accounts, groups, routes, sites, parameters and more as one file, without secrets.
+    Export(ExportArguments),
+    /// Compare a configuration file with the cluster, and make all of its changes or none.
+    Apply(ApplyArguments),
     /// Partner accounts.
     #[command(subcommand)]
     Account(AccountCommand),

@@ -80,6 +80,8 @@ const COMMANDS: &[(&str, &str)] = &[
     ("GET /accounts", "account list"),
     ("GET /accounts/{name}", "account show"),
     ("PUT /accounts/{name}", "account set"),
+    ("GET /configurations/file", "export"),
+    ("POST /configurations/file/operations/apply", "apply"),
     ("POST /accounts/operations/import", "account import"),
     ("DELETE /accounts/{name}", "account remove"),
     ("GET /accounts/{name}/sessions", "account session list"),

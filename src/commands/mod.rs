@@ -10,6 +10,7 @@
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `session`, `profile` | administrators |
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
 //! | `status`, `doctor`, `metrics`, `statistics`, `report`, `history` | monitoring |
+//! | `configuration` | `export` and `apply` |
 //! | `manual` | `completions` and `man` |
 //! | `added`, `member`, `settings`, `differences` | code shared by several commands |
 
@@ -28,6 +29,7 @@ mod audit_chain;
 pub(crate) mod authority;
 pub(crate) mod backup;
 pub(crate) mod certificate;
+pub(crate) mod configuration;
 mod differences;
 pub(crate) mod doctor;
 pub(crate) mod edge;
@@ -111,6 +113,8 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Top(arguments) => top::run(&arguments, format).await,
         Command::Token(command) => token::run(command, format).await,
         Command::Param(command) => parameter::run(command, format).await,
+        Command::Export(arguments) => configuration::export(arguments, format).await,
+        Command::Apply(arguments) => configuration::apply(arguments, format).await,
         Command::Account(command) => account::run(command, format).await,
         Command::Admin(command) => administrator::run(command, format).await,
         Command::ApiToken(command) => api_token::run(command, format).await,

@@ -141,7 +141,7 @@ pub async fn put(
 }
 
 /// Checks the settings, and builds the row.
-fn checked(state: &State, settings: &ExpectationSettings) -> Result<Expectation, ApiError> {
+pub(super) fn checked(state: &State, settings: &ExpectationSettings) -> Result<Expectation, ApiError> {
     for address in &settings.to {
         flotilla_mail::check_address(address).map_err(|error| ApiError::invalid("to", error))?;
     }

@@ -85,29 +85,41 @@ pub async fn change(
     Administer(caller): Administer,
     name: web::Path<String>,
     Precondition(mut expected_version): Precondition,
-    Body(mut request): Body<IntegrationRequest>,
+    Body(request): Body<IntegrationRequest>,
 ) -> Result<Versioned<Done>, ApiError> {
-    let name = typed_name(&name)?;
+    let (name, state) = (typed_name(&name)?, admin.fresh_view().await?.state);
+    let integration = checked(&admin, &state, &name, request, &mut expected_version).await?;
+    let command = Command::PutIntegration { name, integration, expected_version, now_ms: now_ms() };
+    Ok(changed(&admin.change(&caller, command).await?))
+}
+
+/// Validates a request, and builds the row. Sets `expected_version` if the row depends on the stored one.
+pub(super) async fn checked(
+    admin: &Admin,
+    state: &Arc<State>,
+    name: &IntegrationName,
+    mut request: IntegrationRequest,
+    expected_version: &mut Option<u64>,
+) -> Result<Integration, ApiError> {
     let mut new = integration_changes::take_secrets(&mut request);
     let IntegrationRequest { urls, authorities_pem, directory, sign_on, edge, service, .. } = request;
-    let state = admin.fresh_view().await?.state;
-    let former = state.integrations.get(&name);
+    let former = state.integrations.get(name);
     let (kind, urls, settings) = match (directory, sign_on, edge, service) {
         (Some(directory), None, None, None) => {
-            (DIRECTORY, check_directory(&state, &directory, &urls)?, serde_json::to_string(&directory))
+            (DIRECTORY, check_directory(state, &directory, &urls)?, serde_json::to_string(&directory))
         }
         (None, Some(sign_on), None, None) => {
-            (SIGN_ON, check_sign_on(&state, &sign_on, &urls)?, serde_json::to_string(&sign_on))
+            (SIGN_ON, check_sign_on(state, &sign_on, &urls)?, serde_json::to_string(&sign_on))
         }
         (None, None, Some(edge), None) => {
-            let (edge, key) = pair(&admin, former, edge, &urls, new.unnamed.take(), &mut expected_version).await?;
+            let (edge, key) = pair(admin, former, edge, &urls, new.unnamed.take(), expected_version).await?;
             new.unnamed = key;
             (EDGE, urls, serde_json::to_string(&edge))
         }
         (None, None, None, Some(mut service)) => {
             let secret = new.unnamed.as_ref().map(Password::as_str);
-            flotilla_integrations::check_service(&state, &mut service, &urls, secret, former)?;
-            check_endpoint(&state, &name, &service).await?;
+            flotilla_integrations::check_service(state, &mut service, &urls, secret, former)?;
+            check_endpoint(state, name, &service).await?;
             (service.kind(), urls, serde_json::to_string(&flotilla_api::settings::without_defaults(&service)))
         }
         _ => {
@@ -134,12 +146,11 @@ pub async fn change(
         version: 0,
     };
     integration.secret =
-        integration_changes::sealed_secret(&admin, &state, (&name, &integration), new, &mut expected_version).await?;
+        integration_changes::sealed_secret(admin, state, (name, &integration), new, expected_version).await?;
     if integration.secret.is_none() && !is_service(kind) {
         return Err(ApiError::invalid("password", "this integration needs a password"));
     }
-    let command = Command::PutIntegration { name, integration, expected_version, now_ms: now_ms() };
-    Ok(changed(&admin.change(&caller, command).await?))
+    Ok(integration)
 }
 
 pub(super) fn read_authorities(pem: &str) -> Result<String, ApiError> {
@@ -259,7 +270,7 @@ async fn check_endpoint(state: &Arc<State>, name: &IntegrationName, new: &Servic
 }
 
 /// Finds a route, an account or a store that would stop working without the integration.
-fn user_of(state: &State, name: &IntegrationName) -> Option<String> {
+pub(super) fn user_of(state: &State, name: &IntegrationName) -> Option<String> {
     let mut routes = state.routes.iter().chain(state.kind_routes.iter().map(|((account, _), route)| (account, route)));
     let is_meant =
         |reference: &flotilla_routes::Reference<'_>| reference.kind.is_some() && reference.name == name.as_str();

@@ -12,7 +12,7 @@
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
-//! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters` | members and settings |
+//! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
 //! | `certificates`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret` | keys and trust |
 //! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
 //! | `edge_take_over` | an Edge after a restore |
@@ -34,6 +34,7 @@ pub mod certificate_authorities;
 pub mod certificates;
 mod changes;
 pub mod cluster;
+mod configuration;
 pub mod deadlines;
 mod description;
 pub mod doctor;
@@ -121,6 +122,7 @@ pub(crate) fn add(routes: &mut Routes) {
     join_tokens::add(routes);
     transaction_manager::add(routes);
     parameters::add(routes);
+    configuration::add(routes);
     accounts::add(routes);
     account_import::add(routes);
     groups::add(routes);

@@ -30,7 +30,12 @@ pub(super) fn read_all(
 }
 
 /// `position` is used in error messages.
-fn read(change: StepChange, position: usize, former: &[Step], secrets: &SecretHandle) -> Result<Step, ApiError> {
+pub(super) fn read(
+    change: StepChange,
+    position: usize,
+    former: &[Step],
+    secrets: &SecretHandle,
+) -> Result<Step, ApiError> {
     let field = |name: &str| format!("steps[{position}].{name}");
     match change {
         StepChange::Checksum(ChecksumStep { reads_file }) => Ok(Step::Checksum { reads_file }),

@@ -8,6 +8,7 @@
 //! | `read_only_endpoints`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
 //! | `audit`, `changes`, `history`, `reports`, `server_log` | logs and streams |
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
+//! | `configuration` | the configuration as one file |
 //! | `expectations` | expected files and their deadlines |
 //! | `route_tests` | tests of routes on a copy |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
@@ -23,6 +24,7 @@ mod certificates;
 mod changes;
 mod client_certificates;
 mod conditions;
+mod configuration;
 mod consensus;
 mod delegates;
 mod description;

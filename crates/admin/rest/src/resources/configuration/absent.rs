@@ -1,0 +1,131 @@
+//! The items that the cluster has and the file lacks. They are named, or removed if the caller asks for it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flotilla_model::{Command, Rejection, SharedRouteChange, Step, StoredSetting};
+use flotilla_routes::{action_of, references};
+
+use super::item::{Item, Section};
+use super::partners::put_group;
+use super::plan::{Planner, in_words};
+use super::reader::{Entry, FileError};
+use super::stored;
+use crate::error::ApiError;
+use crate::resources::{integrations, mappings, typed_name};
+use crate::server::now_ms;
+
+impl Planner<'_> {
+    pub(super) fn absent_items(&mut self, entries: &[Entry]) {
+        let present: BTreeSet<&Item> = entries.iter().map(|entry| &entry.item).collect();
+        let mut absent = stored::items(&self.state);
+        absent.retain(|item| !present.contains(item));
+        if !self.request.prune {
+            return self.report.kept.extend(absent.iter().map(ToString::to_string));
+        }
+        // After an error, the copy still has references that the file was meant to remove.
+        if !self.errors.is_empty() {
+            return;
+        }
+        let is_counted =
+            |item: &&Item| matches!(item.section, Section::Services(_) | Section::Groups | Section::Accounts);
+        let (count, limit) = (absent.iter().filter(is_counted).count(), Command::BATCH_REMOVALS_MAX);
+        if count > limit {
+            let message = format!(
+                "{count} accounts, groups and integrations would be removed, but the limit is {limit}: remove them in several steps"
+            );
+            return self.errors.push(FileError { line: None, key: String::new(), message });
+        }
+        let needed = self.needed_by(entries);
+        // An account cannot be removed while a group shares its folder, nor the group while it has accounts.
+        for item in absent.iter().filter(|item| item.section == Section::Groups) {
+            let put =
+                typed_name(&item.name).map(|name| put_group(name, vec![StoredSetting::SharedFolders(Vec::new())]));
+            let result = put.and_then(|put| self.put(item, Command::PutPartnerGroup(put), Vec::new()));
+            self.note_refusal(item, result);
+        }
+        for item in absent.iter().rev() {
+            let result = match needed.get(item) {
+                Some(user) => Err(ApiError::invalid("", format!("{user} needs it"))),
+                None => self.remove(item),
+            };
+            self.note_refusal(item, result);
+        }
+    }
+
+    fn note_refusal(&mut self, item: &Item, result: Result<(), ApiError>) {
+        if let Err(error) = result {
+            let message = format!("it is not in the file, but cannot be removed: {}", in_words(error));
+            self.errors.push(FileError { line: None, key: item.to_string(), message });
+        }
+    }
+
+    /// The accounts and groups whose removal would silently change or break an item of the file, each with one such item.
+    fn needed_by<'e>(&self, entries: &'e [Entry]) -> BTreeMap<Item, &'e Item> {
+        let mut needed = BTreeMap::new();
+        for Entry { item, .. } in entries.iter().filter(|entry| entry.item.section > Section::Accounts) {
+            let owners = if item.section == Section::GroupExpectations { Section::Groups } else { Section::Accounts };
+            needed.extend(item.owner.iter().map(|owner| (Item::new(owners, owner), item)));
+            if item.section >= Section::Expectations {
+                continue;
+            }
+            let key = item.route_key().ok();
+            let Some(row) = key.and_then(|(account, kind)| self.state.route_in_use(account.as_ref(), &kind)) else {
+                continue;
+            };
+            let mut accounts: Vec<String> = row.accounts.iter().map(ToString::to_string).collect();
+            for step in &row.route.steps {
+                if let Step::Publish { account, .. } = step {
+                    accounts.push(account.to_string());
+                }
+                if let Some(action) = action_of(step) {
+                    let named = references(&action).into_iter().filter(|found| found.kind.is_none());
+                    accounts.extend(named.map(|found| found.name.to_owned()));
+                }
+            }
+            needed.extend(accounts.iter().map(|name| (Item::new(Section::Accounts, name), item)));
+        }
+        needed
+    }
+
+    fn remove(&mut self, item: &Item) -> Result<(), ApiError> {
+        let expected_version = None;
+        let command = match item.section {
+            Section::Parameters => return self.set_parameter(item, None),
+            Section::Services(_) => {
+                let name = typed_name(&item.name)?;
+                if let Some(by) = integrations::user_of(&self.state, &name) {
+                    return Err(Rejection::IntegrationInUse { name, by }.into());
+                }
+                Command::RemoveIntegration { name, expected_version }
+            }
+            Section::Groups => {
+                let name = typed_name(&item.name)?;
+                if let Some(integration) = mappings::integration_naming(&self.state, &name) {
+                    return Err(ApiError::invalid("", format!("the integration {integration} puts partners into it")));
+                }
+                Command::RemovePartnerGroup { name, expected_version }
+            }
+            Section::Accounts => Command::RemoveAccount { name: typed_name(&item.name)? },
+            Section::Expectations | Section::GroupExpectations => {
+                Command::RemoveExpectation { key: item.expectation_key()?, expected_version }
+            }
+            Section::Routes | Section::Schedules | Section::SharedRoutes | Section::SharedSchedules => {
+                match item.route_key()? {
+                    (Some(account), kind) => Command::PutKindRoute {
+                        account,
+                        kind,
+                        steps: Vec::new(),
+                        lane: None,
+                        priority: None,
+                        expected_version,
+                    },
+                    (None, kind) => {
+                        let change = SharedRouteChange::Remove { kind, expected_version };
+                        Command::ChangeSharedRoutes { change, now_ms: now_ms() }
+                    }
+                }
+            }
+        };
+        self.put(item, command, Vec::new())
+    }
+}

@@ -1,0 +1,125 @@
+//! The sections of the file, and the names of their items.
+
+use std::fmt;
+
+use flotilla_api::RouteQuery;
+use flotilla_model::{AccountName, ExpectationKey, ExpectationOwner, Integration, KindPattern};
+
+use super::writer::key_text;
+use crate::error::ApiError;
+use crate::resources::{routes, typed_name};
+
+/// The keys of an item with their values.
+pub(super) type Fields = serde_json::Map<String, serde_json::Value>;
+
+/// The version of the file's format.
+pub(super) const FORMAT_VERSION: u64 = 1;
+
+/// In the order of the file. An item refers only to earlier sections, except for the folders that a group shares.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Section {
+    Parameters,
+    /// The integrations of this kind.
+    Services(&'static str),
+    Groups,
+    Accounts,
+    Routes,
+    Schedules,
+    SharedRoutes,
+    SharedSchedules,
+    Expectations,
+    GroupExpectations,
+}
+
+pub(super) const SECTIONS: [(&str, Section); 14] = [
+    ("parameters", Section::Parameters),
+    ("calendars", Section::Services(Integration::CALENDAR)),
+    ("mail_servers", Section::Services(Integration::MAIL)),
+    ("public_keys", Section::Services(Integration::PGP_KEY)),
+    ("scanners", Section::Services(Integration::SCANNER)),
+    ("sites", Section::Services(Integration::SITE)),
+    ("groups", Section::Groups),
+    ("accounts", Section::Accounts),
+    ("routes", Section::Routes),
+    ("schedules", Section::Schedules),
+    ("shared_routes", Section::SharedRoutes),
+    ("shared_schedules", Section::SharedSchedules),
+    ("expectations", Section::Expectations),
+    ("group_expectations", Section::GroupExpectations),
+];
+
+impl Section {
+    /// `None` for a kind of integration that the file does not cover.
+    pub(super) fn of_kind(kind: &str) -> Option<Self> {
+        SECTIONS.into_iter().map(|(_, section)| section).find(|one| matches!(one, Self::Services(own) if *own == kind))
+    }
+
+    /// Whether each item belongs to an account or a group.
+    pub(super) fn has_owners(self) -> bool {
+        matches!(self, Self::Routes | Self::Schedules | Self::Expectations | Self::GroupExpectations)
+    }
+}
+
+/// One table of the file, or one parameter.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Item {
+    pub(super) section: Section,
+    pub(super) owner: Option<String>,
+    pub(super) name: String,
+}
+
+impl Item {
+    pub(super) fn new(section: Section, name: &str) -> Self {
+        Self { section, owner: None, name: name.to_owned() }
+    }
+
+    /// `account` is `None` for a shared route.
+    pub(super) fn of_route(account: Option<&AccountName>, kind: &KindPattern) -> Self {
+        let (section, name) = match (account, kind.schedule_name()) {
+            (Some(_), Some(name)) => (Section::Schedules, name),
+            (Some(_), None) => (Section::Routes, kind.as_str()),
+            (None, Some(name)) => (Section::SharedSchedules, name),
+            (None, None) => (Section::SharedRoutes, kind.route_name().unwrap_or_default()),
+        };
+        Self { section, owner: account.map(ToString::to_string), name: name.to_owned() }
+    }
+
+    pub(super) fn of_expectation(key: &ExpectationKey) -> Self {
+        let (section, owner) = match &key.owner {
+            ExpectationOwner::Account(name) => (Section::Expectations, name.to_string()),
+            ExpectationOwner::Group(name) => (Section::GroupExpectations, name.to_string()),
+        };
+        Self { section, owner: Some(owner), name: key.name.to_string() }
+    }
+
+    pub(super) fn route_key(&self) -> Result<(Option<AccountName>, KindPattern), ApiError> {
+        let prefix = match self.section {
+            Section::Schedules | Section::SharedSchedules => KindPattern::SCHEDULE,
+            Section::SharedRoutes => KindPattern::NAMED_ROUTE,
+            _ if self.name.starts_with(KindPattern::SCHEDULE) => {
+                return Err(ApiError::invalid("", "a schedule belongs under [schedules.ACCOUNT.NAME]"));
+            }
+            _ => "",
+        };
+        let kind = routes::kind_of(&RouteQuery { kind: Some(format!("{prefix}{}", self.name)) })?;
+        Ok((self.owner.as_deref().map(typed_name).transpose()?, kind))
+    }
+
+    pub(super) fn expectation_key(&self) -> Result<ExpectationKey, ApiError> {
+        let owner = self.owner.as_deref().unwrap_or_default();
+        let owner = match self.section {
+            Section::GroupExpectations => ExpectationOwner::Group(typed_name(owner)?),
+            _ => ExpectationOwner::Account(typed_name(owner)?),
+        };
+        Ok(ExpectationKey { owner, name: typed_name(&self.name)? })
+    }
+}
+
+/// The name of the item's table, such as `routes.ann."file.received"`.
+impl fmt::Display for Item {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let section = SECTIONS.iter().find(|(_, section)| *section == self.section);
+        formatter.write_str(section.map_or("", |(name, _)| *name))?;
+        self.owner.iter().chain([&self.name]).try_for_each(|name| write!(formatter, ".{}", key_text(name)))
+    }
+}

@@ -1,0 +1,96 @@
+//! `configurations/file`: the configuration as one file. See `docs/design/configuration-file.md`.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `item` | the sections of the file, and the names of their items |
+//! | `stored`, `writer` | the state as the keys of the file, and as TOML |
+//! | `reader`, `references` | the file's items with their lines; values and secrets from outside the file |
+//! | `plan` | the commands that a file needs, tried on a copy of the state |
+//! | `services`, `partners`, `automation`, `absent` | the plan for each kind of item, and for those that the file lacks |
+//! | `report` | old and new values, and warnings |
+
+mod absent;
+mod automation;
+mod item;
+mod partners;
+mod plan;
+mod reader;
+mod references;
+mod report;
+mod services;
+mod stored;
+mod writer;
+
+use actix_web::web;
+use flotilla_api::{ConfigurationExport, ConfigurationReport, ConfigurationRequest};
+use flotilla_credentials::random_bytes;
+use flotilla_model::Command;
+use flotilla_replicated_log::ProposalError;
+
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::problems::Code;
+use crate::server::{Administer, LargeBody, Read, now_ms};
+
+const STAGE_ATTEMPTS_MAX: usize = 3;
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Parameters);
+    routes
+        .get("/configurations/file", export)
+        .named("exportConfiguration", "Accounts, routes, sites, parameters and more as one file, without secrets");
+    routes
+        .post("/configurations/file/operations/apply", apply)
+        .named("applyConfiguration", "Makes all changes of a configuration file, or none")
+        .explained("The response lists old and new values. An error lists all problems, each with its line and key.")
+        .refuses(&[Code::WrongState]);
+}
+
+async fn export(admin: web::Data<Admin>, _: Read) -> Result<web::Json<ConfigurationExport>, ApiError> {
+    let (state, secrets) = (admin.latest_view().await.state, admin.parts().secrets.clone());
+    let writing = web::block(move || writer::export(&state, &secrets)).await;
+    writing.map(web::Json).map_err(|error| ApiError::internal(error.to_string()))
+}
+
+async fn apply(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    body: LargeBody<ConfigurationRequest>,
+) -> Result<web::Json<ConfigurationReport>, ApiError> {
+    let request = body.read().await?;
+    let (state, dry_run) = (admin.fresh_view().await?.state, request.dry_run);
+    let (handle, author, batch) = (Admin::clone(&admin), caller.name.clone(), u128::from_le_bytes(random_bytes()?));
+    let planning = web::block(move || {
+        let (commands, report) = plan::plan(&handle, &state, &author, &request)?;
+        let batch = (!commands.is_empty()).then(|| state.batch_of(&commands, batch, now_ms())).transpose()?;
+        Ok::<_, ApiError>((batch, report))
+    });
+    let (batch, mut report) = planning.await.map_err(|error| ApiError::internal(error.to_string()))??;
+    if let Some((parts, commit)) = batch.filter(|_| !dry_run) {
+        for part in parts {
+            stage(&admin, part).await?;
+        }
+        admin.change(&caller, commit).await.map_err(|error| match error.code {
+            Code::OutcomeUnknown => error.remedy("either all changes were made or none; apply the file again"),
+            _ => error,
+        })?;
+        report.is_applied = true;
+    }
+    Ok(web::Json(report))
+}
+
+/// Staging a part twice does no harm, and an incomplete batch changes nothing.
+async fn stage(admin: &Admin, part: Command) -> Result<(), ProposalError> {
+    let mut attempts = 0;
+    loop {
+        attempts += 1;
+        match admin.parts().log.propose(part.clone()).await {
+            Ok(_) => return Ok(()),
+            Err(error @ ProposalError::Rejected(_)) => return Err(error),
+            Err(_) if attempts < STAGE_ATTEMPTS_MAX => {}
+            Err(ProposalError::Unknown { reason }) => return Err(ProposalError::NotDone { reason }),
+            Err(error) => return Err(error),
+        }
+    }
+}

@@ -1,0 +1,212 @@
+//! Plans groups, accounts and their SSH keys.
+
+use flotilla_api::account_settings::{HasSettings, ValueKind, use_stored_spelling};
+use flotilla_api::{AccountChange, GroupChange, to_ms};
+use flotilla_credentials::check_hash;
+use flotilla_model::{
+    AccountName, Command, GroupName, Integration, Password, PutAccount, PutPartnerGroup, SshAccessChange, SshKey,
+    StoredSetting,
+};
+use flotilla_ssh_keys::NewKeys;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::item::{Fields, Item, Section};
+use super::plan::{Planner, Secret, in_words, new_secret, parse, wait};
+use super::reader::Entry;
+use crate::resources::{new_password, typed_name};
+use crate::server::now_ms;
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct KeyFields {
+    public_key: String,
+    label: Option<String>,
+    #[serde(default)]
+    networks: Vec<String>,
+    expires_at: Option<jiff::Timestamp>,
+}
+
+/// A request keeps the settings that it omits, but the file removes them. This adds the values that do so.
+fn with_removals<T: HasSettings>(mut fields: Fields, stored: Option<Fields>) -> Fields {
+    let stored = stored.unwrap_or_default();
+    for setting in T::settings().filter(|setting| stored.contains_key(setting.name)) {
+        fields.entry(setting.name).or_insert(match setting.kind {
+            ValueKind::Switch { .. } => json!(false),
+            kind if kind.is_list() => json!([]),
+            kind if kind.is_nullable() => Value::Null,
+            _ => json!(""),
+        });
+    }
+    fields
+}
+
+pub(super) fn put_group(name: GroupName, settings: Vec<StoredSetting>) -> PutPartnerGroup {
+    PutPartnerGroup { name, settings, quota_bytes: None, quota_files: None, expected_version: None, now_ms: now_ms() }
+}
+
+impl Planner<'_> {
+    /// Returns the group's shared folders, which have to wait for the accounts that own them.
+    pub(super) fn group(&mut self, entry: &Entry) -> Option<Vec<StoredSetting>> {
+        let name = self.check(entry, typed_name(&entry.item.name))?;
+        let fields = with_removals::<GroupChange>(entry.fields.clone(), self.fields(&entry.item));
+        let read = self.typed(entry, "", fields, |fields| {
+            let change: GroupChange = parse(fields)?;
+            Ok((change.stored_settings().map_err(|error| in_words(error.into()))?, change))
+        });
+        let (settings, change) = read.filter(|_| entry.unread.is_empty())?;
+        let (shares, settings) = settings.into_iter().partition(|one| matches!(one, StoredSetting::SharedFolders(_)));
+        let (quota_bytes, quota_files) = (Some(change.quota_bytes.flatten()), Some(change.quota_files.flatten()));
+        let put = PutPartnerGroup { quota_bytes, quota_files, ..put_group(name, settings) };
+        self.put_entry(entry, Command::PutPartnerGroup(put), Vec::new())?;
+        Some(shares)
+    }
+
+    pub(super) fn shared_folders(&mut self, entry: &Entry, mut shares: Vec<StoredSetting>) {
+        let Ok(name) = entry.item.name.parse() else { return };
+        let spelled = use_stored_spelling(&self.state, &mut shares).map_err(Into::into);
+        let put = Command::PutPartnerGroup(put_group(name, shares));
+        if let Err(error) = spelled.and_then(|()| self.put(&entry.item, put, Vec::new())) {
+            self.fail::<()>(entry, "shared_folders", in_words(error));
+        }
+    }
+
+    pub(super) fn account(&mut self, entry: &Entry) -> Option<()> {
+        let name: AccountName = self.check(entry, typed_name(&entry.item.name))?;
+        let mut fields = with_removals::<AccountChange>(entry.fields.clone(), self.fields(&entry.item));
+        let keys = fields.remove("ssh_keys").map(|keys| self.read_keys(entry, keys));
+        let hash = self.password(entry, &name, &mut fields);
+        let read = self.typed(entry, "", fields, |fields| {
+            let change: AccountChange = parse(fields)?;
+            Ok((change.stored_settings().map_err(|error| in_words(error.into()))?, change))
+        });
+        let (hash, (settings, change)) = hash.zip(read).filter(|_| entry.unread.is_empty())?;
+        let had_password = self.state.accounts.get(&name).is_some_and(|row| row.password.hash().is_some());
+        let secrets = hash.iter().map(|_| new_secret("password", had_password)).collect();
+        let unknown = change.groups.iter().flatten().find(|group| {
+            group.trim().parse().is_ok_and(|group: GroupName| !self.state.partner_groups.contains(&group))
+        });
+        if let Some(group) = unknown {
+            return self.fail(entry, "groups", format!("there is no group {group}"));
+        }
+        let put = PutAccount {
+            password: hash.map(Password::Hash),
+            enabled: Some(change.is_enabled.unwrap_or(true)),
+            quota_bytes: Some(change.quota_bytes.flatten()),
+            quota_files: Some(change.quota_files.flatten()),
+            settings,
+            ..PutAccount::new(name.clone(), now_ms())
+        };
+        self.put_entry(entry, Command::PutAccount(put), secrets)?;
+        match keys {
+            Some(keys) => self.replace_keys(entry, &name, keys?),
+            None if self.request.prune => self.replace_keys(entry, &name, Vec::new()),
+            None => {
+                let has_keys = self.state.ssh_keys_of(&name).next().is_some();
+                self.report.kept.extend(has_keys.then(|| format!("{}.ssh_keys", entry.item)));
+                Some(())
+            }
+        }
+    }
+
+    /// Takes the password out of `fields`. Returns a hash only if the password changes.
+    fn password(&mut self, entry: &Entry, name: &AccountName, fields: &mut Fields) -> Option<Option<String>> {
+        let stored = self.state.accounts.get(name).and_then(|row| row.password.hash()).map(str::to_owned);
+        let (key, value) = match (fields.remove("password"), fields.remove("password_hash")) {
+            (Some(_), Some(_)) => return self.fail(entry, "password_hash", "give a password or its hash, not both"),
+            (None, Some(hash)) => ("password_hash", Some(hash)),
+            (password, None) => ("password", password),
+        };
+        let text = match self.secret(entry, key, value, stored.is_some())? {
+            Secret::Kept => return Some(None),
+            Secret::Removed => return self.fail(entry, key, "a password cannot be removed: set is_keys_only = true"),
+            Secret::Given(text) => text,
+        };
+        if key == "password_hash" {
+            self.check(entry, check_hash(&text))?;
+            return Some((stored.as_ref() != Some(&text)).then_some(text));
+        }
+        let admin = self.admin;
+        let passwords = &admin.parts().passwords;
+        if stored.is_some() && self.check(entry, wait(passwords.verify(name.as_str(), stored.as_deref(), &text)))? {
+            return Some(None);
+        }
+        let is_allowed = new_password::rules(&self.state).check(&text);
+        self.check(entry, is_allowed)?;
+        // Hashing is slow, and a plan that is never committed needs no real hash.
+        if self.request.dry_run || !self.errors.is_empty() {
+            return Some(Some(String::new()));
+        }
+        self.check(entry, wait(passwords.hash(&text))).map(Some)
+    }
+
+    fn read_keys(&mut self, entry: &Entry, keys: Value) -> Option<Vec<SshKey>> {
+        let Value::Array(keys) = keys else { return self.fail(entry, "ssh_keys", "a list is expected here") };
+        let keys: Vec<_> = keys.into_iter().enumerate().map(|(index, key)| self.read_key(entry, index, key)).collect();
+        let keys = keys.into_iter().collect::<Option<Vec<_>>>()?.concat();
+        let mut seen = std::collections::BTreeSet::new();
+        if let Some(key) = keys.iter().find(|key| !seen.insert(key.fingerprint.clone())) {
+            return self.fail(entry, "ssh_keys", format!("the key {} is listed twice", key.fingerprint));
+        }
+        Some(keys)
+    }
+
+    fn read_key(&mut self, entry: &Entry, index: usize, key: Value) -> Option<Vec<SshKey>> {
+        let path = format!("ssh_keys[{index}]");
+        let fields = match key {
+            Value::Object(fields) => fields,
+            line => Fields::from_iter([("public_key".to_owned(), line)]),
+        };
+        let key = self.typed(entry, &format!("{path}."), fields, parse::<KeyFields>)?;
+        let keys = NewKeys {
+            text: &key.public_key,
+            label: key.label.as_deref(),
+            networks: &key.networks,
+            expires_ms: key.expires_at.map(to_ms),
+            added_by: self.author,
+            now_ms: now_ms(),
+        };
+        match keys.read() {
+            Ok(keys) => Some(keys),
+            Err(error) => self.fail(entry, &path, error.to_string()),
+        }
+    }
+
+    fn replace_keys(&mut self, entry: &Entry, name: &AccountName, keys: Vec<SshKey>) -> Option<()> {
+        let stored = self.state.ssh_keys_of(name).map(|key| key.fingerprint.clone());
+        let gone = stored.filter(|fingerprint| keys.iter().all(|key| key.fingerprint != *fingerprint));
+        let mut changes: Vec<_> = gone.map(|fingerprint| SshAccessChange::RemoveKey { fingerprint }).collect();
+        changes.extend(keys.into_iter().map(SshAccessChange::PutKey));
+        changes.into_iter().try_for_each(|change| {
+            self.put_entry(
+                entry,
+                Command::ChangeSshAccess { account: name.clone(), change, now_ms: now_ms() },
+                Vec::new(),
+            )
+        })
+    }
+
+    /// Puts a placeholder for a faulty new item into the copy, so that the items that refer to it report no errors of their own.
+    pub(super) fn stand_in(&mut self, item: &Item) {
+        let (settings, now_ms) = (vec![StoredSetting::KeysOnly(true)], now_ms());
+        let command = match item.section {
+            Section::Groups => item.name.parse().map(|name| Command::PutPartnerGroup(put_group(name, settings))),
+            Section::Accounts => item
+                .name
+                .parse()
+                .map(|name| Command::PutAccount(PutAccount { settings, ..PutAccount::new(name, now_ms) })),
+            Section::Services(kind) => item.name.parse().map(|name| {
+                let settings = json!({ kind: {} }).to_string();
+                let integration = Integration { kind: kind.to_owned(), settings, ..Integration::default() };
+                Command::PutIntegration { name, integration, expected_version: Some(0), now_ms }
+            }),
+            _ => return,
+        };
+        if let Ok(command) = command
+            && self.fields(item).is_none()
+        {
+            // The plan has already failed, so a rejection changes nothing.
+            let _ = self.state.apply(&command);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+//! Plans parameters and integrations.
+
+use std::slice::from_ref;
+use std::sync::Arc;
+
+use flotilla_api::{IntegrationRequest, Password, SecretChanges, SecretPart};
+use flotilla_config::parameters;
+use flotilla_integrations::SecretParts;
+use flotilla_model::{Command, Integration, IntegrationName, ParameterChange};
+use serde_json::{Value, json};
+
+use super::item::{Fields, Item};
+use super::plan::{Planner, Secret, new_secret, parse, wait};
+use super::reader::Entry;
+use super::references::scalar_text;
+use crate::certificates::{check_switch, is_switch};
+use crate::error::ApiError;
+use crate::resources::{integrations, typed_name};
+use crate::server::now_ms;
+
+/// The file has the settings of a service beside its addresses, but a request nests them.
+fn request_of(kind: &str, mut settings: Fields) -> Result<IntegrationRequest, String> {
+    let common = ["urls", "authorities_pem"].into_iter().filter_map(|key| settings.remove_entry(key));
+    let mut request: Fields = common.collect();
+    request.insert("service".to_owned(), json!({ kind: settings }));
+    parse(request)
+}
+
+impl Planner<'_> {
+    pub(super) fn parameter(&mut self, entry: &Entry) -> Option<()> {
+        let Some(text) = entry.fields.get("value").and_then(scalar_text) else {
+            return self.fail(entry, "value", "a parameter is a text, a number, or true or false");
+        };
+        let value = self.check(entry, parameters::validate(&entry.item.name, &text))?;
+        let result = self.set_parameter(&entry.item, Some(value.to_string()));
+        self.check(entry, result)
+    }
+
+    pub(super) fn set_parameter(&mut self, item: &Item, value: Option<String>) -> Result<(), ApiError> {
+        let change = ParameterChange { name: item.name.clone(), node: None, value, expected_version: None };
+        if is_switch(&change) {
+            check_switch(&self.state, from_ref(&change), now_ms())?;
+        }
+        let ParameterChange { name, node, value, expected_version } = change;
+        let changed_by = self.author.to_owned();
+        self.put(
+            item,
+            Command::SetParameter { name, node, value, expected_version, changed_by, now_ms: now_ms() },
+            Vec::new(),
+        )
+    }
+
+    pub(super) fn service(&mut self, entry: &Entry, kind: &str) -> Option<()> {
+        let name: IntegrationName = self.check(entry, typed_name(&entry.item.name))?;
+        let (mut fields, stored) = (entry.fields.clone(), self.fields(&entry.item).unwrap_or_default());
+        let has_secrets = ![Integration::PGP_KEY, Integration::CALENDAR].contains(&kind);
+        let secrets =
+            if has_secrets { self.service_secrets(entry, &mut fields, &stored) } else { Some(Default::default()) };
+        let request = self.typed(entry, "", fields, |fields| request_of(kind, fields));
+        let ((secrets, passphrase), request) = secrets.zip(request).filter(|_| entry.unread.is_empty())?;
+        let given = secrets.iter().filter(|(_, text)| text.is_some()).map(|(part, _)| part.name());
+        let mut given: Vec<_> = given.map(|key| new_secret(key, stored.contains_key(key))).collect();
+        let (request, state) = (IntegrationRequest { secrets, passphrase, ..request }, Arc::new(self.state.clone()));
+        let checked = wait(integrations::checked(self.admin, &state, &name, request, &mut None));
+        let mut integration = self.check(entry, checked)?;
+        let keys = self.admin.parts().secrets.current();
+        let open = |row: &Integration| SecretParts::open(&keys, &name, row);
+        // Sealing gives other bytes each time, so the opened secrets are compared.
+        if let Some(former) = state.integrations.get(&name).filter(|former| open(former) == open(&integration)) {
+            integration.secret.clone_from(&former.secret);
+            given.clear();
+        }
+        self.put_entry(
+            entry,
+            Command::PutIntegration { name, integration, expected_version: None, now_ms: now_ms() },
+            given,
+        )
+    }
+
+    /// Takes the parts of the secret and their passphrase out of `fields`.
+    fn service_secrets(
+        &mut self,
+        entry: &Entry,
+        fields: &mut Fields,
+        stored: &Fields,
+    ) -> Option<(SecretChanges, Option<Password>)> {
+        let (mut changes, mut is_valid) = (SecretChanges::new(), true);
+        for part in SecretPart::ALL {
+            let (value, is_stored): (Option<Value>, _) = (fields.remove(part.name()), stored.contains_key(part.name()));
+            if value.is_none() && is_stored {
+                self.keeps_secret(&entry.item, part.name());
+            }
+            match self.secret(entry, part.name(), value, is_stored) {
+                Some(Secret::Given(text)) => changes.extend([(part, Some(Password::new(text)))]),
+                Some(Secret::Removed) => changes.extend([(part, None)]),
+                Some(Secret::Kept) => {}
+                None => is_valid = false,
+            }
+        }
+        let has_file = changes.iter().any(|(part, text)| part.is_file() && text.is_some());
+        let passphrase = match self.secret(entry, "passphrase", fields.remove("passphrase"), !has_file)? {
+            Secret::Given(text) if has_file => Some(Password::new(text)),
+            _ => None,
+        };
+        is_valid.then_some((changes, passphrase))
+    }
+
+    pub(super) fn keeps_secret(&mut self, item: &Item, path: &str) {
+        self.report
+            .warnings
+            .push(format!("{item}.{path}: the stored secret is kept; to remove it, set the key to false"));
+    }
+}

@@ -1,0 +1,148 @@
+//! The state as the file describes it. The export, and the comparison of old and new values, both use this form.
+
+use flotilla_api::account_settings::HasSettings;
+use flotilla_api::settings::without_defaults;
+use flotilla_api::{AccountView, GroupView, Service, from_ms};
+use flotilla_config::parameters::{self, CATALOGUE};
+use flotilla_integrations::SecretParts;
+use flotilla_model::{AccountName, EventKind, Integration, IntegrationName, State};
+use flotilla_pki::SecretHandle;
+use flotilla_routes::expectation_settings;
+use serde_json::{Value, json};
+
+use super::item::{Fields, Item, Section};
+use super::references::exported_secret;
+use crate::resources::steps;
+
+fn section_of(row: &Integration) -> Option<Section> {
+    let is_private_key = row.kind == Integration::PGP_KEY && row.secret.is_some();
+    Section::of_kind(&row.kind).filter(|_| !is_private_key && Service::of(row).is_some())
+}
+
+/// Everything that the export contains and that `prune` may remove, in the order of the file.
+pub(super) fn items(state: &State) -> Vec<Item> {
+    let set =
+        CATALOGUE.iter().filter(|one| state.parameter(one.name, None).is_some_and(|row| row.value != one.default));
+    let mut items: Vec<_> = set.map(|one| Item::new(Section::Parameters, one.name)).collect();
+    items.extend(state.integrations.iter().filter_map(|(name, row)| Some(Item::new(section_of(row)?, name.as_str()))));
+    items.extend(state.partner_groups.iter().map(|(name, _)| Item::new(Section::Groups, name.as_str())));
+    let local = state.accounts.values().filter(|row| row.password.directory_person().is_none());
+    items.extend(local.map(|row| Item::new(Section::Accounts, row.name.as_str())));
+    let of_files = Item::new(Section::Routes, EventKind::FILE_RECEIVED);
+    items.extend(state.routes.iter().map(|(account, _)| Item { owner: Some(account.to_string()), ..of_files.clone() }));
+    items.extend(state.kind_routes.iter().map(|((account, kind), _)| Item::of_route(Some(account), kind)));
+    items.extend(state.shared_routes.iter().map(|(kind, _)| Item::of_route(None, kind)));
+    items.extend(state.expectations.iter().map(|(key, _)| Item::of_expectation(key)));
+    items.sort();
+    items
+}
+
+/// Names the configuration that [`items`] omits.
+pub(super) fn left_out(state: &State) -> Vec<String> {
+    let mut names = vec![
+        "all secrets, second factors, administrators, API tokens, nodes, certificates, host keys and lanes".to_owned(),
+    ];
+    for (name, row) in state.integrations.iter().filter(|(_, row)| section_of(row).is_none()) {
+        let kind = if row.kind == Integration::PGP_KEY { "private OpenPGP key" } else { row.kind.as_str() };
+        names.push(format!("the {kind} {name}"));
+    }
+    for account in state.accounts.values() {
+        let person = account.password.directory_person();
+        names.extend(
+            person.map(|person| format!("the account {}, which comes from {}", account.name, person.directory)),
+        );
+    }
+    for ((name, node), _) in state.parameters.iter() {
+        names.extend(node.map(|node| format!("the value of {name} on node {node}")));
+    }
+    names
+}
+
+/// The item's keys without those that have their default value; `None` if the item does not exist.
+pub(super) fn fields(state: &State, secrets: &SecretHandle, item: &Item) -> Option<Fields> {
+    match item.section {
+        Section::Parameters => {
+            let default = parameters::find(&item.name)?.default;
+            Some(set_keys(
+                json!({"value": state.parameter(&item.name, None).map_or(default, |row| row.value.as_str())}),
+            ))
+        }
+        Section::Services(kind) => service(state, secrets, kind, &item.name.parse().ok()?),
+        Section::Groups => {
+            let row = state.partner_groups.get(&item.name.parse().ok()?)?;
+            let view = GroupView::of_settings(state.settings_of_group(row));
+            Some(with_settings(&view, json!({"quota_bytes": row.quota_bytes, "quota_files": row.quota_files})))
+        }
+        Section::Accounts => account(state, &item.name.parse().ok()?),
+        Section::Routes | Section::Schedules | Section::SharedRoutes | Section::SharedSchedules => route(state, item),
+        Section::Expectations | Section::GroupExpectations => {
+            let row = state.expectations.get(&item.expectation_key().ok()?)?;
+            Some(set_keys(json!(expectation_settings(row))))
+        }
+    }
+}
+
+/// Drops the unset keys of an object. Nested objects stay whole, because a rule needs its folder even if that is empty.
+fn set_keys(object: Value) -> Fields {
+    let Value::Object(mut fields) = object else { return Fields::new() };
+    let unset = [Value::Null, json!(false), json!(""), json!([])];
+    fields.retain(|_, value| !unset.contains(value));
+    fields
+}
+
+fn with_settings(view: &impl HasSettings, mut object: Value) -> Fields {
+    for (setting, value) in view.values() {
+        object[setting.name] = value;
+    }
+    set_keys(object)
+}
+
+fn service(state: &State, secrets: &SecretHandle, kind: &str, name: &IntegrationName) -> Option<Fields> {
+    let row = state.integrations.get(name).filter(|row| row.kind == kind)?;
+    let mut object = without_defaults(&Service::of(row)?)[kind].take();
+    object["urls"] = json!(row.urls);
+    object["authorities_pem"] = json!(row.authorities_pem);
+    if kind != Integration::PGP_KEY {
+        for part in SecretParts::open(&secrets.current(), name, row).unwrap_or_default().names() {
+            object[part.name()] = exported_secret(&format!("{part}_{kind}"), name.as_str());
+        }
+    }
+    Some(set_keys(object))
+}
+
+fn account(state: &State, name: &AccountName) -> Option<Fields> {
+    let row = state.accounts.get(name)?;
+    let keys = state.ssh_keys_of(name).map(|key| {
+        let expires_at = key.expires_ms.map(from_ms);
+        set_keys(
+            json!({"public_key": key.public, "label": key.label, "networks": key.networks, "expires_at": expires_at}),
+        )
+    });
+    let keys: Vec<Fields> = keys.collect();
+    let password = row.password.hash().map(|_| exported_secret("password_account", name.as_str()));
+    let own =
+        json!({"quota_bytes": row.quota_bytes, "quota_files": row.quota_files, "password": password, "ssh_keys": keys});
+    let mut fields = with_settings(&AccountView::of_settings(state.settings_of(name).without_groups()), own);
+    if !row.enabled {
+        fields.insert("is_enabled".to_owned(), json!(false));
+    }
+    Some(fields)
+}
+
+fn route(state: &State, item: &Item) -> Option<Fields> {
+    let (account, kind) = item.route_key().ok()?;
+    let row = state.route_in_use(account.as_ref(), &kind)?;
+    let (mut described, mut keys) = (Vec::new(), 0);
+    for step in &row.route.steps {
+        let mut fields = set_keys(json!(steps::describe(step).as_change()));
+        if fields.remove("keep_key").is_some() {
+            keys += 1;
+            fields.insert("key".to_owned(), exported_secret(&format!("webhook_key_{keys}"), &item.to_string()));
+        }
+        described.push(fields);
+    }
+    let priority = row.route.priority.map(flotilla_model::Priority::value);
+    Some(set_keys(json!({
+        "groups": row.groups, "accounts": row.accounts, "lane": row.route.lane, "priority": priority, "steps": described,
+    })))
+}

@@ -1,0 +1,124 @@
+//! The configuration as one file: the round trip, secrets, errors, removals and roles.
+
+use flotilla_api::{ConfigurationRequest, ItemAction};
+use serde_json::json;
+
+use crate::harness::{Harness, PASSWORD, code};
+use crate::partner_settings::document;
+use crate::scenes::upgraded;
+
+/// Every release must read this file, so it never changes.
+const GOLDEN: &str = include_str!("../golden/configuration-v1.toml");
+
+fn request(text: &str) -> ConfigurationRequest {
+    document(json!({"text": text, "file_name": "a.toml"}))
+}
+
+fn with_secrets(text: &str, secret: &str) -> ConfigurationRequest {
+    let names = text.split("${secret:").skip(1).map(|rest| rest.split_once('}').unwrap().0);
+    ConfigurationRequest { values: names.map(|name| (name.to_owned(), json!(secret))).collect(), ..request(text) }
+}
+
+async fn configured() -> Harness {
+    let harness = upgraded().await;
+    assert!(harness.local().apply_configuration(&with_secrets(GOLDEN, PASSWORD)).await.unwrap().is_applied);
+    harness
+}
+
+#[actix_web::test]
+async fn a_file_is_exported_as_it_was_applied_and_a_second_apply_changes_nothing() {
+    let harness = configured().await;
+    let (client, index) = (harness.local(), harness.log.index());
+    assert_eq!(client.export_configuration().await.unwrap().text, GOLDEN);
+    let windows = format!("\u{feff}{}", GOLDEN.replace('\n', "\r\n"));
+    let defaults = GOLDEN.replace("kind = \"arrive\"", "count = 1").replace(", timeout_ms = 10000", "");
+    for again in [request(GOLDEN), with_secrets(&windows, PASSWORD), request(&defaults)] {
+        let report = client.apply_configuration(&again).await.unwrap();
+        assert_eq!((report.changes, report.kept, report.unchanged), (vec![], vec![], 11));
+        assert!(
+            report.warnings[0].starts_with("shared_routes.payments: runs will fail for bob"),
+            "{:?}",
+            report.warnings
+        );
+    }
+    assert_eq!(harness.log.index(), index);
+    let report = client.apply_configuration(&with_secrets(GOLDEN, "another long secret")).await.unwrap();
+    assert_eq!(report.changes.len(), 3);
+    assert!(!json!(report).to_string().contains("another"));
+    let operator = harness.with_password("operator", PASSWORD);
+    operator.export_configuration().await.unwrap();
+    assert_eq!(code(operator.apply_configuration(&request(GOLDEN)).await), "forbidden");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_dry_run_shows_old_and_new_values() {
+    let harness = configured().await;
+    let (client, index) = (harness.local(), harness.log.index());
+    let text = GOLDEN.replace("= 500", "= \"${value:FILES}\"").replace("\nsite = \"ann-sftp\"", "");
+    let dry = document(json!({"text": text, "values": {"FILES": "9"}, "dry_run": true}));
+    let report = client.apply_configuration(&dry).await.unwrap();
+    let expected = json!([
+        {"item": "groups.banks", "action": "change", "keys": [{"key": "quota_files", "old": "500", "new": "9"}]},
+        {"item": "accounts.ann", "action": "change", "keys": [{"key": "site", "old": "\"ann-sftp\"", "new": null}]},
+    ]);
+    assert_eq!((json!(report.changes), report.is_applied, harness.log.index()), (expected, false, index));
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn all_errors_come_at_once_with_line_and_key() {
+    let harness = upgraded().await;
+    let (client, index) = (harness.local(), harness.log.index());
+    let text = r#"version = 1
+[sites.far]
+urls = ["sftp://${value:HOST}"]
+usr = "us"
+[accounts.ann]
+password = "written here"
+networks = ["10.0.0.0/33"]
+[accounts.bob]
+is_keys_only = true
+site = "far"
+[routes.ann."file.received"]
+steps = [
+  { type = "send", site = "nowhere" },
+  { type = "checksum", reads_file = 3 },
+]
+[acounts.cid]
+"#;
+    let refusal = client.apply_configuration(&request(text)).await.unwrap_err().to_string();
+    for part in [
+        "7 errors",
+        "a.toml:3: sites.far.urls[0]: HOST is not given",
+        "a.toml:4: sites.far.usr: unknown field",
+        "a.toml:6: accounts.ann.password:",
+        "a.toml:7: accounts.ann.networks:",
+        "a.toml:13: routes.ann.\"file.received\".steps[0].site:",
+        "a.toml:14: routes.ann.\"file.received\".steps[1].reads_file:",
+        "a.toml:16: acounts: unknown section",
+    ] {
+        assert!(refusal.contains(part) && !refusal.contains("written here"), "{part}: {refusal}");
+    }
+    for wrong in ["", "version = 2", "version = 1\n[accounts", GOLDEN] {
+        assert_eq!(code(client.apply_configuration(&request(wrong)).await), "invalid-value", "{wrong}");
+    }
+    assert_eq!(harness.log.index(), index);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn absent_items_are_kept_unless_they_are_pruned() {
+    let harness = configured().await;
+    let client = harness.local();
+    let report = client.apply_configuration(&request("version = 1")).await.unwrap();
+    assert_eq!((report.kept.len(), report.is_applied), (11, false));
+    let pruning = |text: &str| ConfigurationRequest { prune: true, ..request(text) };
+    let orphan = pruning("version = 1\n[expectations.ann.daily]\nby = \"06:00\"");
+    let refusal = client.apply_configuration(&orphan).await.unwrap_err().to_string();
+    assert!(refusal.contains("expectations.ann.daily needs it"), "{refusal}");
+    let report = client.apply_configuration(&pruning("version = 1")).await.unwrap();
+    assert_eq!(report.changes.iter().filter(|change| change.action == ItemAction::Remove).count(), 10);
+    assert!(client.export_configuration().await.unwrap().text.ends_with("version = 1\n"));
+    harness.stop().await;
+}
