@@ -54,6 +54,8 @@ fn files_of(state: &State, settings: &ExpectationSettings, findings: &mut Findin
     let folder = settings.folder.as_deref().unwrap_or_default().trim_matches('/');
     if folder.contains(['*', '?']) {
         findings.add("folder", "a folder cannot be a pattern; its subfolders count as well");
+    } else if folder.contains(['{', '}']) {
+        findings.add("folder", "a folder cannot have a placeholder: name the folder above it, whose subfolders count");
     } else if !folder.is_empty() {
         findings.take(FilePath::parse(folder).map_err(|error| SettingError::new("folder", error)));
     }
@@ -243,6 +245,7 @@ mod tests {
             (json!({ "names": ["pay.csv"], "count": 2 }), "count"),
             (json!({ "count": 0 }), "count"),
             (json!({ "folder": "in/../out" }), "folder"),
+            (json!({ "folder": "in/{date}" }), "folder"),
             (json!({ "min_bytes": 9, "max_bytes": 8 }), "max_bytes"),
             (json!({ "time_zone": "Mars" }), "time_zone"),
             (json!({ "calendar": "bank" }), "calendar"),
