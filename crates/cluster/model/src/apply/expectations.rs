@@ -103,9 +103,10 @@ impl State {
         // A WebDAV client that locks a new name creates an empty file, which looks like any other empty upload over HTTPS.
         let is_placeholder = row.length == 0 && matches!(row.protocol, Protocol::Https | Protocol::Webdav);
         let is_refused = row.notes.get().is_some_and(|notes| notes.quarantined > 0);
-        if is_placeholder || is_refused || self.is_held(row.blob) || self.temporary_names().contain(path.file_name()) {
-            return;
-        }
+        let counts = !(is_placeholder
+            || is_refused
+            || self.is_held(row.blob)
+            || self.temporary_names().contain(path.file_name()));
         let file = CountedFile {
             kind: ExpectationKind::Arrive,
             path: path.clone(),
@@ -116,7 +117,26 @@ impl State {
             // The log's time lags behind until the first tick after an outage.
             at_ms: now_ms.max(self.header.clock_ms),
         };
-        self.count_expected_file(&row.account.clone(), &file);
+        let account = row.account.clone();
+        self.withdraw_replaced(&account, &file);
+        if counts {
+            self.count_expected_file(&account, &file);
+        }
+    }
+
+    /// Takes back a counted file that the partner has replaced or appended to, if it now has the wrong size.
+    fn withdraw_replaced(&mut self, account: &AccountName, file: &CountedFile) {
+        let misfits = self.expectations_for(account).filter(|(_, expectation)| {
+            expectation.files.kind == file.kind && !expectation.files.include(file.kind, &file.path, file.length)
+        });
+        let changed = misfits.filter_map(|(key, expectation)| {
+            let key = (account.clone(), key.clone());
+            let watch = self.deadline_watch(&key, expectation)?.without(&file.path)?;
+            Some((key, watch))
+        });
+        for (key, watch) in changed.collect::<Vec<_>>() {
+            self.deadline_watches.insert(key, watch);
+        }
     }
 
     /// Takes back an upload that a scanner has rejected.

@@ -228,6 +228,16 @@ impl DeadlineWatch {
         has_changed
     }
 
+    /// Returns the watch without this file, or `None` if no deadline that is still ahead counts it. Results stay as they are.
+    pub(crate) fn without(&self, path: &FilePath) -> Option<Self> {
+        self.next.iter().flat_map(|next| &next.files).chain(&self.unassigned).find(|file| file.path == *path)?;
+        let mut watch = self.clone();
+        for files in watch.next.iter_mut().map(|next| &mut next.files).chain([&mut watch.unassigned]) {
+            files.retain(|file| file.path != *path);
+        }
+        Some(watch)
+    }
+
     /// Sets the next deadline. If that replaces one, the files that still match are kept.
     pub(crate) fn plan(&mut self, plan: &DeadlinePlan, expectation: &Expectation) {
         let after_ms = self.passed_ms(0);

@@ -155,6 +155,28 @@ fn only_different_complete_files_under_their_final_names_count() {
 }
 
 #[test]
+fn a_file_that_is_replaced_with_the_wrong_size_stops_counting_until_its_deadline() {
+    let length = file("in/a.csv", 1, 1, CREATED_MS).length;
+    for wrong in [0, length + 1] {
+        let mut state = expecting(ExpectedFiles { max_bytes: Some(length), ..csv(1) });
+        let replace = |state: &mut State, blob: u128| {
+            let command = FileStored { length: wrong, ..file("in/a.csv", blob, 9, state.clock_ms()) };
+            apply(state, [Command::FileStored(command)]);
+        };
+        upload(&mut state, "in/a.csv", 1, 1);
+        assert_eq!(shown(&mut state, "b"), (Met, 1));
+        replace(&mut state, 2);
+        assert_eq!(shown(&mut state, "b"), (Waiting, 0), "{wrong} bytes");
+        upload(&mut state, "in/a.csv", 8, 3);
+        at(&mut state, DAY + 1);
+        judge_for(&mut state, "b", "b");
+        replace(&mut state, 4);
+        judge_for(&mut state, "b", "b");
+        assert_eq!(counts(&state, "b"), [1, 0, 0]);
+    }
+}
+
+#[test]
 fn an_old_file_does_not_meet_a_new_deadline() {
     let mut state = expecting(csv(1));
     upload(&mut state, "in/a.csv", 1, 1);
