@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `tasks`, `forms`, `keyboard_only` | daily tasks, refused forms, keyboard-only use |
-//! | `accounts`, `administrators`, `routes`, `automation`, `sites`, `expectations`, `queue_operations`, `statistics` | partners, administrators and their work |
+//! | `accounts`, `administrators`, `routes`, `route_editor`, `automation`, `sites`, `expectations`, `queue_operations`, `statistics` | partners, administrators and their work |
 //! | `setup`, `members`, `configuration`, `certificates`, `secret` | the cluster |
 
 mod accounts;
@@ -16,6 +16,7 @@ mod forms;
 mod keyboard_only;
 mod members;
 mod queue_operations;
+mod route_editor;
 mod routes;
 mod secret;
 mod setup;
@@ -271,6 +272,9 @@ const PAGES: &[&str] = &[
     "cluster/sync",
     "queue/bulk?deed=retry&state=dead",
     "routes/edit?account=alice",
+    "routes/edit?template=decrypt-and-deliver",
+    "routes/edit?template=fetch",
+    "routes/versions?account=alice&kind=file.received",
     "administrators/ada",
     "accounts",
     "accounts/alice",

@@ -42,17 +42,18 @@ async fn a_scanner_and_a_schedule_are_set_up_in_forms() -> Result<()> {
     scene.drained(0).await?;
 
     browser.open(&console(&scene, 0, "schedules?account=alice")).await?;
-    browser.fill("#add [name=name]", "archive").await?;
-    browser.click("#add button").await?;
+    browser.click("#add button[value=none]").await?;
+    browser.fill("#field-name", "archive").await?;
+    browser.click("#when .more > summary").await?;
     browser.fill("[name='cron.0']", "30 6 29 2 *").await?;
-    browser.click("button[value='add select']").await?;
+    super::routes::add_step(&browser, 1, "select").await?;
     browser.fill("[name='folder.1']", "in").await?;
-    browser.click("button[value='add move']").await?;
+    super::routes::add_step(&browser, 2, "move").await?;
     browser.fill("[name='folder.2']", "old").await?;
     browser.click("button[value=try]").await?;
     browser.reads("[aria-labelledby=rehearsal]", "moves to old/<b>.exe").await?;
     look(&browser, "schedule-editor").await?;
-    browser.click("button[value=set]").await?;
+    super::routes::save(&browser).await?;
     browser.arrives_at("/console/schedules").await?;
     browser.click("tbody button").await?;
     scene.shows("schedule show alice archive", "moved to old/<b>.exe").await?;

@@ -37,14 +37,13 @@ async fn errors_appear_next_to_their_fields_and_survive_a_refresh() -> Result<()
     scene.partner("alice", &["checksum"]).await?;
     let browser = at(&scene, 0, "routes/edit?account=alice").await?;
     for (place, kind) in [(2, "webhook"), (3, "publish")] {
-        browser.click(&format!("button[value='add {kind}']")).await?;
-        browser.reads(&format!("#step-{place} h2"), kind).await?;
+        super::routes::add_step(&browser, place, kind).await?;
     }
     ensure!(browser.address().await?.ends_with("?account=alice"), "a reload would lose the route");
-    browser.fill("[name='url.1']", "nowhere").await?;
+    browser.fill("[name='url.2']", "nowhere").await?;
     browser.click("button[value=try]").await?;
-    browser.reads("label:has([name='url.1']) .error", "not a URL").await?;
-    browser.find("[name='account.2'][aria-invalid]").await?;
+    browser.reads(".field:has([name='url.2']) .error", "not a URL").await?;
+    browser.find("[name='account.3'][aria-invalid]").await?;
     browser.picture("route-refused").await?;
 
     // This field has a different name in the REST API.

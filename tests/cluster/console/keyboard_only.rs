@@ -62,12 +62,14 @@ impl Day {
         browser.enter("main form button").await?;
         self.sees("add-partner", "main", "SHA256:").await?;
         browser.enter("main a[href^='/console/routes/edit']").await?;
-        browser.enter("button[value='add publish']").await?;
-        browser.type_into("[name='account.0']", "alice").await?;
+        browser.enter("#add-1 summary").await?;
+        browser.enter("button[value='add publish 1']").await?;
+        browser.type_into("[name='account.1']", "alice").await?;
         browser.type_into("[name=subject]", "test.csv").await?;
         browser.type_into("[name=size]", "2").await?;
         browser.enter("button[value=try]").await?;
         self.sees("dry-run", "[aria-labelledby=rehearsal]", "test.csv, 2 MB").await?;
+        browser.enter(".head button[value=review]").await?;
         browser.enter("button[value=set]").await?;
         self.sees("route", "[role=status]", "The route was saved").await
     }

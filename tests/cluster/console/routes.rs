@@ -3,12 +3,21 @@
 use anyhow::{Result, ensure};
 
 use super::{at, console};
+use crate::browser::Browser;
 use crate::common::Scene;
 use crate::receiver::{Behaviour, Receiver};
 
-/// The selector of a step in the form. The form is rendered again after each button press.
-fn step(place: usize) -> String {
-    format!(".route li:nth-child({place}) h2")
+/// Adds a step through the menu at its place. In a route for files, the first step has place 1.
+pub(super) async fn add_step(browser: &Browser, place: usize, kind: &str) -> Result<()> {
+    browser.click(&format!("#add-{place} summary")).await?;
+    browser.click(&format!("button[value='add {kind} {place}']")).await?;
+    browser.find(&format!("#step-{place}[open] [name='kind.{place}'][value={kind}]")).await.map(drop)
+}
+
+pub(super) async fn save(browser: &Browser) -> Result<()> {
+    browser.click(".head button[value=review]").await?;
+    browser.click("#review form button").await?;
+    browser.reads("p.alert[role=status]", "The route was saved").await
 }
 
 #[tokio::test]
@@ -21,18 +30,17 @@ async fn a_route_can_be_dry_run_before_it_is_saved() -> Result<()> {
     scene.converged().await?;
     let browser = at(&scene, 2, "routes").await?;
     browser.fill("form[action$=edit] [name=account]", "alice").await?;
-    browser.click("form[action$=edit] button").await?;
-    browser.arrives_at("/console/routes/edit").await?;
-    for (place, kind) in [(1, "webhook"), (2, "publish"), (3, "checksum")] {
-        browser.click(&format!("button[value='add {kind}']")).await?;
-        browser.reads(&step(place), kind).await?;
-    }
-    browser.fill("[name='url.0']", &receiver.url).await?;
-    browser.fill("[name='key.0']", "hush hush").await?;
-    browser.fill("[name='account.1']", "bob").await?;
-    browser.fill("[name='folder.1']", "from-alice").await?;
-    browser.click("button[value='up 2']").await?;
-    browser.reads(&step(2), "checksum").await?;
+    browser.click("button[value=none]").await?;
+    browser.click("[name=work_area]").await?;
+    add_step(&browser, 1, "webhook").await?;
+    browser.fill("[name='url.1']", &receiver.url).await?;
+    browser.fill("[name='key.1']", "hush hush").await?;
+    add_step(&browser, 2, "publish").await?;
+    browser.choose("[name='account.2']", "bob").await?;
+    browser.fill("[name='folder.2']", "from-alice").await?;
+    add_step(&browser, 3, "checksum").await?;
+    browser.click("button[value='up 3']").await?;
+    browser.reads("#sentence-2", "checksum").await?;
     browser.fill("[name=subject]", &transfer.to_string()).await?;
     browser.click("button[value=try]").await?;
     browser.reads("[aria-labelledby=rehearsal]", "gives the file to bob as from-alice/a.txt").await?;
@@ -40,10 +48,9 @@ async fn a_route_can_be_dry_run_before_it_is_saved() -> Result<()> {
     assert!(shown.contains("\"path\":\"in/a.txt\"") && shown.contains("POST http://127.0.0.1"), "{shown}");
     browser.picture("route-dry-run").await?;
     // The form keeps its input, and the dry run has sent no request.
-    assert!(browser.has(&format!("[name='url.0'][value='{}']", receiver.url)).await?, "the draft is lost");
+    assert!(browser.has(&format!("[name='url.1'][value='{}']", receiver.url)).await?, "the draft is lost");
     assert_eq!(receiver.requests().len(), 0);
-    browser.click("button[value=set]").await?;
-    browser.arrives_at("/console/routes").await?;
+    save(&browser).await?;
     browser.reads("tbody tr", "from-alice").await?;
     let route = scene.cluster.command(0, &["route", "show", "alice"]).await?;
     let kinds: Vec<_> = route[0]["steps"].as_array().into_iter().flatten().map(|step| step["type"].clone()).collect();
@@ -52,12 +59,11 @@ async fn a_route_can_be_dry_run_before_it_is_saved() -> Result<()> {
     // Editing the route keeps the webhook's key, which is never shown.
     browser.click("tbody tr .actions a").await?;
     browser.arrives_at("/console/routes/edit").await?;
-    ensure!(browser.has("[name='keep_key.0']:checked").await?, "the key is not kept");
-    browser.click("button[value='drop 2']").await?;
-    browser.reads(".route:not(:has(li:nth-child(3)))", "checksum").await?;
-    browser.click("button[value=set]").await?;
-    browser.confirm().await?;
-    browser.reads("[role=status]", "The route was saved").await?;
+    ensure!(browser.has("[name='keep_key.1']:checked").await?, "the key is not kept");
+    browser.click("#step-3 > summary").await?;
+    browser.click("button[value='drop 3']").await?;
+    browser.reads(".flow:not(:has(li:nth-child(3)))", "checksum").await?;
+    save(&browser).await?;
     scene.upload(0, "alice", "in/b.txt", b"hello".to_vec()).await?;
     receiver.called(1).await?;
     let request = receiver.requests().remove(0).to_lowercase();
@@ -65,11 +71,11 @@ async fn a_route_can_be_dry_run_before_it_is_saved() -> Result<()> {
 
     // Another administrator changes the route first.
     browser.click("tbody tr .actions a").await?;
+    browser.find("[data-draft]").await?;
     scene.cluster.command(0, &["route", "set", "alice", "--step", "log=other"]).await?;
     scene.converged().await?;
-    browser.click("button[value=set]").await?;
-    browser.confirm().await?;
-    browser.reads("p.error", "Somebody else has changed this").await?;
+    browser.click("button[value=review]").await?;
+    browser.reads("#errors", "Somebody else has changed this").await?;
     browser.open(&console(&scene, 2, "routes/edit?account=alice")).await?;
     browser.click("button[value=remove]").await?;
     browser.confirm().await?;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_api::{CommandStep, RouteChange, StepChange};
 use flotilla_model::{Account, AccountName, Command, FilePath, FileStored, PutAccount};
 use reqwest::{Response, StatusCode};
 
@@ -204,39 +203,6 @@ async fn event_data_is_shown_without_losing_digits() {
     let (harness, _) = scene().await;
     let page = Console::of(&harness, "root").await.read("/console/queue/events/1").await;
     assert!(page.contains("12345678901234567890.10\n}</pre>"), "{page}");
-    harness.stop().await;
-}
-
-#[actix_web::test]
-async fn saving_an_unedited_route_leaves_it_unchanged() {
-    let harness = Harness::start().await;
-    add_account(&harness.log, "ann");
-    let arguments = ["", "--deep", "two\nlines", "\"quoted\" & <plain>"].map(str::to_owned).to_vec();
-    let step = StepChange::Command(CommandStep { arguments, timeout_ms: 5, ..CommandStep::new("scan.sh") });
-    let route = RouteChange { steps: vec![step], lane: None, priority: None };
-    harness.local().put_route("ann", None, &route, None).await.unwrap();
-    let steps = || harness.log.state().routes.get(&AccountName::parse("ann").unwrap()).unwrap().steps.clone();
-    let before = steps();
-    let root = Console::of(&harness, "root").await;
-    let page = root.read("/console/routes/edit?account=ann").await;
-    let text = page.split("<textarea").nth(1).unwrap().split_once('>').unwrap().1.split("</textarea>").next().unwrap();
-    let text = ["#34;\"", "#38;&", "#60;<", "#62;>"].iter().fold(text.to_owned(), |text, pair| {
-        let (code, letter) = pair.split_at(4);
-        text.replace(&format!("&{code}"), letter)
-    });
-    let version = value(&page, "version");
-    let fields = [
-        ("do", "set"),
-        ("account", "ann"),
-        ("kind", "file.received"),
-        ("version", version.as_str()),
-        ("kind.0", "command"),
-        ("program.0", "scan.sh"),
-        ("arguments.0", text.as_str()),
-        ("timeout_ms.0", "5"),
-    ];
-    assert_eq!(root.send("/console/routes/edit", &fields).await.status(), StatusCode::OK);
-    assert_eq!(steps(), before);
     harness.stop().await;
 }
 

@@ -5,6 +5,7 @@ mod expectations;
 mod forms;
 mod long_lists;
 mod retention;
+mod route_editor;
 mod sites;
 
 use flotilla_test_admin_server::{browser, harness, queue, scenes};

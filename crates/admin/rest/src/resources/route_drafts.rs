@@ -138,7 +138,7 @@ impl RouteProposal {
     }
 }
 
-/// What a route would do if it were saved now.
+/// The effects of saving a route now.
 pub struct RouteEffects {
     pub accounts: Vec<AccountName>,
     pub reach: RouteReach,

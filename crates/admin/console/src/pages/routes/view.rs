@@ -25,7 +25,7 @@ use crate::{Answer, Frame, Section, Visitor};
 
 const NEXT_RUNS: usize = 3;
 
-/// What a request adds to the draft on the page.
+/// The parts of the page that a request adds to the draft.
 #[derive(Default)]
 pub(super) struct Shown {
     /// With the field names of the form.
