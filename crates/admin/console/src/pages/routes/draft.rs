@@ -220,11 +220,12 @@ impl Draft {
     }
 
     /// Adds a step, unless the place lies outside *Then* and *If a step fails*.
-    pub(super) fn insert(&mut self, place: usize, step: DraftStep) {
+    pub(super) fn insert(&mut self, place: usize, mut step: DraftStep) {
         let is_in_block =
             [self.then(), self.on_failure()].iter().any(|block| (block.start..=block.end).contains(&place));
         if is_in_block && !step.is_fixed() && !self.is_full() {
-            self.steps.insert(place, DraftStep { is_open: true, ..step });
+            step.is_open = true;
+            self.steps.insert(place, step);
         }
     }
 
