@@ -67,7 +67,7 @@ enum Command {
     Events(events::EventsArguments),
     /// Compare two local three-node clusters, one with many files and accounts and one with few, by measuring them alternately.
     Growth(growth::GrowthArguments),
-    /// Measure uploads and console pages with many partners in one shared route, each with an expected file.
+    /// Measure uploads, `apply` and console pages with many partners in one shared route, each with an expected file.
     Partners(partners::PartnersArguments),
     /// Draw flame graphs of the CPU time of three local nodes under load. Needs `perf`.
     Flames(flames::FlamesArguments),

@@ -16,6 +16,9 @@ fn routes_run_and_deadlines_are_judged_for_every_partner() {
     for (name, count) in [("runs of the shared route", 24.0), ("deadlines met", 4.0), ("deadlines missing", 8.0)] {
         assert_eq!(figure(name)["median"], count, "{name}");
     }
+    for name in ["first apply", "second apply", "export"] {
+        assert_eq!(figure(name)["unit"], "s");
+    }
     for name in ["time of an upload, extra in each pair", "page: overview", "page: report for the group"] {
         assert_eq!(figure(name)["runs"].as_array().unwrap().len(), 2, "{name}");
     }

@@ -1,4 +1,4 @@
-//! Gives each account an expectation, and verifies that its files are counted and its deadline is judged.
+//! Verifies that the files of each account are counted, and that its deadline is judged.
 
 use std::time::Duration;
 
@@ -56,9 +56,11 @@ async fn wait_for_all(
 }
 
 /// The deadline is twelve hours away, so that it does not pass during the measurement.
-pub(super) async fn expect_later(testbed: &Testbed, arguments: &PartnersArguments) -> Result<()> {
-    let cron = (Timestamp::now() + SignedDuration::from_hours(12)).strftime("%-M %-H * * *").to_string();
-    set_all(testbed, arguments.accounts, cron).await?;
+pub(super) fn distant_deadline() -> String {
+    (Timestamp::now() + SignedDuration::from_hours(12)).strftime("%-M %-H * * *").to_string()
+}
+
+pub(super) async fn wait_until_planned(testbed: &Testbed, arguments: &PartnersArguments) -> Result<()> {
     wait_for_all(testbed, arguments.accounts, "each deadline is planned", |_, row| row.due_at.is_some()).await?;
     Ok(())
 }

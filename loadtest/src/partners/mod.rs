@@ -3,6 +3,7 @@
 //! A second cluster is the baseline. It has the same accounts, but no expectations, and each uploading account has the same step as an own
 //! route. Both clusters therefore do the same work for a file, and differ only in the features that are measured.
 
+mod configuration;
 mod deadlines;
 mod pages;
 mod setup;
@@ -71,8 +72,8 @@ pub(crate) async fn run(arguments: &PartnersArguments) -> Result<()> {
     let (mut baseline, mut shared) = (start("baseline", 0).await?, start("shared", 100).await?);
     progress("setting up the accounts");
     setup::with_own_routes(&baseline, arguments).await?;
-    setup::with_shared_route(&shared, arguments).await?;
-    deadlines::expect_later(&shared, arguments).await?;
+    configuration::apply_and_export(&shared, arguments.accounts, &dir, &mut collector).await?;
+    deadlines::wait_until_planned(&shared, arguments).await?;
     uploads::compare([&baseline, &shared], arguments, &mut collector).await?;
     baseline.cluster.stop().await?;
     deadlines::check_counted(&shared, arguments).await?;

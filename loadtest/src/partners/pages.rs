@@ -35,6 +35,9 @@ fn pages() -> Vec<ConsolePage> {
         shows: shows.to_owned(),
     };
     let expectation = format!("group={GROUP}&name=new&kind=arrive&by=06:00&days=mon&do=review");
+    let route = format!(
+        "shared=true&kind=file.received&name=new&groups={GROUP}&kind.0=rename&name.0=%7Bpartner.number%7D-%7Bname%7D&do=review"
+    );
     vec![
         page("overview", "overview", "expected-files?state=met"),
         page("accounts", "accounts", &first),
@@ -44,6 +47,8 @@ fn pages() -> Vec<ConsolePage> {
         page("routes", "routes", SHARED_ROUTE),
         page("schedules", "schedules", SHARED_SCHEDULE),
         page("editor of an own route", &format!("routes/edit?account={first}"), &first),
+        page("editor of the shared route", &format!("routes/edit?name={SHARED_ROUTE}"), "{partner.number}"),
+        ConsolePage { form: Some(route), ..page("review of a shared route", "routes/edit", "Review, not saved") },
         page("expected files", "expected-files", EXPECTATION),
         page("expectations", "expectations", &first),
         page("owner of a new expectation", "expectations/new", &first),

@@ -1,4 +1,4 @@
-//! Creates the accounts, routes and sites.
+//! Creates the baseline's accounts and routes, and the sites and the schedule for the console's pages.
 
 use anyhow::Result;
 use flotilla_api::{AccountChange, IntegrationRequest, Password, RouteChange, Service, StepChange};
@@ -20,10 +20,10 @@ pub(super) fn administrators(testbed: &Testbed) -> Vec<Result<Client>> {
 }
 
 /// The password is hashed only once for all accounts.
-async fn add_accounts(testbed: &Testbed, count: u64, groups: &'static [&'static str]) -> Result<()> {
+async fn add_accounts(testbed: &Testbed, count: u64) -> Result<()> {
     let hash = Passwords::new(Limits::default())?.hash(PASSWORD).await?;
     share_out("accounts", count, administrators(testbed), move |client, number| {
-        let change = json!({ "password_hash": hash, "groups": groups, "variables": [format!("number={number}")] });
+        let change = json!({ "password_hash": hash, "variables": [format!("number={number}")] });
         async move {
             let change: AccountChange = serde_json::from_value(change)?;
             client.put_account(&account(number), &change, None).await?;
@@ -35,7 +35,7 @@ async fn add_accounts(testbed: &Testbed, count: u64, groups: &'static [&'static 
 
 /// Each route puts the partner's number before the name of a file.
 pub(super) async fn with_own_routes(testbed: &Testbed, arguments: &PartnersArguments) -> Result<()> {
-    add_accounts(testbed, arguments.accounts, &[]).await?;
+    add_accounts(testbed, arguments.accounts).await?;
     let numbers = arguments.uploader_numbers();
     share_out("routes", numbers.len() as u64, administrators(testbed), move |client, position| {
         let number = numbers[position as usize];
@@ -47,14 +47,6 @@ pub(super) async fn with_own_routes(testbed: &Testbed, arguments: &PartnersArgum
         }
     })
     .await
-}
-
-pub(super) async fn with_shared_route(testbed: &Testbed, arguments: &PartnersArguments) -> Result<()> {
-    testbed.cluster.command(0, &["group", "set", GROUP]).await?;
-    add_accounts(testbed, arguments.accounts, &[GROUP]).await?;
-    let step = "rename name={partner.number}-{name}";
-    testbed.cluster.command(0, &["route", "set", "--shared", SHARED_ROUTE, "--group", GROUP, "--step", step]).await?;
-    Ok(())
 }
 
 /// Fills the pages of sites and schedules. No route uses the sites, and the schedule's next run is months away.
