@@ -1,4 +1,9 @@
 //! Black-box tests of the console, over real HTTPS on loopback and with the real state machine.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `forms`, `long_lists` | forms and lists of all pages |
+//! | `expectations`, `retention`, `route_editor`, `sites` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod expectations;
