@@ -38,6 +38,8 @@ fn fields_of(page: &str) -> Vec<(String, String)> {
             _ => {}
         }
     }
+    // `Console::send` adds the token.
+    fields.retain(|(name, _)| name != "csrf");
     fields
 }
 
