@@ -45,10 +45,17 @@ fn finding(tone: &'static str, text: impl Into<String>) -> Finding {
     Finding { tone, text: text.into(), problems: Vec::new() }
 }
 
+/// Replaces the advice for the command line, which names a flag.
+fn without_flag(PartnerProblem { account, problem }: &PartnerProblem) -> PartnerProblem {
+    let reworded =
+        problem.split_once(": set it with --").map(|(fact, _)| format!("{fact}: set it on the account’s page"));
+    PartnerProblem { account: account.clone(), problem: reworded.unwrap_or_else(|| problem.clone()) }
+}
+
 fn about_partners(problems: &[PartnerProblem], beginning: &str) -> Option<Finding> {
     let names: Vec<_> = problems.iter().map(|one| &one.account).collect::<BTreeSet<_>>().into_iter().collect();
     let text = format!("{beginning} {}: {}.", partners(names.len()), first_few(&names));
-    let problems = problems.iter().take(PROBLEMS_MAX).cloned().collect();
+    let problems = problems.iter().take(PROBLEMS_MAX).map(without_flag).collect();
     (!names.is_empty()).then_some(Finding { tone: "warn", text, problems })
 }
 

@@ -10,8 +10,8 @@ use flotilla_model::{AccountName, EventId, TransferId};
 
 use super::draft::LISTED_MAX;
 use super::editing::Editing;
-use super::sentence::verb_of;
-use super::step::ON_FAILURE;
+use super::sentence::{Sentence, verb_of};
+use super::step::{ON_FAILURE, SCHEDULE, WHEN};
 use crate::error::ApiError;
 use crate::filters;
 use crate::form::filled;
@@ -37,6 +37,8 @@ pub(super) struct Trial {
     is_schedule: bool,
     is_of_files: bool,
     may_test: bool,
+    /// The sentence of *When*, without its verb. The server describes that step in the syntax of the command line.
+    start: String,
     partners: Vec<String>,
     /// The value and the text of each suggestion for `subject`.
     subjects: Vec<(String, String)>,
@@ -80,6 +82,8 @@ impl Trial {
             (draft.is_shared, draft.is_schedule(), draft.is_of_files());
         (self.may_test, self.error) = (draft.has_names() && visitor.administer().is_ok(), error);
         self.partners = Self::partners_of(editing);
+        self.start =
+            draft.steps.first().map(|step| Sentence::new(&step.kind, step.settings()).rest).unwrap_or_default();
         let Some(account) = self.account(editing).ok().filter(|name| AccountName::parse(name).is_ok()) else {
             return Ok(());
         };
@@ -151,6 +155,10 @@ impl Trial {
 
     fn is_heading(&self, kind: &str) -> bool {
         kind == ON_FAILURE
+    }
+
+    fn is_start(&self, kind: &str) -> bool {
+        kind == WHEN || kind == SCHEDULE
     }
 
     fn outcome(&self, test: &RouteTest) -> &'static str {

@@ -88,7 +88,10 @@ struct StepFields {
 }
 
 fn message(error: &ApiError) -> String {
-    error.remedy.as_ref().map_or_else(|| error.detail.clone(), |remedy| format!("{}; {remedy}", error.detail))
+    let detail = error
+        .detail
+        .replace("with afterwards original=delete instead", "under Afterwards, or switch the work area off");
+    error.remedy.as_ref().map_or_else(|| detail.clone(), |remedy| format!("{detail}; {remedy}"))
 }
 
 fn message_at(errors: &[ApiError], field: &str) -> Option<String> {
