@@ -13,7 +13,7 @@ use super::stored;
 use super::writer::inline;
 use crate::resources::route_reach::{reach, total_deletions};
 
-/// Of a longer list, only the entries that differ are shown.
+/// A longer list shows only the entries that differ.
 const WHOLE_LIST_MAX: usize = 8;
 
 fn shown(value: &Value) -> String {
