@@ -19,6 +19,8 @@ const FREE_FAILED_BYTES: u64 = 192 << 20;
 /// The text of the most severe alert.
 pub const NO_MAJORITY: &str = "The cluster has no majority.";
 
+const NO_LOGINS: &str = "Its users cannot log in. Local accounts and open sessions keep working.";
+
 /// A condition that needs attention.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Alert {
@@ -191,21 +193,24 @@ fn of_status(cluster: &ClusterStatus, status: &NodeStatus, now: Timestamp) -> Ve
 fn of_integrations(nodes: &[&NodeStatus]) -> Vec<Alert> {
     let problems: BTreeMap<_, _> =
         nodes.iter().flat_map(|node| &node.integration_problems).map(|row| (&row.name, row)).collect();
-    let of_problem = |row: &IntegrationProblem| {
-        let effect = match row.kind.as_str() {
-            Integration::SCANNER => "Files are not scanned until it responds.",
-            Integration::SITE | Integration::MAIL => "Steps that use it fail.",
-            Integration::TRACKING => "Transfers continue; their records are sent later.",
-            Integration::STORE => "Files that were moved there cannot be downloaded.",
-            Integration::PGP_KEY => "An expired key cannot encrypt or sign.",
-            "directory" | "sign-on" => "Its users cannot log in. Local accounts and open sessions keep working.",
-            "edge" => "Partners may be unable to connect through it.",
-            _ => "",
-        };
-        let text = format!("The integration {} has a problem: {}.", row.name, row.problem);
-        alert(Warning, text, effect, format!("integrations/{}", row.name))
+    problems.into_values().map(of_integration).collect()
+}
+
+fn of_integration(row: &IntegrationProblem) -> Alert {
+    let (noun, effect) = match row.kind.as_str() {
+        Integration::SCANNER => ("scanner", "Files are not scanned until it responds."),
+        Integration::SITE => ("site", "Steps that use it fail."),
+        Integration::MAIL => ("mail server", "Steps that use it fail."),
+        Integration::TRACKING => ("feed reader", "Transfers continue; their records are sent later."),
+        Integration::STORE => ("object store", "Files that were moved there cannot be downloaded."),
+        Integration::PGP_KEY => ("OpenPGP key", "An expired key cannot encrypt or sign."),
+        "directory" => ("directory", NO_LOGINS),
+        "sign-on" => ("sign-on provider", NO_LOGINS),
+        "edge" => ("Edge", "Partners may be unable to connect through it."),
+        _ => ("integration", ""),
     };
-    problems.into_values().map(of_problem).collect()
+    let text = format!("The {noun} {} has a problem: {}.", row.name, row.problem);
+    alert(Warning, text, effect, format!("integrations/{}", row.name))
 }
 
 /// All nodes derive the count from the same replicated state, so take the maximum instead of the sum.
@@ -360,6 +365,14 @@ mod tests {
         assert_eq!(told(&found), expected);
         found.nodes.iter_mut().for_each(|node| node.manager_stopped_at = Some(from_ms(1)));
         assert!(told(&found).iter().any(|text| text.starts_with("No node is processing files.")), "{:?}", told(&found));
+    }
+
+    #[test]
+    fn an_alert_names_the_kind_of_integration() {
+        for (kind, noun) in [("site", "site"), ("pgp-key", "OpenPGP key"), ("of-a-later-release", "integration")] {
+            let row = IntegrationProblem { name: "bank".to_owned(), kind: kind.to_owned(), problem: "why".to_owned() };
+            assert_eq!(of_integration(&row).text, format!("The {noun} bank has a problem: why."));
+        }
     }
 
     #[test]

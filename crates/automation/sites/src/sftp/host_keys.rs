@@ -19,7 +19,7 @@ impl TrustedHostKeys {
             };
             list.push(parse_key(text).ok_or_else(|| {
                 format!(
-                    "entry {number} is not a host key; use SHA256:…, a public key, or @cert-authority followed by a public key"
+                    "the text of entry {number} is not a host key; use SHA256:…, a public key, or @cert-authority followed by a public key"
                 )
             })?);
         }

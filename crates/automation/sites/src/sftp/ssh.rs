@@ -3,6 +3,7 @@
 mod algorithms;
 mod login;
 
+use std::io::ErrorKind;
 use std::net::Shutdown;
 use std::os::fd::AsFd;
 use std::sync::Arc;
@@ -75,7 +76,25 @@ pub(super) struct SshConnection {
 }
 
 fn broken(error: russh::Error) -> SiteError {
-    SiteError::Unreachable(format!("SSH failed: {}", printable(&error.to_string())))
+    SiteError::Unreachable(match error {
+        russh::Error::Disconnect => "the server closed the SSH connection".to_owned(),
+        error => format!("SSH failed: {}", printable(&error.to_string())),
+    })
+}
+
+/// Explains a failure before the login. The usual cause is a port that belongs to another service.
+fn failed_handshake(error: russh::Error, host: &str, port: u16) -> SiteError {
+    let is_cut = |kind| matches!(kind, ErrorKind::ConnectionReset | ErrorKind::BrokenPipe | ErrorKind::UnexpectedEof);
+    let closed = "closed the connection before the SSH handshake was complete";
+    let problem = match &error {
+        russh::Error::Disconnect => closed,
+        russh::Error::IO(cause) if is_cut(cause.kind()) => closed,
+        russh::Error::Version => "did not answer with an SSH 2 greeting",
+        _ => return broken(error),
+    };
+    SiteError::Unreachable(format!(
+        "{host} port {port} {problem}; check that this is the SFTP port, and that the server allows this node's address"
+    ))
 }
 
 impl SshConnection {
@@ -120,7 +139,7 @@ impl SshConnection {
                 (Err(russh::Error::NoCommonAlgo { kind, theirs, .. }), _) => {
                     return Err(algorithms::refusal(&kind, &theirs, older));
                 }
-                (Err(error), _) => return Err(broken(error)),
+                (Err(error), _) => return Err(failed_handshake(error, host, port)),
             }
             if trusted.pinned.is_empty() || preferred.key.is_empty() {
                 break;

@@ -193,3 +193,14 @@ async fn client_certificate_alerts_count_as_rejected_logins() -> Result<()> {
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn a_port_without_an_ssh_server_is_named() -> Result<()> {
+    let listener = TcpListener::bind("127.0.0.1:0").await?;
+    let port = listener.local_addr()?.port();
+    let hang_up = async { listener.accept().await.map(drop) };
+    let (result, accepted) = tokio::join!(test(config(format!("sftp://127.0.0.1:{port}"), "a", "b")), hang_up);
+    accepted?;
+    fails(result, &format!("127.0.0.1 port {port} closed the connection before the SSH handshake"));
+    Ok(())
+}
