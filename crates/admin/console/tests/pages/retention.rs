@@ -31,6 +31,11 @@ async fn a_rule_is_saved_only_after_its_deletions_are_confirmed() {
     let schedules = || harness.log.state().schedules.values().count();
     assert_eq!(quoted(&send(["", "", "days"], &[]).await, "data-field=\""), ["folder", "count"]);
     assert_eq!(quoted(&send(["in", "3", "m"], &[]).await, "data-field=\""), ["unit"]);
+    assert_eq!(quoted(&send(["in/{date}", "3", "days"], &[]).await, "data-field=\""), ["folder"]);
+    for (folder, is_absent) in [("nope", true), ("In", true), ("out/b", true), ("in/old/", false), ("/", false)] {
+        let review = send([folder, "3", "days"], &[]).await;
+        assert_eq!(review.contains("ann has no folder"), is_absent, "{folder}: {review}");
+    }
     let rule = ["/in", "3", "months"];
     let review = send(rule, &[]).await;
     assert!(review.contains("This deletes 1 of 2 files now."), "{review}");

@@ -5,7 +5,7 @@ use askama::Template;
 use flotilla_api::{
     Action, Deletions, DryRunRequest, RouteChange, RouteQuery, RouteView, RoutesQuery, SelectStep, StepChange, StepView,
 };
-use flotilla_model::{FilePath, KindPattern};
+use flotilla_model::{AccountName, FilePath, KindPattern};
 use serde::Deserialize;
 
 use super::PATH;
@@ -92,6 +92,7 @@ struct ReviewPage {
     /// Other rules that apply to some of the same files.
     overlapping: Vec<Rule>,
     deletions: Deletions,
+    has_folder: bool,
 }
 
 async fn routes_of(visitor: &Visitor, account: &str) -> Result<Vec<RouteView>, ApiError> {
@@ -132,6 +133,11 @@ impl Choice {
         let folder = filled(&self.folder)
             .ok_or_else(|| ApiError::invalid("folder", "enter a folder, or / for the top folder"))?;
         let folder = folder.trim_matches('/');
+        // `select` would fill in a placeholder, so `in/{date}` would never reach the folders of earlier days.
+        if folder.contains(['{', '}']) {
+            let error = ApiError::invalid("folder", "a retention rule cannot have a placeholder such as {date}");
+            return Err(error.remedy("enter the folder above it, and include subfolders"));
+        }
         if !folder.is_empty() {
             FilePath::parse(folder).map_err(|error| ApiError::invalid("folder", error.to_string()))?;
         }
@@ -210,7 +216,9 @@ async fn save(Form { visitor, fields: choice }: Form<Choice>, account: web::Path
         let overlaps = |other: &Rule| other.name != rule.name && (other.covers(&rule) || rule.covers(other));
         let overlapping = all.iter().filter_map(Rule::of).filter(overlaps).collect();
         let frame = visitor.frame(format!("Retention for {account}"), Section::Accounts);
-        return Ok(page(&ReviewPage { frame, account, choice, rule, replaced, overlapping, deletions }));
+        let state = visitor.admin.view().state;
+        let has_folder = AccountName::parse(&account).is_ok_and(|name| state.folder_exists(&name, &rule.folder));
+        return Ok(page(&ReviewPage { frame, account, choice, rule, replaced, overlapping, deletions, has_folder }));
     }
     routes::change(
         visitor.admin.clone(),
