@@ -57,6 +57,19 @@ async fn a_refused_site_shows_all_errors_and_no_secret() {
 }
 
 #[actix_web::test]
+async fn a_wrong_address_does_not_hide_a_wrong_key() {
+    let harness = upgraded().await;
+    let root = Console::of(&harness, "root").await;
+    let key = flotilla_ssh_keys::begin_client_key("").unwrap().private;
+    for (key, wrong) in [("junk", &["urls", "private_key"][..]), (key.as_str(), &["urls"][..])] {
+        let fields = [("name", "bank"), ("urls", "ftp://127.0.0.1:1"), ("user", "acme"), ("private_key", key)];
+        let page = root.send("/console/sites", &fields).await.text().await.unwrap();
+        assert_eq!(quoted(&page, "data-field=\""), wrong, "{page}");
+    }
+    harness.stop().await;
+}
+
+#[actix_web::test]
 async fn exactly_the_shown_host_key_is_trusted_and_a_second_one_needs_confirmation() {
     let harness = upgraded().await;
     let root = Console::of(&harness, "root").await;

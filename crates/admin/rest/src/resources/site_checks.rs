@@ -16,19 +16,18 @@ pub fn all_errors(request: &IntegrationRequest) -> Vec<ApiError> {
     let has_address = found.iter().all(|(field, _)| *field != "urls");
     let mut errors: Vec<_> = found.into_iter().map(|(field, why)| ApiError::invalid(field, why)).collect();
     errors.extend(read_authorities(&request.authorities_pem).err());
-    // The addresses determine which secrets a site may have.
-    if has_address {
-        let row = Integration {
-            kind: Integration::SITE.to_owned(),
-            urls: request.urls.clone(),
-            settings: serde_json::json!(service).to_string(),
-            ..Integration::default()
-        };
-        for (part, value) in &request.secrets {
-            let passphrase = request.passphrase.clone().filter(|_| part.is_file() && value.is_some());
-            let new = NewSecrets { unnamed: None, parts: [(*part, value.clone())].into(), passphrase };
-            errors.extend(SecretParts::default().changed(&row, new, now_ms()).err().map(ApiError::from));
-        }
+    // The addresses determine which secrets a site may have. If they are wrong, all protocols are assumed, so that keys are still read.
+    let any_protocol = || ["sftp:", "https:", "s3:"].map(str::to_owned).to_vec();
+    let row = Integration {
+        kind: Integration::SITE.to_owned(),
+        urls: if has_address { request.urls.clone() } else { any_protocol() },
+        settings: serde_json::json!(service).to_string(),
+        ..Integration::default()
+    };
+    for (part, value) in &request.secrets {
+        let passphrase = request.passphrase.clone().filter(|_| part.is_file() && value.is_some());
+        let new = NewSecrets { unnamed: None, parts: [(*part, value.clone())].into(), passphrase };
+        errors.extend(SecretParts::default().changed(&row, new, now_ms()).err().map(ApiError::from));
     }
     errors
 }
