@@ -16,6 +16,7 @@ mod forms;
 mod keyboard_only;
 mod members;
 mod queue_operations;
+mod report;
 mod route_editor;
 mod routes;
 mod secret;
