@@ -6,7 +6,7 @@ use flotilla_api::{
     DeadlineView, DeadlinesQuery, ExpectationOwnerQuery, ExpectationSettings, ExpectationView, ExpectationsQuery,
     ExpectedMove,
 };
-use flotilla_client::Client;
+use flotilla_client::{Client, ClientError};
 use serde::Serialize;
 
 use super::call;
@@ -158,16 +158,36 @@ impl WhichExpectation {
         })
     }
 
-    async fn put(&self, settings: &ExpectationSettings, version: Option<u64>, format: Format) -> Result<()> {
-        let client = connect(&self.connection)?;
-        call(client.put_expectation(&self.owner(), &self.expectation, settings, version).await)?;
+    async fn describe_saved(&self, client: &Client, format: Format) -> Result<()> {
         answer(format, &call(client.expectation(&self.owner(), &self.expectation).await)?, describe)
     }
 
     async fn set_paused(&self, paused: bool, format: Format) -> Result<()> {
-        let row = call(connect(&self.connection)?.expectation(&self.owner(), &self.expectation).await)?;
-        self.put(&ExpectationSettings { paused, ..row.settings }, Some(row.version), format).await
+        let client = connect(&self.connection)?;
+        let row = call(client.expectation(&self.owner(), &self.expectation).await)?;
+        let settings = ExpectationSettings { paused, ..row.settings };
+        call(client.put_expectation(&self.owner(), &self.expectation, &settings, Some(row.version)).await)?;
+        self.describe_saved(&client, format).await
     }
+}
+
+/// The option of `expect set` for a field of the request.
+fn option_for(field: &str) -> Option<String> {
+    let name = match field {
+        "names" => "pattern".to_owned(),
+        _ => field.trim_end_matches("_s").replace("_bytes", "-size").replace('_', "-"),
+    };
+    let command = ExpectArguments::augment_args(clap::Command::new("set"));
+    let exists = command.get_arguments().any(|option| option.get_long() == Some(name.as_str()));
+    exists.then(|| format!("--{name}"))
+}
+
+/// Makes a refusal name the option that the user has typed.
+fn naming_option(mut error: ClientError) -> ClientError {
+    if let ClientError::Refused { problem, .. } = &mut error {
+        problem.field = problem.field.take().map(|field| option_for(&field).unwrap_or(field));
+    }
+    error
 }
 
 async fn deadlines(client: &Client, query: DeadlinesQuery) -> Result<Vec<DeadlineView>> {
@@ -219,7 +239,9 @@ async fn set(arguments: ExpectArguments, format: Format) -> Result<()> {
         mail_on: arguments.mail_on,
         paused: arguments.paused,
     };
-    arguments.which.put(&settings, None, format).await
+    let (client, which) = (connect(&arguments.which.connection)?, &arguments.which);
+    call(client.put_expectation(&which.owner(), &which.expectation, &settings, None).await.map_err(naming_option))?;
+    which.describe_saved(&client, format).await
 }
 
 pub(super) async fn run(command: ExpectCommand, format: Format) -> Result<()> {
@@ -257,9 +279,10 @@ fn status(rows: &[DeadlineView]) -> String {
     let line = |row: &DeadlineView| {
         let files = format!("{} of {}", row.files.len(), row.needed);
         let (due, problem) = (or_dash(row.due_at), or_dash(row.problem.as_ref()));
-        [row.account.clone(), row.name.clone(), row.state.clone(), due, files, problem]
+        let last = or_dash(row.results.first().map(|result| &result.state));
+        [row.account.clone(), row.name.clone(), row.state.clone(), due, files, last, problem]
     };
-    table(["account", "expectation", "state", "deadline", "files", "problem"], rows.iter().map(line))
+    table(["account", "expectation", "state", "deadline", "files", "last result", "problem"], rows.iter().map(line))
 }
 
 fn describe(row: &ExpectationView) -> String {
@@ -290,4 +313,30 @@ fn describe_deadline(row: &DeadlineView) -> String {
     lines.extend(row.results.iter().map(|result| format!("result of {}: {}", result.due_at, result.state)));
     lines.extend(row.problem.iter().map(|problem| format!("warning: {problem}")));
     lines.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn every_setting_is_reported_by_its_option() {
+        for field in json!(ExpectationSettings::default()).as_object().unwrap().keys() {
+            assert!(option_for(field).is_some(), "{field}");
+        }
+        assert_eq!([option_for("max_bytes").as_deref(), option_for("name").as_deref()], [Some("--max-size"), None]);
+    }
+
+    #[test]
+    fn the_status_shows_the_last_result_beside_the_next_deadline() {
+        let result = |day: u8, state: &str| json!({ "due_at": format!("2027-01-0{day}T06:00:00Z"), "state": state });
+        let row = json!({
+            "account": "ann", "name": "daily", "summary": "", "state": "waiting", "needed": 1, "files": [],
+            "results": [result(2, "met"), result(1, "late")],
+        });
+        let text = status(&[serde_json::from_value(row).unwrap()]);
+        assert!(text.contains("waiting") && text.contains("met") && !text.contains("late"), "{text}");
+    }
 }

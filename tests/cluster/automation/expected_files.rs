@@ -18,7 +18,7 @@ async fn each_state_sends_one_mail_although_the_primary_dies() -> Result<()> {
     let (mut scene, smtp) = (Scene::automated(3, &[]).await?, SmtpServer::start().await?);
     let set = "expect set daily --account alice --folder in --pattern *.csv --warn-before 3s";
     let set = format!("{set} --mail relay --to ops@example.org");
-    assert!(scene.refusal(&format!("{set} --by 06:00")).await?.contains("no mail server relay"));
+    assert!(scene.refusal(&format!("{set} --by 06:00")).await?.contains("--mail: there is no mail server relay"));
     scene
         .run(&format!("integration set mail relay --server {} from=ft@example.org without_tls", smtp.plain_url))
         .await?;

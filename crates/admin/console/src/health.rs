@@ -4,11 +4,15 @@ use actix_web::web;
 use askama::Template;
 use flotilla_api::{ClusterNode, ClusterStatus, FindingLevel, NodeRole, NodeStatus, from_ms};
 use flotilla_client::alerts::{self, Alert, NO_MAJORITY};
+use flotilla_model::DeadlineState;
 
 use super::{Answer, Tone, Visitor, filters, page};
-use crate::resources::cluster;
+use crate::resources::{cluster, deadlines};
 use crate::server::now_ms;
 use crate::{Admin, statuses};
+
+/// The page of the alert about expected files.
+pub(super) const MISSING_FILES_PAGE: &str = "expected-files?state=missing";
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config.service(web::resource("/health").get(live));
@@ -23,20 +27,33 @@ pub(super) struct Health {
 }
 
 impl Health {
-    pub(super) fn new(cluster: &ClusterStatus, nodes: &[NodeStatus]) -> Self {
+    pub(super) fn new(admin: &Admin, cluster: &ClusterStatus, nodes: &[NodeStatus]) -> Self {
         let nodes: Vec<_> = nodes.iter().collect();
-        let alerts = alerts::of(cluster, &nodes, from_ms(now_ms()));
+        let mut alerts = alerts::of(cluster, &nodes, from_ms(now_ms()));
+        alerts.extend(missing_files(admin));
         Self { headline: headline(cluster, &alerts), attention: attention(cluster), alerts }
     }
 
     /// The last known health.
     pub(super) fn known(admin: &Admin, cluster: &ClusterStatus) -> Self {
-        Self::new(cluster, &statuses::known(admin))
+        Self::new(admin, cluster, &statuses::known(admin))
     }
 
     fn tone(&self) -> &'static str {
         self.alerts.first().map_or("ok", |worst| worst.level.tone())
     }
+}
+
+/// Late files raise no alert, because they have come and need no action.
+fn missing_files(admin: &Admin) -> Option<Alert> {
+    let state = admin.view().state;
+    let text = match deadlines::missed(&state, DeadlineState::Missing).as_slice() {
+        [] => return None,
+        [(account, key)] => format!("Expected files are missing: {} of {account}.", key.name),
+        all => format!("Expected files are missing for {} deadlines.", all.len()),
+    };
+    let effect = "Fix the cause, or call the partner.".to_owned();
+    Some(Alert { level: FindingLevel::Warning, text, effect, page: MISSING_FILES_PAGE.to_owned() })
 }
 
 /// The number of events that are waiting for an operator.
@@ -66,5 +83,5 @@ fn headline(cluster: &ClusterStatus, alerts: &[Alert]) -> String {
 async fn live(visitor: Visitor) -> Answer {
     visitor.read()?;
     let nodes = statuses::all(&visitor.admin).await;
-    Ok(page(&Health::new(&cluster::status(&visitor.admin), &nodes)))
+    Ok(page(&Health::new(&visitor.admin, &cluster::status(&visitor.admin), &nodes)))
 }

@@ -68,6 +68,8 @@ struct ExpectedFilesPage {
 pub(super) struct ExpectedBlock {
     /// The states that occur.
     counts: Vec<(StateBadge, u64)>,
+    /// The results of the latest deadlines that have passed, such as `20 met, 1 late`.
+    last_results: String,
     /// The most urgent problems.
     rows: Vec<(StateBadge, DeadlineView)>,
 }
@@ -78,7 +80,13 @@ pub(super) fn block(visitor: &Visitor) -> Result<ExpectedBlock, ApiError> {
     let found = deadlines::search(&visitor.admin, &reader, (&DeadlinesQuery::default(), ""), &part)?;
     let mut rows = with_badges(found.items);
     rows.retain(|(badge, _)| !badge.tone.is_empty());
-    Ok(ExpectedBlock { counts: counts.map(|(state, count)| (StateBadge::of(state), count)).collect(), rows })
+    let results = deadlines::last_results(&visitor.admin, &reader).into_iter().filter(|(_, count)| *count > 0);
+    let last_results = results.map(|(result, count)| format!("{count} {result}")).collect::<Vec<_>>().join(", ");
+    Ok(ExpectedBlock {
+        counts: counts.map(|(state, count)| (StateBadge::of(state), count)).collect(),
+        last_results,
+        rows,
+    })
 }
 
 async fn block_live(visitor: Visitor) -> Answer {
@@ -95,7 +103,18 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<DeadlineFi
     let query = DeadlinesQuery { state: filled(&filter.state), ..DeadlinesQuery::default() };
     let found = deadlines::search(&visitor.admin, &visitor.read_of()?, (&query, &filter.text), &part)?;
     if list.is_table() {
-        let names = ["account", "expectation", "group", "expects", "state", "deadline", "files", "needed", "problem"];
+        let names = [
+            "account",
+            "expectation",
+            "group",
+            "expects",
+            "state",
+            "deadline",
+            "files",
+            "needed",
+            "problem",
+            "last_result",
+        ];
         return table("expected-files", names, found.items.into_iter().map(cells));
     }
     Ok(page(&ExpectedFilesPage {
@@ -107,8 +126,9 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<DeadlineFi
     }))
 }
 
-fn cells(row: DeadlineView) -> [String; 9] {
+fn cells(row: DeadlineView) -> [String; 10] {
+    let last = row.results.first().map(|result| result.state.clone()).unwrap_or_default();
     let (due, group) = (row.due_at.map(|at| at.to_string()).unwrap_or_default(), row.group.unwrap_or_default());
     let (files, needed) = (row.files.len().to_string(), row.needed.to_string());
-    [row.account, row.name, group, row.summary, row.state, due, files, needed, row.problem.unwrap_or_default()]
+    [row.account, row.name, group, row.summary, row.state, due, files, needed, row.problem.unwrap_or_default(), last]
 }

@@ -14,7 +14,7 @@ use super::attention::{self, Cause};
 use super::statistics::{arrival_lines, node_lines};
 use crate::chart::{Chart, Period, Subject, Unit};
 use crate::error::ApiError;
-use crate::health::Health;
+use crate::health::{Health, MISSING_FILES_PAGE};
 use crate::history::{self, HistoryRange};
 use crate::listing::Part;
 use crate::resources::{administrators, audit, cluster, statistics, transfers};
@@ -191,11 +191,15 @@ async fn first_steps(visitor: &Visitor) -> Vec<FirstStep> {
 
 async fn now(visitor: &Visitor, frame: &Frame) -> Result<Now, ApiError> {
     let nodes = statuses::all(&visitor.admin).await;
-    let health = Health::new(&cluster::status(&visitor.admin), &nodes);
+    let health = Health::new(&visitor.admin, &cluster::status(&visitor.admin), &nodes);
     let (causes, all) = attention::read(visitor, None, &Part::first(CAUSES_SHOWN)).await?;
     Ok(Now {
-        // Failed events have a panel of their own.
-        alerts: health.alerts.into_iter().filter(|alert| alert.page != "attention").collect(),
+        // Failed events and expected files have panels of their own.
+        alerts: health
+            .alerts
+            .into_iter()
+            .filter(|alert| !["attention", MISSING_FILES_PAGE].contains(&alert.page.as_str()))
+            .collect(),
         all,
         causes: causes.items,
         may_operate: frame.may_operate,

@@ -6,6 +6,7 @@
 //! | `expectations`, `retention`, `route_editor`, `sites` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
+mod deadlines;
 mod expectations;
 mod forms;
 mod long_lists;

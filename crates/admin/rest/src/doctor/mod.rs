@@ -9,11 +9,13 @@
 //! | `copies` | the isolation of a restored copy, and Edges that two clusters connect to |
 //! | `rules` | stored folder rules that have no effect |
 //! | `schedules` | stored cron lines that are ambiguous |
+//! | `deadlines` | expected files that are missing or came late |
 //! | `sites` | sites whose last use has failed |
 
 mod agreement;
 mod chains;
 mod copies;
+mod deadlines;
 mod node_health;
 mod public_certificates;
 mod rules;
@@ -27,6 +29,7 @@ use flotilla_api::{Finding, FindingLevel};
 use flotilla_model::NodeId;
 
 pub(crate) use copies::{edge_problems, isolation};
+pub(crate) use deadlines::missed_deadlines;
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;
 pub(crate) use schedules::ambiguous_schedules;

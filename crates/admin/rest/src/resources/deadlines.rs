@@ -12,10 +12,12 @@ use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
 
 use super::expectations::{page_of, part_of};
+use super::reports::accounts_of;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::listing::{Found, Part, SortKey, select};
+use crate::problems::Code;
 use crate::server::{ReadOf, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
@@ -23,7 +25,8 @@ pub(super) fn add(routes: &mut Routes) {
     routes
         .get("/deadlines", list)
         .named("listDeadlines", "The states of expected files")
-        .explained("One item for each account and each expectation that applies to it, ordered by account.");
+        .explained("One item for each account and each expectation that applies to it, ordered by account.")
+        .refuses(&[Code::NotFound]);
 }
 
 /// One account and one of its expectations.
@@ -75,6 +78,12 @@ pub async fn list(
     query: web::Query<DeadlinesQuery>,
 ) -> Result<web::Json<Page<DeadlineView>>, ApiError> {
     let part = part_of(query.cursor, query.limit)?;
+    // For a mistyped name, an empty list would suggest that nothing is missing.
+    for owner in [(query.account.as_deref(), None), (None, query.group.as_deref())] {
+        if owner != (None, None) {
+            accounts_of(&admin.view().state, &reader.0, owner)?;
+        }
+    }
     Ok(page_of(&part, search(&admin, &reader, (&query, ""), &part)?))
 }
 
@@ -119,6 +128,26 @@ fn count<'a>(rows: impl Iterator<Item = DeadlineRow<'a>>) -> Vec<(&'static str, 
 pub fn counts(admin: &Admin, ReadOf(scope): &ReadOf) -> Vec<(&'static str, u64)> {
     let state = admin.view().state;
     count(rows(&state, |account| scope.covers(account)))
+}
+
+/// The number of rows by the result of their latest deadline that has passed. A row's state usually describes the next deadline.
+pub fn last_results(admin: &Admin, ReadOf(scope): &ReadOf) -> [(&'static str, usize); 3] {
+    let state = admin.view().state;
+    let active = rows(&state, |account| scope.covers(account)).filter(|row| !row.expectation.is_paused);
+    let results: Vec<_> = active.filter_map(|row| Some(row.watch?.passed.as_ref()?.state)).collect();
+    [DeadlineState::Met, DeadlineState::Late, DeadlineState::Missing]
+        .map(|wanted| (wanted.name(), results.iter().filter(|result| **result == wanted).count()))
+}
+
+/// The rows that are missing, or those that are late. Every console page calls this, so it looks up only the expectations of those rows.
+pub fn missed(state: &State, wanted: DeadlineState) -> Vec<&(AccountName, ExpectationKey)> {
+    let now_ms = now_ms();
+    let found = state.deadline_watches.iter().filter_map(|(key, watch)| {
+        watch.shown(now_ms).filter(|shown| shown.state == wanted)?;
+        // The primary may not have removed the watch of a paused or replaced expectation yet.
+        state.deadline_watch(key, state.watched_expectation(key)?).map(|_| key)
+    });
+    found.collect()
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]

@@ -16,7 +16,10 @@ use crate::server::{Administer, Body, IfMatch, Precondition, Read, Tagged, Versi
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Routes);
-    routes.get("/expectations", list).named("listExpectations", "The expected files of accounts and groups");
+    routes
+        .get("/expectations", list)
+        .named("listExpectations", "The expected files of accounts and groups")
+        .refuses(&[Code::NotFound]);
     routes.get("/expectations/{name}", show).named("getExpectation", "One expectation of an account or a group");
     routes
         .put("/expectations/{name}", put)
@@ -61,6 +64,15 @@ pub async fn list(
 ) -> Result<web::Json<Page<ExpectationView>>, ApiError> {
     let (state, part) = (admin.view().state, part_of(query.cursor, query.limit)?);
     let owner = owner_of(query.account.as_deref(), query.group.as_deref())?;
+    match &owner {
+        Some(ExpectationOwner::Account(name)) if !state.accounts.contains(name) => {
+            return Err(ApiError::not_found(format!("there is no account {name}")));
+        }
+        Some(ExpectationOwner::Group(name)) if !state.partner_groups.contains(name) => {
+            return Err(ApiError::not_found(format!("there is no group {name}")));
+        }
+        _ => {}
+    }
     let rows = state.expectations.iter().filter(|(key, _)| owner.as_ref().is_none_or(|owner| *owner == key.owner));
     let found = select(rows, &part, |(key, _), _| SortKey::Text(key.name.as_str()));
     Ok(page_of(&part, found.map(|(key, row)| describe(&state, key, row))))

@@ -51,7 +51,10 @@ async fn export(
 
 fn build(state: &State, scope: &Scope, query: MonthlyReportQuery, now_ms: u64) -> Result<MonthlyReport, ApiError> {
     let month = month_of(query.month.as_deref(), now_ms)?;
-    let items: Vec<_> = accounts_of(state, scope, &query)?.into_iter().map(|row| describe(state, row, month)).collect();
+    let items: Vec<_> = accounts_of(state, scope, (query.account.as_deref(), query.group.as_deref()))?
+        .into_iter()
+        .map(|row| describe(state, row, month))
+        .collect();
     let mut notes = gaps(state, month, now_ms);
     let is_complete = notes.is_empty();
     notes.extend(remarks(&query, scope, &items));
@@ -81,8 +84,13 @@ fn month_of(text: Option<&str>, now_ms: u64) -> Result<Month, ApiError> {
     }
 }
 
-fn accounts_of<'a>(state: &'a State, scope: &Scope, query: &MonthlyReportQuery) -> Result<Vec<&'a Account>, ApiError> {
-    match (&query.account, &query.group) {
+/// The accounts that the name of an account or of a group selects. Unknown names are refused.
+pub(super) fn accounts_of<'a>(
+    state: &'a State,
+    scope: &Scope,
+    names: (Option<&str>, Option<&str>),
+) -> Result<Vec<&'a Account>, ApiError> {
+    match names {
         (Some(_), Some(_)) => {
             Err(ApiError::invalid("group", "a report is for an account or for a group, not for both"))
         }

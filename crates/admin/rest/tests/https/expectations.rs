@@ -47,10 +47,32 @@ async fn expectations_are_set_judged_paged_and_removed() {
     assert!(client.metrics().await.unwrap().contains("flotilla_deadlines{state=\"missing\"} 2"));
     let own = dora.deadlines(&DeadlinesQuery::default()).await.unwrap().items;
     assert_eq!(own.iter().map(|row| &*row.account).collect::<Vec<_>>(), ["ann"]);
+    let findings = async || {
+        let all = client.examine(None).await.unwrap().items.into_iter();
+        all.filter(|one| one.check == "deadlines" && one.remedy.is_some()).map(|one| one.detail).collect::<Vec<_>>()
+    };
+    assert_eq!(findings().await, ["expected files are missing: daily of ann, daily of bob"]);
 
     client.put_expectation(&of("ann"), "daily", &ExpectationSettings { paused: true, ..settings }, None).await.unwrap();
     client.delete_expectation(&of("bob"), "daily").await.unwrap();
+    assert_eq!(findings().await, [""; 0]);
     assert_eq!((judge(&harness, start_ms + 3 * DAY_MS), harness.log.state().deadline_watches.len()), (2, 0));
     assert_eq!(client.deadlines(&DeadlinesQuery::default()).await.unwrap().items[0].state, "paused");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn lists_refuse_unknown_accounts_and_groups() {
+    let (harness, dora) = scene().await;
+    let (client, nobody) = (harness.local(), || Some("nobody".to_owned()));
+    for (account, group) in [(nobody(), None), (None, nobody())] {
+        let query = DeadlinesQuery { account: account.clone(), group: group.clone(), ..Default::default() };
+        assert_eq!(code(client.deadlines(&query).await), "not-found");
+        assert_eq!(code(dora.deadlines(&query).await), "forbidden", "a delegate does not learn which names exist");
+        let query = ExpectationsQuery { account, group, ..Default::default() };
+        assert_eq!(code(client.expectations(&query).await), "not-found");
+    }
+    let known = DeadlinesQuery { account: Some("ann".to_owned()), ..Default::default() };
+    assert!(dora.deadlines(&known).await.unwrap().items.is_empty());
     harness.stop().await;
 }
