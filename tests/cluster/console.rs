@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `tasks`, `forms`, `keyboard_only` | daily tasks, refused forms, keyboard-only use |
-//! | `accounts`, `administrators`, `routes`, `route_editor`, `automation`, `sites`, `expectations`, `queue_operations`, `statistics` | partners, administrators and their work |
+//! | `accounts`, `administrators`, `routes`, `report`, `route_editor`, `automation`, `sites`, `expectations`, `queue_operations`, `statistics` | partners, administrators and their work |
 //! | `setup`, `members`, `configuration`, `certificates`, `secret` | the cluster |
 
 mod accounts;

@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `forms`, `long_lists` | forms and lists of all pages |
+//! | `deadlines` | missing files in the health field, and last results |
 //! | `expectations`, `retention`, `route_editor`, `sites` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
