@@ -16,7 +16,9 @@ const EDITOR: &str = "/console/routes/edit";
 
 fn unescaped(text: &str) -> String {
     let codes = [("&#34;", "\""), ("&#39;", "'"), ("&#60;", "<"), ("&#62;", ">"), ("&#38;", "&")];
-    codes.iter().fold(text.replace('\n', "\r\n"), |text, (code, letter)| text.replace(code, letter))
+    // A browser reads every line ending as LF, and sends it as CRLF.
+    let text = text.replace("\r\n", "\n").replace('\n', "\r\n");
+    codes.iter().fold(text, |text, (code, letter)| text.replace(code, letter))
 }
 
 /// The fields that a browser submits for the draft on the page.
