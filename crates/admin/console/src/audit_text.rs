@@ -36,7 +36,9 @@ const DEEDS: &[(&str, &str)] = &[
     ("certificate.request", "requested the certificate {}"),
     ("certificate.revoke", "revoked the certificate {}"),
     ("cluster.backup", "made a backup"),
+    ("cluster.recover", "recovered {}"),
     ("cluster.restore", "restored the cluster from a backup"),
+    ("configuration.apply", "applied a configuration file with {}"),
     ("event.cancel", "cancelled {}"),
     ("event.discard", "discarded {}"),
     ("event.resolve", "resolved the unknown outcome of {}"),
@@ -64,6 +66,7 @@ const DEEDS: &[(&str, &str)] = &[
     ("quarantine.delete", "deleted the file {} from the quarantine"),
     ("quarantine.release", "released the file {} from the quarantine"),
     ("route.put", "changed the route of {}"),
+    ("route.test", "tested a route of {} on a copy"),
     ("schedule.run", "started the schedule {}"),
     ("second-factor.confirm", "confirmed the second factor of {}"),
     ("second-factor.enrol", "set up a second factor for {}"),
@@ -73,6 +76,8 @@ const DEEDS: &[(&str, &str)] = &[
     ("secret.rotate", "started rotating the cluster secret"),
     ("session.end", "ended a session"),
     ("session.open", "logged in"),
+    ("shared-route.put", "changed the shared route {}"),
+    ("shared-route.remove", "removed the shared route {}"),
     ("ssh-host-key.put", "imported the SSH host key {}"),
     ("ssh-host-key.remove", "removed the SSH host key {}"),
     ("ssh-key.put", "added an SSH key: {}"),
@@ -147,7 +152,10 @@ mod tests {
     fn every_operation_has_a_sentence() {
         let sources = [
             include_str!("../../../cluster/model/src/apply/audit.rs"),
+            include_str!("../../../cluster/model/src/apply/batches.rs"),
             include_str!("../../../cluster/model/src/apply/ssh.rs"),
+            include_str!("../../../node/src/setup/recover/mod.rs"),
+            include_str!("../../rest/src/resources/route_test.rs"),
             include_str!("../../rest/src/resources/sync.rs"),
         ];
         let is_operation = |text: &&str| {

@@ -246,6 +246,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         assert_eq!(counted.files > 0, version >= 20, "version {version}");
         assert_eq!(state.pending_expiries(), usize::from(version >= 20), "version {version}");
         assert_eq!([state.expectations.len(), state.deadline_watches.len()], [usize::from(version >= 20); 2]);
+        assert_eq!([state.shared_routes.len(), state.route_versions.len()], [usize::from(version >= 20); 2]);
         let since_18 = [state.site_states.len(), state.downloads.len()];
         assert_eq!(since_18, [usize::from(version >= 18); 2], "version {version}");
         assert_eq!(State::check_snapshot(&mut sample.as_slice()).ok(), Some(state.digest()), "version {version}");
