@@ -55,6 +55,7 @@ fn pages() -> Vec<ConsolePage> {
         page("form of an expectation", &format!("expectations/edit?group={GROUP}"), "value=\"/in\""),
         ConsolePage { form: Some(expectation), ..page("review of an expectation", "expectations", "Next deadlines") },
         page("sites", "sites", &format!("site-of-{first}")),
+        page("integrations", "integrations", &format!("site-of-{first}")),
         page("report for the group", &format!("report?group={GROUP}"), &first),
     ]
 }

@@ -64,6 +64,9 @@ async fn add(Form { visitor, fields }: Form<Addition>) -> Answer {
 struct GroupPage {
     frame: Frame,
     group: GroupView,
+    /// The group's accounts on this page.
+    accounts: Vec<String>,
+    pager: Pager,
     settings: SettingInputs,
 }
 
@@ -73,10 +76,12 @@ impl GroupPage {
     }
 }
 
-async fn show(visitor: Visitor, name: web::Path<String>) -> Answer {
+async fn show(visitor: Visitor, name: web::Path<String>, list: ListRequest) -> Answer {
     let group = groups::show(visitor.admin.clone(), visitor.read()?, name).await?.document;
     let frame = visitor.frame(group.name.clone(), Section::Accounts);
-    Ok(page(&GroupPage { frame, settings: SettingInputs::of(&group), group }))
+    let found = select(group.accounts.iter(), &list.part(), |name, _| SortKey::Text(name)).map(String::clone);
+    let pager = list.pager(&format!("{PATH}/{}", group.name), "", found.total);
+    Ok(page(&GroupPage { frame, accounts: found.items, pager, settings: SettingInputs::of(&group), group }))
 }
 
 #[derive(Deserialize)]

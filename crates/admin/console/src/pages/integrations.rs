@@ -12,7 +12,8 @@ use serde::Deserialize;
 use super::accounts::words;
 use crate::error::ApiError;
 use crate::form::{Checks, filled, name_taken};
-use crate::resources::integrations;
+use crate::pagination::{ListRequest, Pager};
+use crate::resources::{integration_search, integrations};
 use crate::server::{Body, IfMatch, Precondition};
 use crate::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
 
@@ -33,11 +34,13 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct IntegrationsPage {
     frame: Frame,
     integrations: Vec<IntegrationView>,
+    pager: Pager,
 }
 
-async fn list(visitor: Visitor) -> Answer {
-    let integrations = integrations::list(visitor.admin.clone(), visitor.read()?).await?.into_inner().items;
-    Ok(page(&IntegrationsPage { frame: visitor.frame("Integrations", Section::Integrations), integrations }))
+async fn list(visitor: Visitor, list: ListRequest) -> Answer {
+    let found = integration_search::search(&visitor.admin, visitor.read()?, (None, ""), list.part()).await?;
+    let frame = visitor.frame("Integrations", Section::Integrations);
+    Ok(page(&IntegrationsPage { frame, pager: list.pager(PATH, "", found.total), integrations: found.items }))
 }
 
 /// The form for one integration. The name is empty for a new one.

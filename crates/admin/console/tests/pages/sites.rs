@@ -1,9 +1,11 @@
 //! *Sites and keys*, as used by a browser without scripts.
 
 use flotilla_api::Service;
+use flotilla_model::{Command, Integration, IntegrationName};
 use reqwest::StatusCode;
 
 use crate::forms::{Console, quoted, value};
+use crate::harness::NOW_MS;
 use crate::scenes::upgraded;
 
 /// Made with GnuPG for these tests. Its passphrase is `open-sesame`.
@@ -136,5 +138,44 @@ async fn a_protected_key_needs_its_passphrase_and_is_never_sent_back() {
     }
     let page = import("file", "open-sesame").await;
     assert!(page.contains(&format!("private key {FINGERPRINT}")), "{page}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn long_lists_of_sites_and_keys_have_pages_and_a_search() {
+    let harness = upgraded().await;
+    let root = Console::of(&harness, "root").await;
+    for (kind, number) in
+        [Integration::SITE, Integration::PGP_KEY].into_iter().flat_map(|kind| (0..60).map(move |n| (kind, n)))
+    {
+        let urls = if kind == Integration::SITE { vec![format!("sftp://host-{number:02}.example")] } else { vec![] };
+        let (authorities_pem, settings) = (String::new(), "{}".to_owned());
+        harness.log.apply(Command::PutIntegration {
+            name: IntegrationName::parse(&format!("{kind}-{number:02}")).unwrap(),
+            integration: Integration {
+                kind: kind.to_owned(),
+                urls,
+                authorities_pem,
+                secret: None,
+                settings,
+                version: 0,
+            },
+            expected_version: None,
+            now_ms: NOW_MS,
+        });
+    }
+    for (path, sites, keys, next) in [
+        ("sites", 50, 50, &["/console/sites?page=2", "/console/keys?page=2"][..]),
+        ("sites?page=2", 10, 50, &["/console/keys?page=2"]),
+        ("keys?page=2", 0, 10, &[]),
+        ("sites?text=HOST-5", 10, 0, &[]),
+        ("sites?text=-07", 1, 1, &[]),
+        ("integrations?page=3", 20, 0, &[]),
+    ] {
+        let page = root.read(&format!("/console/{path}")).await;
+        assert_eq!(["<strong>site-", "<strong>pgp-key-"].map(|row| page.matches(row).count()), [sites, keys], "{path}");
+        let links = page.split("\" rel=\"next\"").filter_map(|before| before.rsplit('"').next());
+        assert_eq!(links.filter(|link| link.starts_with("/console")).collect::<Vec<_>>(), next, "{path}");
+    }
     harness.stop().await;
 }

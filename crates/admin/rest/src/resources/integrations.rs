@@ -51,7 +51,7 @@ pub(super) fn add(routes: &mut Routes) {
         .named("testIntegration", "Tests the login from every node to every server of an integration");
 }
 
-pub async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<IntegrationView>>, ApiError> {
+async fn list(admin: web::Data<Admin>, _: Read) -> Result<web::Json<Page<IntegrationView>>, ApiError> {
     let state = admin.view().state;
     let problems = admin.parts().facts.status().integration_problems;
     let secrets = admin.parts().secrets.current();
@@ -336,7 +336,7 @@ pub(super) fn settings_of(row: &Integration) -> IntegrationView {
     }
 }
 
-fn describe(
+pub(super) fn describe(
     state: &State,
     secrets: &SecretSet,
     problems: &[IntegrationProblem],

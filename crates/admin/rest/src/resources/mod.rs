@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `accounts`, `account_import`, `groups`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
-//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `site_checks`, `site_probe`, `pgp_keys`, `mappings` | file processing |
+//! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `integration_search`, `site_checks`, `site_probe`, `pgp_keys`, `mappings` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `route_drafts` | the checks and the preview behind the console's route editor |
 //! | `route_test` | the test of a route on a copy |
@@ -50,6 +50,7 @@ pub mod groups;
 mod health;
 pub(crate) mod history;
 mod integration_changes;
+pub mod integration_search;
 pub mod integrations;
 mod join;
 pub mod join_tokens;

@@ -9,9 +9,11 @@ use actix_web::web;
 use askama::Template;
 use flotilla_api::IntegrationView;
 use flotilla_model::{Integration, IntegrationName};
+use serde::Deserialize;
 
 use crate::error::ApiError;
-use crate::resources::integrations;
+use crate::pagination::{ListRequest, Pager};
+use crate::resources::{integration_search, integrations};
 use crate::{Answer, Frame, Section, Visitor, filters, page};
 
 pub(super) use pgp_key::key_page;
@@ -20,6 +22,7 @@ pub(super) use site::{save_site, site_page};
 pub(super) fn configure(config: &mut web::ServiceConfig) {
     config
         .service(web::resource("/sites").get(list).post(save_site))
+        .service(web::resource("/keys").get(list_keys))
         .service(web::resource("/new-site").get(site::add))
         .service(web::resource("/sites/{name}").get(site::show))
         .service(web::resource("/sites/{name}/trust").post(host_key::trust))
@@ -30,15 +33,38 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 #[template(path = "sites.html")]
 struct SitesPage {
     frame: Frame,
-    sites: Vec<IntegrationView>,
-    keys: Vec<IntegrationView>,
+    filter: NameFilter,
+    /// The later pages of the keys show no sites.
+    sites: Option<PagedRows>,
+    keys: PagedRows,
 }
 
-async fn list(visitor: Visitor) -> Answer {
-    let all = integrations::list(visitor.admin.clone(), visitor.read()?).await?.into_inner().items;
-    let (sites, mut keys): (Vec<_>, Vec<_>) = all.into_iter().partition(|row| row.kind == Integration::SITE);
-    keys.retain(|row| row.kind == Integration::PGP_KEY);
-    Ok(page(&SitesPage { frame: visitor.frame("Sites and keys", Section::Sites), sites, keys }))
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct NameFilter {
+    text: String,
+}
+
+struct PagedRows {
+    rows: Vec<IntegrationView>,
+    pager: Pager,
+}
+
+async fn paged(visitor: &Visitor, kind: &'static str, text: &str, list: &ListRequest) -> Result<PagedRows, ApiError> {
+    let path = if kind == Integration::SITE { "/console/sites" } else { "/console/keys" };
+    let found = integration_search::search(&visitor.admin, visitor.read()?, (Some(kind), text), list.part()).await?;
+    Ok(PagedRows { pager: list.pager(path, "", found.total), rows: found.items })
+}
+
+async fn list(visitor: Visitor, list: ListRequest, web::Query(filter): web::Query<NameFilter>) -> Answer {
+    let sites = Some(paged(&visitor, Integration::SITE, &filter.text, &list).await?);
+    let keys = paged(&visitor, Integration::PGP_KEY, &filter.text, &list.first_page()).await?;
+    Ok(page(&SitesPage { frame: visitor.frame("Sites and keys", Section::Sites), filter, sites, keys }))
+}
+
+async fn list_keys(visitor: Visitor, list: ListRequest, web::Query(filter): web::Query<NameFilter>) -> Answer {
+    let keys = paged(&visitor, Integration::PGP_KEY, &filter.text, &list).await?;
+    Ok(page(&SitesPage { frame: visitor.frame("Sites and keys", Section::Sites), filter, sites: None, keys }))
 }
 
 async fn find(visitor: &Visitor, kind: &str, name: &str) -> Result<IntegrationView, ApiError> {
