@@ -160,13 +160,11 @@ impl<'a> Converter<'a> {
         Ok(())
     }
 
-    /// The NL of ISO 8859 is the ellipsis of Windows-1252 and a part of many letters in UTF-8.
-    fn check_nl(&mut self, line_break: char) -> Result<(), TextError> {
-        self.has_lf |= line_break == '\n';
-        self.first_nl = self.first_nl.or((line_break == NL).then_some(self.position));
+    /// The NL of ISO 8859 is the ellipsis of Windows-1252 and a part of many letters in UTF-8. It is trusted only if it ends every line.
+    fn check_nl(&self, has_other_lines: bool) -> Result<(), TextError> {
         let charset = self.conversion.from;
         match self.first_nl {
-            Some(position) if self.has_lf && !charset.is_unicode() && !charset.is_ebcdic() => {
+            Some(position) if has_other_lines && !charset.is_unicode() && !charset.is_ebcdic() => {
                 Err(TextError::Input { position, problem: TextProblem::DoubtfulNl { charset } })
             }
             _ => Ok(()),
@@ -233,7 +231,9 @@ impl<'a> Converter<'a> {
                 _ => None,
             });
         } else {
-            self.check_nl(character)?;
+            self.has_lf |= character == '\n';
+            self.first_nl = self.first_nl.or((character == NL).then_some(self.position));
+            self.check_nl(self.has_lf)?;
             if !completes_pair {
                 self.output.end_line(self.position)?;
             }
@@ -263,6 +263,7 @@ impl<'a> Converter<'a> {
         }
         self.remarks.extend(self.held_ctrl_z.map(|_| TextRemark::CtrlZLeftOut));
         let EndingCounts { lf, cr, nl, pairs } = self.endings;
+        self.check_nl(cr > 0 || self.position.column > 1)?;
         if self.conversion.rewrites_lines() && [lf, cr, nl, pairs].iter().filter(|count| **count > 0).count() > 1 {
             self.remarks.insert(TextRemark::MixedLineEndings);
         }

@@ -48,12 +48,14 @@ pub enum TextProblem {
     ForeignMark { marked: &'static str, charset: Charset },
     #[error("the file has the byte order mark of UTF-32, which is not supported")]
     Utf32,
-    #[error("the file is a ZIP or gzip archive, not text; put `decompress` before this step")]
+    #[error("the file is compressed, so it is not text; put `decompress` before this step")]
     Compressed,
+    #[error("the file has the format {format}, so it is not text; limit the route to the names of text files")]
+    Binary { format: &'static str },
     #[error("the line contains NUL, so the file is binary or in another character set; check the setting `from`")]
     NulInLine,
     #[error(
-        "0x85 would end a line in {charset}, but other lines end with LF; the file may be in Windows-1252 or UTF-8, so check the setting `from`"
+        "0x85 would end a line in {charset}, but not every line ends with it; the file may be in Windows-1252 or UTF-8, so check the setting `from`"
     )]
     DoubtfulNl { charset: Charset },
     #[error("{} does not exist in {charset}; correct the file, or change the setting `to`", described(.character))]

@@ -31,6 +31,7 @@ fn without_contents(error: &TextError) -> String {
         | TextProblem::ForeignMark { .. }
         | TextProblem::Utf32
         | TextProblem::Compressed
+        | TextProblem::Binary { .. }
         | TextProblem::NulInLine
         | TextProblem::DoubtfulNl { .. }
         | TextProblem::UnwritableNl { .. }

@@ -151,19 +151,31 @@ fn an_error_names_the_position_and_the_character() {
 
 #[test]
 fn first_bytes_that_contradict_the_character_set_fail() {
-    let cases: [(&str, &[u8], &str); 7] = [
+    let cases: [(&str, &[u8], &str); 18] = [
         ("cp1252", b"\xEF\xBB\xBFM\xC3\xBC", "has the byte order mark of UTF-8"),
         ("utf16le", b"\xEF\xBB\xBFa", "has the byte order mark of UTF-8"),
         ("latin1", b"\xFF\xFEa\0", "has the byte order mark of UTF-16"),
         ("037", b"\xFE\xFF\0a", "has the byte order mark of UTF-16"),
         ("utf16", b"\xFF\xFE\0\0a\0\0\0", "has the byte order mark of UTF-32"),
-        ("latin1", b"PK\x03\x04\x14", "is a ZIP or gzip archive"),
-        ("037", b"\x1F\x8B\x08\0", "is a ZIP or gzip archive"),
+        ("utf16be", b"\0\0\xFE\xFF\0\0\0a", "has the byte order mark of UTF-32"),
+        ("latin1", b"PK\x03\x04\x14", "is compressed"),
+        ("latin1", b"PK\x05\x06\0", "is compressed"),
+        ("037", b"\x1F\x8B\x08\0", "is compressed"),
+        ("037", b"\x28\xB5\x2F\xFD\x04", "is compressed"),
+        ("cp850", b"BZh91AY&SY", "is compressed"),
+        ("latin1", b"%PDF-1.7\n", "has the format PDF"),
+        ("latin1", b"\xD0\xCF\x11\xE0\xA1", "has the format Microsoft Office"),
+        ("cp1252", b"\x89PNG\r\n", "has the format PNG"),
+        ("latin1", b"\xFF\xD8\xFF\xE0", "has the format JPEG"),
+        ("latin1", b"7z\xBC\xAF\x27", "has the format 7z"),
+        ("latin1", b"\xFD7zXZ\0", "has the format xz"),
+        ("latin1", b"Rar!\x1A\x07\0", "has the format RAR"),
     ];
     for (from, input, problem) in cases {
         fails(between(from, "utf8"), input, &format!("line 1, column 1, byte offset 0: the file {problem}"));
     }
     gives(between("latin1", "utf8"), b"a\xFF\xFE", "aÿþ".as_bytes(), &[]);
+    gives(between("latin1", "utf8"), b"BZh9 %PDF-", b"BZh9 %PDF-", &[]);
 }
 
 #[test]
@@ -183,6 +195,9 @@ fn an_ellipsis_that_is_read_as_latin_1_does_not_split_its_line() {
     let conversion = lines("latin1", "latin1", LineEnding::CrLf);
     fails(conversion, b"ab\x85 c\n", "line 1, column 3, byte offset 2: 0x85 would end a line");
     fails(conversion, b"a\r\n\xC3\x85ke", "line 2, column 2, byte offset 4: 0x85 would end a line");
+    fails(conversion, b"ab\x85 c\r", "line 1, column 3, byte offset 2: 0x85 would end a line");
+    fails(conversion, b"ab\x85 c", "line 1, column 3, byte offset 2: 0x85 would end a line");
+    gives(conversion, b"a\r\x85", b"a\r\n", &[]);
     gives(conversion, b"a\x85b\x85", b"a\r\nb\r\n", &[]);
     gives(between("latin1", "latin1"), b"a\x85\n", b"a\x85\n", &[]);
 }
