@@ -72,6 +72,11 @@ async fn kept_files_expire_and_no_step_loses_the_only_copy() -> Result<()> {
         Ok((scene.paths("alice").await? == ["large.gz", "out/all.zip"]).then_some(()))
     })
     .await?;
+    let steps = "--step 'select folder={partner.dir}' --step 'afterwards folder=out'";
+    scene.run(&format!("schedule set alice again --every 1h --paused {steps}")).await?;
+    scene.run("account set alice --variable dir=out").await?;
+    scene.run("schedule run alice again").await?;
+    scene.shows("schedule show alice again", "select: with the values of the account alice").await?;
     let activity = scene.shows("activity list", "expiry set by event").await?;
     let rows = activity["items"].as_array().context("no items")?;
     assert_eq!(rows.iter().filter(|row| row["kind"] == "delete").count(), 3);

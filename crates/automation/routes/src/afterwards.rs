@@ -55,7 +55,7 @@ pub(crate) fn transforms(action: &Action) -> bool {
 }
 
 /// Refuses steps that contradict the `afterwards` step. The error holds the position of the step to change.
-pub(crate) fn check_work_area(steps: &[Step]) -> Result<(), (usize, String)> {
+pub(crate) fn check_work_area(steps: &[Step], account: &str) -> Result<(), (usize, String)> {
     let Some((end, afterwards)) = afterwards_of(steps) else { return Ok(()) };
     let wrong = |position, problem: &str| Err((position, problem.to_owned()));
     if steps[..end].contains(&Step::OnFailure) {
@@ -89,13 +89,14 @@ pub(crate) fn check_work_area(steps: &[Step]) -> Result<(), (usize, String)> {
                     "select would discard the results before it: deliver them, or move them to a folder first",
                 );
             }
-            Some(Action::Select(select)) if finds_kept_files(&select, &afterwards) => {
+            Some(Action::Select(select)) if finds_kept_files(&select, &afterwards, account) => {
                 return wrong(
                     end,
                     "afterwards would keep files where select finds them again: set a folder outside the selection",
                 );
             }
             Some(action) if transforms(&action) => has_unused_results = true,
+            None if returns_files(step) => has_unused_results = true,
             _ if delivers(step) => has_unused_results = false,
             _ => {}
         }
@@ -109,27 +110,36 @@ pub(crate) fn check_work_area(steps: &[Step]) -> Result<(), (usize, String)> {
     check_nothing_is_passed_over(&steps[..end], &afterwards)
 }
 
+fn returns_files(step: &Step) -> bool {
+    matches!(step, Step::Command { returns_files: true, .. })
+}
+
+/// A program that returns files must have no other effects, so it delivers nothing.
 fn delivers(step: &Step) -> bool {
-    matches!(step.kind(), "send" | "publish" | "copy" | "move" | "command")
+    matches!(step.kind(), "send" | "publish" | "copy" | "move" | "command") && !returns_files(step)
+}
+
+/// Whether the files that the first of these steps leaves are delivered or kept.
+fn are_used(steps: &[Step], afterwards: &AfterwardsStep) -> bool {
+    afterwards.keeps_results() || steps.iter().any(delivers)
+}
+
+fn ends_originals(afterwards: &AfterwardsStep) -> bool {
+    afterwards.deletes_original() || afterwards.kept_in().is_some() || afterwards.keep_for.is_some()
 }
 
 /// Refuses steps that look as if they delivered files, but do not. `steps` are those before `afterwards`.
 fn check_nothing_is_passed_over(steps: &[Step], afterwards: &AfterwardsStep) -> Result<(), (usize, String)> {
-    let ends_originals =
-        afterwards.deletes_original() || afterwards.kept_in().is_some() || afterwards.keep_for.is_some();
     let mut has_unused_selection = false;
     for (position, step) in steps.iter().enumerate() {
-        let is_delivered_later = steps[position..].iter().any(delivers);
+        let is_used = are_used(&steps[position..], afterwards);
         let problem = match action_of(step) {
-            Some(Action::Select(_)) if has_unused_selection && is_delivered_later && ends_originals => {
-                "select replaces the files of the select before it, so afterwards would clear them away undelivered: \
+            Some(Action::Select(_)) if has_unused_selection && is_used && ends_originals(afterwards) => {
+                "replaces the files of the select before it, so afterwards would clear them away undelivered: \
                  deliver them first"
             }
-            Some(Action::Convert(step))
-                if step.folder.is_some() && !is_delivered_later && !afterwards.keeps_results() =>
-            {
-                "convert writes to the work area, so its result would never appear in the folder: \
-                 set afterwards results=keep"
+            Some(action) if names_a_folder_for_results(&action) && !is_used => {
+                "writes to the work area, so its result would never appear in the folder: set afterwards results=keep"
             }
             action => {
                 has_unused_selection =
@@ -137,20 +147,44 @@ fn check_nothing_is_passed_over(steps: &[Step], afterwards: &AfterwardsStep) -> 
                 continue;
             }
         };
-        return Err((position, problem.to_owned()));
+        return Err((position, format!("{} {problem}", step.kind())));
     }
     Ok(())
 }
 
+fn names_a_folder_for_results(action: &Action) -> bool {
+    match action {
+        Action::Convert(step) => step.folder.is_some(),
+        Action::Decompress(step) => step.folder.is_some(),
+        _ => false,
+    }
+}
+
+/// For routes that a file starts: `select` replaces that file, which stays an original. Files that `when` names are taken to be triggers.
+pub(crate) fn check_arrival_is_not_passed_over(steps: &[Step]) -> Result<(), (usize, String)> {
+    let Some((end, afterwards)) = afterwards_of(steps) else { return Ok(()) };
+    let is_trigger = matches!(steps.first(), Some(Step::When { selector, .. }) if !selector.names.is_empty());
+    match steps[..end].iter().take_while(|step| !delivers(step)).position(|step| step.kind() == "select") {
+        Some(position)
+            if !is_trigger && ends_originals(&afterwards) && are_used(&steps[position..end], &afterwards) =>
+        {
+            let problem = "select replaces the file that arrived, so afterwards could clear it away undelivered: \
+                           deliver it first, or name the trigger files in the names of when";
+            Err((position, problem.to_owned()))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Names are not considered, because those in an archive are unknown.
-fn finds_kept_files(select: &SelectStep, afterwards: &AfterwardsStep) -> bool {
-    afterwards.kept_in().map_or(afterwards.keeps_results(), |folder| searches(select, folder))
+fn finds_kept_files(select: &SelectStep, afterwards: &AfterwardsStep, account: &str) -> bool {
+    afterwards.kept_in().map_or(afterwards.keeps_results(), |folder| searches(select, folder, account))
 }
 
 /// Whether `select` looks in the folder that this pattern gives for its files.
-pub(crate) fn searches(select: &SelectStep, folder: &str) -> bool {
+pub(crate) fn searches(select: &SelectStep, folder: &str, account: &str) -> bool {
     let filled = |pattern: &str, files: &[WorkFile]| {
-        let values = Placeholders { account: "account", files, ..Placeholders::default() };
+        let values = Placeholders { account, files, ..Placeholders::default() };
         values.folder(pattern, 0).unwrap_or_else(|_| pattern.trim_matches('/').to_owned())
     };
     let source = filled(select.folder.as_deref().unwrap_or_default(), &[]);

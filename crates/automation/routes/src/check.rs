@@ -13,6 +13,8 @@ use flotilla_model::{
 use crate::schedule::zone;
 use crate::{Naming, Placeholders, Times};
 
+/// The value of `{account}` in checks that apply to all accounts.
+pub(crate) const ANY_ACCOUNT: &str = "account";
 /// The settings are stored with each waiting event.
 const SETTINGS_BYTES_MAX: usize = 8 << 10;
 const DAYS: [&str; 7] = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"];
@@ -227,11 +229,17 @@ pub fn check_order(kind: &KindPattern, steps: &[Step]) -> Result<(), (usize, Str
         };
         return Err((position, format!("{} {problem}", step.kind())));
     }
+    check_flow_of_files(steps, ANY_ACCOUNT)?;
+    if kind.is_of_files() { crate::afterwards::check_arrival_is_not_passed_over(steps) } else { Ok(()) }
+}
+
+/// Refuses steps that lose files or process them twice. `account` is the value of `{account}`.
+pub(crate) fn check_flow_of_files(steps: &[Step], account: &str) -> Result<(), (usize, String)> {
     if steps.iter().any(Step::is_afterwards) {
         // In a work area, `convert` replaces no file.
-        return crate::afterwards::check_work_area(steps);
+        return crate::afterwards::check_work_area(steps, account);
     }
-    crate::converting::check_converted_once(steps)
+    crate::converting::check_converted_once(steps, account)
 }
 
 fn changes_the_set_of_files(step: &Step) -> bool {

@@ -5,7 +5,8 @@ use flotilla_api::{Action, ConvertStep, LineEndings, SelectStep};
 use flotilla_model::Step;
 use flotilla_text::{Charset, Conversion, LineEnding};
 
-use crate::action_of;
+use crate::check::example;
+use crate::{Placeholders, action_of, matches_any};
 
 /// Validates the step's settings, and returns them in the converter's form.
 pub fn conversion_of(step: &ConvertStep) -> Result<Conversion, SettingError> {
@@ -36,7 +37,7 @@ pub fn conversion_of(step: &ConvertStep) -> Result<Conversion, SettingError> {
 
 /// Refuses a `convert` that replaces files where the run has found them. If a later step failed, or none moved them, the next run would
 /// find the results under the same names and convert them again.
-pub(crate) fn check_converted_once(steps: &[Step]) -> Result<(), (usize, String)> {
+pub(crate) fn check_converted_once(steps: &[Step], account: &str) -> Result<(), (usize, String)> {
     let (mut are_found_again, mut selection) = (false, None::<SelectStep>);
     for (position, step) in steps.iter().enumerate() {
         match action_of(step) {
@@ -47,7 +48,7 @@ pub(crate) fn check_converted_once(steps: &[Step]) -> Result<(), (usize, String)
             }
             Some(Action::Convert(step))
                 if are_found_again
-                    && selection.as_ref().is_some_and(|select| selects_results(select, &step))
+                    && selection.as_ref().is_some_and(|select| selects_results(select, &step, account))
                     && !steps[position..].iter().take_while(|later| **later != Step::OnFailure).any(takes_away) =>
             {
                 let problem = "convert would put its results where select finds them, and the next run would convert \
@@ -64,10 +65,22 @@ pub(crate) fn check_converted_once(steps: &[Step]) -> Result<(), (usize, String)
     Ok(())
 }
 
-/// Patterns for names are trusted to tell originals from results.
-fn selects_results(select: &SelectStep, step: &ConvertStep) -> bool {
+fn selects_results(select: &SelectStep, step: &ConvertStep, account: &str) -> bool {
     let folder = step.folder.as_deref().filter(|folder| !folder.is_empty());
-    select.names.is_empty() && folder.is_none_or(|folder| crate::afterwards::searches(select, folder))
+    folder.is_none_or(|folder| crate::afterwards::searches(select, folder, account))
+        && (select.names.is_empty() || matches_a_result(&select.names, step, account))
+}
+
+/// Tries one name for each pattern, so `false` does not prove that the patterns tell all originals from their results.
+fn matches_a_result(names: &[String], step: &ConvertStep, account: &str) -> bool {
+    let values = Placeholders { account, ..Placeholders::default() };
+    let patterns = values.patterns(names).unwrap_or_else(|_| names.to_vec());
+    let name = step.name.as_deref().filter(|name| !name.is_empty()).unwrap_or("{name}");
+    patterns.iter().any(|pattern| {
+        let original = example(&pattern.replace(['*', '?'], "x"));
+        let result = Placeholders { files: original.as_slice(), ..values }.fill(name, 0);
+        result.is_ok_and(|result| matches_any(&patterns, &result))
+    })
 }
 
 fn takes_away(step: &Step) -> bool {
@@ -129,6 +142,10 @@ mod tests {
             ("select folder=a; convert to=037 name={name}.e deletes_original", Some(1)),
             ("select recursive; convert to=037 folder=out deletes_original", Some(1)),
             ("select names=*.txt; convert to=037 name={stem}.e deletes_original", None),
+            ("select names=*; convert to=037 name={name}.e deletes_original", Some(1)),
+            ("select names=*.txt; convert to=037 name=E-{name} deletes_original", Some(1)),
+            ("select names=*.csv,*.txt; convert to=037 name={stem}.txt", Some(1)),
+            ("select names=*.txt recursive; convert to=037 folder=out deletes_original", Some(1)),
             ("select; convert to=037 name={name}.e deletes_original; send site=s; delete", None),
             ("select; decompress; convert to=037", None),
             ("delete; on-failure; convert to=037", Some(2)),

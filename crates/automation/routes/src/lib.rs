@@ -49,7 +49,8 @@ pub use expectations::{
 pub use fetching::{Marker, archive_of};
 pub use names::Naming;
 pub use partner::{
-    checked_for_partner, for_partner, may_use_partner, partner_names, steps_for_partner, with_example_values,
+    check_folders_for_partner, checked_for_partner, for_partner, may_use_partner, partner_names, steps_for_partner,
+    with_example_values,
 };
 pub use placeholders::Placeholders;
 pub use plan::Plan;

@@ -5,9 +5,10 @@
 
 use flotilla_api::Action;
 use flotilla_api::settings::{SettingError, without_defaults};
-use flotilla_model::{AccountName, AccountSettings, IntegrationName, State, Step};
+use flotilla_model::{AccountName, AccountSettings, ActionKind, IntegrationName, State, Step};
 use serde_json::Value;
 
+use crate::check::{ANY_ACCOUNT, check_flow_of_files};
 use crate::{action_of, references};
 
 /// The start of every placeholder for a partner's value.
@@ -180,6 +181,25 @@ pub fn steps_for_partner(state: &State, account: &AccountName, steps: &[Step]) -
     steps.iter().map(|step| own(step).unwrap_or_else(|| step.clone())).collect()
 }
 
+/// Fails if the account's name or values put results where `select` finds them again. The error holds the position of the step to change.
+pub fn check_folders_for_partner(state: &State, account: &AccountName, steps: &[Step]) -> Result<(), (usize, String)> {
+    let varies = |step: &Step| {
+        matches!(step, Step::Action { kind: ActionKind::Select | ActionKind::Convert | ActionKind::Afterwards, settings }
+            if settings.contains(PARTNER) || settings.contains("{account}"))
+    };
+    let has = |kind: &str| steps.iter().any(|step| step.kind() == kind);
+    if !(has("select") && (has("afterwards") || has("convert")) && steps.iter().any(varies)) {
+        return Ok(());
+    }
+    match check_flow_of_files(&steps_for_partner(state, account, steps), account.as_str()) {
+        // A saved route keeps running if its fault does not depend on the account.
+        Err((position, problem)) if check_flow_of_files(steps, ANY_ACCOUNT).is_ok() => {
+            Err((position, format!("with the values of the account {account}, {problem}")))
+        }
+        _ => Ok(()),
+    }
+}
+
 /// Whether one of the account's values makes the steps use this integration.
 pub fn partner_names(state: &State, account: &AccountName, steps: &[Step], integration: &IntegrationName) -> bool {
     let mut is_named = false;
@@ -202,8 +222,8 @@ mod tests {
     use super::*;
     use crate::{Placeholders, step_of};
 
-    /// The step as it runs for an account whose contact is `value`.
-    fn with_contact(step: Value, value: &str) -> Result<Action, SettingError> {
+    /// A cluster with the account `ann`, whose contact is `value`.
+    fn account_with_contact(value: &str) -> (State, AccountName) {
         let (mut state, name) = (State::default(), AccountName::parse("ann").unwrap());
         state
             .apply(&Command::CreateCluster { id: 1, name: "x".to_owned(), parameters: Vec::new(), now_ms: 1 })
@@ -221,7 +241,29 @@ mod tests {
             now_ms: 1,
         };
         state.apply(&Command::PutAccount(account)).unwrap();
+        (state, name)
+    }
+
+    /// The step as it runs for an account whose contact is `value`.
+    fn with_contact(step: Value, value: &str) -> Result<Action, SettingError> {
+        let (state, name) = account_with_contact(value);
         for_partner(&state, &name, &serde_json::from_value(step).unwrap())
+    }
+
+    #[test]
+    fn values_that_put_results_into_the_selection_are_found() {
+        let (state, name) = account_with_contact("in");
+        for (lines, wrong) in [
+            ("select folder={partner.contact} recursive; send site=s; afterwards folder=in/done", Some(2)),
+            ("select folder=in; send site=s; afterwards folder={partner.contact}", Some(2)),
+            ("select folder={account}; send site=s; afterwards folder=ann", Some(2)),
+            ("select folder={partner.contact}; convert to=037 folder=in name={name}.e", Some(1)),
+            ("select folder={partner.contact}; send site=s; afterwards folder=in/done", None),
+            ("select folder={partner.missing} recursive; send site=s; afterwards folder=in/done", None),
+        ] {
+            let found = check_folders_for_partner(&state, &name, &crate::afterwards::tests::steps(lines)).err();
+            assert_eq!(found.map(|(position, _)| position), wrong, "{lines}");
+        }
     }
 
     #[test]

@@ -59,13 +59,14 @@ pub async fn dry_run(
 fn rehearse_all(state: &State, account: &AccountName, mut subject: Subject, steps: &[Step]) -> Vec<DryStep> {
     let mut plan =
         Plan::new(state, account, subject.file.clone(), (subject.event, subject.received_ms)).of_route(steps);
+    let mut of_folders = flotilla_routes::check_folders_for_partner(state, account, steps).err().map(|(_, text)| text);
     let rehearse = |(step, index): (&Step, u32)| {
         subject.file = plan.files.first().map(|one| one.file.clone());
         let (does, sends, problem) = match action_of(step) {
             Some(action) => {
                 let own = super::route_reach::partner_step(state, account, &action);
                 let (does, files, problem) = plan.advance(own.as_ref().unwrap_or(&action));
-                let missing = own.err();
+                let missing = own.err().or(of_folders.take_if(|_| step.kind() == "select"));
                 (does, files, missing.or(problem).or_else(|| subject.mismatch(state, step)))
             }
             None => subject.rehearse(state, step),

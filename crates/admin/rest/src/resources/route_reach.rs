@@ -60,6 +60,7 @@ pub(super) fn reach(
         };
         let mut problems: Vec<_> = actions.iter().filter_map(problem).collect();
         problems.dedup();
+        problems.extend(flotilla_routes::check_folders_for_partner(state, account, steps).err().map(|(_, text)| text));
         reach.lacking.extend(problems.into_iter().map(of_account));
     }
     reach.warnings = shared.map(|kind| warnings(state, kind, steps, accounts)).unwrap_or_default();

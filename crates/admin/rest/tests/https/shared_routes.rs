@@ -127,3 +127,44 @@ async fn saving_warns_of_hidden_routes_replaced_files_and_repeated_runs() {
     assert!(schedule.warnings[1].ends_with("selects them again"), "{schedule:?}");
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn saving_names_the_partners_whose_values_keep_files_in_the_selection() {
+    let harness = upgraded().await;
+    let client = harness.local();
+    for (name, variable) in [("ann", "dir=in"), ("bob", "dir=out")] {
+        let account = json!({"password": PASSWORD, "variables": [variable]});
+        client.put_account(name, &document(account), None).await.unwrap();
+    }
+    let steps = json!([
+        {"type": "schedule", "every": "1h"},
+        {"type": "select", "folder": "{partner.dir}", "recursive": true},
+        {"type": "afterwards", "folder": "in/done"},
+    ]);
+    let request = document(json!({"accounts": ["ann", "bob"], "steps": steps}));
+    let saved = client.put_shared_route("file.scheduled.a", &request, None).await.unwrap();
+    assert_eq!(names(&saved.reach.lacking), ["ann"]);
+    let plan = client.dry_run_route("ann", &document(json!({"schedule": "a"}))).await.unwrap();
+    assert!(plan.steps[1].problem.as_ref().unwrap().contains("select finds them again"), "{plan:?}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_route_that_would_delete_an_undelivered_file_is_refused() {
+    let harness = upgraded().await;
+    let client = harness.local();
+    client.put_account("ann", &document(json!({"password": PASSWORD})), None).await.unwrap();
+    let (select, copy) = (json!({"type": "select", "folder": "a"}), json!({"type": "copy", "folder": "b"}));
+    let program = json!({"type": "command", "program": "p", "timeout_ms": 1000, "returns_files": true});
+    let delete = json!({"type": "afterwards", "original": "delete"});
+    for (steps, is_refused) in [
+        (json!([select, copy, delete]), true),
+        (json!([{"type": "when", "names": ["*.go"]}, select, copy, delete]), false),
+        (json!([program, delete]), true),
+        (json!([program, copy, delete]), false),
+    ] {
+        let saved = client.put_route("ann", None, &document(json!({"steps": steps})), None).await;
+        assert_eq!(saved.is_err(), is_refused, "{steps}: {saved:?}");
+    }
+    harness.stop().await;
+}

@@ -6,7 +6,16 @@ use flotilla_model::{AccountName, KindPattern, Route, State};
 use super::*;
 use crate::{Plan, check_order, repeats_files, step_of};
 
+/// `program` stands for a command that returns files.
 fn step(line: &str) -> Result<Step, SettingError> {
+    match line {
+        "checksum" => return Ok(Step::Checksum { reads_file: false }),
+        "program" => {
+            let (program, arguments) = (line.to_owned(), Vec::new());
+            return Ok(Step::Command { program, arguments, timeout_ms: 1, idempotent: true, returns_files: true });
+        }
+        _ => {}
+    }
     let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
     let settings = Settings::of(&words[0]).unwrap();
     let mut fields = settings.patch(&settings.pairs(&words[1..])?, &[])?;
@@ -65,11 +74,24 @@ fn routes_that_would_lose_or_repeat_files_are_refused() {
         ),
         ("select folder=a; send site=s; select folder=b; send site=s; afterwards original=delete", None),
         ("select folder=a; select folder=b; afterwards original=delete", None),
+        ("select folder=a; select folder=b; compress; afterwards original=delete results=keep folder=c", Some(1)),
+        ("select folder=a; send site=s; afterwards original=delete", None),
+        ("checksum; select folder=a; send site=s; afterwards original=delete", Some(1)),
+        ("when folder=in; select folder=a; compress; afterwards results=keep folder=c", Some(1)),
+        ("when folder=in; select folder=a; send site=s; afterwards", None),
+        ("when names=*.go; select folder=a; send site=s; afterwards original=delete", None),
+        ("send site=s; select folder=a; send site=s; afterwards original=delete", None),
+        ("program; afterwards original=delete", Some(1)),
+        ("program; select; afterwards", Some(1)),
+        ("program; send site=s; afterwards original=delete", None),
+        ("decompress folder=out; afterwards", Some(0)),
         ("convert to=037 folder=host; afterwards", Some(0)),
         ("convert to=037 folder=host; afterwards results=keep", None),
         ("select; convert to=037; send site=s; afterwards original=delete", None),
     ] {
-        let refused = check_order(&KindPattern::parse("file.received").unwrap(), &steps(lines)).err();
+        // Like a schedule, an application's event brings no file.
+        let kind = if lines.starts_with("select") { "orders.due" } else { "file.received" };
+        let refused = check_order(&KindPattern::parse(kind).unwrap(), &steps(lines)).err();
         assert_eq!(refused.map(|(position, _)| position), wrong, "{lines}");
     }
 }
