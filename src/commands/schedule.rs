@@ -201,6 +201,7 @@ async fn set(arguments: ScheduleArguments, format: Format) -> Result<()> {
     let (client, kind) = (schedule.client()?, schedule.kind());
     let Some(account) = &schedule.account else { return shared::set(&client, &kind, partners, change, format).await };
     let (_, deletes) = route::set(&client, account, &kind, change).await?;
+    shared::warn_of_hidden(&client, account, &kind, None).await;
     schedule.show(deletes, format).await
 }
 

@@ -3,7 +3,8 @@
 //! | file | subject |
 //! |---|---|
 //! | `arguments`, `steps` | the arguments, and steps as users type them |
-//! | `shared`, `versions` | shared routes; the saved versions of routes |
+//! | `shared`, `shared_runs` | shared routes; the runs of a shared schedule |
+//! | `versions` | the saved versions of routes |
 //! | `on_copy` | `route test` |
 //! | `exchange`, `protected` | `route export` and `route import` |
 
@@ -12,6 +13,7 @@ mod exchange;
 mod on_copy;
 mod protected;
 pub(crate) mod shared;
+mod shared_runs;
 mod steps;
 pub(crate) mod versions;
 
@@ -51,7 +53,9 @@ pub(super) async fn run(command: RouteCommand, format: Format) -> Result<()> {
             let Some(account) = which.account else {
                 return shared::set(&client, &kind, partners, change, format).await;
             };
+            let first = change.steps.first().cloned();
             let (done, deletes) = set(&client, &account, &kind, change).await?;
+            shared::warn_of_hidden(&client, &account, &kind, first.as_ref()).await;
             answer(format, &done, |_| format!("the route of {account} for {kind} is set{}", deletions_line(deletes)))
         }
         RouteCommand::History(command) => versions::run(command, format).await,

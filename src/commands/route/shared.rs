@@ -2,10 +2,13 @@
 
 use anyhow::{Result, ensure};
 use clap::Args;
-use flotilla_api::{RouteChange, RouteReach, RouteSaved, SharedRouteRequest, SharedRouteView, WebhookStep};
+use flotilla_api::{
+    RouteChange, RouteReach, RouteSaved, ScheduleView, SharedRouteRequest, SharedRouteView, StepChange, WebhookStep,
+};
 use flotilla_client::Client;
-use flotilla_model::KindPattern;
+use flotilla_model::{KindPattern, Step};
 
+use super::shared_runs::runs_text;
 use super::{deletions_line, keep_known_keys, lost_by_webhooks, steps_table, webhooks};
 use crate::commands::call;
 use crate::output::{Format, answer, or_dash, remark};
@@ -59,7 +62,17 @@ pub(in crate::commands) async fn set(
 }
 
 pub(in crate::commands) async fn show(client: &Client, kind: &str, format: Format) -> Result<()> {
-    answer(format, &call(client.shared_route(kind).await)?, text)
+    let row = call(client.shared_route(kind).await)?;
+    let runs = runs(client, kind, None, format).await?;
+    answer(format, &row, |row| text(row) + &runs_text(kind, &runs))
+}
+
+/// Each account's schedules, if the output shows their runs. `kind` may be a prefix.
+async fn runs(client: &Client, kind: &str, account: Option<&str>, format: Format) -> Result<Vec<ScheduleView>> {
+    if matches!(format, Format::Json) || !kind.starts_with(KindPattern::SCHEDULE) {
+        return Ok(Vec::new());
+    }
+    call(client.schedules(account.map(str::to_owned)).await)
 }
 
 pub(in crate::commands) async fn remove(client: &Client, kind: &str, format: Format) -> Result<()> {
@@ -76,7 +89,37 @@ pub(in crate::commands) async fn list(
 ) -> Result<()> {
     let mut rows = call(client.shared_routes(account).await)?;
     rows.retain(|row| row.kind.starts_with(prefix));
-    answer(format, &rows, |rows| rows.iter().map(text).collect::<Vec<_>>().join("\n\n"))
+    let runs = runs(client, prefix, account, format).await?;
+    let with_runs = |row: &SharedRouteView| text(row) + &runs_text(&row.kind, &runs);
+    answer(format, &rows, |rows| rows.iter().map(with_runs).collect::<Vec<_>>().join("\n\n"))
+}
+
+/// The stored form of a route's first step, if that is an action. Only that step decides which files the route takes.
+fn conditions(first: Option<&StepChange>) -> Option<Step> {
+    let StepChange::Action(action) = first? else { return None };
+    flotilla_routes::step_of(action).ok()
+}
+
+/// Names the shared routes that the account no longer uses. Its own route is already saved, so a failure here is only a remark.
+pub(in crate::commands) async fn warn_of_hidden(
+    client: &Client,
+    account: &str,
+    kind: &str,
+    first: Option<&StepChange>,
+) {
+    let rows = match beside_own(client, Some(account)).await {
+        Ok(rows) => rows,
+        Err(error) => return remark(&format!("the account's shared routes could not be checked: {error}")),
+    };
+    let own = conditions(first);
+    let warning = |row: &SharedRouteView| {
+        let (kind, other) = (KindPattern::parse(kind).ok()?, KindPattern::parse(&row.kind).ok()?);
+        let shared = conditions(row.steps.first().map(|step| step.as_change()));
+        flotilla_routes::hiding_warning((&kind, own.as_slice()), (&other, shared.as_slice()))
+    };
+    for text in rows.iter().filter_map(warning) {
+        remark(&format!("warning: {text}"));
+    }
 }
 
 /// The shared routes to mention beside an account's own. A node of an earlier release has none.

@@ -72,8 +72,10 @@ pub(in crate::commands) async fn run<T: NamesRoute>(command: VersionCommand<T>, 
             let new = to.map_or(Ok(0), position)?;
             let old = rows.get(from.map_or(Ok(new + 1), position)?).context("no earlier version is kept")?;
             let (from, to, lines) = (old.version, rows[new].version, old.difference(&rows[new]));
-            answer(format, &json!({"from": from, "to": to, "lines": lines}), |_| {
-                format!("from version {from} to version {to}\n{}", lines.join("\n"))
+            let is_equal = lines.iter().all(|line| line.starts_with(' '));
+            let verdict = if is_equal { ": no differences; webhook keys are not compared" } else { "" };
+            answer(format, &json!({"from": from, "to": to, "lines": lines, "is_equal": is_equal}), |_| {
+                format!("from version {from} to version {to}{verdict}\n{}", lines.join("\n"))
             })
         }
         VersionCommand::Restore { which, to } => {

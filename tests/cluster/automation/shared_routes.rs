@@ -27,6 +27,9 @@ async fn a_shared_route_uses_the_partners_values_and_keeps_its_key_through_a_rot
     scene.run("route set --shared all --step checksum").await?;
     let lines = scene.run("route diff --shared all").await?["lines"].to_string();
     assert!(lines.contains("- move") && lines.contains("+ checksum") && !lines.contains("group"), "{lines}");
+    assert_eq!(scene.run("route diff --shared all").await?["is_equal"], false);
+    let itself = format!("route diff --shared all --from {0} --to {0}", saved["version"]);
+    assert_eq!(scene.run(&itself).await?["is_equal"], true);
     scene.run("taeh rotate").await?;
     scene.run(&format!("route restore --shared all --to {}", saved["version"])).await?;
     assert_eq!(scene.process("b.csv", "2").await?, "");

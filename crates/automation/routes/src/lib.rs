@@ -57,5 +57,5 @@ pub use plan::Plan;
 pub use retention::deletions;
 pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
-pub use sharing::{replaces_across_partners, takes_all_files_of};
+pub use sharing::{hiding_warning, replaces_across_partners, takes_all_files_of};
 pub use test_order::{TestInput, TestOrder};

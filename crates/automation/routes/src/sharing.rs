@@ -1,7 +1,7 @@
 //! Finds what goes wrong only when several routes or several partners meet: hidden routes, and files that replace each other.
 
 use flotilla_api::Action;
-use flotilla_model::{Selector, Step};
+use flotilla_model::{KindPattern, Selector, Step};
 
 use crate::action_of;
 use crate::partner::PARTNER;
@@ -29,6 +29,18 @@ pub fn takes_all_files_of(first: &[Step], second: &[Step]) -> bool {
         && wide.max_bytes.unwrap_or(u64::MAX) >= narrow.max_bytes.unwrap_or(u64::MAX)
         && wide.metadata.iter().all(|condition| narrow.metadata.contains(condition))
         && (wide.window.is_none() || wide.window == narrow.window)
+}
+
+/// A warning if an account's own route or schedule keeps the account from ever using a shared one. Each is given by its kind and steps.
+pub fn hiding_warning(own: (&KindPattern, &[Step]), (kind, steps): (&KindPattern, &[Step])) -> Option<String> {
+    let effect = match kind.schedule_name() {
+        Some(_) if own.0 == kind => "this schedule replaces",
+        None if own.0.is_of_files() && takes_all_files_of(own.1, steps) => {
+            "this route comes first and takes all files of"
+        }
+        _ => return None,
+    };
+    Some(format!("{effect} the {} for this account", kind.shared_in_words()))
 }
 
 /// The position of the first step with which one partner's file can replace another partner's.
@@ -75,6 +87,24 @@ mod tests {
             ("when days=mon", "when folder=out", false),
         ] {
             assert_eq!(takes_all_files_of(&steps(first), &steps(second)), hides, "{first}, then {second}");
+        }
+    }
+
+    #[test]
+    fn an_own_route_hides_only_shared_routes_of_its_sort() {
+        for (own, lines, shared, hides) in [
+            ("file.received", "delete", "file.received.pay", true),
+            ("file.received.z", "when folder=out", "file.received.pay", true),
+            ("file.received.pay", "when folder=in", "file.received.pay", false),
+            ("file.received", "delete", "file.scheduled.pay", false),
+            ("orders.due", "select", "file.received.pay", false),
+            ("file.scheduled.pay", "select", "file.received.pay", false),
+            ("file.scheduled.pay", "select", "file.scheduled.pay", true),
+            ("file.scheduled.other", "select", "file.scheduled.pay", false),
+        ] {
+            let [own, shared] = [own, shared].map(|kind| KindPattern::parse(kind).unwrap());
+            let warning = hiding_warning((&own, &steps(lines)), (&shared, &steps("when folder=out")));
+            assert_eq!(warning.is_some(), hides, "{own} before {shared}");
         }
     }
 

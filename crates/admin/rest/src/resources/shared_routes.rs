@@ -9,6 +9,7 @@ use flotilla_model::{
     AccountName, Command, KindPattern, NameError, Priority, Rejection, Route, RouteVersion, SharedRoute,
     SharedRouteChange, State, Step,
 };
+use flotilla_routes::hiding_warning;
 
 use super::route_reach::{reach, total_deletions};
 use super::{done, routes, steps};
@@ -151,7 +152,14 @@ fn preview(state: &State, account: Option<AccountName>, kind: &KindPattern, want
     };
     let accounts: Vec<_> = state.accounts_of_route(&row).cloned().collect();
     let deletes = kind.schedule_name().and_then(|_| total_deletions(state, shared, steps, &accounts));
-    RouteSaved { reach: reach(state, shared, steps, &accounts), deletes, ..RouteSaved::default() }
+    let mut reach = reach(state, shared, steps, &accounts);
+    if shared.is_none() {
+        let others = accounts.iter().flat_map(|account| state.shared_routes_of(account));
+        reach
+            .warnings
+            .extend(others.filter_map(|(other, row)| hiding_warning((kind, steps), (other, &row.route.steps))));
+    }
+    RouteSaved { reach, deletes, ..RouteSaved::default() }
 }
 
 pub(super) fn check_shared(state: &State, wanted: &RouteVersion) -> Result<(), ApiError> {

@@ -168,3 +168,17 @@ async fn a_route_that_would_delete_an_undelivered_file_is_refused() {
     }
     harness.stop().await;
 }
+
+#[actix_web::test]
+async fn restoring_an_own_route_warns_of_the_shared_route_that_it_hides() {
+    let harness = upgraded().await;
+    let client = harness.local();
+    client.put_account("ann", &document(json!({"password": PASSWORD})), None).await.unwrap();
+    let steps = json!([{"type": "checksum"}]);
+    client.put_shared_route(KIND, &document(json!({"accounts": ["ann"], "steps": steps})), None).await.unwrap();
+    let own = client.put_route("ann", None, &document(json!({"steps": steps})), None).await.unwrap();
+    let route = RouteVersionsQuery { account: Some("ann".to_owned()), kind: None };
+    let warnings = client.restore_route(&route, own.version.unwrap()).await.unwrap().reach.warnings;
+    assert_eq!(warnings, ["this route comes first and takes all files of the shared route all for this account"]);
+    harness.stop().await;
+}
