@@ -69,7 +69,7 @@ fn read(path: &Path) -> Result<String> {
     }
     let mut text = String::new();
     for entry in std::fs::read_dir(path)? {
-        text.push_str(&std::fs::read_to_string(entry?.path())?);
+        text.push_str(&read(&entry?.path())?);
     }
     Ok(text)
 }
