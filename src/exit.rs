@@ -67,7 +67,7 @@ pub(crate) fn in_full(error: &anyhow::Error) -> String {
 pub(crate) fn report(result: Result<()>) -> ExitCode {
     let Err(error) = result else { return ExitCode::SUCCESS };
     // Even if the message cannot be written, the exit code reports the failure.
-    let text = format!("flotilla: {}\n", in_full(&error));
+    let text = format!("flotilla: {}\n", crate::output::printable(&in_full(&error)));
     let text = if journal::reads_standard_error() { journal::with_priority(&text, journal::ERROR) } else { text };
     let _ = std::io::stderr().write_all(text.as_bytes());
     ExitCode::from(code_of(&error))
