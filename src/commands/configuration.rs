@@ -6,9 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::Result;
 use clap::Args;
 use flotilla_api::{ConfigurationReport, ConfigurationRequest, ItemAction, KeyChange};
-use serde_json::{Map, Value};
 
-use super::call;
+use super::{call, configuration_values};
 use crate::cli::ConnectionArguments;
 use crate::connection::connect;
 use crate::exit::{USAGE, coded};
@@ -17,8 +16,7 @@ use crate::saved_text::read_text;
 use crate::whole_file::WholeFile;
 
 /// Leaves room in the request for the values, and for the escapes of JSON.
-const FILE_BYTES_MAX: u64 = 24 << 20;
-const VALUE_PREFIX: &str = "FLOTILLA_VALUE_";
+pub(super) const FILE_BYTES_MAX: u64 = 24 << 20;
 
 #[derive(Debug, Args)]
 pub(crate) struct ExportArguments {
@@ -63,28 +61,13 @@ pub(super) async fn export(arguments: ExportArguments, format: Format) -> Result
 
 pub(super) async fn apply(arguments: ApplyArguments, format: Format) -> Result<()> {
     let ApplyArguments { connection, file, values: files, dry_run, prune } = arguments;
+    if files.iter().chain([&file]).filter(|name| name.as_path() == Path::new("-")).count() > 1 {
+        return Err(coded(USAGE, "only one file can come from standard input"));
+    }
     let text = read_text(&file, FILE_BYTES_MAX)?.as_str().to_owned();
-    let mut values = Map::new();
-    for file in &files {
-        values.extend(read_values(file)?);
-    }
-    for (variable, value) in std::env::vars_os() {
-        let Some(name) = variable.to_str().and_then(|name| name.strip_prefix(VALUE_PREFIX)) else { continue };
-        let value = value.into_string().map_err(|_| coded(USAGE, format!("{VALUE_PREFIX}{name} is not UTF-8")))?;
-        values.insert(name.to_owned(), Value::String(value));
-    }
+    let values = configuration_values::gather(&files, std::env::vars_os())?;
     let request = ConfigurationRequest { text, file_name: Some(file.display().to_string()), values, dry_run, prune };
     answer(format, &call(connect(&connection)?.apply_configuration(&request).await)?, in_words)
-}
-
-/// An error never quotes the line, which may hold a secret.
-fn read_values(file: &Path) -> Result<Map<String, Value>> {
-    let text = read_text(file, FILE_BYTES_MAX)?;
-    toml::from_str(&text).map_err(|error| {
-        let start = error.span().map_or(0, |span| span.start);
-        let line = text.bytes().take(start).filter(|byte| *byte == b'\n').count() + 1;
-        coded(USAGE, format!("{}:{line}: {}", file.display(), error.message()))
-    })
 }
 
 fn in_words(report: &ConfigurationReport) -> String {

@@ -10,7 +10,7 @@
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `session`, `profile` | administrators |
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
 //! | `status`, `doctor`, `metrics`, `statistics`, `report`, `history` | monitoring |
-//! | `configuration` | `export` and `apply` |
+//! | `configuration`, `configuration_values` | `export` and `apply`, and the values that `apply` reads |
 //! | `manual` | `completions` and `man` |
 //! | `added`, `member`, `settings`, `differences` | code shared by several commands |
 
@@ -30,6 +30,7 @@ pub(crate) mod authority;
 pub(crate) mod backup;
 pub(crate) mod certificate;
 pub(crate) mod configuration;
+mod configuration_values;
 mod differences;
 pub(crate) mod doctor;
 pub(crate) mod edge;
