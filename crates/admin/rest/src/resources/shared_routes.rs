@@ -166,6 +166,10 @@ pub(super) fn check_shared(state: &State, wanted: &RouteVersion) -> Result<(), A
     if wanted.groups.is_empty() && wanted.accounts.is_empty() {
         return Err(ApiError::invalid("groups", "a shared route needs at least one group or account"));
     }
+    check_members_and_steps(state, wanted)
+}
+
+pub(super) fn check_members_and_steps(state: &State, wanted: &RouteVersion) -> Result<(), ApiError> {
     if let Some(name) = wanted.groups.iter().find(|name| !state.partner_groups.contains(name)) {
         return Err(ApiError::invalid("groups", format!("there is no group {name}")));
     }

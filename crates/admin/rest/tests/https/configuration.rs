@@ -8,18 +8,18 @@ use crate::partner_settings::document;
 use crate::scenes::upgraded;
 
 /// Every release must read this file, so it never changes.
-const GOLDEN: &str = include_str!("../golden/configuration-v1.toml");
+pub(crate) const GOLDEN: &str = include_str!("../golden/configuration-v1.toml");
 
-fn request(text: &str) -> ConfigurationRequest {
+pub(crate) fn request(text: &str) -> ConfigurationRequest {
     document(json!({"text": text, "file_name": "a.toml"}))
 }
 
-fn with_secrets(text: &str, secret: &str) -> ConfigurationRequest {
+pub(crate) fn with_secrets(text: &str, secret: &str) -> ConfigurationRequest {
     let names = text.split("${secret:").skip(1).map(|rest| rest.split_once('}').unwrap().0);
     ConfigurationRequest { values: names.map(|name| (name.to_owned(), json!(secret))).collect(), ..request(text) }
 }
 
-async fn configured() -> Harness {
+pub(crate) async fn configured() -> Harness {
     let harness = upgraded().await;
     assert!(harness.local().apply_configuration(&with_secrets(GOLDEN, PASSWORD)).await.unwrap().is_applied);
     harness

@@ -8,7 +8,7 @@
 //! | `read_only_endpoints`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
 //! | `audit`, `changes`, `history`, `reports`, `server_log` | logs and streams |
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
-//! | `configuration` | the configuration as one file |
+//! | `configuration`, `configuration_pitfalls`, `configuration_services` | the configuration as one file |
 //! | `expectations` | expected files and their deadlines |
 //! | `route_tests` | tests of routes on a copy |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
@@ -25,6 +25,8 @@ mod changes;
 mod client_certificates;
 mod conditions;
 mod configuration;
+mod configuration_pitfalls;
+mod configuration_services;
 mod consensus;
 mod delegates;
 mod description;

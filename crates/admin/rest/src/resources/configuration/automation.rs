@@ -7,12 +7,13 @@ use flotilla_api::{ExpectationSettings, KeyChange, Password, StepChange, WEBHOOK
 use flotilla_model::{Command, Route, RouteVersion, Sealed, SharedRouteChange, Step};
 use flotilla_pki::Purpose;
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::item::Fields;
 use super::plan::{Planner, Secret, new_secret, parse};
 use super::reader::Entry;
 use crate::error::ApiError;
-use crate::resources::shared_routes::{check_shared, name_at};
+use crate::resources::shared_routes::{check_members_and_steps, check_shared, name_at};
 use crate::resources::{expectations, routes, steps};
 use crate::server::now_ms;
 
@@ -53,6 +54,12 @@ impl StepList<'_> {
         let earlier = self.steps.iter().filter_map(Step::webhook).filter(|webhook| webhook.url == url).count();
         self.former.iter().filter_map(Step::webhook).filter(|webhook| webhook.url == url).nth(earlier)?.key.clone()
     }
+
+    /// Whether this URL is new in a route that has signed its requests.
+    fn loses_key(&self, url: &str) -> bool {
+        let former = || self.former.iter().filter_map(Step::webhook);
+        former().any(|webhook| webhook.key.is_some()) && former().all(|webhook| webhook.url != url)
+    }
 }
 
 impl Planner<'_> {
@@ -60,22 +67,31 @@ impl Planner<'_> {
         let (account, kind) = self.check(entry, entry.item.route_key())?;
         let former = self.state.route_in_use(account.as_ref(), &kind).unwrap_or_default();
         let mut fields = entry.fields.clone();
-        let given = fields.remove("steps").and_then(|steps| serde_json::from_value::<Vec<Fields>>(steps).ok());
+        let given = fields.remove("steps").and_then(|steps| serde_json::from_value::<Vec<Value>>(steps).ok());
         let wanted = self.typed(entry, "", fields, route_of);
         let Some(given) = given.filter(|steps| !steps.is_empty()) else {
             return self.fail(entry, "steps", "a route needs a list of steps, such as [{ type = \"checksum\" }]");
         };
         let (count, mut list) =
             (given.len(), StepList { former: &former.route.steps, steps: Vec::new(), secrets: Vec::new() });
-        for (position, fields) in given.into_iter().enumerate() {
-            let step = self.step(entry, position, fields, &mut list);
+        for (position, step) in given.into_iter().enumerate() {
+            let step = match step {
+                Value::Object(fields) => self.step(entry, position, fields, &mut list),
+                _ => self.fail(
+                    entry,
+                    &format!("steps[{position}]"),
+                    "a step is a table, such as { type = \"checksum\" }",
+                ),
+            };
             list.steps.extend(step);
         }
         let mut wanted = wanted.filter(|_| list.steps.len() == count && entry.unread.is_empty())?;
         self.check(entry, routes::check_order(&kind, &list.steps))?;
         Arc::make_mut(&mut wanted.route).steps = list.steps;
         if account.is_none() {
-            let checked = check_shared(&self.state, &wanted);
+            // A route is left without partners when its last account is removed, and the export must stay valid.
+            let check = if entry.fields.contains_key("accounts") { check_members_and_steps } else { check_shared };
+            let checked = check(&self.state, &wanted);
             self.check(entry, checked)?;
         }
         let (route, groups, accounts) = (Arc::unwrap_or_clone(wanted.route), wanted.groups, wanted.accounts);
@@ -108,7 +124,13 @@ impl Planner<'_> {
             if key.is_none() && stored.is_some() {
                 self.keeps_secret(&entry.item, &path);
             }
-            match self.secret(entry, &path, key, stored.is_some())? {
+            if key.is_none() && list.loses_key(&webhook.url) {
+                self.report.warnings.push(format!(
+                    "{}.{path}: requests are not signed, because a stored key is not kept for a new URL; give the key, or set it to false",
+                    entry.item
+                ));
+            }
+            match self.one_line_secret(entry, &path, key, stored.is_some())? {
                 Secret::Given(text) if !stored.as_ref().is_some_and(|sealed| self.is_key(sealed, &text)) => {
                     webhook.key = Some(Password::new(text));
                     list.secrets.push(new_secret(&path, stored.is_some()));

@@ -4,13 +4,15 @@
 //! |---|---|
 //! | `item` | the sections of the file, and the names of their items |
 //! | `stored`, `writer` | the state as the keys of the file, and as TOML |
-//! | `reader`, `references` | the file's items with their lines; values and secrets from outside the file |
+//! | `reader`, `syntax` | the file's items with their lines; the key and the likely cause of a syntax error |
+//! | `references`, `given` | references to values and secrets outside the file; how they match those that are given |
 //! | `plan` | the commands that a file needs, tried on a copy of the state |
 //! | `services`, `partners`, `automation`, `absent` | the plan for each kind of item, and for those that the file lacks |
 //! | `report` | old and new values, and warnings |
 
 mod absent;
 mod automation;
+mod given;
 mod item;
 mod partners;
 mod plan;
@@ -19,6 +21,7 @@ mod references;
 mod report;
 mod services;
 mod stored;
+mod syntax;
 mod writer;
 
 use actix_web::web;

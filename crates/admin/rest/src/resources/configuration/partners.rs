@@ -2,7 +2,7 @@
 
 use flotilla_api::account_settings::{HasSettings, ValueKind, use_stored_spelling};
 use flotilla_api::{AccountChange, GroupChange, to_ms};
-use flotilla_credentials::check_hash;
+use flotilla_credentials::{check_hash, is_of_other_kind};
 use flotilla_model::{
     AccountName, Command, GroupName, Integration, Password, PutAccount, PutPartnerGroup, SshAccessChange, SshKey,
     StoredSetting,
@@ -117,13 +117,20 @@ impl Planner<'_> {
             (None, Some(hash)) => ("password_hash", Some(hash)),
             (password, None) => ("password", password),
         };
-        let text = match self.secret(entry, key, value, stored.is_some())? {
+        let text = match self.one_line_secret(entry, key, value, stored.is_some())? {
             Secret::Kept => return Some(None),
             Secret::Removed => return self.fail(entry, key, "a password cannot be removed: set is_keys_only = true"),
             Secret::Given(text) => text,
         };
         if key == "password_hash" {
             self.check(entry, check_hash(&text))?;
+            // Without the password, nothing tells whether the two hashes belong to the same one.
+            if is_of_other_kind(&text) && stored.as_deref().is_some_and(|stored| !is_of_other_kind(stored)) {
+                self.report.warnings.push(format!(
+                    "{}.password_hash: it replaces an Argon2 hash, which a login may have made from it; to keep that one, stop giving this secret",
+                    entry.item
+                ));
+            }
             return Some((stored.as_ref() != Some(&text)).then_some(text));
         }
         let admin = self.admin;

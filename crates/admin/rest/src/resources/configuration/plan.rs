@@ -10,13 +10,21 @@ use serde_json::Value;
 
 use super::item::{Fields, Item, Section};
 use super::reader::{self, Entry, FileError};
-use super::references::{not_given, scalar_text, secret_name};
-use super::stored;
+use super::references::{not_given, secret_name};
+use super::{given, stored};
 use crate::Admin;
 use crate::error::ApiError;
 
 /// A generated file can repeat one mistake for every account.
 const ERRORS_SHOWN: usize = 1000;
+
+/// The checks are those of single requests, but a file needs other remedies.
+const REMEDIES: [(&str, &str); 4] = [
+    ("add it under integrations first", "add it to the file, or create it in the cluster first"),
+    ("send null in REST or leave the field blank", "delete the key"),
+    ("a new account needs a password", "a new account needs password, password_hash or is_keys_only = true"),
+    ("which is required for parsing a timestamp", "so write a time such as 2027-12-31T18:00:00Z"),
+];
 
 pub(super) struct Planner<'a> {
     pub(super) admin: &'a Admin,
@@ -46,10 +54,16 @@ pub(super) fn plan(
     request: &ConfigurationRequest,
 ) -> Result<(Vec<Command>, ConfigurationReport), ApiError> {
     let (entries, errors) = reader::read(&request.text, &request.values).map_err(|errors| refusal(request, errors))?;
+    // Later errors quote values, so this one cannot wait for them.
+    let exposed = given::exposed_secrets(&entries);
+    if !exposed.is_empty() {
+        return Err(refusal(request, exposed));
+    }
     let (commands, changed, report) = Default::default();
     let mut planner = Planner { admin, author, request, state: state.clone(), commands, changed, errors, report };
     // An item that equals the stored one is not checked again, so that an expired key does not block unrelated changes.
-    let differs = |entry: &&Entry| entry.has_secret || planner.fields(&entry.item).as_ref() != Some(&entry.fields);
+    let has_secret = |entry: &Entry| entry.secrets.iter().any(|name| request.values.contains_key(name));
+    let differs = |entry: &&Entry| has_secret(entry) || planner.fields(&entry.item).as_ref() != Some(&entry.fields);
     let differing: Vec<&Entry> = entries.iter().filter(differs).collect();
     let mut groups = Vec::new();
     for entry in differing {
@@ -76,6 +90,7 @@ pub(super) fn plan(
     }
     planner.report.unchanged = entries.iter().filter(|entry| !planner.changed.contains_key(&entry.item)).count() as u64;
     planner.describe(state);
+    planner.report.warnings.extend(given::mismatches(&entries, &request.values));
     Ok((planner.commands, planner.report))
 }
 
@@ -88,6 +103,7 @@ fn refusal(request: &ConfigurationRequest, mut errors: Vec<FileError>) -> ApiErr
     for FileError { line, key, message } in errors.iter().take(ERRORS_SHOWN) {
         let line = line.map_or_else(String::new, |line| format!(":{line}"));
         let key = if key.is_empty() { String::new() } else { format!(" {key:.300}:") };
+        let message = REMEDIES.iter().fold(message.clone(), |text, (general, own)| text.replace(general, own));
         detail += &format!("\n  {file:.300}{line}:{key} {message:.2000}");
     }
     if errors.len() > ERRORS_SHOWN {
@@ -123,6 +139,7 @@ pub(super) fn new_secret(key: &str, replaces: bool) -> KeyChange {
 /// The environment has only text, and a values file may have a number where a text is needed.
 fn with_other_type(value: &Value) -> Option<Value> {
     match value {
+        Value::String(text) if text.starts_with('[') => serde_json::from_str(text).ok(),
         Value::String(text) => text.parse::<u64>().map(Value::from).ok().or(text.parse().map(Value::Bool).ok()),
         Value::Number(number) => Some(Value::String(number.to_string())),
         _ => None,
@@ -209,11 +226,31 @@ impl Planner<'_> {
         let Some(name) = secret_name(&value) else {
             return self.fail(entry, path, "a secret does not belong in the file: write \"${secret:NAME}\"");
         };
-        match self.request.values.get(name).map(scalar_text) {
-            Some(Some(text)) if !text.is_empty() => Some(Secret::Given(text)),
-            Some(_) => self.fail(entry, path, format!("the secret {name} is empty, or is not a text")),
+        match self.request.values.get(name) {
+            Some(Value::String(text)) if text.is_empty() => {
+                self.fail(entry, path, format!("the secret {name} is empty"))
+            }
+            Some(Value::String(text)) => Some(Secret::Given(text.clone())),
+            // A number has lost its spelling: 1_000 and +1000 would both become the password 1000.
+            Some(_) => self.fail(entry, path, format!("the secret {name} is not a text: put it in quotes")),
             None if is_stored => Some(Secret::Kept),
             None => self.fail(entry, path, format!("the cluster has no secret to keep, and {}", not_given(name))),
+        }
+    }
+
+    /// Like [`Self::secret`], for a secret that a partner has to enter. A line break at its end is a leftover of the file that it came from.
+    pub(super) fn one_line_secret(
+        &mut self,
+        entry: &Entry,
+        path: &str,
+        value: Option<Value>,
+        is_stored: bool,
+    ) -> Option<Secret> {
+        match self.secret(entry, path, value, is_stored)? {
+            Secret::Given(text) if text.contains(['\n', '\r']) => {
+                self.fail(entry, path, "the secret has a line break, perhaps at its end: remove it")
+            }
+            secret => Some(secret),
         }
     }
 

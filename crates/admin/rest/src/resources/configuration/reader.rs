@@ -8,6 +8,7 @@ use toml::de::{DeTable, DeValue};
 
 use super::item::{FORMAT_VERSION, Fields, Item, SECTIONS, Section};
 use super::references::{resolve, secret_name};
+use super::syntax::Surroundings;
 use super::writer::key_text;
 
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
@@ -22,8 +23,10 @@ pub(super) struct FileError {
 pub(super) struct Entry {
     pub(super) item: Item,
     pub(super) fields: Fields,
-    /// Whether a secret that the item refers to is given.
-    pub(super) has_secret: bool,
+    /// The names of the secrets that the item refers to.
+    pub(super) secrets: Vec<String>,
+    /// The names of the values that the item uses, each after the path of its key.
+    pub(super) values: Vec<(String, String)>,
     /// The keys whose values could not be read. Their errors are already reported.
     pub(super) unread: Vec<String>,
     line: usize,
@@ -55,17 +58,17 @@ pub(super) fn read(text: &str, values: &Fields) -> Result<(Vec<Entry>, Vec<FileE
     let line_starts = std::iter::once(0).chain(text.match_indices('\n').map(|(at, _)| at + 1)).collect();
     let mut reader = Reader { line_starts, values, entries: Vec::new(), errors: Vec::new() };
     let (document, errors) = DeTable::parse_recoverable(&text);
-    for error in &errors {
-        reader.fail(error.span().map_or(0, |span| span.start), "", error.message().to_owned());
+    if !errors.is_empty() {
+        let line_of = |error: &toml::de::Error| reader.line(error.span().map_or(0, |span| span.start));
+        let around = Surroundings::of(&text, &errors.iter().map(line_of).collect());
+        return Err(errors.iter().map(|error| around.error(line_of(error), error.message())).collect());
     }
     let document = document.get_ref();
     let version = document.iter().find(|(key, _)| key.get_ref() == "version").map(|(_, value)| value);
     let number = version.and_then(|value| value.get_ref().as_integer()?.as_str().parse::<u64>().ok());
-    if errors.is_empty() && number != Some(FORMAT_VERSION) {
+    if number != Some(FORMAT_VERSION) {
         let message = format!("this release reads files that begin with 'version = {FORMAT_VERSION}'");
         reader.fail(version.map_or(0, |value| value.span().start), "version", message);
-    }
-    if !reader.errors.is_empty() {
         return Err(reader.errors);
     }
     for (key, value) in document.iter().filter(|(key, _)| key.get_ref() != "version") {
@@ -134,8 +137,8 @@ impl Reader<'_> {
     }
 
     fn entry(&mut self, item: Item, offset: usize, keys: Vec<(&str, usize, &Node<'_>)>) {
-        let (line, lines) = (self.line(offset), BTreeMap::new());
-        let mut entry = Entry { item, fields: Fields::new(), has_secret: false, unread: Vec::new(), line, lines };
+        let (fields, secrets, values, unread, lines) = Default::default();
+        let mut entry = Entry { item, fields, secrets, values, unread, line: self.line(offset), lines };
         for (key, offset, node) in keys {
             let value = self.value(&mut entry, key.to_owned(), offset, node);
             entry.fields.insert(key.to_owned(), value);
@@ -145,8 +148,9 @@ impl Reader<'_> {
 
     fn value(&mut self, entry: &mut Entry, path: String, offset: usize, node: &Node<'_>) -> Value {
         entry.lines.insert(path.clone(), self.line(offset));
+        let mut used = Vec::new();
         let read = match node.get_ref() {
-            DeValue::String(text) => resolve(text, self.values),
+            DeValue::String(text) => resolve(text, self.values, &mut used),
             DeValue::Integer(number) => u64::from_str_radix(number.as_str(), number.radix())
                 .map(Value::from)
                 .map_err(|_| "the number is negative or too large".to_owned()),
@@ -160,6 +164,11 @@ impl Reader<'_> {
                 }
                 Ok(Value::Array(values))
             }
+            // Items have tables only in lists.
+            DeValue::Table(_) if !path.contains('[') => {
+                Err("a table is not expected here; if this is part of a name with a dot, put the whole name in quotes"
+                    .to_owned())
+            }
             DeValue::Table(_) => {
                 let mut fields = Fields::new();
                 for (key, offset, node) in self.children(&path, node) {
@@ -168,12 +177,13 @@ impl Reader<'_> {
                 Ok(Value::Object(fields))
             }
         };
+        entry.values.extend(used.into_iter().map(|name| (path.clone(), name)));
         let value = read.unwrap_or_else(|message| {
             self.errors.push(entry.error(&path, message));
             entry.unread.push(path);
             Value::Null
         });
-        entry.has_secret |= secret_name(&value).is_some_and(|name| self.values.contains_key(name));
+        entry.secrets.extend(secret_name(&value).map(str::to_owned));
         value
     }
 }

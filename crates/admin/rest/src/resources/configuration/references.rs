@@ -54,8 +54,9 @@ pub(super) fn scalar_text(value: &Value) -> Option<String> {
     }
 }
 
-/// Replaces the references in a string. A string that is one reference gets the type of its value. Values are not searched again.
-pub(super) fn resolve(text: &str, values: &Fields) -> Result<Value, String> {
+/// Replaces the references in a string, and adds the names of their values to `used`. A string that is one reference gets the type of its
+/// value. Values are not searched again.
+pub(super) fn resolve(text: &str, values: &Fields, used: &mut Vec<String>) -> Result<Value, String> {
     let (mut resolved, mut rest) = (String::new(), text);
     while let Some(start) = rest.find("${") {
         let (before, from) = rest.split_at(start);
@@ -76,6 +77,7 @@ pub(super) fn resolve(text: &str, values: &Fields) -> Result<Value, String> {
             return if is_whole { Ok(secret(name)) } else { Err("a secret must be the whole value".to_owned()) };
         }
         let value = values.get(name).filter(|value| !value.is_null()).ok_or_else(|| not_given(name))?;
+        used.push(name.to_owned());
         if is_whole {
             return Ok(value.clone());
         }
@@ -99,11 +101,11 @@ mod tests {
             ("${value:L}", json!(["x"])),
             ("${secret:NONE}", secret("NONE")),
         ] {
-            assert_eq!(resolve(text, &values), Ok(expected));
+            assert_eq!(resolve(text, &values, &mut Vec::new()), Ok(expected));
         }
         for text in ["${value:NONE}", "${value:N", "${value:}", "a${value:L}", "a${secret:A}"] {
-            assert!(resolve(text, &values).is_err(), "{text}");
-            assert_eq!(resolve(&escaped(&format!("${text}")), &values), Ok(json!(format!("${text}"))));
+            assert!(resolve(text, &values, &mut Vec::new()).is_err(), "{text}");
+            assert_eq!(resolve(&escaped(&format!("${text}")), &values, &mut Vec::new()), Ok(json!(format!("${text}"))));
         }
     }
 

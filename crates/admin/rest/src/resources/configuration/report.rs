@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use flotilla_api::{ItemAction, ItemChange, KeyChange};
-use flotilla_model::{AccountName, KindPattern, State, Step};
+use flotilla_model::{AccountName, Integration, IntegrationName, KindPattern, State, Step};
 use serde_json::Value;
 
 use super::item::{Fields, Item, Section};
@@ -17,7 +17,12 @@ use crate::resources::route_reach::{reach, total_deletions};
 const WHOLE_LIST_MAX: usize = 8;
 
 fn shown(value: &Value) -> String {
-    if secret_name(value).is_some() { "(secret)".to_owned() } else { inline(value) }
+    // The name that the export gives to a webhook's key is not the one in the caller's file.
+    match value.get("key").filter(|key| secret_name(key).is_some()) {
+        Some(key) => inline(value).replace(&format!("key = {}", inline(key)), "key = (secret)"),
+        None if secret_name(value).is_some() => "(secret)".to_owned(),
+        None => inline(value),
+    }
 }
 
 fn entries_of(value: Option<&Value>) -> Vec<String> {
@@ -71,11 +76,16 @@ impl Planner<'_> {
             keys.retain(|change| secrets.iter().all(|secret| secret.key != change.key));
             keys.extend(secrets.iter().cloned());
             changes.push(ItemChange { item: item.to_string(), action, keys });
-            if matches!(item.section, Section::Routes | Section::Schedules)
+            warnings.extend(self.replaced_key(original, item));
+        }
+        // A changed account can lose a value that its unchanged route uses.
+        for item in stored::own_routes(&self.state) {
+            let owner = Item::new(Section::Accounts, item.owner.as_deref().unwrap_or_default());
+            if (self.changed.contains_key(&item) || self.changed.contains_key(&owner))
                 && let Ok((Some(account), kind)) = item.route_key()
                 && let Some(row) = self.state.route_in_use(Some(&account), &kind)
             {
-                warnings.extend(self.route_warnings(item, None, &row.route.steps, &[account]));
+                warnings.extend(self.route_warnings(&item, None, &row.route.steps, &[account]));
             }
         }
         // A new account can lack a value for a shared route that stays as it is.
@@ -85,6 +95,17 @@ impl Planner<'_> {
         }
         self.report.changes = changes;
         self.report.warnings.extend(warnings);
+    }
+
+    /// Nobody can compare two armoured keys by eye.
+    fn replaced_key(&self, original: &State, item: &Item) -> Option<String> {
+        if item.section != Section::Services(Integration::PGP_KEY) {
+            return None;
+        }
+        let name: IntegrationName = item.name.parse().ok()?;
+        let detail = |state: &State| flotilla_integrations::detail(state, &name, state.integrations.get(&name)?);
+        let (old, new) = (detail(original)?, detail(&self.state)?);
+        (old != new).then(|| format!("{item}: the {old} is replaced by the {new}"))
     }
 
     fn route_warnings(
@@ -99,7 +120,12 @@ impl Planner<'_> {
             reach.lacking.iter().map(|one| format!("{item}: runs will fail for {}: {}", one.account, one.problem));
         let hidden = reach.hidden.iter().map(|one| format!("{item}: {} does not use it: {}", one.account, one.problem));
         let mut warnings: Vec<_> = lacking.chain(hidden).collect();
-        if matches!(item.section, Section::Schedules | Section::SharedSchedules) && self.changed.contains_key(item) {
+        if !self.changed.contains_key(item) {
+            return warnings;
+        }
+        warnings.extend(reach.warnings.iter().map(|warning| format!("{item}: {warning}")));
+        warnings.extend(accounts.is_empty().then(|| format!("{item}: it applies to no account")));
+        if matches!(item.section, Section::Schedules | Section::SharedSchedules) {
             let deletes = total_deletions(&self.state, shared, steps, accounts).filter(|deletes| deletes.files > 0);
             warnings.extend(deletes.map(|deletes| format!("{item}: a run would now delete {} files", deletes.files)));
         }

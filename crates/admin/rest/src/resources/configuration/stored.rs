@@ -2,7 +2,7 @@
 
 use flotilla_api::account_settings::HasSettings;
 use flotilla_api::settings::without_defaults;
-use flotilla_api::{AccountView, GroupView, Service, from_ms};
+use flotilla_api::{AccountView, GroupView, Service, StepChange, from_ms};
 use flotilla_config::parameters::{self, CATALOGUE};
 use flotilla_integrations::SecretParts;
 use flotilla_model::{AccountName, EventKind, Integration, IntegrationName, State};
@@ -28,13 +28,18 @@ pub(super) fn items(state: &State) -> Vec<Item> {
     items.extend(state.partner_groups.iter().map(|(name, _)| Item::new(Section::Groups, name.as_str())));
     let local = state.accounts.values().filter(|row| row.password.directory_person().is_none());
     items.extend(local.map(|row| Item::new(Section::Accounts, row.name.as_str())));
-    let of_files = Item::new(Section::Routes, EventKind::FILE_RECEIVED);
-    items.extend(state.routes.iter().map(|(account, _)| Item { owner: Some(account.to_string()), ..of_files.clone() }));
-    items.extend(state.kind_routes.iter().map(|((account, kind), _)| Item::of_route(Some(account), kind)));
+    items.extend(own_routes(state));
     items.extend(state.shared_routes.iter().map(|(kind, _)| Item::of_route(None, kind)));
     items.extend(state.expectations.iter().map(|(key, _)| Item::of_expectation(key)));
     items.sort();
     items
+}
+
+/// The routes and schedules that belong to single accounts.
+pub(super) fn own_routes(state: &State) -> Vec<Item> {
+    let of_files = Item::new(Section::Routes, EventKind::FILE_RECEIVED);
+    let unnamed = state.routes.iter().map(|(account, _)| Item { owner: Some(account.to_string()), ..of_files.clone() });
+    unnamed.chain(state.kind_routes.iter().map(|((account, kind), _)| Item::of_route(Some(account), kind))).collect()
 }
 
 /// Names the configuration that [`items`] omits.
@@ -129,12 +134,26 @@ fn account(state: &State, name: &AccountName) -> Option<Fields> {
     Some(fields)
 }
 
+/// An empty text stays if it differs from an absent key: `folder = ""` is the top folder, but the default is the file's own.
+fn step_fields(step: &StepChange) -> Fields {
+    let whole = json!(step);
+    let mut fields = set_keys(whole.clone());
+    let empty: Vec<_> =
+        whole.as_object().into_iter().flatten().filter(|(_, value)| value.as_str() == Some("")).collect();
+    if !empty.is_empty() {
+        let read_back = json!(serde_json::from_value::<StepChange>(Value::Object(fields.clone())).ok());
+        let lost = empty.into_iter().filter(|&(key, value)| read_back.get(key) != Some(value));
+        fields.extend(lost.map(|(key, value)| (key.clone(), value.clone())));
+    }
+    fields
+}
+
 fn route(state: &State, item: &Item) -> Option<Fields> {
     let (account, kind) = item.route_key().ok()?;
     let row = state.route_in_use(account.as_ref(), &kind)?;
     let (mut described, mut keys) = (Vec::new(), 0);
     for step in &row.route.steps {
-        let mut fields = set_keys(json!(steps::describe(step).as_change()));
+        let mut fields = step_fields(steps::describe(step).as_change());
         if fields.remove("keep_key").is_some() {
             keys += 1;
             fields.insert("key".to_owned(), exported_secret(&format!("webhook_key_{keys}"), &item.to_string()));
@@ -142,7 +161,11 @@ fn route(state: &State, item: &Item) -> Option<Fields> {
         described.push(fields);
     }
     let priority = row.route.priority.map(flotilla_model::Priority::value);
-    Some(set_keys(json!({
+    let mut fields = set_keys(json!({
         "groups": row.groups, "accounts": row.accounts, "lane": row.route.lane, "priority": priority, "steps": described,
-    })))
+    }));
+    if account.is_none() && row.groups.is_empty() && row.accounts.is_empty() {
+        fields.insert("accounts".to_owned(), json!([]));
+    }
+    Some(fields)
 }

@@ -1,0 +1,92 @@
+//! Adds the key and the likely cause to the parser's errors. A line is never quoted, because it may hold a secret.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::reader::FileError;
+
+/// Longer text before `=` is no key, and may be a line of a private key.
+const KEY_BYTES_MAX: usize = 40;
+const HEADER_BYTES_MAX: usize = 300;
+
+/// The lines that have errors, by their numbers.
+pub(super) struct Surroundings(BTreeMap<usize, FaultyLine>);
+
+struct FaultyLine {
+    key: String,
+    cause: Option<&'static str>,
+}
+
+fn header_of(line: &str) -> Option<&str> {
+    let (name, rest) = line.trim().strip_prefix('[')?.trim_start_matches('[').split_once(']')?;
+    let rest = rest.trim_start_matches(']').trim_start();
+    (name.len() <= HEADER_BYTES_MAX && (rest.is_empty() || rest.starts_with('#'))).then_some(name)
+}
+
+fn key_of<'a>(line: &'a str, header: &str) -> Option<&'a str> {
+    let key = line.split_once('=')?.0.trim();
+    let is_setting = key.len() <= KEY_BYTES_MAX && key.bytes().all(|byte| byte.is_ascii_lowercase() || byte == b'_');
+    let is_parameter = header == "parameters" && key.len() <= HEADER_BYTES_MAX && key.contains('.');
+    (!key.is_empty() && (is_setting || is_parameter)).then_some(key)
+}
+
+fn cause_of(line: &str) -> Option<&'static str> {
+    if line.contains(['\u{a0}', '\u{200b}', '\u{202f}', '\u{feff}']) {
+        Some("the line has a non-breaking or invisible space: replace it")
+    } else if line.contains(['“', '”', '„', '‘', '’']) {
+        Some("the line has typographic quotes: use straight ones")
+    } else if line.contains('\\') {
+        Some("in double quotes, write a backslash as \\\\")
+    } else {
+        None
+    }
+}
+
+impl Surroundings {
+    /// Lines count from 1.
+    pub(super) fn of(text: &str, faulty: &BTreeSet<usize>) -> Self {
+        let (mut header, mut lines) = ("", BTreeMap::new());
+        for (index, line) in text.split('\n').enumerate() {
+            if line.starts_with('[') || header_of(line).is_some() {
+                header = header_of(line).unwrap_or_default();
+            }
+            if faulty.contains(&(index + 1)) {
+                let parts = Some(header).filter(|header| !header.is_empty()).into_iter().chain(key_of(line, header));
+                let key = parts.collect::<Vec<_>>().join(".");
+                lines.insert(index + 1, FaultyLine { key, cause: cause_of(line) });
+            }
+        }
+        Self(lines)
+    }
+
+    pub(super) fn error(&self, line: usize, message: &str) -> FileError {
+        let found = self.0.get(&line);
+        let cause = found.and_then(|found| found.cause).map(|cause| format!("; {cause}")).unwrap_or_default();
+        let key = found.map(|found| found.key.clone()).unwrap_or_default();
+        FileError { line: Some(line), key, message: format!("{message}{cause}") }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::item::Fields;
+    use super::super::reader::read;
+
+    #[test]
+    fn a_syntax_error_names_its_key_and_cause_but_no_value() {
+        for (rest, line, key, cause) in [
+            ("notes = 'a'\nnotes = 'hidden'", 4, "groups.g.notes", "duplicate key"),
+            ("[groups.g] # again", 3, "groups.g", "duplicate key"),
+            ("notes = “hidden”", 3, "groups.g.notes", "typographic quotes"),
+            ("notes\u{a0}= 'hidden'", 3, "groups.g.notes", "non-breaking"),
+            ("notes = \"C:\\Users\\hidden\"", 3, "groups.g.notes", "backslash"),
+            ("AAhidden0==", 3, "groups.g", ""),
+            ("[parameters]\n\"Files.maxSize\" = 5 GiB", 4, "parameters.\"Files.maxSize\"", ""),
+            ("[groups.h", 3, "", ""),
+        ] {
+            let errors = read(&format!("version = 1\n[groups.g]\n{rest}"), &Fields::new()).err().unwrap();
+            let first = &errors[0];
+            assert_eq!((first.line, first.key.as_str()), (Some(line), key), "{rest}");
+            assert!(first.message.contains(cause) && !first.message.contains("hidden"), "{}", first.message);
+        }
+    }
+}

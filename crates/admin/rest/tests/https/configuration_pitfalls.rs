@@ -1,0 +1,92 @@
+//! Mistakes in a configuration file or its values that must not pass in silence.
+
+use flotilla_api::ConfigurationRequest;
+use serde_json::{Value, json};
+
+use crate::configuration::{GOLDEN, configured, request};
+use crate::partner_settings::document;
+
+fn with_values(text: &str, values: &Value) -> ConfigurationRequest {
+    document(json!({"text": format!("version = 1\n{text}"), "values": values, "dry_run": true}))
+}
+
+#[actix_web::test]
+async fn a_refusal_names_the_mistake_and_its_remedy() {
+    let harness = configured().await;
+    let password = "[accounts.ann]\npassword = '${secret:P}'";
+    let webhook = "[routes.ann.x]\nsteps = [{ type = 'webhook', url = 'https://127.0.0.1:1/', key = '${secret:P}' }]";
+    let exposed = format!("{password}\nnetworks = ['${{value:P}}']");
+    for (text, secret, expected) in [
+        (password, json!(123_456_789), ":3: accounts.ann.password: the secret P is not a text"),
+        (password, json!("a hidden one\n"), ":3: accounts.ann.password: the secret has a line break"),
+        (webhook, json!("a hidden one\r\n"), "steps[0].key: the secret has a line break"),
+        (exposed.as_str(), json!("a hidden one"), ":4: accounts.ann.networks[0]: P is also used as a secret"),
+        ("[accounts.a.b]", Value::Null, "put the whole name in quotes"),
+        ("[routes.ann.x]\nsteps = [\n'checksum']", Value::Null, ":4: routes.ann.x.steps[0]: a step is a table"),
+        ("[accounts.new]", Value::Null, "needs password, password_hash or is_keys_only"),
+        ("[groups.g]\nsessions_max = 0", Value::Null, "to remove the limit, delete the key"),
+        ("[groups.g]\nexpires_at = 2030-01-01", Value::Null, "write a time such as"),
+        ("[groups.g]\nhold_until_scanned = 'av'", Value::Null, "add it to the file"),
+        ("[shared_routes.s]\nsteps = [{ type = 'checksum' }]", Value::Null, "at least one group or account"),
+    ] {
+        let refusal = harness.local().apply_configuration(&with_values(text, &json!({"P": secret}))).await;
+        let refusal = refusal.unwrap_err().to_string();
+        assert!(refusal.contains(expected) && !refusal.contains("a hidden one"), "{text}: {refusal}");
+    }
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_surprising_result_gets_a_warning() {
+    let harness = configured().await;
+    let client = harness.local();
+    let values =
+        json!({"PASSWORD": "a new password", "BCRYPT": "$2y$04$abcdefghijklmnopqrstuujydOTSfIH/d5oUHpsygqV5X9xJLQc6e"});
+    let own_route = "version = 1\n[routes.ann.'file.received']\nsteps = [{ type = 'send', site = '{partner.site}' }]";
+    client.apply_configuration(&request(own_route)).await.unwrap();
+    let misspelt = "[accounts.ann]\npassword = '${secret:PASWORD}'";
+    let moved = "[routes.ann.'order.*']\nsteps = [{ type = 'webhook', url = 'https://127.0.0.1:2/' }]";
+    let colliding =
+        "[shared_routes.s]\ngroups = ['banks']\nsteps = [{ type = 'publish', account = 'ann', replaces = true }]";
+    for (text, expected) in [
+        (misspelt, "not given, so the stored secrets stay: PASWORD"),
+        (misspelt, "given, but not used by the file: BCRYPT, PASSWORD"),
+        (
+            "[accounts.ann]\npassword_hash = '${secret:BCRYPT}'",
+            "accounts.ann.password_hash: it replaces an Argon2 hash",
+        ),
+        ("[accounts.ann]", "routes.ann.\"file.received\": runs will fail for ann"),
+        (moved, "steps[0].key: requests are not signed"),
+        (colliding, "shared_routes.s: step 1 can replace one partner's file"),
+    ] {
+        let report = client.apply_configuration(&with_values(text, &values)).await.unwrap();
+        assert!(report.warnings.iter().any(|warning| warning.contains(expected)), "{text}: {:?}", report.warnings);
+        assert!(!json!(report.changes).to_string().contains("${secret:"), "{:?}", report.changes);
+    }
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn an_empty_folder_and_an_empty_list_of_partners_survive_the_export() {
+    let harness = configured().await;
+    let client = harness.local();
+    let route = |step: &str| format!("\n[shared_routes.top]\naccounts = []\nsteps = [\n  {{ {step} }},\n]\n");
+    for step in [r#"type = "copy", name = "c{name}""#, r#"type = "copy", folder = "", name = "c{name}""#] {
+        let report = client.apply_configuration(&request(&format!("{GOLDEN}{}", route(step)))).await.unwrap();
+        assert_eq!(report.changes.len(), 1, "{step}");
+        assert!(report.warnings.iter().any(|warning| warning == "shared_routes.top: it applies to no account"));
+        let text = client.export_configuration().await.unwrap().text;
+        assert!(text.contains(&route(step)), "{text}");
+        assert!(!client.apply_configuration(&request(&text)).await.unwrap().is_applied);
+    }
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_list_can_come_from_the_environment_as_a_text() {
+    let harness = configured().await;
+    let file = with_values("[groups.g]\nnetworks = '${value:N}'", &json!({"N": r#"["192.0.2.7", "::1"]"#}));
+    let report = harness.local().apply_configuration(&file).await.unwrap();
+    assert_eq!(report.changes[0].keys[0].new.as_deref(), Some(r#"["192.0.2.7", "::1"]"#));
+    harness.stop().await;
+}
