@@ -9,7 +9,7 @@
 //! | `events`, `queue`, `ordering`, `publishing`, `transaction_manager`, `commands`, `webhooks`, `automation` | events and steps |
 //! | `certificates`, `port_certificates`, `acme`, `secret` | keys and trust |
 //! | `access`, `client_certificates`, `delegates`, `directory`, `import`, `rules` | logins, rights and accounts |
-//! | `administration`, `parameters`, `command_line`, `profiles`, `rest`, `console` | the interfaces for administrators |
+//! | `administration`, `parameters`, `configuration_file`, `command_line`, `profiles`, `rest`, `console` | the interfaces for administrators |
 //! | `doctor`, `storage_reports`, `server_log`, `statistics`, `report`, `traces`, `top`, `watch_option` | monitoring |
 
 mod access;
@@ -27,6 +27,7 @@ mod collector;
 mod command_line;
 mod commands;
 mod common;
+mod configuration_file;
 mod console;
 mod delegates;
 mod demo;
