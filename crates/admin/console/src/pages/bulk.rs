@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use crate::error::ApiError;
 use crate::form::filled;
-use crate::resources::{causes, event_operations, events};
+use crate::resources::{causes, event_operations, events, route_failures};
 use crate::server::Body;
 use crate::{Answer, Form, Frame, Section, Visitor, filters, page};
 
@@ -111,6 +111,10 @@ struct Selection {
     /// The failure reason of one event. If set, it selects all events with the same cause, and `reason` is ignored.
     #[serde(default)]
     cause: String,
+    /// The kind of a route of `account`, or without an account of a shared route. If set, it selects the failed events that this route
+    /// takes, and the other filters are ignored.
+    #[serde(default)]
+    route: String,
     /// The digest of the event ids that were counted.
     #[serde(default)]
     counted: String,
@@ -134,6 +138,7 @@ impl Selection {
         let all = [
             ("state", filters::state_name(&self.state)),
             ("account", &self.account),
+            ("route", &self.route),
             ("lane", &self.lane),
             ("kind", &self.kind),
             ("reason contains", &self.reason),
@@ -170,6 +175,10 @@ struct DonePage {
 }
 
 async fn ids(visitor: &Visitor, selection: &Selection) -> Result<Vec<u64>, ApiError> {
+    if !selection.route.is_empty() {
+        let account = filled(&selection.account);
+        return route_failures::ids(&visitor.admin, visitor.read_of()?, account.as_deref(), &selection.route).await;
+    }
     if !selection.cause.is_empty() {
         let cause = (selection.account.as_str(), selection.state.as_str(), selection.cause.as_str());
         return causes::ids(&visitor.admin, visitor.read_of()?, cause).await;

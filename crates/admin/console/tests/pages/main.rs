@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `forms`, `long_lists` | forms and lists of all pages |
 //! | `deadlines` | missing files in the health field, and last results |
-//! | `expectations`, `retention`, `route_editor`, `sites` | the pages of one subject |
+//! | `expectations`, `retention`, `route_context`, `route_editor`, `sites` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod deadlines;
@@ -12,6 +12,7 @@ mod expectations;
 mod forms;
 mod long_lists;
 mod retention;
+mod route_context;
 mod route_editor;
 mod sites;
 

@@ -12,7 +12,7 @@ use crate::harness::Harness;
 use crate::queue::add_account;
 use crate::scenes::upgraded;
 
-const EDITOR: &str = "/console/routes/edit";
+pub(crate) const EDITOR: &str = "/console/routes/edit";
 
 fn unescaped(text: &str) -> String {
     let codes = [("&#34;", "\""), ("&#39;", "'"), ("&#60;", "<"), ("&#62;", ">"), ("&#38;", "&")];
@@ -46,7 +46,7 @@ fn fields_of(page: &str) -> Vec<(String, String)> {
 }
 
 /// Replaces fields of the page's draft, and presses a button.
-async fn press(console: &Console, page: &str, button: &str, typed: &[(&str, &str)]) -> (StatusCode, String) {
+pub(crate) async fn press(console: &Console, page: &str, button: &str, typed: &[(&str, &str)]) -> (StatusCode, String) {
     let shown = fields_of(page);
     let kept = shown.iter().map(|(name, text)| (name.as_str(), text.as_str()));
     let kept = kept.filter(|(name, _)| typed.iter().all(|(replaced, _)| replaced != name));
@@ -68,7 +68,7 @@ async fn save(console: &Console, page: &str, typed: &[(&str, &str)]) -> String {
     review
 }
 
-async fn put(harness: &Harness, kind: &str, route: Value) {
+pub(crate) async fn put(harness: &Harness, kind: &str, route: Value) {
     let route: RouteChange = serde_json::from_value(route).unwrap();
     harness.local().put_route("ann", Some(kind), &route, None).await.unwrap();
 }
@@ -78,7 +78,7 @@ fn stored(harness: &Harness, account: Option<&str>, kind: &str) -> RouteVersion 
     harness.log.state().route_in_use(account.as_ref(), &KindPattern::parse(kind).unwrap()).unwrap()
 }
 
-async fn start() -> (Harness, Console) {
+pub(crate) async fn start() -> (Harness, Console) {
     let harness = upgraded().await;
     add_account(&harness.log, "ann");
     let console = Console::of(&harness, "root").await;

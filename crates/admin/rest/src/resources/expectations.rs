@@ -1,5 +1,7 @@
 //! `expectations`: the files that must arrive or leave by a deadline. Their states are in `deadlines`.
 
+use std::collections::BTreeMap;
+
 use actix_web::web;
 use flotilla_api::{Done, ExpectationOwnerQuery, ExpectationSettings, ExpectationView, ExpectationsQuery, Page};
 use flotilla_model::{Command, Expectation, ExpectationKey, ExpectationOwner, IntegrationName, NameError, State};
@@ -96,6 +98,19 @@ pub fn search(
         SortKey::Text(if column == "name" { key.name.as_str() } else { owner_name(key) })
     });
     Ok(found.map(|(key, row)| describe(&state, key, row)))
+}
+
+/// The expectations of these owners. Those of an account include those of its groups.
+pub fn applying_to(admin: &Admin, _: &Read, owners: &[ExpectationOwner], part: &Part) -> Found<ExpectationView> {
+    let (state, mut rows) = (admin.view().state, BTreeMap::new());
+    for owner in owners {
+        match owner {
+            ExpectationOwner::Account(account) => rows.extend(state.expectations_for(account)),
+            ExpectationOwner::Group(_) => rows.extend(state.expectations_of(owner.clone())),
+        }
+    }
+    let found = select(rows.into_iter(), part, |(key, _), _| SortKey::Text(key.name.as_str()));
+    found.map(|(key, row)| describe(&state, key, row))
 }
 
 fn owner_name(key: &ExpectationKey) -> &str {

@@ -6,7 +6,7 @@
 //! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `integration_search`, `site_checks`, `site_probe`, `pgp_keys`, `mappings` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
-//! | `route_drafts` | the checks and the preview behind the console's route editor |
+//! | `route_drafts`, `route_failures` | the checks, the preview and the failed events behind the console's route editor |
 //! | `route_test` | the test of a route on a copy |
 //! | `expectations`, `deadlines` | expected files |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
@@ -68,6 +68,7 @@ pub mod quarantine;
 mod queue;
 pub mod reports;
 pub mod route_drafts;
+pub mod route_failures;
 mod route_reach;
 pub mod route_test;
 pub mod route_versions;

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use crate::event::{EventKind, EventRecord};
+use crate::ids::TransferId;
+use crate::names::AccountName;
 use crate::outcome::Rejection;
 use crate::route::{Route, Step};
 use crate::route_run::StepProgress;
@@ -62,6 +64,25 @@ impl State {
         Ok(())
     }
 
+    /// Whether a retry with the current route would run the steps of `saved`, which is a route of this state.
+    pub fn is_current_route_of(&self, event: &EventRecord, saved: &Arc<Route>) -> bool {
+        let current = match (&event.kind, event.file()) {
+            (EventKind::Scheduled { .. }, _) | (_, None) => self.current_route(event).ok(),
+            // Leaves out the scan that holding the file would add.
+            (_, Some(file)) => self
+                .arrival_now(&event.account, file.transfer)
+                .and_then(|file| self.route_for(&event.account, &file, None)),
+        };
+        current.is_some_and(|current| Arc::ptr_eq(&current, saved))
+    }
+
+    /// The file of a transfer, with the properties that it has now.
+    fn arrival_now(&self, account: &AccountName, transfer: TransferId) -> Option<Arrival<'_>> {
+        let row = self.transfers.get(&transfer)?;
+        let properties = self.file(account, &row.path).map_or(&None, |file| &file.properties);
+        Some(Arrival { properties, ..row.arrival() })
+    }
+
     fn current_route(&self, event: &EventRecord) -> Result<Arc<Route>, Rejection> {
         let account = &event.account;
         let route = match (&event.kind, event.file()) {
@@ -71,14 +92,13 @@ impl State {
             (kind, None) => self.kind_route(account, kind.name()).cloned(),
             (_, Some(file)) => {
                 let transfer = file.transfer;
-                let row = self.transfers.get(&transfer).ok_or(Rejection::NoSuchTransfer { transfer })?;
-                let properties = self.file(account, &row.path).map_or(&None, |file| &file.properties);
+                let arrival = self.arrival_now(account, transfer).ok_or(Rejection::NoSuchTransfer { transfer })?;
                 // The account's hold-until-scanned option added a scan before the route's steps. That step stays even if the scan has
                 // since released the file.
                 let was_scanned_first = event.route.steps.first().and_then(Step::scanner).is_some();
                 let scanner =
                     self.blobs.held.get(&file.blob).or(self.scanner_of(account).filter(|_| was_scanned_first));
-                self.route_for(account, &Arrival { properties, ..row.arrival() }, scanner)
+                self.route_for(account, &arrival, scanner)
             }
         };
         route.ok_or(Rejection::NoCurrentRoute { event: event.id })

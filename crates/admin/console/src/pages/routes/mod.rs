@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `editor`, `view` | the editor's requests, and its page |
+//! | `editor`, `view`, `deadlines` | the editor's requests, and its page |
 //! | `draft`, `step`, `weekly` | the user's input |
 //! | `editing` | the checks of a draft |
 //! | `inputs`, `choices`, `partners`, `menu`, `starters` | fields, lists, menus and templates |
@@ -10,6 +10,7 @@
 //! | `trial`, `review`, `versions` | tests, the review before saving, and earlier versions |
 
 mod choices;
+mod deadlines;
 mod difference;
 mod draft;
 mod editing;

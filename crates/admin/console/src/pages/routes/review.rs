@@ -14,10 +14,13 @@ use super::step::AFTERWARDS;
 use super::view::frame_of;
 use crate::error::ApiError;
 use crate::resources::route_drafts::{CheckedRoute, RouteEffects};
+use crate::resources::route_failures;
 use crate::{Frame, page, see_other};
 
 /// The number of partners whose problem is spelled out.
 const PROBLEMS_MAX: usize = 5;
+/// The box that asks for a retry of the failed events after saving.
+const RETRIES: &str = "retries";
 const WITH_RESULTS: [&str; 5] = ["decrypt", "decompress", "compress", "encrypt", "sign"];
 
 #[derive(Template)]
@@ -31,6 +34,8 @@ struct ReviewPage {
     findings: Vec<Finding>,
     deletions: Option<Deletions>,
     partners: String,
+    /// The number of failed events that the saved version of the route would take.
+    failed: usize,
 }
 
 struct Finding {
@@ -85,15 +90,20 @@ fn findings(editing: &Editing, effects: &RouteEffects) -> Vec<Finding> {
     found
 }
 
-fn review_page(
+async fn failed_events(Editing { visitor, draft, .. }: &Editing) -> Result<usize, ApiError> {
+    Ok(route_failures::ids(&visitor.admin, visitor.read_of()?, draft.owner(), &draft.kind()).await?.len())
+}
+
+async fn review_page(
     editing: &Editing,
     fields: &[(String, String)],
     route: &CheckedRoute,
     effects: &RouteEffects,
-) -> HttpResponse {
+) -> Result<HttpResponse, Vec<ApiError>> {
     let nothing = RouteVersionView::default();
-    let is_of_draft = |(name, _): &&(String, String)| !["csrf", "do", "deletes", "version"].contains(&name.as_str());
-    page(&ReviewPage {
+    let is_of_draft =
+        |(name, _): &&(String, String)| !["csrf", "do", "deletes", "version", RETRIES].contains(&name.as_str());
+    Ok(page(&ReviewPage {
         frame: frame_of(&editing.visitor, &editing.draft),
         fields: fields.iter().filter(is_of_draft).cloned().collect(),
         version: editing.draft.version,
@@ -101,13 +111,14 @@ fn review_page(
         findings: findings(editing, effects),
         deletions: effects.deletes,
         partners: partners(effects.accounts.len()),
-    })
+        failed: failed_events(editing).await.map_err(|error| vec![error])?,
+    }))
 }
 
 pub(super) async fn review(editing: &Editing, fields: &[(String, String)]) -> Result<HttpResponse, Vec<ApiError>> {
     let route = editing.check()?;
     let effects = route.effects(&editing.visitor.admin).await.map_err(|error| vec![error])?;
-    Ok(review_page(editing, fields, &route, &effects))
+    review_page(editing, fields, &route, &effects).await
 }
 
 /// Saves the route. If a schedule would delete more files than the visitor has `confirmed`, the review is shown again instead.
@@ -120,10 +131,15 @@ pub(super) async fn save(
     if draft.is_schedule() {
         let effects = route.effects(&visitor.admin).await.map_err(|error| vec![error])?;
         if effects.deletes.is_some_and(|deletions| confirmed < Some(deletions.files)) {
-            return Ok(review_page(editing, fields, &route, &effects));
+            return review_page(editing, fields, &route, &effects).await;
         }
     }
     let guard = visitor.administer().map_err(|error| vec![error])?;
     route.save(&visitor.admin, guard, draft.version).await.map_err(|error| vec![error])?;
+    if fields.iter().any(|(name, _)| name == RETRIES) {
+        // The names were valid enough to be saved, so they need no escaping. The next page counts the events again, and asks.
+        let route = format!("account={}&route={}", draft.owner().unwrap_or_default(), draft.kind());
+        return Ok(see_other(&format!("/console/queue/bulk?deed=current-route&state=dead&{route}&done=route-set")));
+    }
     Ok(see_other(&format!("{}?done=route-set", list_of(&draft.trigger))))
 }

@@ -8,6 +8,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 
 use super::choices::Choices;
+use super::deadlines::RouteDeadlines;
 use super::draft::{Draft, LISTED_MAX};
 use super::editing::Editing;
 use super::inputs::StepInput;
@@ -55,6 +56,7 @@ struct RoutePage {
     long_list: Option<String>,
     start: Option<StepFields>,
     next_runs: Option<String>,
+    deadlines: Option<RouteDeadlines>,
     then: Block,
     afterwards: StepFields,
     offers_work_area: bool,
@@ -237,6 +239,7 @@ pub(super) async fn show(editing: Editing, mut shown: Shown) -> Answer {
         long_list: long_list_in_words(&editing),
         start: draft.has_names().then(|| StepFields::new(draft, 0, &choices, &shown)),
         next_runs: next_runs(&editing),
+        deadlines: RouteDeadlines::of(&editing),
         then: Block::new(draft, draft.then(), &choices, &shown, frame.may_administer),
         afterwards: StepFields::new(draft, draft.then().end, &choices, &shown),
         offers_work_area: draft.has_files_at(draft.then().end) && (choices.has_work_areas || draft.has_work_area),
