@@ -4,7 +4,7 @@ use anyhow::{Context, Result};
 use flotilla_test_servers::sshd::Sshd;
 use serde_json::{Value, json};
 
-use super::shell;
+use super::{node_key, shell};
 use crate::common::Scene;
 
 fn outcomes(test: &Value) -> Result<String> {
@@ -78,5 +78,39 @@ async fn a_test_takes_samples_and_schedules_and_says_why_it_ends() -> Result<()>
     let test = scene.run("route test alice --schedule purge").await?;
     assert_eq!(test["removed"]["items"], json!([{"path": "old/b.txt", "size_bytes": 1}]));
     assert_eq!(scene.paths("alice").await?, ["old/b.txt"]);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_test_names_what_would_fail_at_the_site_or_on_the_node() -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let script =
+        "mkdir site; echo old > site/a.txt; echo new > a.txt; printf '#!/bin/sh\\ntouch ran' > run.sh; chmod +x run.sh";
+    shell(folder.path(), script).await?;
+    let keys = [node_key("COMMANDS_DIR", folder.path()), node_key("SITES_DIR", folder.path())].concat();
+    let (scene, path) = (Scene::automated(1, &keys).await?, folder.path().display());
+    scene.run(&format!("integration set site bank --server file://{path}/site")).await?;
+    scene.run("route set alice --name first --step checksum").await?;
+    let test = |steps: &str| format!("route test alice --sample {path}/a.txt {steps}");
+
+    let steps = "--step 'fetch site=bank deletes stable_for=0s' --step command=run.sh --step 'send site=bank' \
+                 --step on-failure --step 'send site={partner.site}'";
+    let passed = scene.run(&test(steps)).await?;
+    assert_eq!(outcomes(&passed)?, "logged-in not-run logged-in skipped skipped");
+    for remark in ["bank already has a.txt", "no value for {partner.site}", "takes the route first."] {
+        assert!(passed["remarks"].to_string().contains(remark), "{remark}: {passed}");
+    }
+    let replacing = scene.run(&test("--step 'send site=bank replaces'")).await?;
+    assert!(!replacing["remarks"].to_string().contains("already has"), "{replacing}");
+    for (step, reason) in [
+        ("command=gone.sh", "is missing on this node"),
+        ("command=a.txt", "make it executable"),
+        ("'fetch site=bank folder=gone'", "does not exist on the site"),
+    ] {
+        let failure = scene.refusal(&test(&format!("--step {step}"))).await?;
+        assert!(failure.contains(reason), "{failure}");
+    }
+    assert_eq!(shell(folder.path(), "cat site/*; ls").await?, b"old\na.txt\nrun.sh\nsite\n");
+    assert!(scene.paths("alice").await?.is_empty());
     Ok(())
 }

@@ -53,6 +53,10 @@ async fn a_file_cannot_be_downloaded_before_the_scanner_releases_it() -> Result<
     scene
         .run(&format!("integration set scanner av --server {} max_size=1kB pass_unscanned", clamav.clamd_url()))
         .await?;
+    let sample = tempfile::NamedTempFile::new()?;
+    std::fs::write(sample.path(), VIRUS)?;
+    let test = format!("route test bob --sample {} --step 'scan scanner=av'", sample.path().display());
+    assert!(scene.refusal(&test).await?.contains("a real run would put the file in the quarantine"));
     assert_eq!(scene.process("marked", vec![1; 2000]).await?, "");
     scene.shows("transfers list", "not scanned: marked").await?;
 

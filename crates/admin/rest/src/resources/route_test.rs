@@ -6,9 +6,7 @@ use actix_web::web;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flotilla_api::{RouteQuery, RouteTest, RouteTestRequest, StepChange, TestedFile, TestedStepOutcome};
-use flotilla_model::{
-    AccountName, Arrival, Command, EventKind, FilePath, KindPattern, Protocol, Rejection, Route, State, Step,
-};
+use flotilla_model::{AccountName, Arrival, Command, FilePath, KindPattern, Protocol, Rejection, Route, State, Step};
 use flotilla_routes::{TestInput, TestOrder};
 
 use super::routes::{check_against, check_order, kind_of};
@@ -60,7 +58,8 @@ pub async fn test_route(
     admin.change(&caller, record).await?;
     let Chosen { kind, route, is_shared, .. } = chosen;
     let result = admin.parts().route_tests.run(TestOrder { state, account, route, input }).await?;
-    let mut result = RouteTest { kind, is_shared, remarks, ..result };
+    let mut result = RouteTest { kind, is_shared, ..result };
+    result.remarks.extend(remarks);
     if let Some(when) = result.steps.first_mut().filter(|_| !meets_conditions) {
         (when.outcome, when.detail) = (TestedStepOutcome::NotRun, "the file does not meet the conditions".to_owned());
     }
@@ -205,9 +204,13 @@ impl Subject<'_> {
         let taken = state.matching_route(account, &arrival).filter(|(_, route)| !Arc::ptr_eq(route, &chosen.route));
         if !self.meets_conditions(&chosen.route) {
             remarks.push("This file would not take the route. The test ran the steps anyway.".to_owned());
-        } else if let Some((kind, _)) = taken.filter(|_| chosen.is_saved) {
-            let name = if kind == EventKind::FILE_RECEIVED { "without a name" } else { kind };
-            remarks.push(format!("This file would take the route {name}, which comes first."));
+        } else if let Some((kind, _)) = taken.filter(|(kind, _)| chosen.is_saved || *kind != chosen.kind) {
+            let name = kind.strip_prefix(KindPattern::NAMED_ROUTE).unwrap_or("without a name");
+            remarks.push(if chosen.is_saved {
+                format!("This file would take the route {name}, which comes first.")
+            } else {
+                format!("Among the saved routes, this file takes the route {name}.")
+            });
         }
         if let TestInput::Sample { path, .. } = self.input {
             let replaced =

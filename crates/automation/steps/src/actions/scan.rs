@@ -38,7 +38,11 @@ impl StepRun<'_> {
         }
         let bytes_max = (REASONS_BYTES_MAX / refused.len().max(1)).min(REASON_BYTES_MAX);
         refused.iter_mut().for_each(|(_, reason)| reason.truncate(reason.floor_char_boundary(bytes_max)));
-        let failure = refused.first().map(|(_, reason)| format!("{reason}; the file is in the quarantine"));
+        let fate = match self.steps.test_store {
+            Some(_) => "a real run would put the file in the quarantine",
+            None => "the file is in the quarantine",
+        };
+        let failure = refused.first().map(|(_, reason)| format!("{reason}; {fate}"));
         self.change(RunChange::Scanned { refused }).await?;
         match failure {
             Some(message) => Err(StepFailure::permanent(message)),

@@ -1,8 +1,9 @@
 //! Decides what a test on a copy does with each kind of step. The matches have no catch-all arm, so a new step needs a decision here.
 
-use flotilla_api::{Action, SendStep, TestedFile, TestedFiles, TestedStepOutcome};
-use flotilla_model::Step;
+use flotilla_api::{Action, FetchStep, SendStep, TestedFile, TestedFiles, TestedStepOutcome};
+use flotilla_model::{FilePath, Step};
 use flotilla_routes::{Naming, action_of};
+use flotilla_sites::{Session, SiteError};
 
 use super::send::check_distinct;
 use super::{StepFailure, StepRun, listed};
@@ -14,11 +15,13 @@ pub(crate) struct Tested {
     pub(crate) detail: String,
     /// The files that a `send` step would deliver.
     pub(crate) at_site: Option<TestedFiles>,
+    /// A reason why a real run could end differently.
+    pub(crate) remark: Option<String>,
 }
 
 impl Tested {
     pub(crate) fn new(outcome: TestedStepOutcome, detail: String) -> Self {
-        Self { outcome, detail, at_site: None }
+        Self { outcome, detail, at_site: None, remark: None }
     }
 }
 
@@ -73,10 +76,7 @@ impl StepRun<'_> {
             }
             Action::Schedule(_) => Ok(not_run("start at the scheduled time; the test starts now".to_owned())),
             Action::Send(send) => self.test_send(&action, send).await,
-            Action::Fetch(fetch) => {
-                let detail = self.log_in(&fetch.site).await? + "; nothing was fetched";
-                Ok(Tested::new(TestedStepOutcome::LoggedIn, detail))
-            }
+            Action::Fetch(fetch) => self.test_fetch(fetch).await,
             Action::Notify(notify) => {
                 self.steps.services.mailer(&notify.mail).map_err(StepFailure::permanent)?;
                 notify
@@ -104,25 +104,58 @@ impl StepRun<'_> {
         let paths = self.paths(action).await?;
         check_distinct(&paths)?;
         let names = listed(paths.iter());
-        let login = self.log_in(&step.site).await?;
+        let (session, login) = self.log_in(&step.site).await?;
+        let remark = if step.replaces { None } else { self.taken_names(&step.site, &session, &paths).await? };
         let at_site = self.files.iter().zip(&paths).map(|(one, path)| TestedFile {
             account: None,
             path: path.to_string(),
             size_bytes: one.file.length,
         });
         let detail = format!("{login}; a real run would deliver {names}");
-        Ok(Tested { outcome: TestedStepOutcome::LoggedIn, detail, at_site: Some(at_site.collect()) })
+        Ok(Tested { outcome: TestedStepOutcome::LoggedIn, detail, at_site: Some(at_site.collect()), remark })
+    }
+
+    /// A taken name does not fail the test, because the file under test has often been delivered before.
+    async fn taken_names(
+        &self,
+        site: &str,
+        session: &Session,
+        paths: &[FilePath],
+    ) -> Result<Option<String>, StepFailure> {
+        let mut taken = Vec::new();
+        for path in paths.iter().take(TestedFiles::ITEMS_MAX).map(ToString::to_string) {
+            match Box::pin(session.stat(&path)).await {
+                Ok(Some(_)) => taken.push(path),
+                // A real run also goes on if the server withholds the answer.
+                Ok(None) | Err(SiteError::Refused(_)) => {}
+                Err(error) => return self.answer_of(site, Err(error)).await,
+            }
+        }
+        let names = listed(taken.iter());
+        Ok((!taken.is_empty()).then(|| {
+            format!("The site {site} already has {names}. A real run fails if a name is taken, unless the step replaces files.")
+        }))
+    }
+
+    async fn test_fetch(&self, step: &FetchStep) -> Result<Tested, StepFailure> {
+        let folder =
+            self.values().folder(step.folder.as_deref().unwrap_or_default(), 0).map_err(StepFailure::permanent)?;
+        let session = self.connect(&step.site).await?;
+        self.answer_of(&step.site, Box::pin(session.listing(&folder, false)).await).await?;
+        let detail = format!("logged in to {} and listed the folder; nothing was fetched", step.site);
+        Ok(Tested::new(TestedStepOutcome::LoggedIn, detail))
     }
 
     /// The login counts like that of a real run, so that repeated tests cannot make the partner lock the account.
-    async fn log_in(&self, site: &str) -> Result<String, StepFailure> {
+    async fn log_in(&self, site: &str) -> Result<(Session, String), StepFailure> {
         let session = self.connect(site).await?;
         // Over HTTP, only a request shows whether the login works.
-        match Box::pin(session.probe()).await {
+        let report = match Box::pin(session.probe()).await {
             Err(error) if !error.concerns_site() => {
-                Ok(format!("logged in to {site}, but its folder could not be checked: {error}"))
+                format!("logged in to {site}, but its folder could not be checked: {error}")
             }
-            answer => self.answer_of(site, answer).await.map(|()| format!("logged in to {site}")),
-        }
+            answer => self.answer_of(site, answer).await.map(|()| format!("logged in to {site}"))?,
+        };
+        Ok((session, report))
     }
 }

@@ -9,6 +9,7 @@ mod process;
 mod tail;
 
 use std::io::ErrorKind;
+use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -67,6 +68,14 @@ impl Steps {
             progress.leaked(format!("{} left {} processes running; they were killed", order.program, run.leaked));
         }
         judge(&run, order)
+    }
+
+    /// Fails as a run would if the program is missing or not executable. Starts nothing.
+    pub(crate) fn check_program(&self, name: &str) -> Result<(), StepFailure> {
+        let (_, program) = self.program(name)?;
+        let found = std::fs::metadata(&program).map_err(|error| not_started(&error, &program))?;
+        let is_executable = found.is_file() && found.permissions().mode() & 0o111 != 0;
+        if is_executable { Ok(()) } else { Err(not_started(&ErrorKind::PermissionDenied.into(), &program)) }
     }
 
     /// Returns the commands folder and the program's path.

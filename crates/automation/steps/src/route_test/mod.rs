@@ -66,7 +66,10 @@ impl RouteTests {
     /// Dropping the future ends the test. The result's `kind` and `is_shared` are left to the caller.
     pub async fn run(&self, order: TestOrder) -> Result<RouteTest, TestError> {
         let slot = Arc::clone(&self.slots).try_acquire_owned().map_err(|_| TestError::Busy)?;
-        let store = TestStore::open(&self.steps.scratch_dir, BYTES_MAX, slot).map_err(failed)?;
+        // The store also holds the sample, which is not a result.
+        let sample_bytes =
+            if let TestInput::Sample { contents, .. } = &order.input { contents.len() as u64 } else { 0 };
+        let store = TestStore::open(&self.steps.scratch_dir, BYTES_MAX + sample_bytes, slot).map_err(failed)?;
         let mut task = JoinSet::new();
         task.spawn_on(test(Arc::clone(&self.steps), Arc::new(store), order), &self.runtime);
         task.join_next().await.ok_or_else(|| failed("it was not started"))?.map_err(failed)?
@@ -103,7 +106,7 @@ async fn test(real: Arc<Steps>, store: Arc<TestStore>, order: TestOrder) -> Resu
         services: Arc::clone(&real.services),
         test_store: Some(Arc::clone(&store)),
     };
-    TestRun::new(&steps, &log, &store, work).finish().await
+    TestRun::new(&steps, &real, &log, &store, work).finish().await
 }
 
 async fn stored_sample(store: &Arc<TestStore>, path: FilePath, contents: Vec<u8>) -> Result<FileSubject, TestError> {

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use flotilla_actors::ports::{Progress, ReplicatedLog};
 use flotilla_api::{RouteTest, RouteTestOutcome, RouteTestRequest, TestedFiles, TestedStep, TestedStepOutcome};
 use flotilla_model::{BlobId, State, Step, WorkItem, WorkerId};
+use flotilla_routes::{action_of, checked_for_partner, may_use_partner};
 use tokio::time::{Instant, timeout_at};
 
 use super::private_log::PrivateLog;
@@ -19,6 +20,8 @@ type Setback = (TestedStepOutcome, String);
 
 pub(super) struct TestRun<'a> {
     steps: &'a Steps,
+    /// The node's own steps. Only they know the folder of programs, so that a test cannot start one.
+    real: &'a Steps,
     log: &'a PrivateLog,
     store: &'a TestStore,
     work: WorkItem,
@@ -39,7 +42,13 @@ fn stopped(reason: String) -> Setback {
 }
 
 impl<'a> TestRun<'a> {
-    pub(super) fn new(steps: &'a Steps, log: &'a PrivateLog, store: &'a TestStore, work: WorkItem) -> Self {
+    pub(super) fn new(
+        steps: &'a Steps,
+        real: &'a Steps,
+        log: &'a PrivateLog,
+        store: &'a TestStore,
+        work: WorkItem,
+    ) -> Self {
         let (account, file) = (&work.event.account, work.event.file());
         let result = RouteTest {
             account: account.to_string(),
@@ -51,6 +60,7 @@ impl<'a> TestRun<'a> {
         let deadline = Instant::now() + RouteTestRequest::DEADLINE;
         Self {
             steps,
+            real,
             log,
             store,
             work,
@@ -68,11 +78,15 @@ impl<'a> TestRun<'a> {
         let route = Arc::clone(&self.work.event.route);
         for (step, index) in route.steps.iter().zip(0..) {
             let (outcome, detail, files) = match self.advance(step, index).await {
-                Ok(Tested { outcome, detail, at_site }) => (outcome, detail, at_site.unwrap_or_else(|| self.files())),
+                Ok(Tested { outcome, detail, at_site, remark }) => {
+                    self.result.remarks.extend(remark);
+                    (outcome, detail, at_site.unwrap_or_else(|| self.files()))
+                }
                 Err((outcome, reason)) => (outcome, reason, TestedFiles::default()),
             };
             self.result.steps.push(TestedStep { step: index, kind: step.kind().to_owned(), outcome, detail, files });
         }
+        self.check_skipped_failure_steps(&route.steps);
         let Self { log, work, before, blobs, is_complete, mut result, .. } = self;
         if is_complete {
             let remains = Remains { before, after: log.view().state, event: work.event, targets: log.targets(), blobs };
@@ -82,6 +96,20 @@ impl<'a> TestRun<'a> {
             result.outcome = RouteTestOutcome::Incomplete;
         }
         Ok(result)
+    }
+
+    /// Otherwise a missing value would show only on the day on which the alarm is needed.
+    fn check_skipped_failure_steps(&mut self, steps: &[Step]) {
+        for (step, tested) in steps.iter().zip(&self.result.steps).skip_while(|(step, _)| **step != Step::OnFailure) {
+            if tested.outcome == TestedStepOutcome::Skipped
+                && may_use_partner(step)
+                && let Some(action) = action_of(step)
+                && let Err(error) = checked_for_partner(&self.before, &self.work.event.account, &action)
+            {
+                let remark = format!("After a failure, the step {} would fail too: {}.", step.kind(), error.message);
+                self.result.remarks.push(remark);
+            }
+        }
     }
 
     /// The files that the next step gets.
@@ -134,6 +162,9 @@ impl<'a> TestRun<'a> {
             return Err(stopped(format!(
                 "the files have {bytes} bytes, but a test reads at most {BYTES_MAX}: test with a smaller file"
             )));
+        }
+        if let Step::Command { program, .. } = step {
+            self.real.check_program(program).map_err(|failure| self.setback(failure))?;
         }
         let (progress, watch) = (Progress::unwatched(), self.steps.watch.run(&self.work, WorkerId(0)));
         let (run, seen) = (StepRun::new(self.steps, &self.work, index, &progress), watch.step(index, step.kind()));
