@@ -66,6 +66,25 @@ async fn add_suppliers(scene: &Scene, sshd: &Sshd, smtp: &SmtpServer) -> Result<
     Ok(())
 }
 
+/// A sample that is too large is refused at once. A good one stays chosen for the next test.
+async fn test_with_sample(browser: &Browser, encrypted: &[u8]) -> Result<()> {
+    let folder = tempfile::tempdir()?;
+    let (large, sample) = (folder.path().join("large"), folder.path().join("sample.zip.pgp"));
+    std::fs::write(&large, vec![0; 300_000])?;
+    std::fs::write(&sample, encrypted)?;
+    browser.choose_file("#field-file", &large).await?;
+    browser.reads("#error-file", "300000 bytes").await?;
+    browser.choose_file("#field-file", &sample).await?;
+    browser.fill("[name=subject]", "").await?;
+    for partner in ["supplier-01", "supplier-02"] {
+        browser.fill("[name=partner]", partner).await?;
+        browser.click("button[value=test]").await?;
+        browser.reads("[aria-labelledby=tested]", &format!("for {partner}, with the sample as sample.zip.pgp")).await?;
+        browser.reads("#tested", "The test passed").await?;
+    }
+    Ok(())
+}
+
 #[tokio::test]
 async fn a_route_for_30_partners_takes_at_most_15_clicks() -> Result<()> {
     let (scene, sshd, smtp) =
@@ -82,7 +101,7 @@ async fn a_route_for_30_partners_takes_at_most_15_clicks() -> Result<()> {
     look_everywhere(&browser, "route-template").await?;
     mouse.click(".head button[value=review]").await?;
     browser.reads("#review", "If a step fails").await?;
-    browser.reads("#review", "runs will fail for 1 partner: supplier-07").await?;
+    browser.reads("#review", "cannot run for 1 partner: supplier-07").await?;
     browser.reads("button[value=set]", "Save for 30 partners").await?;
     look_everywhere(&browser, "route-review").await?;
     mouse.click("button[value=set]").await?;
@@ -98,9 +117,10 @@ async fn a_route_for_30_partners_takes_at_most_15_clicks() -> Result<()> {
     browser.reads("[aria-labelledby=tested]", "_orders.csv").await?;
     browser.run("window.scrollTo(0, 0)").await?;
     look_everywhere(&browser, "route-tested").await?;
+    let (_, encrypted) = scene.get(0, "supplier-00", "x.zip.pgp").await?;
+    test_with_sample(&browser, &encrypted).await?;
     ensure!(std::fs::read_dir(&sshd.root)?.count() == 0, "the test has delivered a file");
 
-    let (_, encrypted) = scene.get(0, "supplier-00", "x.zip.pgp").await?;
     let ended = scene.ended(0, scene.upload(0, "supplier-29", "batch.zip.pgp", encrypted).await?).await?;
     assert_eq!(ended.failure, None);
     let delivered = std::fs::read_dir(&sshd.root)?.collect::<Result<Vec<_>, _>>()?;

@@ -119,7 +119,7 @@ let shown = window.location.pathname + window.location.search;
 window.addEventListener("popstate", () => { if (window.location.pathname + window.location.search !== shown) window.location.reload(); });
 
 async function send(form, button) {
-  const isUpload = form.enctype === "multipart/form-data";
+  const isUpload = (button?.getAttribute("formenctype") ?? form.enctype) === "multipart/form-data";
   const fields = new FormData(form, button);
   const target = new URL(button?.getAttribute("formaction") ?? form.getAttribute("action") ?? window.location.href, window.location.href);
   if (button) button.disabled = true;

@@ -3,12 +3,14 @@
 
 // The pause in typing after which the sentences are brought up to date.
 const FOLLOW_MS = 400;
-const TEST_FIELDS = ["partner", "subject", "size"];
+const TEST_FIELDS = ["partner", "subject", "file", "size"];
 // The key under which this tab keeps the draft that the page shows.
 let draftKey = null;
+// The chosen sample. Each answer of the server brings an empty file field.
+let sample = null;
 
 function keepDraft(form) {
-  const fields = [...new FormData(form)].filter(([name]) => name !== "csrf");
+  const fields = [...new FormData(form)].filter(([name]) => name !== "csrf" && name !== "file");
   const kinds = new Map(fields);
   const isSecret = ([name, value]) => value !== "" && name.startsWith("key.") && kinds.get(`kind${name.slice(3)}`) === "webhook";
   try {
@@ -68,7 +70,30 @@ function insertPlaceholder(event) {
   input.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
+function prepareSample(input) {
+  const remove = Object.assign(element("button", input.parentNode, "Remove the sample", "quiet"), { type: "button" });
+  const choose = (file) => {
+    const transfer = new DataTransfer();
+    if (file) transfer.items.add(file);
+    [sample, input.files, remove.hidden] = [file, transfer.files, !file];
+  };
+  remove.addEventListener("click", () => {
+    choose(null);
+    input.focus();
+  });
+  input.addEventListener("change", () => {
+    const [file, bytesMax] = [input.files[0], Number(input.dataset.bytesMax)];
+    const isTooLarge = file?.size > bytesMax;
+    forgive(input.parentNode);
+    if (isTooLarge) complain(input.form, input.name, `The sample has ${file.size} bytes, but the limit is ${bytesMax}. Use a smaller sample, or a file of the partner.`);
+    choose(isTooLarge ? null : file);
+  });
+  choose(sample);
+}
+
 function prepareEditor(root) {
+  if (!root.querySelector("[data-draft]")) sample = null;
+  root.querySelectorAll("#trial [type=file]").forEach(prepareSample);
   const form = root.querySelector("[data-draft]:not([data-read-only])");
   // A page that takes the editor's place without a load means that the route was saved or removed.
   if (!form) {

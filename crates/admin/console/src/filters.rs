@@ -118,7 +118,7 @@ pub(super) fn without_codes(text: &str, _: &dyn Values) -> askama::Result<String
 
 /// Messages that begin with one of these words get a capital letter. Any other word may be a name, whose spelling must not change.
 const OPENING_WORDS: &str =
-    "a an the this there that these no not only at enter choose give name use write specify finish another";
+    "a an the this there that these no not only at enter choose give name use write specify finish another expect";
 
 /// The CSS classes of an error message.
 #[askama::filter_fn]

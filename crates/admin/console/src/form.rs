@@ -144,7 +144,7 @@ pub(super) fn filled(text: &str) -> Option<String> {
 }
 
 /// The name of a form's only file field.
-const FILE_FIELD: &str = "file";
+pub(super) const FILE_FIELD: &str = "file";
 
 /// The fields and the file of a form whose CSRF token has been verified.
 pub(super) struct Upload<T> {
@@ -168,7 +168,8 @@ impl<T: DeserializeOwned + 'static> FromRequest for Upload<T> {
     }
 }
 
-/// Splits a multipart body into the text fields, encoded as for a plain form, and the file.
+/// Splits a multipart body into the text fields, encoded as for a plain form, and the file. As in a plain form, the file field holds the
+/// file's name.
 async fn parts_of(content_type: &str, body: Bytes) -> Result<(String, Bytes), ApiError> {
     let boundary = parse_boundary(content_type).map_err(|error| invalid(&error))?;
     let whole = futures::stream::once(async move { Ok::<_, Infallible>(body) });
@@ -176,11 +177,13 @@ async fn parts_of(content_type: &str, body: Bytes) -> Result<(String, Bytes), Ap
     let (mut fields, mut file) = (String::new(), Bytes::new());
     while let Some(part) = parts.next_field().await.map_err(|error| invalid(&error))? {
         let name = part.name().unwrap_or_default().to_owned();
-        if name == FILE_FIELD {
+        let text = if name == FILE_FIELD {
+            let file_name = part.file_name().unwrap_or_default().to_owned();
             file = part.bytes().await.map_err(|error| invalid(&error))?;
-            continue;
-        }
-        let text = part.text().await.map_err(|error| invalid(&error))?;
+            file_name
+        } else {
+            part.text().await.map_err(|error| invalid(&error))?
+        };
         let [name, text] = [&name, &text].map(|text| utf8_percent_encode(text, NON_ALPHANUMERIC));
         fields += &format!("{name}={text}&");
     }
@@ -247,7 +250,7 @@ mod tests {
             --x\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a.p12\"\r\n\
             Content-Type: application/octet-stream\r\n\r\n0\r\n--y\r\n--x--\r\n";
         let (fields, file) = parts_of("multipart/form-data; boundary=x", Bytes::from(body)).await.unwrap();
-        assert_eq!((fields.as_str(), &file[..]), ("alias=a%26b%3D%C3%BC&", &b"0\r\n--y"[..]));
+        assert_eq!((fields.as_str(), &file[..]), ("alias=a%26b%3D%C3%BC&file=a%2Ep12&", &b"0\r\n--y"[..]));
     }
 
     #[tokio::test]

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `forms`, `long_lists` | forms and lists of all pages |
 //! | `deadlines` | missing files in the health field, and last results |
-//! | `expectations`, `retention`, `route_context`, `route_editor`, `sites` | the pages of one subject |
+//! | `expectations`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod deadlines;
@@ -14,6 +14,7 @@ mod long_lists;
 mod retention;
 mod route_context;
 mod route_editor;
+mod route_settings;
 mod sites;
 
 use flotilla_test_admin_server::{browser, harness, queue, scenes};

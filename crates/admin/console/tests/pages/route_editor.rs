@@ -22,7 +22,7 @@ fn unescaped(text: &str) -> String {
 }
 
 /// The fields that a browser submits for the draft on the page.
-fn fields_of(page: &str) -> Vec<(String, String)> {
+pub(crate) fn fields_of(page: &str) -> Vec<(String, String)> {
     let form = page.split_once(" data-draft").unwrap_or_else(|| panic!("no draft: {page}")).1;
     let (mut fields, mut list) = (Vec::new(), None);
     for element in form.split("</form>").next().unwrap().split('<').skip(1) {
@@ -56,7 +56,7 @@ pub(crate) async fn press(console: &Console, page: &str, button: &str, typed: &[
 }
 
 /// Reviews and saves the draft, and returns the review.
-async fn save(console: &Console, page: &str, typed: &[(&str, &str)]) -> String {
+pub(crate) async fn save(console: &Console, page: &str, typed: &[(&str, &str)]) -> String {
     let (status, review) = press(console, page, "review", typed).await;
     assert_eq!(
         status,
@@ -73,7 +73,7 @@ pub(crate) async fn put(harness: &Harness, kind: &str, route: Value) {
     harness.local().put_route("ann", Some(kind), &route, None).await.unwrap();
 }
 
-fn stored(harness: &Harness, account: Option<&str>, kind: &str) -> RouteVersion {
+pub(crate) fn stored(harness: &Harness, account: Option<&str>, kind: &str) -> RouteVersion {
     let account = account.map(|name| AccountName::parse(name).unwrap());
     harness.log.state().route_in_use(account.as_ref(), &KindPattern::parse(kind).unwrap()).unwrap()
 }
@@ -83,46 +83,6 @@ pub(crate) async fn start() -> (Harness, Console) {
     add_account(&harness.log, "ann");
     let console = Console::of(&harness, "root").await;
     (harness, console)
-}
-
-#[actix_web::test]
-async fn opening_and_saving_a_route_loses_no_setting() {
-    let (harness, root) = start().await;
-    let of_files = json!([
-        {"type": "when", "names": ["a,b*", "*.pgp"], "days": ["fri-mon"], "hours": "08:00-17:30", "time_zone": "CET", "min_size": "1kB"},
-        {"type": "decrypt", "keys": ["{partner.old}", "{partner.new}"], "signed_by": ["{partner.key}"], "unix_line_ends": true},
-        {"type": "decompress", "code_page": 850, "max_files": 7},
-        {"type": "convert", "from": "IBM037", "line_endings": "crlf"},
-        {"type": "compress", "format": "zip", "name": "{stem} <&>.zip"},
-        {"type": "command", "program": "a.sh", "arguments": ["", "two\nlines", "\"quoted\" & <plain>"], "timeout_ms": 5},
-        {"type": "webhook", "url": "https://a.example/", "key": "first"},
-        {"type": "webhook", "url": "https://a.example/", "key": "second", "idempotent": true},
-        {"type": "send", "site": "{partner.site}", "replaces": true},
-        {"type": "afterwards", "original": "keep", "folder": "done", "for": "30d"},
-        {"type": "on-failure"},
-        {"type": "notify", "mail": "{partner.relay}", "to": ["a@example.org", "{partner.contact}"], "body": "\n{reason}\r\n "},
-    ]);
-    let at =
-        |cron: &str| json!([{"type": "schedule", "cron": cron, "missed": "once"}, {"type": "log", "message": " a "}]);
-    for (kind, steps) in [
-        ("file.received", of_files),
-        ("file.received.empty", json!([{"type": "when"}, {"type": "checksum"}])),
-        ("file.received.plain", json!([{"type": "publish", "account": "ann", "folder": "in"}])),
-        ("file.scheduled.weekly", at("00 06 * * MON-FRI")),
-        ("file.scheduled.monthly", at("30 6 L * *")),
-        ("order.*", json!([{"type": "log", "message": "a"}])),
-    ] {
-        put(&harness, kind, json!({"steps": steps, "lane": "fast", "priority": 0})).await;
-        let before = stored(&harness, Some("ann"), kind).route;
-        let page = root.read(&format!("{EDITOR}?account=ann&kind={kind}")).await;
-        assert!(!page.contains(" data-changed") && !page.contains("\"second\""), "{kind}");
-        let (_, again) = press(&root, &page, "stay", &[]).await;
-        save(&root, &again, &[("priority", "1")]).await;
-        let after = stored(&harness, Some("ann"), kind).route;
-        assert_eq!((&after.steps, &after.lane), (&before.steps, &before.lane), "{kind}");
-        assert_ne!(after.priority, before.priority);
-    }
-    harness.stop().await;
 }
 
 #[actix_web::test]
@@ -208,5 +168,68 @@ async fn the_pages_stay_small_with_10_000_listed_partners() {
     assert!(page.len() < 128 * 1024 && review.len() < 32 * 1024, "{} and {} bytes", page.len(), review.len());
     assert!(review.contains("runs will fail for 9,999 partners: ann, partner-0000, partner-0003,"), "{review}");
     assert_eq!(stored(&harness, None, "file.received.all").accounts.len(), 9_999);
+    harness.stop().await;
+}
+
+/// Presses a button of the test panel with a sample, and returns the page.
+async fn press_with_sample(console: &Console, page: &str, button: &str, (subject, contents): (&str, &str)) -> String {
+    let shown = fields_of(page);
+    let kept = shown.iter().map(|(name, text)| (name.as_str(), text.as_str())).filter(|(name, _)| *name != "subject");
+    let added = [("subject", subject), ("file\"; filename=\"a b.csv", contents), ("do", button)];
+    console.upload(EDITOR, &kept.chain(added).collect::<Vec<_>>()).await.text().await.unwrap()
+}
+
+fn last_test(harness: &Harness) -> String {
+    let state = harness.log.state();
+    let row = state.audit.last().unwrap().1;
+    assert_eq!(row.operation.as_str(), "route.test");
+    format!("{row:?}")
+}
+
+#[actix_web::test]
+async fn the_test_panel_takes_a_sample() {
+    let (harness, root) = start().await;
+    put(&harness, "file.received", json!({"steps": [{"type": "when", "folder": "out"}, {"type": "checksum"}]})).await;
+    let (page, largest) = (root.read(&format!("{EDITOR}?account=ann")).await, "x".repeat(128 << 10));
+    for (sample, expected) in [
+        (("", largest.as_str()), "unsaved steps (when, checksum) with a sample of 131072 bytes as out/a b.csv"),
+        (("in/b.csv", ""), "with a sample of 0 bytes as in/b.csv"),
+    ] {
+        let tested = press_with_sample(&root, &page, "test", sample).await;
+        assert!(tested.contains("id=\"tested\"") && !tested.contains(" data-changed"), "{tested}");
+        assert!(last_test(&harness).contains(expected), "{}", last_test(&harness));
+    }
+    let refused = press_with_sample(&root, &page, "test", ("", &format!("{largest}x"))).await;
+    assert!(refused.contains("the sample has 131073 bytes") && refused.contains(" data-draft"), "{refused}");
+    assert!(press_with_sample(&root, &page, "try", ("", "abc")).await.contains("for out/a b.csv, 3"));
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn an_operator_tests_only_the_saved_steps_and_an_auditor_none() {
+    let (harness, _) = start().await;
+    put(&harness, "file.received", json!({"steps": [{"type": "checksum"}]})).await;
+    for (name, may_test) in [("auditor", false), ("operator", true)] {
+        let console = Console::of(&harness, name).await;
+        let page = console.read(&format!("{EDITOR}?account=ann")).await;
+        assert_eq!(page.contains("value=\"test\""), may_test, "{name}");
+        let tested = press_with_sample(&console, &page, "test", ("", "abc")).await;
+        assert_eq!(tested.contains("id=\"tested\""), may_test, "{name}");
+    }
+    assert!(last_test(&harness).contains("file.received with a sample of 3 bytes"), "{}", last_test(&harness));
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn the_draft_of_a_removed_route_can_be_saved_as_a_new_route() {
+    let (harness, root) = start().await;
+    put(&harness, "file.received", json!({"steps": [{"type": "log", "message": "first"}]})).await;
+    let page = root.read(&format!("{EDITOR}?account=ann")).await;
+    press(&root, &page, "remove", &[]).await;
+    let (_, refused) = press(&root, &page, "review", &[("message.1", "mine")]).await;
+    assert!(refused.contains("has removed this route") && !refused.contains("reload the page"), "{refused}");
+    let (_, review) = press(&root, &refused, "replace 0", &[]).await;
+    press(&root, &review, "set", &[]).await;
+    assert_eq!(stored(&harness, Some("ann"), "file.received").route.steps, [Step::Log { message: "mine".into() }]);
     harness.stop().await;
 }

@@ -165,7 +165,8 @@ impl Editing {
         let (draft, state, mut errors) = (&self.draft, self.visitor.admin.view().state, Vec::new());
         let guard = self.visitor.administer().map_err(|error| vec![error])?;
         if self.has_conflict() {
-            let detail = "Somebody else has changed this in the meantime, so your draft was not saved";
+            let deed = if self.in_use.is_some() { "changed" } else { "removed" };
+            let detail = format!("Somebody else has {deed} this {} in the meantime", draft.noun());
             errors.push(ApiError::new(Code::VersionConflict, detail));
         } else if draft.version == 0 && self.in_use.is_some() {
             let taken = ApiError::new(Code::NameTaken, format!("this {} already exists", draft.noun()));

@@ -1,6 +1,7 @@
 //! The editor's requests. Each button submits the whole draft and gets an updated page back, so the editor needs no script.
 
-use actix_web::web;
+use actix_web::http::header::CONTENT_TYPE;
+use actix_web::{guard, web};
 use flotilla_api::RouteQuery;
 use flotilla_model::EventKind;
 use serde::Deserialize;
@@ -14,13 +15,17 @@ use super::trial::Trial;
 use super::view::{Shown, show};
 use super::{menu, review};
 use crate::error::ApiError;
-use crate::form::filled;
+use crate::form::{Upload, filled};
 use crate::resources::{route_drafts, routes, shared_routes};
 use crate::server::IfMatch;
 use crate::{Answer, Form, Visitor, see_other};
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
-    config.service(web::resource("/routes/edit").get(open).post(act));
+    let has_file = guard::fn_guard(|request| {
+        request.head().headers().get(CONTENT_TYPE).is_some_and(|value| value.as_bytes().starts_with(b"multipart/"))
+    });
+    let with_sample = web::post().guard(has_file).to(submit_with_sample);
+    config.service(web::resource("/routes/edit").get(open).route(with_sample).post(submit));
 }
 
 #[derive(Default, Deserialize)]
@@ -89,12 +94,22 @@ fn choose_free_name(editing: &mut Editing, stem: &str) -> Result<(), ApiError> {
     Ok(())
 }
 
-async fn act(Form { visitor, fields }: Form<Vec<(String, String)>>) -> Answer {
+async fn submit(Form { visitor, fields }: Form<Vec<(String, String)>>) -> Answer {
+    let trial = Trial::of_fields(&fields);
+    act(visitor, fields, trial).await
+}
+
+async fn submit_with_sample(Upload { visitor, fields, file }: Upload<Vec<(String, String)>>) -> Answer {
+    let trial = Trial::with_sample(&fields, file);
+    act(visitor, fields, trial).await
+}
+
+async fn act(visitor: Visitor, fields: Vec<(String, String)>, trial: Trial) -> Answer {
     let mut editing = Editing::new(visitor, Draft::of_fields(&fields))?;
     // Use the last value; the first is only the default for the Enter key.
     let last = |name: &str| fields.iter().rev().find(|(field, _)| field == name).map(|(_, value)| value.as_str());
     let (deed, confirmed) = (last("do").unwrap_or_default(), last("deletes"));
-    let mut shown = Shown { trial: Trial::of_fields(&fields), ..Shown::default() };
+    let mut shown = Shown { trial, ..Shown::default() };
     if let Some(version) = deed.strip_prefix("replace ").and_then(|version| version.parse::<u64>().ok()) {
         editing.draft.version = version;
     }

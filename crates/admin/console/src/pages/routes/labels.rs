@@ -86,6 +86,22 @@ pub(super) fn choices_in_words(name: &str) -> &'static [(&'static str, &'static 
     }
 }
 
+/// Quotation marks show where an argument with spaces ends. The form has already quoted empty arguments and control characters.
+fn argument_in_words(line: &str) -> String {
+    if line.contains(' ') && !line.starts_with('"') { format!("\"{line}\"") } else { line.to_owned() }
+}
+
+/// Replaces the flags and the kinds of events in a message that was written for the command line.
+pub(super) fn in_console_words(text: &str) -> String {
+    let mut parts = text.split(": set it with --");
+    let first = parts.next().unwrap_or_default().to_owned();
+    let without_flags = parts.fold(first, |text, part| {
+        let rest = part.find([';', '.']).map_or("", |end| &part[end..]);
+        format!("{text}: set it on the account’s page{rest}")
+    });
+    without_flags.replace("route file.received.", "route ").replace("route file.received ", "route without a name ")
+}
+
 pub(super) fn value_in_words(name: &str, value: &str) -> String {
     let one = |value: &str| match value.trim() {
         PARTNERS_SITE => "the partner’s site".to_owned(),
@@ -95,9 +111,10 @@ pub(super) fn value_in_words(name: &str, value: &str) -> String {
     };
     match name {
         "days" => Weekdays::parse(value).map_or_else(|| value.to_owned(), Weekdays::in_words),
-        "to" | "keys" | "signed_by" | "names" | "metadata" | "arguments" => {
+        "to" | "keys" | "signed_by" | "names" | "metadata" => {
             value.split([',', '\n']).map(one).collect::<Vec<_>>().join(", ")
         }
+        "arguments" => value.lines().map(argument_in_words).collect::<Vec<_>>().join(" "),
         "timeout_ms" => crate::filters::shown(value, "ms"),
         "ca_pem" => format!("{} bytes", value.len()),
         _ => one(value),
@@ -116,4 +133,23 @@ pub(super) fn first_few<T: AsRef<str>>(names: &[T]) -> String {
 
 pub(super) fn partners(count: usize) -> String {
     if count == 1 { "1 partner".to_owned() } else { format!("{} partners", crate::filters::grouped(count as u64)) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn messages_lose_the_syntax_of_the_command_line() {
+        for (message, shown) in [
+            (
+                "no value for {partner.a}: set it with --variable a=VALUE; and no value for {partner.site}: set it with --site.",
+                "no value for {partner.a}: set it on the account’s page; and no value for {partner.site}: set it on the account’s page.",
+            ),
+            ("its own route file.received.orders comes first", "its own route orders comes first"),
+            ("its own route file.received comes first", "its own route without a name comes first"),
+        ] {
+            assert_eq!(in_console_words(message), shown);
+        }
+    }
 }

@@ -9,8 +9,8 @@ use flotilla_api::{Deletions, PartnerProblem, RouteVersionView};
 use super::difference::Difference;
 use super::editing::Editing;
 use super::editor::list_of;
-use super::labels::{first_few, partners};
-use super::step::AFTERWARDS;
+use super::labels::{first_few, in_console_words, partners};
+use super::step::{AFTERWARDS, ON_FAILURE};
 use super::view::frame_of;
 use crate::error::ApiError;
 use crate::resources::route_drafts::{CheckedRoute, RouteEffects};
@@ -50,17 +50,14 @@ fn finding(tone: &'static str, text: impl Into<String>) -> Finding {
     Finding { tone, text: text.into(), problems: Vec::new() }
 }
 
-/// Replaces the advice for the command line, which names a flag.
-fn without_flag(PartnerProblem { account, problem }: &PartnerProblem) -> PartnerProblem {
-    let reworded =
-        problem.split_once(": set it with --").map(|(fact, _)| format!("{fact}: set it on the account’s page"));
-    PartnerProblem { account: account.clone(), problem: reworded.unwrap_or_else(|| problem.clone()) }
+fn reworded(PartnerProblem { account, problem }: &PartnerProblem) -> PartnerProblem {
+    PartnerProblem { account: account.clone(), problem: in_console_words(problem) }
 }
 
 fn about_partners(problems: &[PartnerProblem], beginning: &str) -> Option<Finding> {
     let names: Vec<_> = problems.iter().map(|one| &one.account).collect::<BTreeSet<_>>().into_iter().collect();
     let text = format!("{beginning} {}: {}.", partners(names.len()), first_few(&names));
-    let problems = problems.iter().take(PROBLEMS_MAX).map(without_flag).collect();
+    let problems = problems.iter().take(PROBLEMS_MAX).map(reworded).collect();
     (!names.is_empty()).then_some(Finding { tone: "warn", text, problems })
 }
 
@@ -70,7 +67,10 @@ fn findings(editing: &Editing, effects: &RouteEffects) -> Vec<Finding> {
         0 => finding("warn", "It applies to no partner yet, because its groups are empty."),
         count => finding("ok", format!("It applies to {}: {}.", partners(count), first_few(&names))),
     }];
-    found.extend(about_partners(&effects.reach.lacking, "A value is missing or wrong, so runs will fail for"));
+    let mut before_failure = draft.used_steps().take_while(|(_, step)| step.kind != ON_FAILURE);
+    let stops_runs = before_failure.any(|(_, step)| step.settings().values().any(|text| text.contains("{partner.")));
+    let effect = if stops_runs { "runs will fail" } else { "a step of “If a step fails” cannot run" };
+    found.extend(about_partners(&effects.reach.lacking, &format!("A value is missing or wrong, so {effect} for")));
     found.extend(about_partners(&effects.reach.hidden, "Another route comes first for"));
     let has = |kinds: &[&str]| draft.used_steps().any(|(_, step)| kinds.contains(&step.kind.as_str()));
     if has(&WITH_RESULTS) {

@@ -2,8 +2,6 @@
 
 use askama::Template;
 use flotilla_api::StepView;
-use flotilla_api::settings::without_defaults;
-use serde_json::Value;
 
 use super::labels::{label, value_in_words};
 use super::step::{AFTERWARDS, ON_FAILURE, SCHEDULE, Texts, WHEN};
@@ -113,16 +111,7 @@ impl Sentence {
     }
 
     pub(super) fn of_view(step: &StepView) -> Self {
-        fn text(value: &Value) -> String {
-            match value {
-                Value::String(text) => text.clone(),
-                Value::Array(values) => values.iter().map(text).collect::<Vec<_>>().join(","),
-                other => other.to_string(),
-            }
-        }
-        let values = without_defaults(step.as_change());
-        let fields = values.as_object().into_iter().flatten().filter(|(name, _)| *name != "type");
-        Self::new(step.as_change().kind(), fields.map(|(name, value)| (name.clone(), text(value))).collect())
+        Self::new(step.as_change().kind(), step.pairs().into_iter().collect())
     }
 }
 
@@ -184,6 +173,7 @@ mod tests {
             {"type": "select", "names": ["*.pgp", "[a]*"], "older_than": "90d"},
             {"type": "decrypt", "keys": ["acme"], "signed_by": ["{partner.key}"]},
             {"type": "send", "site": "bank", "folder": "in", "replaces": true},
+            {"type": "command", "program": "a.sh", "arguments": ["-x", "a, b", ""]},
             {"type": "on-failure"},
             {"type": "notify", "mail": "relay", "to": ["ops@example.org", "{partner.contact}"]},
         ]);
@@ -192,6 +182,7 @@ mod tests {
             Select the files named *.pgp, [a]* in the top folder that are older than 90d. \
             Decrypt with the key acme, and require a signature by the partner’s key. \
             Send to bank, folder in, replacing files of the same name. \
+            Run the program a.sh with -x \"a, b\" \"\". \
             If a step fails, mail ops@example.org, the partner’s contact through relay.";
         assert_eq!(steps_text(&steps), expected);
     }

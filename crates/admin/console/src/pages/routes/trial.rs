@@ -1,7 +1,9 @@
 //! The panel that tries a draft: as a dry run, or as a test on a copy of a file.
 
-use actix_web::web;
+use actix_web::web::{self, Bytes};
 use askama::Template;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD;
 use flotilla_api::{
     DryRun, DryRunRequest, EventQuery, Password, RouteTest, RouteTestOutcome, RouteTestRequest, StepChange,
     TestedFiles, TestedStep, TestedStepOutcome, TransferQuery,
@@ -10,11 +12,12 @@ use flotilla_model::{AccountName, EventId, TransferId};
 
 use super::draft::LISTED_MAX;
 use super::editing::Editing;
+use super::labels::in_console_words;
 use super::sentence::{Sentence, verb_of};
-use super::step::{ON_FAILURE, SCHEDULE, WHEN};
+use super::step::{AFTERWARDS, ON_FAILURE, SCHEDULE, WHEN};
 use crate::error::ApiError;
 use crate::filters;
-use crate::form::filled;
+use crate::form::{FILE_FIELD, filled};
 use crate::pages::accounts::quota::read_megabytes;
 use crate::resources::{dry_run, events, route_test, transfers};
 use crate::server::Body;
@@ -31,12 +34,16 @@ pub(super) struct Trial {
     /// The path of a file, or the number of a transfer or an event.
     subject: String,
     size: String,
+    /// The name and the contents of a file from the visitor's computer.
+    sample: Option<(String, Bytes)>,
     dry_run: Option<DryRun>,
     test: Option<RouteTest>,
     is_shared: bool,
     is_schedule: bool,
     is_of_files: bool,
     may_test: bool,
+    /// An operator can test only the saved steps.
+    tests_saved_steps: bool,
     /// The sentence of *When*, without its verb. The server describes that step in the syntax of the command line.
     start: String,
     partners: Vec<String>,
@@ -46,7 +53,7 @@ pub(super) struct Trial {
 }
 
 fn one(error: ApiError) -> Vec<ApiError> {
-    let is_of_subject = matches!(error.field.as_deref(), None | Some("path" | "size"));
+    let is_of_subject = matches!(error.field.as_deref(), None | Some("path" | "size" | "sample_base64"));
     vec![if is_of_subject { error.at("subject") } else { error }]
 }
 
@@ -55,6 +62,19 @@ impl Trial {
         let text = |name: &str| fields.iter().find(|(field, _)| field == name).and_then(|(_, text)| filled(text));
         let [partner, subject, size] = ["partner", "subject", "size"].map(|name| text(name).unwrap_or_default());
         Self { partner, subject, size, ..Self::default() }
+    }
+
+    pub(super) fn with_sample(fields: &[(String, String)], contents: Bytes) -> Self {
+        let name = fields.iter().find(|(field, name)| field == FILE_FIELD && !name.is_empty());
+        Self { sample: name.map(|(_, name)| (name.clone(), contents)), ..Self::of_fields(fields) }
+    }
+
+    /// The sample and the path at which it arrives: the one that was typed, or else its own name in the folder of *When*.
+    fn arriving_sample(&self, editing: &Editing) -> Option<(String, &Bytes)> {
+        let (name, contents) = self.sample.as_ref().filter(|_| editing.draft.is_of_files())?;
+        let folder = editing.draft.steps.first().map_or("", |when| when.get("folder").trim().trim_matches('/'));
+        let own_path = || if folder.is_empty() { name.clone() } else { format!("{folder}/{name}") };
+        Some((filled(&self.subject).unwrap_or_else(own_path), contents))
     }
 
     /// The first partners of a shared route.
@@ -80,7 +100,9 @@ impl Trial {
         let Editing { visitor, draft, .. } = editing;
         (self.is_shared, self.is_schedule, self.is_of_files) =
             (draft.is_shared, draft.is_schedule(), draft.is_of_files());
-        (self.may_test, self.error) = (draft.has_names() && visitor.administer().is_ok(), error);
+        self.tests_saved_steps = visitor.administer().is_err();
+        let has_steps = !self.tests_saved_steps || draft.version != 0;
+        (self.may_test, self.error) = (draft.has_names() && has_steps && visitor.operate().is_ok(), error);
         self.partners = Self::partners_of(editing);
         self.start =
             draft.steps.first().map(|step| Sentence::new(&step.kind, step.settings()).rest).unwrap_or_default();
@@ -117,7 +139,10 @@ impl Trial {
         let Editing { visitor, draft, .. } = editing;
         let wanted = DryRunRequest { steps: Self::steps(editing)?, ..DryRunRequest::default() };
         let size_bytes = read_megabytes("size", &self.size).map_err(one)?;
+        let sample = self.arriving_sample(editing).map(|(path, contents)| (path, contents.len() as u64));
+        let (path, sample_bytes) = sample.unzip();
         let request = match (draft.is_of_files(), self.subject.parse::<u64>()) {
+            _ if path.is_some() => DryRunRequest { path, size_bytes: sample_bytes, ..wanted },
             _ if draft.is_schedule() => DryRunRequest { schedule: Some(draft.name.clone()), ..wanted },
             (true, Ok(id)) => DryRunRequest { transfer: Some(TransferId(id)), ..wanted },
             (true, _) if self.subject.is_empty() => return Err(one(ApiError::invalid("subject", "choose a file"))),
@@ -134,15 +159,20 @@ impl Trial {
 
     pub(super) async fn test(&mut self, editing: &Editing) -> Result<(), Vec<ApiError>> {
         let Editing { visitor, draft, .. } = editing;
-        let (steps, account) = (Self::steps(editing)?, self.account(editing).map_err(one)?);
+        // The default partner of a shared route may be one that a delegate must not see.
+        visitor.operate().map_err(one)?;
+        let steps = if visitor.administer().is_ok() { Self::steps(editing)? } else { None };
+        let account = self.account(editing).map_err(one)?;
+        let sample = self.arriving_sample(editing).map(|(path, contents)| (path, STANDARD.encode(contents)));
+        let (of_sample, sample_base64) = sample.unzip();
         let state = visitor.admin.view().state;
         let transfer = self.subject.parse::<u64>().ok().and_then(|id| state.transfers.get(&TransferId(id)));
         let of_transfer = transfer.filter(|row| row.account.as_str() == account).map(|row| row.path.to_string());
-        let path = of_transfer.or_else(|| filled(&self.subject)).filter(|_| draft.is_of_files());
+        let path = of_sample.or(of_transfer).or_else(|| filled(&self.subject)).filter(|_| draft.is_of_files());
         if draft.is_of_files() && path.is_none() {
-            return Err(one(ApiError::invalid("subject", "choose a file")));
+            return Err(one(ApiError::invalid("subject", "choose a file of the partner, or a sample")));
         }
-        let request = Body(RouteTestRequest { kind: Some(draft.kind()), steps, path, ..RouteTestRequest::default() });
+        let request = Body(RouteTestRequest { kind: Some(draft.kind()), steps, path, sample_base64 });
         let guard = visitor.operate_of().map_err(one)?;
         let found = route_test::test_route(visitor.admin.clone(), guard, web::Path::from(account), request).await;
         self.test = Some(found.map_err(one)?.into_inner());
@@ -177,10 +207,25 @@ impl Trial {
         }
     }
 
+    fn sample_bytes_max(&self) -> usize {
+        RouteTestRequest::SAMPLE_BYTES_MAX
+    }
+
+    fn reworded(&self, text: &str) -> String {
+        in_console_words(text)
+    }
+
+    /// The files of a step, unless it has passed on those that it got. *Afterwards* has the list of the files that stay.
+    fn new_files(&self, test: &RouteTest, step: &TestedStep) -> Vec<String> {
+        let earlier = test.steps.iter().take(step.step as usize).rfind(|earlier| earlier.kind != "send");
+        let is_passed_on = earlier.is_some_and(|earlier| earlier.files == step.files) || step.kind == AFTERWARDS;
+        if is_passed_on { Vec::new() } else { self.file_names(&step.files) }
+    }
+
     fn file_names(&self, files: &TestedFiles) -> Vec<String> {
         let named = files.items.iter().take(FILES_NAMED_MAX).map(|file| match &file.account {
-            Some(account) => format!("{} of {account}", file.path),
-            None => file.path.clone(),
+            Some(account) => format!("{} of {account}, {} B", file.path, filters::grouped(file.size_bytes)),
+            None => format!("{}, {} B", file.path, filters::grouped(file.size_bytes)),
         });
         let mut names: Vec<_> = named.collect();
         let more = files.total.saturating_sub(names.len() as u64);

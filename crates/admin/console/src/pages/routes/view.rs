@@ -150,6 +150,10 @@ impl Block {
 }
 
 impl RoutePage {
+    fn is_removed(&self) -> bool {
+        self.conflict == Some(0)
+    }
+
     fn error_at(&self, field: &str) -> Option<String> {
         message_at(&self.errors, field)
     }
@@ -212,7 +216,9 @@ fn origin_note(editing: &Editing) -> Option<String> {
 
 pub(super) async fn show(editing: Editing, mut shown: Shown) -> Answer {
     let Editing { visitor, draft, .. } = &editing;
-    shown.errors = shown.errors.iter().map(in_words).collect();
+    // Reloading the page, as other forms advise, would be of no use: the editor can save over the other version.
+    let reworded = |error: &ApiError| if editing.has_conflict() { error.clone() } else { in_words(error) };
+    shown.errors = shown.errors.iter().map(reworded).collect();
     let (frame, choices) = (frame_of(visitor, draft), Choices::of(visitor));
     let mut trial = (!frame.is_delegate).then_some(std::mem::take(&mut shown.trial));
     let error_at = |field: &str| message_at(&shown.errors, field);

@@ -1,0 +1,146 @@
+//! Opening a route in the editor and saving it loses no setting.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flotilla_api::settings::Settings;
+use flotilla_api::{IntegrationRequest, Service, StepChange};
+use serde_json::{Value, json};
+
+use crate::harness::authority;
+use crate::route_editor::{EDITOR, fields_of, press, put, save, start, stored};
+
+/// Routes in which every setting of every kind of step differs from its default. Settings that exclude each other have a step each.
+const ROUTES: &str = r#"{
+"file.received.checks": [
+  {"type": "when", "names": ["*.a", "*.b"], "folder": "in", "days": ["mon", "sun"], "hours": "08:00-17:30", "time_zone": "Europe/Berlin",
+    "min_size": "1kB", "max_size": "5MB", "metadata": ["protocol=sftp", "source=10.*"]},
+  {"type": "checksum", "reads_file": true},
+  {"type": "scan", "scanner": "av"},
+  {"type": "wait-for", "names": ["{stem}.done", "b"], "folder": "marks", "timeout": "90min", "include": true},
+  {"type": "publish", "account": "ann", "folder": "out", "replaces": true},
+  {"type": "webhook", "url": "https://a.example/?a=1&b=2", "ca_pem": "CA", "timeout_ms": 1234, "idempotent": true},
+  {"type": "command", "program": "a.sh", "arguments": ["-a", "b, c"], "timeout_ms": 61001, "idempotent": true, "returns_files": true},
+  {"type": "copy", "account": "ann", "folder": "/", "name": "{name}.c", "replaces": true},
+  {"type": "move", "account": "ann", "folder": "m", "name": "m{name}", "replaces": true},
+  {"type": "rename", "account": "ann", "folder": "r", "name": "r{name}", "replaces": true},
+  {"type": "send", "site": "{partner.site}", "folder": "f", "name": "s{name}", "replaces": true},
+  {"type": "delete"},
+  {"type": "on-failure"},
+  {"type": "log", "message": "<b>\"a\" & 'b'</b>"},
+  {"type": "notify", "mail": "{partner.relay}", "to": ["a@example.org", "{partner.contact}"], "subject": "{name}", "body": "a\n</textarea>"}
+],
+"file.received.contents": [
+  {"type": "decrypt", "keys": ["{partner.old}", "{partner.new}"], "name": "d", "signed_by": ["{partner.key}"], "accepts_unprotected": true,
+    "deletes_original": true, "unix_line_ends": true},
+  {"type": "verify", "signed_by": ["{partner.key}"], "signature": "{name}.sig"},
+  {"type": "verify", "signed_by": ["{partner.key}"], "deletes_original": true, "unix_line_ends": true},
+  {"type": "decompress", "code_page": 850, "folder": "u", "max_files": 5, "max_ratio": 7, "max_size": "1MiB", "deletes_original": true},
+  {"type": "convert", "from": "IBM037", "from_record_length": 80, "trims_padding": true, "to": "UTF-16LE", "line_endings": "crlf",
+    "writes_bom": true, "folder": "c", "name": "{name}.txt", "deletes_original": true},
+  {"type": "convert", "from": "UTF-16LE", "to": "IBM1141", "to_record_length": 80},
+  {"type": "compress", "format": "zstd", "name": "{name}.z", "deletes_original": true},
+  {"type": "sign", "key": "{partner.new}", "armor": true, "deletes_original": true},
+  {"type": "encrypt", "to": ["{partner.key}"], "name": "e", "sign_with": "{partner.new}", "armor": true, "deletes_original": true},
+  {"type": "sign", "key": "{partner.new}", "detached": true}
+],
+"file.received.work": [
+  {"type": "decompress"},
+  {"type": "afterwards", "original": "delete", "results": "keep", "folder": "done", "for": "30d", "max_size": "1GB"}
+],
+"file.scheduled.fetch": [
+  {"type": "schedule", "cron": "0 6 * * mon-fri", "time_zone": "Australia/Sydney", "calendar": "closed", "missed": "skip", "paused": true},
+  {"type": "fetch", "site": "{partner.site}", "folder": "f", "into": "i", "marker": "{name}.ok", "move_to": "done", "names": ["*.a", "*.b"],
+    "stable_for": "30s", "recursive": true, "required": true},
+  {"type": "fetch", "site": "{partner.site}", "deletes": true}
+],
+"file.scheduled.select": [
+  {"type": "schedule", "every": "2h"},
+  {"type": "select", "folder": "old", "names": ["*.a"], "older_than": "36h", "fetched_before": "1h", "recursive": true, "required": true},
+  {"type": "move", "folder": "older"}
+]}"#;
+
+fn routes() -> BTreeMap<String, Vec<Value>> {
+    let text = ROUTES.replace("\"CA\"", &json!(authority("receiver").certificate_pem().trim()).to_string());
+    serde_json::from_str(&text).unwrap()
+}
+
+#[test]
+fn the_routes_have_every_setting_of_every_kind() {
+    let steps: Vec<_> = routes().into_values().flatten().collect();
+    let mut lacking = BTreeSet::new();
+    for kind in StepChange::kinds() {
+        let fields = Settings::of(kind).unwrap().fields.into_iter().map(|field| field.name);
+        for name in fields.chain(["type".to_owned()]) {
+            if !steps.iter().any(|step| step["type"] == kind && step.get(&name).is_some()) {
+                lacking.insert(format!("{kind} {name}"));
+            }
+        }
+    }
+    // A stored key never reaches the form. The last test of this file has signed webhooks.
+    assert_eq!(Vec::from_iter(lacking), ["webhook keep_key", "webhook key"]);
+}
+
+#[actix_web::test]
+async fn the_form_alone_carries_every_setting() {
+    let (harness, root) = start().await;
+    for (name, urls, kind, pair) in [
+        ("av", vec!["clamd://127.0.0.1:1".to_owned()], "scanner", ("timeout", "1s")),
+        ("closed", Vec::new(), "calendar", ("holidays", "2090-01-01")),
+    ] {
+        let service = Service::from_pairs(kind, &[(pair.0.to_owned(), pair.1.to_owned())]).unwrap();
+        let request = IntegrationRequest { urls, service: Some(service), ..Default::default() };
+        harness.local().put_integration(name, &request).await.unwrap();
+    }
+    for (kind, steps) in routes() {
+        put(&harness, &kind, json!({"steps": steps})).await;
+        let before = stored(&harness, Some("ann"), &kind).route;
+        let page = root.read(&format!("{EDITOR}?account=ann&kind={kind}")).await;
+        assert!(fields_of(&page).iter().any(|(name, _)| name == "origin_version"));
+        // Without its origin, the draft cannot fall back on the saved values.
+        save(&root, &page, &[("origin_version", "0"), ("priority", "1")]).await;
+        let after = stored(&harness, Some("ann"), &kind).route;
+        assert_eq!(after.steps, before.steps, "{kind}");
+        assert_ne!(after.priority, before.priority);
+    }
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn values_that_a_form_cannot_express_survive_too() {
+    let (harness, root) = start().await;
+    let of_files = json!([
+        {"type": "when", "names": ["a,b*", "*.pgp"], "days": ["fri-mon"], "hours": "08:00-17:30", "time_zone": "CET", "min_size": "1kB"},
+        {"type": "decrypt", "keys": ["{partner.old}", "{partner.new}"], "signed_by": ["{partner.key}"], "unix_line_ends": true},
+        {"type": "decompress", "code_page": 850, "max_files": 7},
+        {"type": "convert", "from": "IBM037", "line_endings": "crlf"},
+        {"type": "compress", "format": "zip", "name": "{stem} <&>.zip"},
+        {"type": "command", "program": "a.sh", "arguments": ["", "two\nlines", "\"quoted\" & <plain>"], "timeout_ms": 5},
+        {"type": "webhook", "url": "https://a.example/", "key": "first"},
+        {"type": "webhook", "url": "https://a.example/", "key": "second", "idempotent": true},
+        {"type": "send", "site": "{partner.site}", "replaces": true},
+        {"type": "afterwards", "original": "keep", "folder": "done", "for": "30d"},
+        {"type": "on-failure"},
+        {"type": "notify", "mail": "{partner.relay}", "to": ["a@example.org", "{partner.contact}"], "body": "\n{reason}\r\n "},
+    ]);
+    let at =
+        |cron: &str| json!([{"type": "schedule", "cron": cron, "missed": "once"}, {"type": "log", "message": " a "}]);
+    for (kind, steps) in [
+        ("file.received", of_files),
+        ("file.received.empty", json!([{"type": "when"}, {"type": "checksum"}])),
+        ("file.received.plain", json!([{"type": "publish", "account": "ann", "folder": "in"}])),
+        ("file.scheduled.weekly", at("00 06 * * MON-FRI")),
+        ("file.scheduled.monthly", at("30 6 L * *")),
+        ("order.*", json!([{"type": "log", "message": "a"}])),
+    ] {
+        put(&harness, kind, json!({"steps": steps, "lane": "fast", "priority": 0})).await;
+        let before = stored(&harness, Some("ann"), kind).route;
+        let page = root.read(&format!("{EDITOR}?account=ann&kind={kind}")).await;
+        assert!(!page.contains(" data-changed") && !page.contains("\"second\""), "{kind}");
+        let (_, again) = press(&root, &page, "stay", &[]).await;
+        save(&root, &again, &[("priority", "1")]).await;
+        let after = stored(&harness, Some("ann"), kind).route;
+        assert_eq!((&after.steps, &after.lane), (&before.steps, &before.lane), "{kind}");
+        assert_ne!(after.priority, before.priority);
+    }
+    harness.stop().await;
+}
