@@ -113,12 +113,14 @@ function prepareEditor(root) {
     request = new AbortController();
     timer = setTimeout(() => form.isConnected && follow(form, request.signal), FOLLOW_MS);
   };
-  form.addEventListener("input", ({ target }) => {
+  const noteEdit = ({ target }) => {
     followSoon();
     if (TEST_FIELDS.includes(target.name)) return;
     form.dataset.changed = "";
     keepDraft(form);
-  });
+  };
+  // Programs that fill in forms, such as WebDriver, report a choice from a list only as "change".
+  for (const kind of ["input", "change"]) form.addEventListener(kind, noteEdit);
   form.addEventListener("focusin", ({ target }) => { target.dataset.hadFocus = ""; });
   form.addEventListener("click", insertPlaceholder);
   // A new schedule starts in the browser's time zone.
