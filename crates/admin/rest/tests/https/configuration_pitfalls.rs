@@ -67,18 +67,16 @@ async fn a_surprising_result_gets_a_warning() {
 }
 
 #[actix_web::test]
-async fn an_empty_folder_and_an_empty_list_of_partners_survive_the_export() {
+async fn a_shared_route_without_partners_survives_the_export() {
     let harness = configured().await;
     let client = harness.local();
-    let route = |step: &str| format!("\n[shared_routes.top]\naccounts = []\nsteps = [\n  {{ {step} }},\n]\n");
-    for step in [r#"type = "copy", name = "c{name}""#, r#"type = "copy", folder = "", name = "c{name}""#] {
-        let report = client.apply_configuration(&request(&format!("{GOLDEN}{}", route(step)))).await.unwrap();
-        assert_eq!(report.changes.len(), 1, "{step}");
-        assert!(report.warnings.iter().any(|warning| warning == "shared_routes.top: it applies to no account"));
-        let text = client.export_configuration().await.unwrap().text;
-        assert!(text.contains(&route(step)), "{text}");
-        assert!(!client.apply_configuration(&request(&text)).await.unwrap().is_applied);
-    }
+    let route = "\n[shared_routes.top]\naccounts = []\nsteps = [\n  { type = \"copy\", name = \"c{name}\" },\n]\n";
+    let report = client.apply_configuration(&request(&format!("{GOLDEN}{route}"))).await.unwrap();
+    assert_eq!(report.changes.len(), 1);
+    assert!(report.warnings.iter().any(|warning| warning == "shared_routes.top: it applies to no account"));
+    let text = client.export_configuration().await.unwrap().text;
+    assert!(text.contains(route), "{text}");
+    assert!(!client.apply_configuration(&request(&text)).await.unwrap().is_applied);
     harness.stop().await;
 }
 

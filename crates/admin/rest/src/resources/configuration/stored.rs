@@ -2,7 +2,7 @@
 
 use flotilla_api::account_settings::HasSettings;
 use flotilla_api::settings::without_defaults;
-use flotilla_api::{AccountView, GroupView, Service, StepChange, from_ms};
+use flotilla_api::{AccountView, GroupView, Service, from_ms};
 use flotilla_config::parameters::{self, CATALOGUE};
 use flotilla_integrations::SecretParts;
 use flotilla_model::{AccountName, EventKind, Integration, IntegrationName, State};
@@ -134,26 +134,12 @@ fn account(state: &State, name: &AccountName) -> Option<Fields> {
     Some(fields)
 }
 
-/// An empty text stays if it differs from an absent key: `folder = ""` is the top folder, but the default is the file's own.
-fn step_fields(step: &StepChange) -> Fields {
-    let whole = json!(step);
-    let mut fields = set_keys(whole.clone());
-    let empty: Vec<_> =
-        whole.as_object().into_iter().flatten().filter(|(_, value)| value.as_str() == Some("")).collect();
-    if !empty.is_empty() {
-        let read_back = json!(serde_json::from_value::<StepChange>(Value::Object(fields.clone())).ok());
-        let lost = empty.into_iter().filter(|&(key, value)| read_back.get(key) != Some(value));
-        fields.extend(lost.map(|(key, value)| (key.clone(), value.clone())));
-    }
-    fields
-}
-
 fn route(state: &State, item: &Item) -> Option<Fields> {
     let (account, kind) = item.route_key().ok()?;
     let row = state.route_in_use(account.as_ref(), &kind)?;
     let (mut described, mut keys) = (Vec::new(), 0);
     for step in &row.route.steps {
-        let mut fields = step_fields(steps::describe(step).as_change());
+        let mut fields = set_keys(json!(steps::describe(step).as_change()));
         if fields.remove("keep_key").is_some() {
             keys += 1;
             fields.insert("key".to_owned(), exported_secret(&format!("webhook_key_{keys}"), &item.to_string()));
