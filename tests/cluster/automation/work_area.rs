@@ -34,7 +34,7 @@ async fn unpacked_files_stay_hidden_through_a_failure_and_a_crash() -> Result<()
 
     scene.crash(0).await?;
     shell(folder.path(), "rm seen; touch open").await?;
-    scene.run("queue retry --all").await?;
+    scene.run("queue retry --all --yes").await?;
     scene.shows("transfers list", "deleted the original x.zip; discarded the work area").await?;
     shell(folder.path(), "cat a.csv b.csv | cmp - seen").await?;
     assert!(scene.paths("alice").await?.is_empty());
