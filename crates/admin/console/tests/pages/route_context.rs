@@ -1,4 +1,4 @@
-//! What the route editor says about the route's surroundings: deadlines and failed files.
+//! The deadlines and failed files that the route editor shows beside a route.
 
 use flotilla_api::{ExpectationOwnerQuery, ExpectationSettings, GroupChange};
 use flotilla_model::EventId;

@@ -202,6 +202,17 @@ fn rows(state: &State) -> [(&'static str, usize); 31] {
     ]
 }
 
+fn has_rows_of_version_20(state: &State) -> [bool; 6] {
+    [
+        state.monthly_figures(&name("b"), Month::containing(CREATED_MS)).received.files > 0,
+        state.pending_expiries() == 1,
+        state.expectations.len() == 1,
+        state.deadline_watches.len() == 1,
+        state.shared_routes.len() == 1,
+        state.route_versions.len() == 1,
+    ]
+}
+
 /// Each new version needs its own sample; `UPDATE_GOLDEN=1` writes the missing one. Existing samples must never change.
 #[test]
 fn snapshots_since_version_9_load_into_a_complete_working_state() {
@@ -242,11 +253,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
             state.objects.len(),
         ];
         assert_eq!(since_16, [usize::from(version >= 16); 6], "version {version}");
-        let counted = state.monthly_figures(&name("b"), Month::containing(CREATED_MS)).received;
-        assert_eq!(counted.files > 0, version >= 20, "version {version}");
-        assert_eq!(state.pending_expiries(), usize::from(version >= 20), "version {version}");
-        assert_eq!([state.expectations.len(), state.deadline_watches.len()], [usize::from(version >= 20); 2]);
-        assert_eq!([state.shared_routes.len(), state.route_versions.len()], [usize::from(version >= 20); 2]);
+        assert_eq!(has_rows_of_version_20(&state), [version >= 20; 6], "version {version}");
         let since_18 = [state.site_states.len(), state.downloads.len()];
         assert_eq!(since_18, [usize::from(version >= 18); 2], "version {version}");
         assert_eq!(State::check_snapshot(&mut sample.as_slice()).ok(), Some(state.digest()), "version {version}");
