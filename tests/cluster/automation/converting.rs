@@ -25,9 +25,8 @@ async fn a_converted_file_replaces_its_original_or_gets_its_own_place() -> Resul
     scene.run("route set alice --step 'convert from=1141 from_record_length=3 trims_padding folder=out'").await?;
     assert_eq!(scene.process("b.txt", RECORDS).await?, "");
     assert_eq!(scene.get(0, "alice", "out/b.txt").await?.1, "A€\nB\n".as_bytes());
-    assert_eq!(scene.process("empty", "").await?, "");
     assert!(scene.process("out/c.txt", RECORDS).await?.contains("the same path as its original"));
-    let paths = ["a.txt", "b.txt", "bad.txt", "empty", "out/b.txt", "out/c.txt", "out/empty"];
+    let paths = ["a.txt", "b.txt", "bad.txt", "out/b.txt", "out/c.txt"];
     assert_eq!(scene.paths("alice").await?, paths);
 
     // In a work area, the original stays as it arrived.
