@@ -1,17 +1,38 @@
 // The route editor works without a script. This one keeps its sentences current, inserts placeholders at the cursor, and protects the draft.
 "use strict";
 
+/**
+ * The functions of console.js, which is served in one script with this file.
+ * @type {{
+ *   element: (name: string, parent: Element, text?: string, type?: string) => HTMLElement,
+ *   complain: (form: HTMLFormElement | null, field: string, text: string) => void,
+ *   forgive: (part: Element) => void,
+ * }}
+ */
+const consoleScript = /** @type {never} */ (window);
+
 // The pause in typing after which the sentences are brought up to date.
 const FOLLOW_MS = 400;
 const TEST_FIELDS = ["partner", "subject", "file", "size"];
 // The key under which this tab keeps the draft that the page shows.
-let draftKey = null;
+let draftKey = "";
 // The chosen sample. Each answer of the server brings an empty file field.
+/** @type {File | null} */
 let sample = null;
 
+/**
+ * @param {HTMLFormElement} form
+ * @param {string} name
+ */
+function inputOf(form, name) {
+  return /** @type {HTMLInputElement | null} */ (form.elements.namedItem(name));
+}
+
+/** @param {HTMLFormElement} form */
 function keepDraft(form) {
   const fields = [...new FormData(form)].filter(([name]) => name !== "csrf" && name !== "file");
   const kinds = new Map(fields);
+  /** @param {[string, FormDataEntryValue]} field */
   const isSecret = ([name, value]) => value !== "" && name.startsWith("key.") && kinds.get(`kind${name.slice(3)}`) === "webhook";
   try {
     sessionStorage.setItem(draftKey, JSON.stringify({ fields: fields.filter((field) => !isSecret(field)), hadSecret: fields.some(isSecret) }));
@@ -20,9 +41,15 @@ function keepDraft(form) {
   }
 }
 
+/** @typedef {{ fields: [string, string][], hadSecret: boolean }} Draft */
+
+/**
+ * @param {boolean} shouldRemove
+ * @returns {Draft | null}
+ */
 function takeDraft(shouldRemove) {
   try {
-    const draft = JSON.parse(sessionStorage.getItem(draftKey));
+    const draft = JSON.parse(sessionStorage.getItem(draftKey) ?? "null");
     if (shouldRemove) sessionStorage.removeItem(draftKey);
     return draft;
   } catch {
@@ -30,17 +57,21 @@ function takeDraft(shouldRemove) {
   }
 }
 
+/**
+ * @param {HTMLFormElement} editor
+ * @param {Draft} draft
+ */
 function offerDraft(editor, draft) {
   const form = document.createElement("form");
   Object.assign(form, { id: "kept-draft", method: "post", className: "alert warn deeds" });
-  form.setAttribute("action", editor.getAttribute("action"));
+  form.setAttribute("action", editor.getAttribute("action") ?? "");
   const secret = draft.hadSecret ? " The new signing key of its webhook was not kept; enter it again." : "";
-  element("span", form, `You left this page with a draft that is not saved.${secret}`).setAttribute("role", "alert");
-  for (const [name, value] of [["csrf", editor.elements.csrf.value], ...draft.fields]) {
-    Object.assign(element("input", form), { type: "hidden", name, value });
+  consoleScript.element("span", form, `You left this page with a draft that is not saved.${secret}`).setAttribute("role", "alert");
+  for (const [name, value] of [["csrf", inputOf(editor, "csrf")?.value], ...draft.fields]) {
+    Object.assign(consoleScript.element("input", form), { type: "hidden", name, value });
   }
-  Object.assign(element("button", form, "Continue with the draft", "primary"), { name: "do", value: "stay" });
-  Object.assign(element("button", form, "Discard it"), { type: "button" }).addEventListener("click", () => {
+  Object.assign(consoleScript.element("button", form, "Continue with the draft", "primary"), { name: "do", value: "stay" });
+  Object.assign(consoleScript.element("button", form, "Discard it"), { type: "button" }).addEventListener("click", () => {
     if (!("changed" in editor.dataset)) takeDraft(true);
     form.remove();
   });
@@ -48,30 +79,38 @@ function offerDraft(editor, draft) {
 }
 
 // Replaces the parts of the page that follow from the fields. A failure leaves them as they are, until the next button is pressed.
+/**
+ * @param {HTMLFormElement} form
+ * @param {AbortSignal} signal
+ */
 async function follow(form, signal) {
-  const body = new URLSearchParams(new FormData(form));
+  const body = new URLSearchParams([...new FormData(form)].map(([name, value]) => [name, typeof value === "string" ? value : ""]));
   body.set("do", "stay");
-  const text = await fetch(form.getAttribute("action"), { method: "POST", body, signal }).then((answer) => answer.text()).catch(() => "");
+  const text = await fetch(form.getAttribute("action") ?? "", { method: "POST", body, signal }).then((answer) => answer.text()).catch(() => "");
   for (const part of new DOMParser().parseFromString(text, "text/html").querySelectorAll("[data-follows]")) {
     const shownPart = form.isConnected && document.getElementById(part.id);
     if (shownPart && shownPart.innerHTML !== part.innerHTML) shownPart.replaceChildren(...part.childNodes);
   }
 }
 
+/** @param {MouseEvent} event */
 function insertPlaceholder(event) {
-  const [deed, place, setting, placeholder] = event.target.closest("button")?.value.split(" ") ?? [];
-  const input = deed === "insert" && event.currentTarget.elements[`${setting}.${place}`];
+  const [deed, place, setting, placeholder] = /** @type {Element} */ (event.target).closest("button")?.value.split(" ") ?? [];
+  const input = deed === "insert" && inputOf(/** @type {HTMLFormElement} */ (event.currentTarget), `${setting}.${place}`);
   if (!input) return;
   event.preventDefault();
   const [isList, end] = [setting === "to", input.value.length];
   if (isList || !("hadFocus" in input.dataset)) input.setSelectionRange(end, end);
-  input.setRangeText(isList && end > 0 ? `,${placeholder}` : placeholder, input.selectionStart, input.selectionEnd, "end");
+  input.setRangeText(isList && end > 0 ? `,${placeholder}` : placeholder ?? "", input.selectionStart ?? end, input.selectionEnd ?? end, "end");
   input.focus();
   input.dispatchEvent(new Event("input", { bubbles: true }));
 }
 
+/** @param {HTMLInputElement} input */
 function prepareSample(input) {
-  const remove = Object.assign(element("button", input.parentNode, "Remove the sample", "quiet"), { type: "button" });
+  const field = /** @type {HTMLElement} */ (input.parentElement);
+  const remove = Object.assign(consoleScript.element("button", field, "Remove the sample", "quiet"), { type: "button" });
+  /** @param {File | null} file */
   const choose = (file) => {
     const transfer = new DataTransfer();
     if (file) transfer.items.add(file);
@@ -82,56 +121,63 @@ function prepareSample(input) {
     input.focus();
   });
   input.addEventListener("change", () => {
-    const [file, bytesMax] = [input.files[0], Number(input.dataset.bytesMax)];
-    const isTooLarge = file?.size > bytesMax;
-    forgive(input.parentNode);
-    if (isTooLarge) complain(input.form, input.name, `The sample has ${file.size} bytes, but the limit is ${bytesMax}. Use a smaller sample, or a file of the partner.`);
+    const [file, bytesMax] = [input.files?.[0] ?? null, Number(input.dataset.bytesMax)];
+    const isTooLarge = file !== null && file.size > bytesMax;
+    consoleScript.forgive(field);
+    if (isTooLarge) consoleScript.complain(input.form, input.name, `The sample has ${file.size} bytes, but the limit is ${bytesMax}. Use a smaller sample, or a file of the partner.`);
     choose(isTooLarge ? null : file);
   });
   choose(sample);
 }
 
+/** @param {ParentNode} root */
 function prepareEditor(root) {
   if (!root.querySelector("[data-draft]")) sample = null;
-  root.querySelectorAll("#trial [type=file]").forEach(prepareSample);
+  /** @type {NodeListOf<HTMLInputElement>} */ (root.querySelectorAll("#trial [type=file]")).forEach(prepareSample);
+  /** @type {HTMLFormElement | null} */
   const form = root.querySelector("[data-draft]:not([data-read-only])");
   // A page that takes the editor's place without a load means that the route was saved or removed.
   if (!form) {
     if (draftKey) takeDraft(true);
-    draftKey = null;
+    draftKey = "";
     return;
   }
-  draftKey ??= `draft ${window.location.search}`;
+  draftKey ||= `draft ${window.location.search}`;
   if ("fresh" in form.dataset) {
     const draft = takeDraft(false);
     if (draft) offerDraft(form, draft);
   } else if ("changed" in form.dataset) keepDraft(form);
-  let [timer, request] = [0, null];
+  let [timer, request] = [0, new AbortController()];
   const followSoon = () => {
     clearTimeout(timer);
-    request?.abort();
+    request.abort();
     request = new AbortController();
     timer = setTimeout(() => form.isConnected && follow(form, request.signal), FOLLOW_MS);
   };
+  /** @param {Event} event */
   const noteEdit = ({ target }) => {
     followSoon();
-    if (TEST_FIELDS.includes(target.name)) return;
+    if (TEST_FIELDS.includes(/** @type {HTMLInputElement} */ (target).name)) return;
     form.dataset.changed = "";
     keepDraft(form);
   };
   // Programs that fill in forms, such as WebDriver, report a choice from a list only as "change".
   for (const kind of ["input", "change"]) form.addEventListener(kind, noteEdit);
-  form.addEventListener("focusin", ({ target }) => { target.dataset.hadFocus = ""; });
+  form.addEventListener("focusin", ({ target }) => { /** @type {HTMLElement} */ (target).dataset.hadFocus = ""; });
   form.addEventListener("click", insertPlaceholder);
   // A new schedule starts in the browser's time zone.
+  /** @type {HTMLSelectElement | null} */
   const zones = form.querySelector("#when:has([name='at.0']) [name='time_zone.0']");
   const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
-  const isNew = "fresh" in form.dataset && form.elements.origin_version.value === "0";
+  const isNew = "fresh" in form.dataset && inputOf(form, "origin_version")?.value === "0";
   if (isNew && zones && [...zones.options].some((option) => option.value === zone)) {
     zones.value = zone;
     followSoon();
   }
 }
+
+// console.js calls this for each page that it shows.
+Object.assign(window, { prepareEditor });
 
 window.addEventListener("beforeunload", (event) => {
   if (document.querySelector("[data-draft][data-changed]")) event.preventDefault();
