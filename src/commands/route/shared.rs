@@ -100,7 +100,7 @@ fn conditions(first: Option<&StepChange>) -> Option<Step> {
     flotilla_routes::step_of(action).ok()
 }
 
-/// Names the shared routes that the account no longer uses. Its own route is already saved, so a failure here is only a remark.
+/// Warns of the shared routes that the account's own route hides. That route is already saved, so an error here is only a warning.
 pub(in crate::commands) async fn warn_of_hidden(
     client: &Client,
     account: &str,

@@ -66,7 +66,7 @@ async fn add_suppliers(scene: &Scene, sshd: &Sshd, smtp: &SmtpServer) -> Result<
     Ok(())
 }
 
-/// A sample that is too large is refused at once. A good one stays chosen for the next test.
+/// A sample that is too large is refused at once. A valid one remains selected for the next test.
 async fn test_with_sample(browser: &Browser, encrypted: &[u8]) -> Result<()> {
     let folder = tempfile::tempdir()?;
     let (large, sample) = (folder.path().join("large"), folder.path().join("sample.zip.pgp"));

@@ -126,7 +126,7 @@ impl StepRun<'_> {
         for path in paths.iter().take(TestedFiles::ITEMS_MAX).map(ToString::to_string) {
             match Box::pin(session.stat(&path)).await {
                 Ok(Some(_)) => taken.push(path),
-                // A real run also goes on if the server withholds the answer.
+                // A real run also continues if the server refuses this request.
                 Ok(None) | Err(SiteError::Refused(_)) => {}
                 Err(error) => return self.answer_of(site, Err(error)).await,
             }

@@ -76,7 +76,7 @@ impl State {
         current.is_some_and(|current| Arc::ptr_eq(&current, saved))
     }
 
-    /// The file of a transfer, with the properties that it has now.
+    /// The transfer's file, with its current properties.
     fn arrival_now(&self, account: &AccountName, transfer: TransferId) -> Option<Arrival<'_>> {
         let row = self.transfers.get(&transfer)?;
         let properties = self.file(account, &row.path).map_or(&None, |file| &file.properties);
