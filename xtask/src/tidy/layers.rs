@@ -9,6 +9,7 @@ const BASE: &str = "crates/base/";
 const MODEL: &str = "crates/cluster/model";
 const LOG: &str = "crates/cluster/replicated-log";
 const SECURITY: &str = "crates/security/";
+const CIPHER: &str = "crates/security/cipher";
 const AUTOMATION: &str = "crates/automation/";
 const API: &str = "crates/admin/api";
 const CLIENT: &str = "crates/admin/client";
@@ -19,7 +20,8 @@ const NODE: &str = "crates/node";
 const LAYERS: &[(&str, &[&str])] = &[
     // Pure crates.
     ("config", &[]),
-    (MODEL, &[]),
+    (CIPHER, &[]),
+    (MODEL, &[CIPHER]),
     (API, &["config", MODEL, "crates/security/pki", "crates/security/credentials"]),
     ("crates/automation/routes", &[MODEL, API, "crates/automation/text", "crates/automation/timetable"]),
     ("crates/automation/text", &[]),
@@ -28,7 +30,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (SECURITY, &["config", BASE, MODEL, LOG, SECURITY]),
     ("actors", &["config", BASE, MODEL, LOG]),
     ("crates/cluster/actor-ports", &["actors", "crates/cluster/"]),
-    ("crates/cluster/", &[BASE, "crates/cluster/", "crates/security/pki"]),
+    ("crates/cluster/", &[BASE, "crates/cluster/", "crates/security/pki", CIPHER]),
     (
         "crates/protocols/",
         &[
