@@ -48,6 +48,12 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::None,
         "The number of failed logins after which an administrator is locked out; 0 disables the lockout.",
     ),
+    word(
+        "Access.requireSecondFactor",
+        Kind::Boolean,
+        "false",
+        "Whether administrators who log in with a password must set up a second factor before they can work.",
+    ),
     integer(
         SESSION_IDLE_TIMEOUT,
         (10, DAY_S),
@@ -335,6 +341,20 @@ pub const CATALOGUE: &[Parameter] = &[
         "How long a stopping node returns 503 on /readyz before it closes the partner port.",
     ),
     integer(
+        ADMINISTRATOR_PASSWORD_AGE,
+        (0, 3650 * DAY_S),
+        "0",
+        Unit::Seconds,
+        "How long an administrator's password is valid, such as 90d; 0 means that it does not expire.",
+    ),
+    integer(
+        "Passwords.history",
+        (0, 24),
+        "0",
+        Unit::None,
+        "How many recent passwords, including the current one, cannot be chosen again.",
+    ),
+    integer(
         PASSWORD_KINDS,
         (1, 3),
         "1",
@@ -342,6 +362,13 @@ pub const CATALOGUE: &[Parameter] = &[
         "How many character classes a new password must contain: lower case, upper case, digits, other characters.",
     ),
     integer(PASSWORD_LENGTH, (8, 24), "8", Unit::None, "The minimum length of a new password, in characters."),
+    integer(
+        PARTNER_PASSWORD_AGE,
+        (0, 3650 * DAY_S),
+        "0",
+        Unit::Seconds,
+        "How long a partner's password is valid, such as 90d; 0 means that it does not expire.",
+    ),
     integer(
         "Quarantine.retention",
         (3600, 3650 * DAY_S),

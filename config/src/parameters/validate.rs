@@ -47,6 +47,13 @@ pub fn validate(name: &str, text: &str) -> Result<Value, ParameterError> {
         let (problem, remedy) = (ambiguity.message, ambiguity.remedy);
         return Err(ParameterError { name: name.to_owned(), problem, remedy, is_unknown: false });
     }
+    // A number that was meant as days would make all passwords expire within minutes.
+    if [keys::ADMINISTRATOR_PASSWORD_AGE, keys::PARTNER_PASSWORD_AGE].contains(&name)
+        && let Ok(number @ 1..1000) = text.trim().parse::<u64>()
+    {
+        let (problem, remedy) = (format!("{number} has no unit"), format!("write {number}d for days"));
+        return Err(ParameterError { name: name.to_owned(), problem, remedy, is_unknown: false });
+    }
     parse(parameter, text.trim()).ok_or_else(|| ParameterError {
         name: name.to_owned(),
         problem: format!("\"{}\" is not accepted", shortened(text)),
@@ -228,5 +235,13 @@ mod tests {
         assert!(error.is_unknown);
         let error = validate(&"x".repeat(5000), "5").unwrap_err();
         assert!(error.name.len() < 100 && error.remedy.contains("param list"));
+    }
+
+    #[test]
+    fn a_password_age_that_looks_like_days_needs_a_unit() {
+        assert_eq!(validate(keys::PARTNER_PASSWORD_AGE, "90").unwrap_err().remedy, "write 90d for days");
+        for (text, seconds) in [("0", 0), ("90d", 7_776_000), ("7776000", 7_776_000)] {
+            assert_eq!(validate(keys::PARTNER_PASSWORD_AGE, text).unwrap(), Value::Integer(seconds));
+        }
     }
 }

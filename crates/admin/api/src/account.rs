@@ -27,6 +27,12 @@ with_settings! { view of accounts {
         pub source: Option<LoginSource>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub state: Option<LoginState>,
+        /// When the password expires or has expired. Absent if it does not expire.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub password_expires_at: Option<Timestamp>,
+        /// An expired password can only be used to set a new one.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub has_password_expired: bool,
     }
 }}
 

@@ -32,6 +32,15 @@ pub struct AdministratorView {
     pub source: Option<LoginSource>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub state: Option<LoginState>,
+    /// When the password expires or has expired. Absent if it does not expire.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password_expires_at: Option<Timestamp>,
+    /// An expired password can only be used to set a new one.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_password_expired: bool,
+    /// A second factor is required, and the administrator can do nothing but set one up.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub must_enrol_second_factor: bool,
 }
 
 impl AdministratorView {

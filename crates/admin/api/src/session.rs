@@ -48,7 +48,11 @@ pub struct CurrentSession {
     pub csrf_token: String,
     /// The idle time after which the session ends.
     pub idle_timeout_s: u64,
+    /// The password is temporary or has expired.
     pub must_change_password: bool,
+    /// A second factor is required, and the administrator can do nothing but set one up.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub must_enrol_second_factor: bool,
 }
 
 impl std::fmt::Debug for CurrentSession {

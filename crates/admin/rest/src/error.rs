@@ -222,9 +222,10 @@ impl From<Rejection> for ApiError {
 impl From<CredentialError> for ApiError {
     fn from(error: CredentialError) -> Self {
         match error {
-            CredentialError::TooLong | CredentialError::TooShort(_) | CredentialError::TooUniform(_) => {
-                Self::invalid("password", error.to_string()).remedy("choose another one")
-            }
+            CredentialError::TooLong
+            | CredentialError::TooShort(_)
+            | CredentialError::TooUniform(_)
+            | CredentialError::UsedBefore => Self::invalid("password", error.to_string()).remedy("choose another one"),
             CredentialError::HashNotTaken(_) => Self::invalid("password_hash", error.to_string())
                 .remedy("provide an Argon2, bcrypt, PBKDF2, yescrypt or SHA-256/SHA-512 crypt hash, or set a password"),
             error if error.is_retryable() => Self::new(Code::Unavailable, error.to_string()).remedy("try again"),

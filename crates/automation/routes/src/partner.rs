@@ -233,6 +233,7 @@ mod tests {
         let account = PutAccount {
             name: name.clone(),
             password: Some(Password::Hash("x".to_owned())),
+            is_same_password: false,
             enabled: None,
             quota_bytes: None,
             quota_files: None,

@@ -5,6 +5,7 @@ use std::ops::Deref;
 use serde::{Deserialize, Serialize};
 
 use crate::account_settings::StoredSetting;
+use crate::login_policy::PasswordRecord;
 use crate::names::AccountName;
 use crate::ordered_map::OrderedSet;
 use crate::password::Password;
@@ -17,6 +18,8 @@ use crate::table::{Table, row_digest};
 pub struct Account {
     pub name: AccountName,
     pub password: Password,
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub password_record: PasswordRecord,
     pub enabled: bool,
     /// The limit on the total size of the account's files.
     #[serde(default, skip_serializing_if = "crate::named::is_default")]

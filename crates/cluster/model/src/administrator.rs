@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::login_policy::PasswordRecord;
 use crate::names::AccountName;
 use crate::password::Password;
 
@@ -52,6 +53,8 @@ impl AdministratorRole {
 pub struct Administrator {
     pub name: AccountName,
     pub password: Password,
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub password_record: PasswordRecord,
     /// A disabled administrator keeps their password, but cannot log in.
     pub enabled: bool,
     pub role: AdministratorRole,

@@ -16,6 +16,7 @@ use crate::command::{
 };
 use crate::integration::Integration;
 use crate::legacy::CommandForm;
+use crate::login_policy::is_of_login_policy;
 use crate::member::Member;
 use crate::outcome::Rejection;
 use crate::route::Step;
@@ -91,6 +92,8 @@ pub enum Feature {
     SharedRoutes,
     /// [`Command::PutExpectation`], [`Command::AdvanceDeadlines`], and their tables.
     ExpectedFiles,
+    /// The expiry and the history of passwords, and a mandatory second factor.
+    LoginPolicy,
     /// [`Command::StageBatch`] and [`Command::CommitBatch`].
     Batches,
 }
@@ -133,6 +136,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
         "shared routes, versions of routes, and partners' sites, keys and variables",
     ),
     (Feature::ExpectedFiles, Release::new(0, 9), "expected files"),
+    (Feature::LoginPolicy, Release::new(0, 9), "password expiry, password history and a mandatory second factor"),
     (Feature::Batches, Release::new(0, 9), "configuration files"),
 ];
 
@@ -310,6 +314,10 @@ impl Command {
                 latest(commands.filter_map(|command| command.feature()).chain([Feature::Batches]))
             }
             Self::CommitBatch { .. } => Some(Feature::Batches),
+            Self::SetParameter { name, .. } if is_of_login_policy(name) => Some(Feature::LoginPolicy),
+            Self::SetParameters { changes, .. } if changes.iter().any(|change| is_of_login_policy(&change.name)) => {
+                Some(Feature::LoginPolicy)
+            }
             Self::StageAccounts { .. } | Self::ImportAccounts { .. } => Some(Feature::AccountImports),
             command if command.needs_transfer_notes() => Some(Feature::TransferNotes),
             command if command.needs_automation() => Some(Feature::Automation),

@@ -12,6 +12,7 @@
 //! | `account`, `account_settings`, `folder_rights`, `partner_group`, `administrator`, `password`, `route`, `parameter`, `sealed`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `login`, `access`, `request` | administrators' logins and requests |
+//! | `login_policy` | expiry and history of passwords; the mandatory second factor |
 //! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the namespace |
 //! | `contents`, `recount` | contents and their copies |
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
@@ -56,6 +57,7 @@ mod legacy;
 mod limits;
 mod lock;
 mod login;
+mod login_policy;
 mod member;
 mod mix;
 mod named;
@@ -147,6 +149,7 @@ pub use lane::{Lane, LaneCounts, LaneTotals, Priority};
 pub use limits::Limits;
 pub use lock::{Lock, LockToken, Locks};
 pub use login::{FactorProof, FailedLogins, LoginFailures, LoginSession, LoginSessionId, SecondFactor};
+pub use login_policy::{PasswordExpiry, PasswordRecord};
 pub use member::{Authority, Cluster, JoinToken, Leaving, Member, MemberRole};
 pub use named::NamedError;
 pub use names::{

@@ -98,6 +98,16 @@ pub mod parameter_names {
     pub const LOCKOUT_WINDOW: &str = "Access.lockoutWindow";
     /// In seconds.
     pub const LOCKOUT_DURATION: &str = "Access.lockoutDuration";
+    pub const REQUIRE_SECOND_FACTOR: &str = "Access.requireSecondFactor";
+    /// In seconds; 0 if passwords do not expire.
+    pub const ADMINISTRATOR_PASSWORD_AGE: &str = "Passwords.administratorMaxAge";
+    /// In seconds; 0 if passwords do not expire.
+    pub const PARTNER_PASSWORD_AGE: &str = "Passwords.partnerMaxAge";
+    pub const PASSWORD_HISTORY: &str = "Passwords.history";
+    /// The time at which [`ADMINISTRATOR_PASSWORD_AGE`] was last changed from 0. Not in the catalogue.
+    pub const ADMINISTRATOR_PASSWORDS_EXPIRE_SINCE: &str = "Passwords.administratorExpirySince";
+    /// The time at which [`PARTNER_PASSWORD_AGE`] was last changed from 0. Not in the catalogue.
+    pub const PARTNER_PASSWORDS_EXPIRE_SINCE: &str = "Passwords.partnerExpirySince";
 }
 
 /// The state's scalar fields.

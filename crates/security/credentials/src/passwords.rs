@@ -33,6 +33,8 @@ pub enum CredentialError {
         "the password must use at least {0} of these character classes: lower-case letters, capitals, digits, other characters"
     )]
     TooUniform(usize),
+    #[error("the password is the current one or was used recently")]
+    UsedBefore,
     #[error("the password hash is not accepted: {0}")]
     HashNotTaken(String),
     #[error("the stored password hash is malformed: {0}")]
@@ -194,6 +196,22 @@ impl Passwords {
             }
             _ => Ok(false),
         }
+    }
+
+    /// Refuses a new password that matches one of the `recent` hashes. Each hash waits for its own turn, so logins are not held up. The
+    /// cache is bypassed, because it holds only passwords that have logged in.
+    pub async fn check_unused(&self, recent: Vec<String>, password: &str) -> Result<(), CredentialError> {
+        check_password(password)?;
+        for hash in recent {
+            let password = Zeroizing::new(password.to_owned());
+            match blocking(self.admit().await?, move || compute_matches(&hash, &password)).await {
+                Ok(true) => return Err(CredentialError::UsedBefore),
+                // A malformed hash matches no password, and must not prevent its own replacement.
+                Ok(false) | Err(CredentialError::MalformedHash(_) | CredentialError::HashNotTaken(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(())
     }
 
     fn remembers(&self, fingerprint: Option<&[u8; 32]>) -> bool {

@@ -112,6 +112,8 @@ codes! {
         "`flotilla admin password NAME`, or `PUT administrators/NAME`", see "how-to/administrators.md";
     QuorumAtStake "quorum-at-stake" [CONFLICT] "The cluster would lose its majority",
         "without that member, no majority would be running: bring another member back first", see "how-to/remove-or-replace-a-node.md";
+    SecondFactorNotEnrolled "second-factor-not-enrolled" [FORBIDDEN] "A second factor must be set up first",
+        "`flotilla admin second-factor enrol NAME`, or `POST administrators/NAME/second-factor`", see "how-to/login-rules.md";
     SecondFactorRequired "second-factor-required" [UNAUTHORIZED] "A second-factor code is required",
         "send the code with `POST sessions`; programs should use an API token", see "how-to/administrators.md";
     SessionOver "session-over" [UNAUTHORIZED] "The session has ended",

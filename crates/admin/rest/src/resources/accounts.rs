@@ -6,7 +6,7 @@ use flotilla_api::{AccessView, AccountChange, AccountView, AccountsQuery, Done, 
 use flotilla_credentials::check_hash;
 use flotilla_model::{Account, AccountName, Command, Password, PutAccount, State, StoredSetting, VersionedRow};
 
-use super::new_password::hash_chosen;
+use super::new_password::{check_hash_unused, hash_chosen, recent_hashes};
 use super::{MakeCommand, amend, changed, done, if_version, login_state, name_in_path, page_size};
 use crate::Admin;
 use crate::error::ApiError;
@@ -93,7 +93,7 @@ pub async fn change(
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
     require(&scope, &name, &change)?;
-    let password_hash = hash(&admin, &change).await?;
+    let password_hash = hash(&admin, &name, &change).await?;
     let settings = change.stored_settings()?;
     let command = command(name, change, password_hash, settings, expected_version);
     Ok(changed(&admin.change(&caller, command).await?))
@@ -108,7 +108,7 @@ async fn patch(
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
     require(&scope, &name, &change)?;
-    let (password_hash, settings) = (hash(&admin, &change).await?, change.stored_settings()?);
+    let (password_hash, settings) = (hash(&admin, &name, &change).await?, change.stored_settings()?);
     let make = |state: &State| {
         let version = find(state, &name)?.version;
         let (name, change) = (name.clone(), change.clone());
@@ -137,11 +137,17 @@ impl Patch for AccountChange {
     }
 }
 
-async fn hash(admin: &Admin, change: &AccountChange) -> Result<Option<String>, ApiError> {
+async fn hash(admin: &Admin, name: &AccountName, change: &AccountChange) -> Result<Option<String>, ApiError> {
     check_brought_hash(change)?;
-    match &change.password {
-        Some(password) => Ok(Some(hash_chosen(admin, password).await?)),
-        None => Ok(change.password_hash.clone()),
+    let recent = |state: &State| state.accounts.get(name).map(|row| state.recent_account_passwords(row));
+    match (&change.password, &change.password_hash) {
+        (Some(password), _) => Ok(Some(hash_chosen(admin, password, recent).await?)),
+        (None, Some(hash)) => {
+            let (recent, state) = (recent_hashes(admin, recent).await?, admin.view().state);
+            check_hash_unused(&recent, state.accounts.get(name).and_then(|row| row.password.hash()), hash)?;
+            Ok(Some(hash.clone()))
+        }
+        (None, None) => Ok(None),
     }
 }
 
@@ -165,6 +171,7 @@ fn command(
     Command::PutAccount(PutAccount {
         name,
         password: password_hash.map(Password::Hash),
+        is_same_password: false,
         enabled: change.is_enabled,
         quota_bytes: change.quota_bytes,
         quota_files: change.quota_files,
@@ -192,6 +199,7 @@ pub(super) fn find<'a>(state: &'a State, name: &AccountName) -> Result<&'a Accou
 
 fn describe(account: &Account, state: &State) -> AccountView {
     let (usage, settings) = (state.usage(&account.name), state.settings_of(&account.name).without_groups());
+    let expiry = state.account_password_expiry(account);
     AccountView {
         name: account.name.to_string(),
         is_enabled: account.enabled,
@@ -203,6 +211,8 @@ fn describe(account: &Account, state: &State) -> AccountView {
         version: account.version,
         source: Some(login_state::source(state, &account.password)),
         state: Some(login_state::of_account(state, account, now_ms())),
+        password_expires_at: expiry.map(|expiry| from_ms(expiry.at_ms)),
+        has_password_expired: expiry.is_some_and(|expiry| expiry.is_over(now_ms())),
         in_force: AccessView::of_account(state, &account.name),
         ..AccountView::of_settings(settings)
     }

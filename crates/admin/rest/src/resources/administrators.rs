@@ -12,7 +12,7 @@ use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::server::{
     Administer, Anybody, Body, Caller, IfMatch, MergePatch, Patch, Precondition, Read, Tagged, Versioned,
-    new_password_first, now_ms,
+    has_password_expired, must_enrol, new_password_first, now_ms,
 };
 
 /// Names that the audit log reserves for a node's local token and for the cluster itself.
@@ -83,7 +83,7 @@ pub async fn change(
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
     require(&admin.view().state, &caller, &name, &change)?;
-    let password_hash = hash(&admin, change.password.as_deref()).await?;
+    let password_hash = hash(&admin, &name, change.password.as_deref()).await?;
     let state = admin.view().state;
     let role = change.role.or(state.administrators.get(&name).map(|row| row.role));
     if state.administrators.contains(&name) && role == Some(AdministratorRole::Delegate) && change.accounts.is_none() {
@@ -104,7 +104,7 @@ async fn patch(
 ) -> Result<Versioned<Done>, ApiError> {
     let name = name_in_path(&name)?;
     require(&admin.view().state, &caller, &name, &change)?;
-    let password_hash = hash(&admin, change.password.as_deref()).await?;
+    let password_hash = hash(&admin, &name, change.password.as_deref()).await?;
     change_row(&admin, &caller, &name, expected_version, &change, password_hash).await
 }
 
@@ -139,7 +139,7 @@ fn require(state: &State, caller: &Caller, name: &AccountName, change: &Administ
     let AdministratorChange { password, role, must_change_password, accounts } = change;
     let sets_password = password.is_some() && role.is_none() && accounts.is_none();
     if caller.must_change_password && !(sets_password && must_change_password.is_none()) {
-        return Err(new_password_first(&caller.name));
+        return Err(new_password_first(state, &caller.name));
     }
     // An API token carries its owner's name, so it counts as the owner here.
     let is_own = caller.name == name.as_str() && !caller.is_local();
@@ -153,14 +153,15 @@ fn require(state: &State, caller: &Caller, name: &AccountName, change: &Administ
     }
     let owes_password = state.administrators.get(name).is_some_and(|row| row.must_change_password);
     if is_own && owes_password && password.is_none() && *must_change_password == Some(false) {
-        return Err(new_password_first(&caller.name));
+        return Err(new_password_first(state, &caller.name));
     }
     if caller.is_in_person(name) && sets_password { Ok(()) } else { caller.require_administrator() }
 }
 
-async fn hash(admin: &Admin, password: Option<&str>) -> Result<Option<String>, ApiError> {
+async fn hash(admin: &Admin, name: &AccountName, password: Option<&str>) -> Result<Option<String>, ApiError> {
+    let recent = |state: &State| state.administrators.get(name).map(|row| state.recent_administrator_passwords(row));
     match password {
-        Some(password) => Ok(Some(hash_chosen(admin, password).await?)),
+        Some(password) => Ok(Some(hash_chosen(admin, password, recent).await?)),
         None => Ok(None),
     }
 }
@@ -273,6 +274,9 @@ fn describe(row: &Administrator, state: &State, now_ms: u64) -> AdministratorVie
         locked_until: state.locked_until(&row.name, now_ms).map(from_ms),
         source: Some(login_state::source(state, &row.password)),
         state: Some(login_state::of_administrator(state, row, now_ms)),
+        password_expires_at: state.administrator_password_expiry(row).map(|expiry| from_ms(expiry.at_ms)),
+        has_password_expired: has_password_expired(state, row, now_ms),
+        must_enrol_second_factor: must_enrol(state, row),
         has_second_factor: state.second_factor(&row.name).is_some(),
         accounts: (row.role == AdministratorRole::Delegate)
             .then(|| state.delegated_accounts(&row.name).iter().map(ToString::to_string).collect()),

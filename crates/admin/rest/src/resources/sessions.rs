@@ -16,8 +16,8 @@ use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::second_factor::proof_of;
 use crate::server::{
-    Anybody, Body, Caller, Credential, LOCKED, Read, bad_credentials, check_password, idle_timeout, now_ms,
-    refuse_other_sites, remote_address, session_of,
+    Anybody, Body, Caller, Credential, LOCKED, Read, bad_credentials, check_password, has_password_expired,
+    idle_timeout, must_enrol, now_ms, refuse_other_sites, remote_address, session_of,
 };
 use crate::session::{COOKIE, SessionCookie, draw_id};
 
@@ -240,6 +240,7 @@ fn describe_current(admin: &Admin, row: &Administrator, cookie: &SessionCookie) 
         role: row.role,
         csrf_token: cookie.csrf_text(),
         idle_timeout_s: idle_timeout(&state).as_secs(),
-        must_change_password: row.must_change_password,
+        must_change_password: row.must_change_password || has_password_expired(&state, row, now_ms()),
+        must_enrol_second_factor: must_enrol(&state, row),
     })
 }

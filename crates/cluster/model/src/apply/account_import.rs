@@ -144,8 +144,18 @@ impl State {
         let settings = self.changed_account_settings(&[], &settings)?;
         let password = self.password_unless_keys_only(password_hash.map(Password::Hash), &settings)?;
         let (created_ms, version) = (self.header.clock_ms, self.next_version());
-        let row =
-            Account { name: name.clone(), password, enabled, quota_bytes, quota_files, settings, created_ms, version };
+        let password_record = self.partner_password_policy().record(None, &password, now_ms);
+        let row = Account {
+            name: name.clone(),
+            password,
+            password_record,
+            enabled,
+            quota_bytes,
+            quota_files,
+            settings,
+            created_ms,
+            version,
+        };
         self.accounts.insert(row);
         for key in keys {
             self.change_ssh_access(&name, &SshAccessChange::PutKey(key), now_ms)?;

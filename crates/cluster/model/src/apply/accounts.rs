@@ -20,8 +20,9 @@ pub(super) fn check_version(expected: Option<u64>, actual: u64) -> Result<(), Re
 
 impl State {
     pub(super) fn put_account(&mut self, command: &PutAccount) -> Result<Outcome, Rejection> {
-        let PutAccount { name, password, enabled, quota_bytes, quota_files, settings, expected_version, now_ms } =
-            command;
+        let PutAccount {
+            name, password, enabled, quota_bytes, quota_files, settings, expected_version, now_ms, ..
+        } = command;
         let old = self.accounts.get(name).cloned();
         let settings = self.changed_account_settings(old.as_ref().map_or(&[], |old| &old.settings), settings)?;
         check_version(*expected_version, old.as_ref().map_or(0, |account| account.version))?;
@@ -36,8 +37,12 @@ impl State {
         }
         self.advance_clock(*now_ms);
         let old = old.as_ref();
+        let former =
+            old.map(|old| (if command.is_same_password { &password } else { &old.password }, &old.password_record));
+        let password_record = self.partner_password_policy().record(former, &password, *now_ms);
         let account = Account {
             name: name.clone(),
+            password_record,
             password,
             enabled: enabled.unwrap_or(old.is_none_or(|old| old.enabled)),
             quota_bytes: quota_bytes.unwrap_or(old.and_then(|old| old.quota_bytes)),

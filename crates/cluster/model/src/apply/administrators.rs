@@ -23,8 +23,11 @@ impl State {
         }
         self.advance_clock(now_ms);
         let version = self.next_version();
+        let former = old.as_ref().map(|old| (&old.password, &old.password_record));
+        let password_record = self.administrator_password_policy().record(former, &password, now_ms);
         let row = Administrator {
             name: name.clone(),
+            password_record,
             password,
             // A new password does not re-enable a disabled administrator.
             enabled: old.as_ref().is_none_or(|old| old.enabled),

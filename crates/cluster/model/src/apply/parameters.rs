@@ -2,6 +2,7 @@
 
 use crate::command::ParameterChange;
 use crate::ids::NodeId;
+use crate::login_policy::start_parameter_of;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter::{Parameter, ParameterVersion};
 use crate::state::{State, parameter_names};
@@ -48,6 +49,11 @@ impl State {
     }
 
     fn put_parameter(&mut self, change: &ParameterChange, version: u64, changed_by: &str, now_ms: u64) {
+        if let Some(start) = start_parameter_of(&change.name).filter(|_| self.number(&change.name, 0) == 0) {
+            let (value, changed_by) = (now_ms.to_string(), changed_by.to_owned());
+            self.parameters
+                .insert((start.to_owned(), None), Parameter { value, version, changed_by, changed_ms: now_ms });
+        }
         let key = (change.name.clone(), change.node);
         match &change.value {
             Some(value) => {

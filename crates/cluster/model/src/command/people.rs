@@ -17,6 +17,9 @@ pub struct PutAccount {
     pub name: AccountName,
     /// A new account needs one, unless it is limited to keys.
     pub password: Option<Password>,
+    /// `password` is a new hash of the current password, which keeps its age and its history.
+    #[serde(default, skip_serializing_if = "crate::named::is_default")]
+    pub is_same_password: bool,
     pub enabled: Option<bool>,
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "crate::named::present")]
     pub quota_bytes: Option<Option<u64>>,
@@ -34,6 +37,7 @@ impl PutAccount {
         Self {
             name,
             password: None,
+            is_same_password: false,
             enabled: None,
             quota_bytes: None,
             quota_files: None,

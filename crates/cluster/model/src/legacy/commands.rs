@@ -201,7 +201,8 @@ impl From<OldCommand> for Command {
         let put_account = |account: OldPutAccount, settings| {
             let OldPutAccount { name, enabled, quota_bytes, quota_files, expected_version, now_ms, .. } = account;
             let password = password(account.password_hash);
-            PutAccount { name, password, enabled, quota_bytes, quota_files, settings, expected_version, now_ms }
+            let unchanged = PutAccount::new(name, now_ms);
+            PutAccount { password, enabled, quota_bytes, quota_files, settings, expected_version, ..unchanged }
         };
         match old {
             OldCommand::PutAccount { account } => Self::PutAccount(put_account(account, Vec::new())),

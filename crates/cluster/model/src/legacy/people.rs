@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::HasOldForm;
 use crate::{
     Account, AccountName, Administrator, AdministratorRole, DirectoryPerson, IntegrationName, PartnerGroup, Password,
-    StoredSetting,
+    PasswordRecord, StoredSetting,
 };
 
 /// A well-formed hash that matches no known password.
@@ -83,7 +83,8 @@ impl HasOldForm for Account {
     fn from_old(OldAccount { row, settings }: OldAccount) -> Self {
         let OldAccountRow { name, password_hash, enabled, quota_bytes, quota_files, created_ms, version } = row;
         let password = Password::from_old(password_hash);
-        Self { name, password, enabled, quota_bytes, quota_files, settings, created_ms, version }
+        let password_record = PasswordRecord::default();
+        Self { name, password, password_record, enabled, quota_bytes, quota_files, settings, created_ms, version }
     }
 }
 
@@ -133,7 +134,8 @@ impl HasOldForm for Administrator {
             Some(hash) => (false, hash.to_owned()),
             None => (true, password_hash),
         };
-        Self { name, password: Password::from_old(hash), enabled, role, must_change_password, created_ms, version }
+        let (password, password_record) = (Password::from_old(hash), PasswordRecord::default());
+        Self { name, password, password_record, enabled, role, must_change_password, created_ms, version }
     }
 }
 

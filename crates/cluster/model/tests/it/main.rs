@@ -12,7 +12,7 @@
 //! | `transfer_status`, `file_names` | the state and the names of a file in the transfer log |
 //! | `reports` | monthly figures |
 //! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
-//! | `login`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
+//! | `login`, `login_policy`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
 //! | `batches` | many changes of the configuration in one step |
 //! | `setup`, `acme` | members, parameters and certificates |
 //! | `expectations` | expected files and their deadlines |
@@ -50,6 +50,7 @@ mod lanes;
 mod limits;
 mod listing;
 mod login;
+mod login_policy;
 mod named_fields;
 mod operators;
 mod ordering;

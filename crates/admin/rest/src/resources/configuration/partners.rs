@@ -122,8 +122,11 @@ impl Planner<'_> {
             Secret::Removed => return self.fail(entry, key, "a password cannot be removed: set is_keys_only = true"),
             Secret::Given(text) => text,
         };
+        let recent =
+            self.state.accounts.get(name).map(|row| self.state.recent_account_passwords(row)).unwrap_or_default();
         if key == "password_hash" {
             self.check(entry, check_hash(&text))?;
+            self.check(entry, new_password::check_hash_unused(&recent, stored.as_deref(), &text))?;
             // Without the password, nothing tells whether the two hashes belong to the same one.
             if is_of_other_kind(&text) && stored.as_deref().is_some_and(|stored| !is_of_other_kind(stored)) {
                 self.report.warnings.push(format!(
@@ -140,6 +143,7 @@ impl Planner<'_> {
         }
         let is_allowed = new_password::rules(&self.state).check(&text);
         self.check(entry, is_allowed)?;
+        self.check(entry, wait(passwords.check_unused(recent, &text)))?;
         // Hashing is slow, and a plan that is never committed needs no real hash.
         if self.request.dry_run || !self.errors.is_empty() {
             return Some(Some(String::new()));

@@ -6,7 +6,7 @@ use flotilla_model::{
     AccountName, Administrator, AdministratorRole, FactorProof, LoginSessionId, NodeId, Sha256, State,
 };
 
-use super::certificate;
+use super::{certificate, obligations};
 use crate::error::ApiError;
 use crate::problems::Code;
 
@@ -79,6 +79,7 @@ pub struct Caller {
     pub(crate) remote: String,
     pub role: AdministratorRole,
     pub credential: Credential,
+    /// The password is temporary or has expired.
     pub must_change_password: bool,
     /// The version of the administrator's row that the password was checked against.
     pub(super) row_version: Option<u64>,
@@ -174,6 +175,9 @@ impl Caller {
         }
         let row = AccountName::parse(&self.name).ok().and_then(|name| state.administrators.get(&name));
         let Some(row) = row.filter(|row| row.enabled) else { return false };
+        if obligations::is_held_back(state, self, row, now_ms) {
+            return false;
+        }
         match &self.credential {
             Credential::ApiToken(name) => {
                 state.api_token(name).is_some_and(|token| token.owner == row.name && !token.has_expired(now_ms))

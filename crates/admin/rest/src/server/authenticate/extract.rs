@@ -83,6 +83,7 @@ fn describe_guard(operation: &mut Operation, access: Access) {
         Code::SessionOver,
         Code::CrossSite,
         Code::PasswordChangeRequired,
+        Code::SecondFactorNotEnrolled,
         Code::TooManyRequests,
         Code::Unavailable,
     ]);

@@ -4,12 +4,14 @@
 //! |---|---|
 //! | `caller` | the identity of the caller |
 //! | `password`, `session`, `certificate` | the authentication methods |
+//! | `obligations` | what an administrator must do first: set a new password, or set up a second factor |
 //! | `refused_change` | the record of changes that a caller was not allowed to make |
 //! | `extract`, `scope` | guards of handlers, and the accounts that a caller may see |
 
 mod caller;
 mod certificate;
 mod extract;
+mod obligations;
 mod password;
 mod refused_change;
 mod scope;
@@ -20,27 +22,23 @@ use super::{Admin, now_ms};
 use crate::api_token::ApiTokenSecret;
 use crate::error::ApiError;
 use crate::problems::Code;
-use actix_web::http::Method;
 use actix_web::http::header::{self, HeaderValue};
 use actix_web::{HttpRequest, web};
 use flotilla_api::SYSTEM_USER_HEADER;
 use flotilla_client::member_of;
 use flotilla_model::ApiToken;
 use flotilla_sessions::{SITE_HEADER, is_from_other_site};
-use percent_encoding::percent_decode_str;
 
 use caller::FolderReader;
 pub use caller::{Caller, Credential};
 pub use extract::{Administer, AdministerOf, Anybody, Operate, OperateOf, Read, ReadOf};
+pub use obligations::{PASSWORD_PATH, must_enrol};
+pub(crate) use obligations::{has_password_expired, new_password_first};
 pub(crate) use password::check_password;
 pub(super) use refused_change::record_refused_change;
 pub use scope::Scope;
 pub use session::session_of;
 pub(crate) use session::{RenewedCookie, idle_timeout};
-
-/// The console's page for setting a new password. An administrator with a temporary password can only use this page or log out.
-pub const PASSWORD_PATH: &str = "/console/password";
-const LOGOUT_PATH: &str = "/console/logout";
 
 /// Reasons for refused logins, as recorded in the activity log.
 const DISABLED: &str = "the administrator is disabled";
@@ -70,19 +68,7 @@ pub async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> Result<C
     };
     note_login(request);
     refused_change::note_caller(request, &caller);
-    if caller.must_change_password && !is_open_before_new_password(request, &caller.name) {
-        return Err(new_password_first(&caller.name));
-    }
-    Ok(caller)
-}
-
-pub(crate) fn new_password_first(name: &str) -> ApiError {
-    let detail = format!("the password of {name} is temporary");
-    let path = flotilla_api::BASE_PATH;
-    let remedy = format!(
-        "set a new one: 'flotilla admin password {name}', or PUT {path}/administrators/{name} with only the password"
-    );
-    ApiError::new(Code::PasswordChangeRequired, detail).remedy(remedy)
+    obligations::enforce(&admin.view().state, request, caller)
 }
 
 async fn by_header(admin: &Admin, value: &HeaderValue, request: &HttpRequest) -> Result<Caller, ApiError> {
@@ -147,18 +133,6 @@ pub(crate) fn bad_credentials() -> ApiError {
     ApiError::new(Code::BadCredentials, "the credentials are not accepted").remedy(
         "check the name and password; an API token may have expired; a local token is valid only for its own node",
     )
-}
-
-/// Whether the request is allowed with a temporary password, which permits only setting a new password and logging out.
-fn is_open_before_new_password(request: &HttpRequest, name: &str) -> bool {
-    let Some(resource) = request.path().strip_prefix(flotilla_api::BASE_PATH) else {
-        return [PASSWORD_PATH, LOGOUT_PATH].contains(&request.path());
-    };
-    match resource.strip_prefix("/administrators/") {
-        // Clients may or may not percent-encode `@`, `-`, `.` and `_`.
-        Some(segment) => request.method() == Method::PUT && percent_decode_str(segment).eq(name.bytes()),
-        None => request.method() == Method::DELETE && resource == "/sessions/current",
-    }
 }
 
 /// A browser adds stored credentials to a request made by another site's page, but also marks that request as cross-site.

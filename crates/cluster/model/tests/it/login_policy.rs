@@ -1,0 +1,143 @@
+//! The expiry and the history of passwords.
+
+use flotilla_model::parameter_names::*;
+use flotilla_model::*;
+
+use crate::common::{CREATED_MS, name, three_nodes};
+
+const DAY_MS: u64 = 86_400_000;
+
+fn day(number: u64) -> u64 {
+    CREATED_MS + number * DAY_MS
+}
+
+fn at_release(release: Release) -> State {
+    let mut state = three_nodes();
+    state.apply(&state.use_formats(release, "", CREATED_MS)).unwrap();
+    state
+}
+
+fn set(parameter: &str, value: u64, now_ms: u64) -> Command {
+    let (name, value) = (parameter.to_owned(), Some(value.to_string()));
+    Command::SetParameter { name, node: None, value, expected_version: None, changed_by: "ada".to_owned(), now_ms }
+}
+
+fn set_days(state: &mut State, parameter: &str, days: u64, now_ms: u64) {
+    state.apply(&set(parameter, days * DAY_MS / 1000, now_ms)).unwrap();
+}
+
+fn put(hash: &str, now_ms: u64) -> PutAccount {
+    PutAccount { password: Some(Password::Hash(hash.to_owned())), ..PutAccount::new(name("a"), now_ms) }
+}
+
+fn change(state: &mut State, hash: &str, now_ms: u64) {
+    state.apply(&Command::PutAccount(put(hash, now_ms))).unwrap();
+}
+
+fn put_ada(state: &mut State, password: Option<Password>, now_ms: u64) -> Administrator {
+    let ada: AccountName = name("ada");
+    let command =
+        Command::PutAdministrator { name: ada.clone(), password, role: None, must_change_password: false, now_ms };
+    state.apply(&command).unwrap();
+    state.administrators.get(&ada).unwrap().clone()
+}
+
+fn row(state: &State) -> &Account {
+    state.accounts.get(&name::<AccountName>("a")).unwrap()
+}
+
+fn expiry_ms(state: &State) -> Option<u64> {
+    state.account_password_expiry(row(state)).map(|expiry| expiry.at_ms)
+}
+
+#[test]
+fn without_a_rule_nothing_is_remembered() {
+    let mut state = at_release(Release::newest());
+    change(&mut state, "one", day(1));
+    change(&mut state, "two", day(2));
+    assert_eq!(row(&state).password_record, PasswordRecord::default());
+    assert_eq!((expiry_ms(&state), state.recent_account_passwords(row(&state)).len()), (None, 0));
+}
+
+#[test]
+fn a_password_of_unknown_age_is_valid_for_the_full_time_after_expiry_is_switched_on() {
+    let mut state = at_release(Release::newest());
+    set_days(&mut state, PARTNER_PASSWORD_AGE, 90, day(1000));
+    assert_eq!(expiry_ms(&state), Some(day(1090)));
+    set_days(&mut state, PARTNER_PASSWORD_AGE, 60, day(1050));
+    assert_eq!(expiry_ms(&state), Some(day(1060)), "another maximum does not restart the time");
+    set_days(&mut state, PARTNER_PASSWORD_AGE, 0, day(1070));
+    assert_eq!(expiry_ms(&state), None);
+    set_days(&mut state, PARTNER_PASSWORD_AGE, 90, day(2000));
+    assert_eq!(expiry_ms(&state), Some(day(2090)));
+}
+
+#[test]
+fn only_a_new_password_restarts_the_time() {
+    let mut state = at_release(Release::newest());
+    set_days(&mut state, PARTNER_PASSWORD_AGE, 90, day(0));
+    change(&mut state, "imported", day(10));
+    state
+        .apply(&Command::PutAccount(PutAccount { enabled: Some(true), ..PutAccount::new(name("a"), day(20)) }))
+        .unwrap();
+    state.apply(&Command::PutAccount(PutAccount { is_same_password: true, ..put("renewed", day(30)) })).unwrap();
+    assert_eq!(expiry_ms(&state), Some(day(100)));
+    assert_eq!(state.recent_account_passwords(row(&state)), ["renewed"], "the current password cannot be chosen");
+    let expiry = state.account_password_expiry(row(&state)).unwrap();
+    assert_eq!([85, 86, 99, 100].map(|number| expiry.is_near(day(number))), [false, true, true, true]);
+    assert_eq!([99, 100].map(|number| expiry.is_over(day(number))), [false, true]);
+    assert_eq!(expiry.to_string(), "1970-04-11 00:16 UTC");
+}
+
+#[test]
+fn administrators_have_their_own_maximum_and_directory_passwords_have_none() {
+    let mut state = at_release(Release::newest());
+    set_days(&mut state, ADMINISTRATOR_PASSWORD_AGE, 30, day(0));
+    put_ada(&mut state, Some(Password::Hash("one".to_owned())), day(5));
+    let ada = put_ada(&mut state, None, day(6));
+    assert_eq!(state.administrator_password_expiry(&ada), Some(PasswordExpiry { at_ms: day(35) }));
+    assert_eq!(expiry_ms(&state), None);
+    let person = DirectoryPerson { directory: name("corp"), id: "1".to_owned(), is_gone: false };
+    let ada = put_ada(&mut state, Some(Password::Directory(person)), day(7));
+    assert_eq!(state.administrator_password_expiry(&ada), None);
+}
+
+#[test]
+fn the_history_keeps_only_the_hashes_that_the_rule_needs() {
+    let mut state = at_release(Release::newest());
+    state.apply(&set(PASSWORD_HISTORY, 3, day(0))).unwrap();
+    for hash in ["one", "two", "three", "four"] {
+        change(&mut state, hash, day(1));
+    }
+    assert_eq!(state.recent_account_passwords(row(&state)), ["four", "three", "two"]);
+    assert!(!format!("{:?}", row(&state)).contains("three"));
+    state.apply(&set(PASSWORD_HISTORY, 0, day(2))).unwrap();
+    assert!(state.recent_account_passwords(row(&state)).is_empty());
+    state.apply(&Command::PutAccount(PutAccount::new(name("a"), day(2)))).unwrap();
+    assert_eq!(row(&state).password_record, PasswordRecord::default());
+}
+
+#[test]
+fn the_record_has_named_fields_in_the_snapshot() {
+    let mut state = at_release(Release::newest());
+    change(&mut state, "one", day(0));
+    state.apply(&set(PASSWORD_HISTORY, 4, day(0))).unwrap();
+    set_days(&mut state, PARTNER_PASSWORD_AGE, 90, day(0));
+    change(&mut state, "two", day(1));
+    let mut bytes = Vec::new();
+    state.encode_snapshot(&mut bytes).unwrap();
+    assert!(String::from_utf8_lossy(&bytes).contains(r#""password_record":{"set_ms":87400000,"former":["one"]}"#));
+}
+
+#[test]
+fn the_rules_need_a_finished_upgrade() {
+    let state = at_release(Release::parse("0.8").unwrap());
+    for parameter in [ADMINISTRATOR_PASSWORD_AGE, PARTNER_PASSWORD_AGE, PASSWORD_HISTORY, REQUIRE_SECOND_FACTOR] {
+        let value = Some("1".to_owned());
+        let changes = vec![ParameterChange { name: parameter.to_owned(), node: None, value, expected_version: None }];
+        let several = Command::SetParameters { changes, changed_by: "ada".to_owned(), now_ms: day(0) };
+        for command in [set(parameter, 1, day(0)), several] {
+            assert!(matches!(state.check_formats(&command), Err(Rejection::FeatureNotActive { .. })), "{parameter}");
+        }
+    }
+}
