@@ -239,6 +239,13 @@ pub const CATALOGUE: &[Parameter] = &[
         "The factor by which the retry delay grows with each attempt; 1 keeps it constant.",
     ),
     integer(EVENT_RETRY_DELAY, (0, DAY_S), "120", Unit::Seconds, "The delay before the first retry of a failed event."),
+    integer(
+        FILES_ERASE_WITHIN,
+        (10, 365 * DAY_S),
+        "86400",
+        Unit::Seconds,
+        "The time within which deleted contents are erased from all disks. The erasure starts after half of it.",
+    ),
     word(
         FILES_MAKE_FOLDERS,
         Kind::Boolean,

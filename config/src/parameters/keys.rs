@@ -30,6 +30,7 @@ pub(crate) const EVENT_RETRY_DELAY_MAX: &str = "EventQueue.maxRetryDelayInterval
 pub(crate) const EVENT_DEDUPLICATION_WINDOW: &str = "EventQueue.deduplicationWindow";
 pub(crate) const EVENT_DEDUPLICATION_KEYS: &str = "EventQueue.maxDeduplicationKeys";
 pub(crate) const EVENT_MEMORY: &str = "EventQueue.memoryBytes";
+pub(crate) const FILES_ERASE_WITHIN: &str = "Files.eraseWithin";
 pub(crate) const FILES_REPLICAS: &str = "Files.replicas";
 pub(crate) const FILES_REPAIR_RATE: &str = "Files.repairRate";
 pub(crate) const FILES_OPEN_UPLOADS: &str = "Files.maxOpenUploads";

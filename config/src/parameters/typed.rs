@@ -142,6 +142,11 @@ impl<L: Fn(&str) -> Option<String>> Parameters<L> {
         self.integer(FILES_REPAIR_RATE)
     }
 
+    /// The time from a deletion to the start of its erasure. The other half of `Files.eraseWithin` is left for the work.
+    pub fn files_erasure_delay(&self) -> Duration {
+        Duration::from_secs(self.integer(FILES_ERASE_WITHIN)) / 2
+    }
+
     pub fn files_upload_lifetime(&self) -> Duration {
         Duration::from_secs(self.integer(FILES_UPLOAD_LIFETIME))
     }

@@ -53,12 +53,15 @@ pub fn expire_api_tokens(log: &MemoryLog) {
     }
 }
 
-/// A stub in which no node ever responds.
+/// A stub in which nodes accept the next secret, and respond to nothing else.
 struct NoNodes;
 
 #[async_trait]
 impl NodeOperations for NoNodes {
-    async fn ask(&self, node: NodeId, _: NodeRequest) -> Result<NodeAnswer, NodeProblem> {
+    async fn ask(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, NodeProblem> {
+        if matches!(request, NodeRequest::KeepNextSecret { .. }) {
+            return Ok(NodeAnswer::Done);
+        }
         Err(NodeProblem::unavailable(format!("node {node} is not reached")))
     }
 }

@@ -12,7 +12,7 @@
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
 //! | `administrator`, `session`, `api_token` | administrators |
-//! | `cluster`, `servers`, `join`, `sync`, `backup`, `parameter`, `configuration` | members and settings |
+//! | `cluster`, `servers`, `join`, `sync`, `backup`, `erasure`, `parameter`, `configuration` | members and settings |
 //! | `certificate`, `authority`, `acme`, `secret` | keys and trust |
 //! | `status`, `doctor`, `statistics`, `report`, `history` | monitoring |
 //! | `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
@@ -43,6 +43,7 @@ mod configuration;
 mod convert_step;
 mod doctor;
 mod dry_run;
+mod erasure;
 mod event;
 mod expectation;
 mod file;
@@ -123,6 +124,7 @@ pub use configuration::{
 pub use convert_step::{ConvertStep, LineEndings};
 pub use doctor::{Diagnosis, DoctorQuery, Finding, FindingLevel};
 pub use dry_run::{Deletions, DryRun, DryRunRequest, DryStep};
+pub use erasure::{ErasureRequest, ErasureView, KeptContents, NodeErasureView};
 pub use event::{
     CHANGED_EVENTS_MAX, CauseView, EventQuery, EventSelection, EventView, EventsChanged, RefusedEvent, Resolution,
     ResolveManyRequest, ResolveRequest, RetryManyRequest,

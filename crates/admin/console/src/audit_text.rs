@@ -39,6 +39,8 @@ const DEEDS: &[(&str, &str)] = &[
     ("cluster.recover", "recovered {}"),
     ("cluster.restore", "restored the cluster from a backup"),
     ("configuration.apply", "applied a configuration file with {}"),
+    ("erasure.drop-history", "dropped the history of events {}"),
+    ("erasure.request", "started erasing deleted contents"),
     ("event.cancel", "cancelled {}"),
     ("event.discard", "discarded {}"),
     ("event.resolve", "resolved the unknown outcome of {}"),

@@ -96,6 +96,10 @@ pub enum Feature {
     LoginPolicy,
     /// [`Command::StageBatch`] and [`Command::CommitBatch`].
     Batches,
+    /// [`Command::ChangeErasure`], and its table.
+    Erasure,
+    /// [`Command::RotateSecret`] without the new secret, which the nodes fetch from each other.
+    SecretOverMesh,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -138,6 +142,8 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::ExpectedFiles, Release::new(0, 9), "expected files"),
     (Feature::LoginPolicy, Release::new(0, 9), "password expiry, password history and a mandatory second factor"),
     (Feature::Batches, Release::new(0, 9), "configuration files"),
+    (Feature::Erasure, Release::new(0, 9), "erasures of deleted contents"),
+    (Feature::SecretOverMesh, Release::new(0, 9), "changes of the cluster secret that keep it out of the log"),
 ];
 
 /// The snapshot version used from each release onwards.
@@ -303,6 +309,8 @@ impl Command {
             Self::NoteSite { .. } | Self::ChangeRun(ChangeRun { change: RunChange::Downloading { .. }, .. }) => {
                 Some(Feature::SiteStates)
             }
+            Self::ChangeErasure { .. } => Some(Feature::Erasure),
+            Self::RotateSecret { sealed, .. } if sealed.0.is_empty() => Some(Feature::SecretOverMesh),
             Self::ChangeSharedRoutes { .. } => Some(Feature::SharedRoutes),
             Self::PutExpectation { .. } | Self::RemoveExpectation { .. } | Self::AdvanceDeadlines { .. } => {
                 Some(Feature::ExpectedFiles)

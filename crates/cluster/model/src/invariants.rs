@@ -160,6 +160,7 @@ impl State {
             report_rows,
             report_start,
             objects,
+            erasure,
             jobs,
             site_states,
             downloads

@@ -15,6 +15,7 @@
 //! | `login_policy` | expiry and history of passwords; the mandatory second factor |
 //! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the namespace |
 //! | `contents`, `recount` | contents and their copies |
+//! | `erasure` | removing deleted contents from the disks |
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
 //! | `work`, `route_run`, `work_area`, `action`, `selector` | steps and their runs |
 //! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `feed`, `report` | logs and monthly figures |
@@ -36,6 +37,7 @@ mod audit_chain;
 mod command;
 mod contents;
 mod deduplication;
+mod erasure;
 mod event;
 mod expectation;
 mod feed;
@@ -123,6 +125,7 @@ pub use command::{
 };
 pub use contents::{CarriedContent, Contents};
 pub use deduplication::RememberedKey;
+pub use erasure::{Erasure, ErasureChange, NodeErasure};
 pub use event::{
     EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject, KeyedByEvent, Lease,
     Subject,

@@ -102,7 +102,7 @@ impl State {
     /// Drops a reference that a file, event or upload had to the blob.
     pub(crate) fn release_content(&mut self, blob: BlobId) {
         if self.recounts.is_empty() {
-            self.blobs.release(blob);
+            self.release_now(blob);
         } else {
             self.list_for_later(Change::Removed, [blob]);
         }
@@ -191,7 +191,7 @@ impl State {
         for blob in &blobs {
             match change {
                 Change::Added => self.blobs.refer_to(*blob),
-                Change::Removed => self.blobs.release(*blob),
+                Change::Removed => self.release_now(*blob),
             }
         }
         blobs.len()

@@ -248,6 +248,8 @@ pub struct State {
     /// The position up to which each integration has read the feed.
     pub feed_readers: Table<IntegrationName, u64>,
     pub objects: Table<BlobId, StoredObject>,
+    /// At most one row.
+    pub(crate) erasure: Table<(), crate::Erasure>,
     /// Ordered by month first, so that the oldest figures are dropped first.
     pub(crate) report_rows: Table<(crate::Month, AccountName), crate::report::ReportRow>,
     /// At most one row.
@@ -419,6 +421,7 @@ impl State {
             self.report_start.digest(),
             self.shared_routes.digest(),
             self.route_versions.digest(),
+            self.erasure.digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);

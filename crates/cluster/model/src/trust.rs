@@ -41,9 +41,9 @@ pub struct Revocation {
 pub struct SecretRotation {
     /// The fingerprint of the new secret.
     pub fingerprint: String,
-    /// The fingerprint of the secret under which the new one is sealed.
+    /// The fingerprint of the secret that the new one replaces.
     pub previous: String,
-    /// The new secret; empty once the rotation is over.
+    /// The new secret. Empty if the nodes fetch it from each other, and once the rotation is over.
     pub sealed: Sealed,
     pub started_ms: u64,
     /// Members that have the new secret on disk and accept it; sorted.

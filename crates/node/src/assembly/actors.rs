@@ -21,7 +21,7 @@ use tokio::sync::watch;
 use super::ground::{Core, Ground};
 use crate::fitness::Health;
 use crate::usage::ProcStat;
-use crate::wiring::{AcmeProtocol, NodeCredentials, Secrets};
+use crate::wiring::{AcmeProtocol, NodeCredentials, SecretSource, Secrets};
 use flotilla_steps::{CpuPool, Guard, Steps, Watch};
 
 /// How long events are reserved for the node that received the file. A claim takes a few milliseconds.
@@ -93,7 +93,8 @@ pub(super) fn start_actors(
         clock: clock(),
     };
     let acme = AcmePorts { log: log(), raft: raft(), orders: Arc::new(orders), clock: clock(), beats: beats() };
-    let secrets = Arc::new(Secrets { store: ground.pki.clone(), handle: ground.secrets.clone() });
+    let source = SecretSource { node, mesh: core.mesh.clone(), consensus: core.consensus.clone() };
+    let secrets = Arc::new(Secrets { store: ground.pki.clone(), handle: ground.secrets.clone(), source });
     let rotation = RotationPorts { log: log(), raft: raft(), secrets, clock: clock() };
     let ticker = TickerPorts { log: log(), raft: raft(), clock: clock(), beats: beats() };
     let config_sync = ConfigSyncPorts { log: log(), raft: raft(), beats: beats(), clock: clock() };

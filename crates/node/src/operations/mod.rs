@@ -4,6 +4,7 @@ mod approval;
 mod doctor;
 mod hand_over;
 mod log_lines;
+mod next_secret;
 mod pki;
 mod rebuild;
 
@@ -79,6 +80,8 @@ impl Operations {
             NodeRequest::Status => Ok(NodeAnswer::Status(Box::new(self.facts.status()))),
             NodeRequest::Pki(request) => self.pki(request).await.map(NodeAnswer::Pki),
             NodeRequest::TestIntegration { name } => Ok(self.test_integration(&name).await),
+            NodeRequest::KeepNextSecret { secret } => self.keep_next_secret(&secret).await,
+            NodeRequest::NextSecret { fingerprint } => self.next_secret(fingerprint).await,
             NodeRequest::ProbeSite { name, folder } => {
                 let habits = Box::pin(self.services.probe_site(name.as_str(), &folder)).await;
                 Ok(NodeAnswer::SiteProbed(habits.map_err(|error| error.to_string())))

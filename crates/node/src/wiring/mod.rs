@@ -4,12 +4,13 @@
 //! |---|---|
 //! | `mesh_handler` | requests from other nodes |
 //! | `transport`, `replicas`, `operations`, `state_stream` | Raft, blobs, operations and states over the mesh |
-//! | `credentials`, `secrets`, `acme` | keys on disk, for the actors |
+//! | `credentials`, `secrets`, `next_secret`, `acme` | keys on disk, for the actors |
 //! | `traces` | the export of traces |
 
 mod acme;
 mod credentials;
 mod mesh_handler;
+mod next_secret;
 mod operations;
 mod replicas;
 mod secrets;
@@ -20,6 +21,7 @@ mod transport;
 pub(crate) use acme::{AcmeProtocol, http_answers, tls_answers};
 pub(crate) use credentials::{NodeCredentials, assemble, issue_usable};
 pub(crate) use mesh_handler::MeshHandler;
+pub(crate) use next_secret::{SecretSource, in_store, secret_of};
 pub(crate) use operations::AnyNode;
 pub(crate) use replicas::Replicas;
 pub(crate) use secrets::Secrets;

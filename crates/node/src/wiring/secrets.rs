@@ -12,10 +12,13 @@ use flotilla_model::{
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
 use flotilla_ssh_keys::{host_key_context, partner_factor_context};
 
+use super::{SecretSource, in_store};
+
 /// The secrets on disk, and the handle of the active ones.
 pub(crate) struct Secrets {
     pub(crate) store: Store,
     pub(crate) handle: SecretHandle,
+    pub(crate) source: SecretSource,
 }
 
 impl Secrets {
@@ -24,9 +27,7 @@ impl Secrets {
         &self,
         change: impl FnOnce(&Store) -> Result<SecretSet, flotilla_pki::StoreError> + Send + 'static,
     ) -> Result<(), String> {
-        let store = self.store.clone();
-        let changed = tokio::task::spawn_blocking(move || change(&store)).await;
-        let set = changed.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+        let set = in_store(&self.store, change).await?;
         self.handle.publish(set);
         Ok(())
     }
@@ -40,10 +41,14 @@ impl SecretStore for Secrets {
     }
 
     async fn adopt(&self, rotation: SecretRotation) -> Result<(), String> {
-        let new = self.handle.current().open_next(&rotation.sealed.0).map_err(|error| error.to_string())?;
+        let new = if rotation.sealed.0.is_empty() {
+            self.source.fetch(&self.store, &rotation.fingerprint).await?
+        } else {
+            self.handle.current().open_next(&rotation.sealed.0).map_err(|error| error.to_string())?
+        };
         if new.fingerprint() != rotation.fingerprint {
             return Err(format!(
-                "the sealed secret has the fingerprint {}, not {}",
+                "the new secret has the fingerprint {}, not {}",
                 new.fingerprint(),
                 rotation.fingerprint
             ));

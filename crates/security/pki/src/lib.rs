@@ -13,7 +13,7 @@
 //! | `algorithm`, `key_file`, `key_conversion`, `bundle`, `forms`, `pkcs12` | private keys, and their import and export |
 //! | `credentials`, `handle`, `tls`, `optional_client_auth`, `acme` | the active credentials, and their rustls configurations |
 //! | `trust`, `peer`, `handshake`, `pin`, `outbound_trust` | which peers a connection trusts |
-//! | `secret`, `secret_file`, `key`, `rotation` | the cluster secret, and keys derived from it |
+//! | `secret`, `secret_file`, `key`, `rotation`, `next_secret` | the cluster secret, and keys derived from it |
 //! | `store`, `atomic`, `file_permissions` | the folder on disk |
 //! | `fuzzing` | entry points for the fuzz targets |
 
@@ -36,6 +36,7 @@ mod key;
 mod key_conversion;
 mod key_file;
 mod local;
+mod next_secret;
 mod optional_client_auth;
 mod outbound_trust;
 mod peer;

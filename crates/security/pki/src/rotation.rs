@@ -35,6 +35,7 @@ impl Store {
             self.save_secrets(new, Some(&old))?;
         }
         self.seal_keys_anew()?;
+        self.forget_next_secrets()?;
         self.load_secrets()
     }
 

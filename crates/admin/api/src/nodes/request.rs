@@ -36,6 +36,10 @@ pub enum NodeRequest {
     TestIntegration { name: IntegrationName },
     /// Asks the node to send a probe file to a folder on a site.
     ProbeSite { name: IntegrationName, folder: String },
+    /// Asks the node to keep the next cluster secret on its disk, before the rotation starts.
+    KeepNextSecret { secret: crate::Hidden },
+    /// Asks for the new secret of the rotation in progress.
+    NextSecret { fingerprint: String },
 }
 
 /// A node's response.
@@ -76,4 +80,6 @@ pub enum NodeAnswer {
         checks: Vec<IntegrationCheck>,
     },
     SiteProbed(Result<SiteHabits, String>),
+    /// The text of a secret file.
+    NextSecret(crate::Hidden),
 }

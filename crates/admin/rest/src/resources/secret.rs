@@ -1,9 +1,14 @@
 //! `cluster/secret`: shows the secret's fingerprint, exports the secret, and rotates it while the cluster is running.
 
+use std::time::Duration;
+
 use actix_web::web;
-use flotilla_api::{Done, RotationFinish, RotationRequest, RotationView, SecretExport, SecretView, from_ms};
-use flotilla_model::{Command, NodeId, Sealed, SecretRotation, State};
+use flotilla_api::nodes::NodeRequest;
+use flotilla_api::{Done, Hidden, RotationFinish, RotationRequest, RotationView, SecretExport, SecretView, from_ms};
+use flotilla_model::{Command, Feature, NodeId, Rejection, Sealed, SecretRotation, State};
 use flotilla_pki::ClusterSecret;
+use futures::future::join_all;
+use tokio::time::timeout;
 
 use super::done;
 use crate::Admin;
@@ -11,6 +16,9 @@ use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::server::{Administer, Body, Read, now_ms};
+
+/// A node that takes longer to store the new secret fetches it later.
+const HAND_OUT_TIMEOUT: Duration = Duration::from_secs(3);
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Secret);
@@ -75,7 +83,14 @@ pub async fn rotate(
         let detail = format!("the secret {fingerprint} is already the current one");
         return Err(ApiError::new(Code::WrongState, detail).remedy("nothing needs to be done"));
     }
-    let sealed = secrets.seal_next(&new).map_err(|error| ApiError::internal(error.to_string()))?;
+    let state = admin.fresh_view().await?.state;
+    let sealed = if state.formats().has(Feature::SecretOverMesh) {
+        hand_out(&admin, &state, &new).await?;
+        Vec::new()
+    } else {
+        tracing::warn!("the upgrade is not finished, so the log holds the new secret, sealed under the old one");
+        secrets.seal_next(&new).map_err(|error| ApiError::internal(error.to_string()))?
+    };
     let command = Command::RotateSecret {
         fingerprint: fingerprint.clone(),
         previous: previous.clone(),
@@ -85,6 +100,29 @@ pub async fn rotate(
     let applied = admin.change(&caller, command).await?;
     tracing::info!(fingerprint, previous, changed_by = %caller.name, "the cluster secret is being changed");
     Ok(done(&applied))
+}
+
+/// Puts the new secret on the disks of a majority of the running members, so that the rotation survives the loss of this node. The other
+/// members fetch it from them.
+async fn hand_out(admin: &Admin, state: &State, new: &ClusterSecret) -> Result<(), ApiError> {
+    if let Some(row) = state.secret_rotations.values().find(|row| row.finished_ms.is_none()) {
+        return Err(Rejection::RotationUnderWay { started_ms: row.started_ms }.into());
+    }
+    let request = NodeRequest::KeepNextSecret { secret: Hidden::new(new.to_text().as_bytes()) };
+    let running = || state.members.values().filter(|member| member.is_up());
+    let asked = running().map(|member| timeout(HAND_OUT_TIMEOUT, admin.parts().nodes.ask(member.id, request.clone())));
+    let answers = join_all(asked).await;
+    let failures = running().zip(&answers).filter_map(|(member, answer)| match answer {
+        Ok(Ok(_)) => None,
+        Ok(Err(problem)) => Some(format!("node {}: {}", member.id, problem.detail)),
+        Err(_) => Some(format!("node {} did not respond", member.id)),
+    });
+    let failures: Vec<String> = failures.collect();
+    if failures.is_empty() || 2 * failures.len() < answers.len() {
+        return Ok(());
+    }
+    let detail = format!("too few nodes have stored the new secret, so nothing was changed: {}", failures.join("; "));
+    Err(ApiError::new(Code::Unavailable, detail).remedy("see flotilla status, then try again"))
 }
 
 pub async fn finish(

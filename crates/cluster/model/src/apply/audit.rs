@@ -384,6 +384,10 @@ fn described(command: &Command) -> Option<AuditAction> {
             audit_action(if *is_leaving { "member.leave" } else { "member.keep" }, format!("node {node}"))
         }
         C::RotateSecret { fingerprint, .. } => audit_action("secret.rotate", fingerprint),
+        C::ChangeErasure { change: crate::ErasureChange::Request { .. }, .. } => audit_action("erasure.request", ""),
+        C::ChangeErasure { change: crate::ErasureChange::DropHistory { until }, .. } => {
+            audit_action("erasure.drop-history", format!("up to event {until}"))
+        }
         C::FinishRotation { fingerprint, .. } => audit_action("secret.finish-rotation", fingerprint),
         C::CreateApiToken(CreateApiToken { name, .. }) => audit_action("api-token.create", name),
         C::RevokeApiToken { name } => audit_action("api-token.revoke", name),

@@ -22,7 +22,7 @@ impl State {
     /// Advances the log's time to a command's timestamp. The time never goes back, and only a `Tick` from the primary, which has compared
     /// the nodes' clocks, can move it far. Otherwise one wrong clock would freeze the log's time until the others caught up, and each
     /// command from that node would look like the end of an outage.
-    pub(super) fn advance_clock(&mut self, now_ms: u64) {
+    pub(crate) fn advance_clock(&mut self, now_ms: u64) {
         if now_ms <= self.header.clock_ms.saturating_add(REST_MS) {
             self.pass_time(now_ms);
         }
@@ -68,6 +68,7 @@ impl State {
         self.forget_import_parts();
         self.forget_batch_parts();
         self.forget_directory_refusals();
+        self.settle_erasure();
         self.expire_quarantine();
         self.expire_files()?;
         self.trim_feed();

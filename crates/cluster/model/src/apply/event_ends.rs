@@ -102,7 +102,10 @@ impl State {
                 }
             }
             Subject::Data(_) if matches!(event.kind, EventKind::Scheduled { .. }) => {}
-            Subject::Data(_) => self.journal.note_end(Run::one(id), end, self.header.clock_ms),
+            Subject::Data(_) => {
+                self.journal.note_end(Run::one(id), end, self.header.clock_ms);
+                self.note_end_of_data(id);
+            }
         }
         self.unblock_next(&event);
     }
@@ -124,6 +127,7 @@ impl State {
         }
         self.header.totals.events_completed += run.count;
         self.journal.note_end(run, EventEnd::Completed, self.header.clock_ms);
+        self.note_end_of_data(run.first);
     }
 
     /// Unblocks the next event with the same ordering key.

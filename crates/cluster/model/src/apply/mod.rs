@@ -123,6 +123,7 @@ impl State {
                 | C::PutIntegration { .. }
                 | C::RemoveIntegration { .. }
                 | C::SealIntegration { .. }
+                | C::ChangeErasure { .. }
                 | C::DirectoryAnswered { .. }
                 | C::NoteSite { .. }
         ) || matches!(command, C::PutAccount(put) if !put.settings.is_empty())
@@ -273,6 +274,7 @@ impl State {
                 self.fire_schedule((account.clone(), kind.clone()), *firing, *node, *now_ms)
             }
             C::EndQuarantine { blob, releases } => self.end_quarantine(*blob, *releases),
+            C::ChangeErasure { change, now_ms } => self.change_erasure(change, *now_ms),
             C::FeedRead { reader, position } => self.feed_read(reader, *position),
             C::ChangeObject { blob, change, now_ms } => self.change_object(*blob, change, *now_ms),
             C::PutExpectation { key, expectation, expected_version, now_ms } => {

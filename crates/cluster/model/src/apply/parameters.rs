@@ -78,7 +78,7 @@ impl State {
         }
     }
 
-    pub(super) fn check_member(&self, node: NodeId) -> Result<(), Rejection> {
+    pub(crate) fn check_member(&self, node: NodeId) -> Result<(), Rejection> {
         if self.members.contains(&node) { Ok(()) } else { Err(Rejection::NoSuchMember { node }) }
     }
 }

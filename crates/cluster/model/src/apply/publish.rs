@@ -73,6 +73,7 @@ impl State {
         // pause.
         if let Some(lost) = self.journal.trim(history, JOURNAL_BYTES_MAX, 2 * events.len()) {
             self.header.journal_lost = lost;
+            self.note_deletion();
         }
         self.forget_keys();
         Ok(Outcome::Published(publications))

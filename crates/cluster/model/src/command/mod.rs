@@ -315,7 +315,8 @@ pub enum Command {
         is_stopped: bool,
         now_ms: u64,
     },
-    /// Starts rotating the cluster secret. `sealed` is the new secret, encrypted under a key derived from the old one.
+    /// Starts rotating the cluster secret. `sealed` is the new secret, encrypted under a key derived from the old one. If it
+    /// is empty, the nodes fetch the secret from each other.
     RotateSecret {
         fingerprint: String,
         previous: String,
@@ -624,6 +625,10 @@ pub enum Command {
         parts: u32,
         /// The digest of the configuration for which the commands were planned.
         configuration: u64,
+    },
+    ChangeErasure {
+        change: crate::ErasureChange,
+        now_ms: u64,
     },
 }
 

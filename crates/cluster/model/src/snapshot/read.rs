@@ -127,6 +127,9 @@ impl Reader<'_, '_> {
             state.deadline_results.counts = self.table()?;
             state.deadline_results.known_since = self.table()?;
         }
+        if self.version >= 21 {
+            state.erasure = self.table()?;
+        }
         Ok(())
     }
 

@@ -117,6 +117,9 @@ impl Writer<'_, '_> {
             self.table(&state.deadline_results.counts)?;
             self.table(&state.deadline_results.known_since)?;
         }
+        if self.version >= 21 {
+            self.table(&state.erasure)?;
+        }
         Ok(())
     }
 

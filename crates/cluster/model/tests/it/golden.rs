@@ -64,6 +64,7 @@ fn samples_of_administration() -> Vec<Command> {
             command: EncodedCommand::new(&Command::RemoveAdministrator { name: name("admin") }),
         },
         add_certificate(1, "admin"),
+        Command::erase(CREATED_MS),
         Command::RemoveAdministratorCertificate { administrator: name("admin"), fingerprint: Sha256([1; 32]) },
         delegate("dora", &["a", "b"]),
     ]

@@ -10,6 +10,7 @@
 //! | `operators`, `resubmission`, `current_route`, `work_areas`, `automation` | what operators and routes do with events |
 //! | `shared_routes` | routes for many accounts, and versions of routes |
 //! | `transfer_status`, `file_names` | the state and the names of a file in the transfer log |
+//! | `erasure` | the erasure of deleted contents |
 //! | `reports` | monthly figures |
 //! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
 //! | `login`, `login_policy`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
@@ -38,6 +39,7 @@ mod deep_trees;
 mod disabling;
 mod drawn;
 mod drawn_limits;
+mod erasure;
 mod expectations;
 mod file_names;
 mod files;
