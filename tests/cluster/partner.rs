@@ -240,6 +240,7 @@ async fn a_partner_can_add_and_remove_an_ssh_key() -> Result<()> {
     let known = || async { scene.cluster.command(0, &["account", "key", "list", "alice"]).await };
     assert_eq!(known().await?[0]["public_key"], KEY);
     browser.click("td button").await?;
+    assert!(browser.confirm().await?.starts_with("Remove the key <b>laptop?"));
     browser.reads("[role=status]", "removed").await?;
     assert_eq!(known().await?.as_array().map(Vec::len), Some(0));
     browser.close().await
