@@ -76,11 +76,13 @@ async fn a_node_with_a_damaged_state_is_found_and_repaired_under_load() -> Resul
     scene.cluster.start_node(victim)?;
     scene.cluster.wait_ready(victim).await?;
 
-    let refused = wait_until("the damage is found", DEADLINE, async || {
-        Ok(verify(&scene, witness).await.err().map(|error| error.to_string()))
+    // Right after the restart, the command may fail because the node's state is still unknown.
+    wait_until("the damage is found", DEADLINE, async || {
+        let Err(refused) = verify(&scene, witness).await else { return Ok(None) };
+        ensure!(refused.to_string().contains(&format!("the state differs on nodes {victim_id}")), "{refused}");
+        Ok(Some(()))
     })
     .await?;
-    assert!(refused.contains(&format!("the state differs on nodes {victim_id}")), "{refused}");
     load.more(5).await?;
 
     let done = scene.cluster.command(leader, &["sync", "repair", &victim_id]).await?;
