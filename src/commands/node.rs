@@ -58,6 +58,9 @@ pub(crate) struct InitArguments {
     /// Name of the first administrator.
     #[arg(long, default_value = "admin")]
     pub(crate) admin: String,
+    /// Store files and event data unencrypted, until `flotilla encryption enable`.
+    #[arg(long)]
+    pub(crate) no_encryption: bool,
 }
 
 #[derive(Debug, Args)]
@@ -126,6 +129,7 @@ pub(super) async fn init(arguments: &InitArguments, format: Format) -> Result<()
         place: place(&arguments.place),
         cluster_name: arguments.cluster_name.clone(),
         administrator: arguments.admin.clone(),
+        encrypts: !arguments.no_encryption,
     };
     let report = setup::init(&options).await?;
     let made = SetupSummary {

@@ -2,7 +2,9 @@
 
 use anyhow::{Context, Result, bail};
 use flotilla_consensus::{Consensus, PeerAddress};
+use flotilla_files::{KeyError, new_data_key};
 use flotilla_model::{AccountName, AdministratorRole, AdmitMember, Command, Password};
+use flotilla_pki::SecretSet;
 use serde::{Deserialize, Serialize};
 
 use crate::data_dir::DataDir;
@@ -24,27 +26,37 @@ pub(crate) enum FirstCommand {
         must_change_password: bool,
         now_ms: u64,
     },
+    /// The key is made at the first start, because the secret may still be replaced until then.
+    AddDataKey {
+        now_ms: u64,
+    },
 }
 
-impl From<FirstCommand> for Command {
-    fn from(command: FirstCommand) -> Self {
-        match command {
-            FirstCommand::CreateCluster { id, name, parameters, now_ms } => {
-                Self::CreateCluster { id, name, parameters, now_ms }
+impl FirstCommand {
+    fn into_command(self, secrets: &SecretSet) -> Result<Command, KeyError> {
+        Ok(match self {
+            Self::AddDataKey { now_ms } => Command::ChangeEncryption { change: new_data_key(1, secrets)?, now_ms },
+            Self::CreateCluster { id, name, parameters, now_ms } => {
+                Command::CreateCluster { id, name, parameters, now_ms }
             }
-            FirstCommand::AdmitMember(command) => Self::AdmitMember(command),
-            FirstCommand::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
+            Self::AdmitMember(command) => Command::AdmitMember(command),
+            Self::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
                 let password = Some(Password::Hash(password_hash));
-                Self::PutAdministrator { name, password, role: Some(role), must_change_password, now_ms }
+                Command::PutAdministrator { name, password, role: Some(role), must_change_password, now_ms }
             }
-        }
+        })
     }
 }
 
 /// Creates the cluster if `init` has prepared one. If this is interrupted at any point, the next start resumes it.
-pub(crate) async fn make_cluster(dir: &DataDir, consensus: &Consensus, address: PeerAddress) -> Result<()> {
+pub(crate) async fn make_cluster(
+    dir: &DataDir,
+    secrets: &SecretSet,
+    consensus: &Consensus,
+    address: PeerAddress,
+) -> Result<()> {
     let Some(commands) = dir.read_json::<Vec<FirstCommand>>(&dir.bootstrap_file())? else { return Ok(()) };
-    let commands: Vec<Command> = commands.into_iter().map(Command::from).collect();
+    let commands = commands.into_iter().map(|first| first.into_command(secrets)).collect::<Result<Vec<_>, _>>()?;
     if !consensus.is_initialized().await? {
         consensus.initialize(address).await.context("the cluster cannot be created")?;
     }
@@ -68,7 +80,8 @@ mod tests {
         let json = r#"{"PutAdministrator":{"name":"admin","password_hash":"$argon2id$","role":"administrator","must_change_password":true,"now_ms":7}}"#;
         let first: FirstCommand = serde_json::from_str(json).unwrap();
         assert_eq!(serde_json::to_string(&first).unwrap(), json);
-        let Command::PutAdministrator { password, role, .. } = first.into() else { panic!("another command") };
+        let command = first.into_command(&SecretSet::new(flotilla_pki::ClusterSecret::generate().unwrap())).unwrap();
+        let Command::PutAdministrator { password, role, .. } = command else { panic!("another command") };
         assert_eq!(
             (password, role),
             (Some(Password::Hash("$argon2id$".to_owned())), Some(AdministratorRole::Administrator))

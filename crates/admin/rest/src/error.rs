@@ -161,6 +161,8 @@ fn code_of(rejection: &Rejection) -> Code {
         R::AlreadyRevoked { .. } | R::RotationUnderWay { .. } | R::SecretNotAdopted { .. } => Code::WrongState,
         R::RequestRepeated | R::ImportIncomplete | R::ImportRefused { .. } => Code::WrongState,
         R::BatchIncomplete | R::BatchRefused { .. } | R::ConfigurationChanged => Code::WrongState,
+        R::NoSuchDataKey { .. } => Code::NotFound,
+        R::CurrentDataKey { .. } | R::DataKeyAddedMeanwhile | R::TooManyDataKeys { .. } => Code::WrongState,
         R::RequestKeyReused => Code::IdempotencyKeyReused,
         R::LastMember | R::LastAdministrator => Code::LastOfItsKind,
         R::WrongEventState { .. }

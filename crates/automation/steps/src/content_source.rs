@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flotilla_actors::ports::{Progress, ReplicatedLog};
-use flotilla_files::{BlobDigest, ByteRange, Files, ReadRequest};
+use flotilla_files::{BlobDigest, ByteRange, Files, Location, ReadRequest};
 use flotilla_model::BlobId;
 use flotilla_sites::{Chunks, Source};
 use futures::{StreamExt, TryStreamExt};
@@ -16,6 +16,7 @@ pub struct ContentReader {
     files: Files,
     log: Arc<dyn ReplicatedLog>,
     blob: BlobId,
+    is_as_stored: bool,
     /// The progress of the step that reads the contents.
     progress: Option<Progress>,
     test_store: Option<Arc<TestStore>>,
@@ -23,7 +24,12 @@ pub struct ContentReader {
 
 impl ContentReader {
     pub fn new(files: &Files, log: &Arc<dyn ReplicatedLog>, blob: BlobId, progress: Option<Progress>) -> Self {
-        Self { files: files.clone(), log: Arc::clone(log), blob, progress, test_store: None }
+        Self { files: files.clone(), log: Arc::clone(log), blob, is_as_stored: false, progress, test_store: None }
+    }
+
+    /// Reads the stored bytes of a blob, without decrypting them.
+    pub fn as_stored(files: &Files, log: &Arc<dyn ReplicatedLog>, blob: BlobId) -> Self {
+        Self { is_as_stored: true, ..Self::new(files, log, blob, None) }
     }
 
     /// In a test of a route, contents are first looked for in its private store.
@@ -38,11 +44,15 @@ impl Source for ContentReader {
         if let Some(chunks) = self.test_store.as_ref().and_then(|store| store.read(self.blob, offset)) {
             return Ok(chunks);
         }
-        let row = self.log.view().state.blobs.get(&self.blob).cloned();
-        let row = row.ok_or_else(|| io::Error::other("the file was deleted"))?;
-        let (digest, range) =
-            (BlobDigest { sha256: row.sha256, length: row.length }, ByteRange { start: offset, end: None });
-        let download = self.files.read(ReadRequest { blob: self.blob, digest, range, holders: row.holders }).await;
+        let (state, range) = (self.log.view().state, ByteRange { start: offset, end: None });
+        let deleted = || io::Error::other("the file was deleted");
+        let download = if self.is_as_stored {
+            let row = state.blobs.get(&self.blob).ok_or_else(deleted)?;
+            let (digest, holders) = (BlobDigest { sha256: row.sha256, length: row.length }, row.holders.clone());
+            self.files.read(ReadRequest { blob: self.blob, digest, range, holders }).await
+        } else {
+            self.files.read_contents(Location::of(&state, self.blob).ok_or_else(deleted)?, range).await
+        };
         let (chunks, progress) = (download.map_err(io::Error::other)?.chunks, self.progress.clone());
         Ok(chunks.map_err(io::Error::other).inspect(move |_| progress.iter().for_each(Progress::advanced)).boxed())
     }

@@ -1,8 +1,8 @@
 //! Access to an event's subject, such as its file, in the forms that steps need.
 
 use bytes::Bytes;
-use flotilla_files::{BlobDigest, ByteRange, ReadRequest, StreamError};
-use flotilla_model::{BlobId, EventRecord, FileSubject, NodeId, Payload};
+use flotilla_files::{BlobDigest, ByteRange, StreamError};
+use flotilla_model::{EventRecord, FileSubject, Payload};
 use futures::{StreamExt, TryStreamExt};
 
 use super::{StepFailure, Steps};
@@ -33,8 +33,8 @@ impl Steps {
             return Ok(flotilla_files::Download { length: file.length, chunks });
         }
         let digest = BlobDigest { sha256: file.sha256, length: file.length };
-        let request = ReadRequest { blob: file.blob, digest, range: ByteRange::ALL, holders: self.holders(file.blob) };
-        self.files.read(request).await.map_err(StepFailure::internal)
+        let location = self.files.locate(&self.log.view().state, file.blob, digest);
+        self.files.read_contents(location, ByteRange::ALL).await.map_err(StepFailure::internal)
     }
 
     /// The data of an application event.
@@ -46,13 +46,5 @@ impl Steps {
             tokio::task::spawn_blocking(move || data.read()).await.map_err(StepFailure::internal)?
         };
         bytes.map_err(|error| StepFailure::internal(format!("the event's data cannot be read: {error}")))
-    }
-
-    /// The nodes that hold the contents, starting with this one.
-    fn holders(&self, blob: BlobId) -> Vec<NodeId> {
-        let view = self.log.view();
-        let mut holders = view.state.blobs.get(&blob).map_or_else(Vec::new, |blob| blob.holders.clone());
-        holders.sort_by_key(|node| *node != self.node);
-        holders
     }
 }

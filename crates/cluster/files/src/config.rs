@@ -5,7 +5,7 @@ use std::{path::PathBuf, sync::Arc, time::Duration};
 use flotilla_model::{BlobId, Payload};
 use flotilla_supervised_tasks::Loops;
 
-use crate::{DiskGate, OpenGate};
+use crate::{DiskGate, Keyring, OpenGate};
 
 /// Settings for a node's local blob store.
 #[derive(Clone)]
@@ -64,9 +64,10 @@ pub struct FilesConfig {
     pub replica_queue_chunks: usize,
     /// Looks up small files that were carried in the log and that their holders have not yet written to disk.
     pub carried: Arc<dyn Fn(BlobId) -> Option<Payload> + Send + Sync>,
+    pub keyring: Keyring,
     /// The fallback when no node can serve a blob.
     pub objects: Option<Arc<dyn crate::ObjectSource>>,
-    /// The combined rate limit for repair and scrub on this node. Read for each chunk, so that a change takes effect immediately.
+    /// The combined rate limit for repair, scrub and conversion on this node. Read for each chunk, so that a change takes effect immediately.
     pub background_bytes_per_second: Arc<dyn Fn() -> u64 + Send + Sync>,
 }
 
@@ -78,6 +79,7 @@ impl Default for FilesConfig {
             replica_patience: Duration::from_millis(750),
             replica_queue_chunks: 2,
             carried: Arc::new(|_| None),
+            keyring: Keyring::default(),
             objects: None,
             background_bytes_per_second: Arc::new(|| 64 << 20),
         }

@@ -50,10 +50,21 @@ struct State {
     ended: bool,
 }
 
-pub(crate) async fn read(files: &Files, request: ReadRequest) -> Result<Download, ReadError> {
+/// Who verifies the bytes that come from other nodes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Checks {
+    /// A whole blob is compared with its checksum.
+    Here,
+    /// The caller decrypts them, and has found the first `skipped` sources damaged.
+    ByTags { skipped: usize },
+}
+
+pub(crate) async fn read(files: &Files, request: ReadRequest, checks: Checks) -> Result<Download, ReadError> {
     let length = request.digest.length;
     let range = request.range.within(length).ok_or(ReadError::InvalidRange { length })?;
-    if !files.store.contains(request.blob)
+    let skipped = if let Checks::ByTags { skipped } = checks { skipped } else { 0 };
+    if skipped == 0
+        && !files.store.contains(request.blob)
         && let Some(bytes) = (files.config.carried)(request.blob)
         && let Some(download) = carried(request.blob, bytes, range.clone()).await
     {
@@ -68,6 +79,7 @@ pub(crate) async fn read(files: &Files, request: ReadRequest) -> Result<Download
         untried.push_back(Origin::ObjectStore);
     }
     let tried = untried.len();
+    untried.drain(..skipped.min(tried));
     let Some((current, origin)) = open_next(files, request.blob, range.clone(), &mut untried).await else {
         return Err(ReadError::NoHolder { tried });
     };
@@ -81,7 +93,7 @@ pub(crate) async fn read(files: &Files, request: ReadRequest) -> Result<Download
         current,
         origin,
         begun_at: range.start,
-        hasher: (whole && origin != Origin::Local).then(Hasher::default),
+        hasher: (whole && checks == Checks::Here && origin != Origin::Local).then(Hasher::default),
         ended: range.is_empty(),
         range: range.clone(),
     };

@@ -5,7 +5,7 @@ use std::{io, sync::Arc};
 use flotilla_model::{BlobId, NodeId};
 use rustix::io::Errno;
 
-use crate::BlobDigest;
+use crate::{BlobDigest, KeyError};
 
 /// The directory cannot be used.
 #[derive(Debug, thiserror::Error)]
@@ -86,6 +86,8 @@ pub enum StreamError {
     Replica(#[from] ReplicaError),
     #[error("blob {blob} arrived damaged")]
     Damaged { blob: BlobId },
+    #[error(transparent)]
+    Key(#[from] KeyError),
 }
 
 /// An upload failed before it became durable, and left nothing behind.
@@ -103,6 +105,8 @@ pub enum UploadError {
     Source(#[source] Box<dyn std::error::Error + Send + Sync>),
     #[error(transparent)]
     Store(#[from] StoreError),
+    #[error("the contents cannot be encrypted: {0}")]
+    Key(#[from] KeyError),
 }
 
 /// No node could serve the bytes.

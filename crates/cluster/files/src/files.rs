@@ -3,14 +3,15 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flotilla_model::{BlobId, NodeId};
-use futures::Stream;
+use flotilla_model::{BlobId, NodeId, State};
+use futures::{Stream, StreamExt, stream};
 use tokio::runtime::Handle;
 
 use crate::{
-    BlobDigest, BlobStore, Download, FilesConfig, RateLimiter, ReadError, ReadRequest, RepairError, Repaired,
-    ReplicaError, Replicator, ScrubReport, StoreError, StoredBlob, StreamError, SweepReport, UploadError,
-    UploadRequest, copies::send_copy, download, fan_out::FanOut, repair, scrub, upload,
+    BlobDigest, BlobStore, ByteRange, ChunkStream, Download, FilesConfig, Keyring, Location, PartialCopy, RateLimiter,
+    ReadError, ReadRequest, RepairError, Repaired, ReplicaError, Replicator, ScrubReport, StoreError, StoredBlob,
+    StreamError, SweepReport, UploadError, UploadRequest, contents, copies::send_copy, download, fan_out::FanOut,
+    repair, scrub, upload,
 };
 
 /// File contents on this node and its peers. Cheap to clone.
@@ -42,19 +43,54 @@ impl Files {
         &self.store
     }
 
-    /// Streams a body to the disk and to other nodes, and returns once it is durable on the requested number of nodes. An error or a
+    /// Encrypts a body if the cluster has a data key, streams it to the disk and to other nodes, and returns once it is durable on the requested number of nodes. An error or a
     /// dropped future leaves nothing behind; a node that cannot be told to remove its copy removes it in its next sweep.
     pub async fn upload<S, E>(&self, request: UploadRequest, source: S) -> Result<StoredBlob, UploadError>
     where
         S: Stream<Item = Result<Bytes, E>>,
         E: Into<Box<dyn std::error::Error + Send + Sync>>,
     {
-        upload::upload(self, request, source).await
+        upload::upload(self, request, source.map(|piece| piece.map_err(|error| UploadError::Source(error.into()))))
+            .await
     }
 
-    /// Opens a range of a blob, from the local disk or else from a holder. If a holder fails, the download continues with the next one.
+    /// Opens a range of contents in clear.
+    pub async fn read_contents(&self, location: Location, range: ByteRange) -> Result<Download, ReadError> {
+        contents::read(self, location, range).await
+    }
+
+    /// The location of contents that have this length and checksum in clear. They can still be read from this node for a while after
+    /// `state` has dropped them.
+    pub fn locate(&self, state: &State, contents: BlobId, clear: BlobDigest) -> Location {
+        Location::of(state, contents).unwrap_or_else(|| Location::of_deleted(self, contents, clear))
+    }
+
+    /// Opens the first `length` clear bytes of an upload that no command references yet.
+    pub async fn read_upload(&self, blob: BlobId, upload: &StoredBlob, length: u64) -> Result<ChunkStream, ReadError> {
+        let Some(stored) = upload.gathered.clone() else {
+            return Ok(self.read_contents(Location::of_upload(blob, upload), ByteRange::new(0..length)).await?.chunks);
+        };
+        let clear = contents::open_gathered(self, blob, upload, stored).map(|clear| clear.slice(..length as usize));
+        Ok(stream::iter([clear]).boxed())
+    }
+
+    /// The clear bytes of a copy whose sender is gone, and their length. A chunk that arrived only in part is left out.
+    pub async fn open_partial_copy(&self, copy: PartialCopy) -> Result<(u64, ChunkStream), StreamError> {
+        contents::open_partial_copy(self, copy).await
+    }
+
+    pub fn keyring(&self) -> &Keyring {
+        &self.config.keyring
+    }
+
+    /// The rate limit that all background work on this node shares.
+    pub fn background_rate(&self) -> &RateLimiter {
+        &self.background
+    }
+
+    /// Opens a range of a blob's stored bytes, which may be ciphertext, from the local disk or else from a holder. If a holder fails, the download continues with the next one.
     pub async fn read(&self, request: ReadRequest) -> Result<Download, ReadError> {
-        download::read(self, request).await
+        download::read(self, request, download::Checks::Here).await
     }
 
     /// Fetches a missing or damaged copy from a holder, at the background rate. The copy is accepted only if its checksum is correct.

@@ -13,8 +13,10 @@
 //! | file | subject |
 //! |---|---|
 //! | `files`, `config`, `counters` | the handle, its settings and its counters |
-//! | `upload`, `chunker`, `fan_out`, `copies` | an upload, from its body to confirmed copies |
-//! | `download` | reads from whichever node has a copy |
+//! | `upload`, `chunker`, `fan_out`, `copies`, `stored_blob` | an upload, from its body to confirmed copies |
+//! | `download` | reads stored bytes from whichever node has a copy |
+//! | `contents` | reads contents in clear |
+//! | `encryption` | data keys, and the encryption of streams |
 //! | `replicator` | blobs to and from other nodes |
 //! | `repair`, `scrub`, `rate`, `probe` | background maintenance |
 //! | `missing` | files in the state whose contents are missing |
@@ -24,9 +26,11 @@
 mod buffer;
 mod chunker;
 mod config;
+mod contents;
 mod copies;
 mod counters;
 mod download;
+mod encryption;
 mod error;
 mod fan_out;
 mod faults;
@@ -38,13 +42,16 @@ mod repair;
 mod replicator;
 mod scrub;
 mod store;
+mod stored_blob;
 mod stream;
 mod upload;
 
 pub use buffer::BufferPool;
 pub use config::{BlobStoreConfig, FilesConfig};
+pub use contents::Location;
 pub use counters::{Counters, CountersSnapshot};
 pub use download::{Download, ReadRequest};
+pub use encryption::{KeyError, Keyring, new_data_key};
 pub use error::{OpenError, ReadError, RepairError, ReplicaError, StoreError, StreamError, UploadError};
 pub use faults::{DiskGate, DiskOperation, OpenGate};
 pub use files::Files;
@@ -57,5 +64,6 @@ pub use replicator::{FileService, ObjectSource, Replicator};
 pub use scrub::{ScrubReport, SweepReport};
 pub use store::{BlobReader, BlobStat, BlobStore, BlobWriter, CompactionReport, PartialCopy};
 pub use store::{FoundCopy, ReadOnlyStore, StoredCopy, VerifyingReader};
+pub use stored_blob::{Encryption, StoredBlob};
 pub use stream::{BlobDigest, ByteRange, ChunkStream, Seal, collect};
-pub use upload::{GATHERED_MAX, StoredBlob, UploadRequest};
+pub use upload::{GATHERED_MAX, UploadRequest};

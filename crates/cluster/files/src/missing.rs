@@ -16,18 +16,18 @@ pub struct MissingFiles {
     pub names: Vec<String>,
 }
 
-/// Whether the state has no record of any location that holds the contents.
+/// Whether the state has no record of any location that holds the blob.
 pub fn is_nowhere(state: &State, blob: BlobId) -> bool {
     let is_elsewhere = || state.objects.contains(&blob) || state.blobs.carried().contains(&blob);
     state.blobs.get(&blob).is_none_or(|row| !row.holders.iter().any(|node| state.is_member(*node)) && !is_elsewhere())
 }
 
 impl MissingFiles {
-    /// Calls `is_missing` for every blob reference. This takes seconds for millions of files, so call it on a thread that may block.
+    /// Calls `is_missing` with the blob of every reference to contents. This takes seconds for millions of files, so call it on a thread that may block.
     pub fn find(state: &State, mut is_missing: impl FnMut(BlobId) -> bool) -> Self {
         let mut found = Self::default();
-        let mut check = |blob, name: fmt::Arguments<'_>| {
-            if is_missing(blob) {
+        let mut check = |contents, name: fmt::Arguments<'_>| {
+            if is_missing(state.blobs.blob_of(contents)) {
                 found.count += 1;
                 if found.names.len() < NAMES_MAX {
                     found.names.push(name.to_string());

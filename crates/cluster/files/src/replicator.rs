@@ -14,7 +14,7 @@ pub trait Replicator: Send + Sync + 'static {
     /// Whether a node is believed to be reachable. Does not contact the node.
     fn reaches(&self, node: NodeId) -> bool;
 
-    /// Sends a blob's chunks to a node, followed by their seal. The node answers with the digest once they are durable. If the stream ends
+    /// Sends a blob's chunks to a node, followed by their seal. An empty chunk only shows that the sender is alive. The node answers with the digest once they are durable. If the stream ends
     /// in an error or the future is dropped, the node must discard what it has received.
     async fn put(
         &self,

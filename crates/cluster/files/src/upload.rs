@@ -5,13 +5,14 @@
 use std::{mem, time::Duration};
 
 use bytes::Bytes;
-use flotilla_model::{BlobId, NodeId, Sha256};
+use flotilla_cipher::stored_length;
+use flotilla_model::{BlobId, Ciphertext, NodeId, Sha256};
 use futures::{Stream, StreamExt};
 use tokio::time::{Instant, MissedTickBehavior, interval_at};
 
 use crate::{
-    BlobDigest, BlobWriter, Files, UploadError, buffer::SMALLEST_BUFFER, chunker::Chunker, copies::Copies,
-    fan_out::FanOut, stream::Hasher,
+    BlobDigest, BlobWriter, Encryption, Files, StoreError, StoredBlob, UploadError, buffer::SMALLEST_BUFFER,
+    chunker::Chunker, copies::Copies, encryption::Sealer, fan_out::FanOut, stream::Hasher,
 };
 
 /// How long a partial chunk may wait before it is sent to the other nodes anyway. At 1 kB/s a client needs a minute to fill a chunk, and
@@ -38,26 +39,55 @@ pub struct UploadRequest {
 /// Length of the first chunk of an upload.
 pub const GATHERED_MAX: usize = SMALLEST_BUFFER;
 
-/// An upload that is durable on `nodes`.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct StoredBlob {
-    pub sha256: Sha256,
-    pub length: u64,
-    pub nodes: Vec<NodeId>,
-    /// The bytes of a small upload. They are not durable yet, and `nodes` are the future holders.
-    pub gathered: Option<Bytes>,
+impl UploadRequest {
+    pub(crate) fn check_limit(&self, length: u64) -> Result<(), UploadError> {
+        if length > self.limit_bytes { Err(UploadError::TooLarge { limit_bytes: self.limit_bytes }) } else { Ok(()) }
+    }
+
+    pub(crate) fn check_length(&self, actual: u64) -> Result<(), UploadError> {
+        match self.length {
+            Some(announced) if announced != actual => Err(UploadError::WrongLength { announced, actual }),
+            _ => Ok(()),
+        }
+    }
+
+    pub(crate) fn check_sha256(&self, actual: BlobDigest) -> Result<(), UploadError> {
+        match self.sha256 {
+            Some(announced) if announced != actual.sha256 => Err(UploadError::WrongChecksum { actual }),
+            _ => Ok(()),
+        }
+    }
+
+    /// The request for the ciphertext. The limit and the checksum apply to the clear bytes.
+    fn encrypted(&self) -> Self {
+        let gathered_max = if self.gathered_max == 0 { 0 } else { stored_length(self.gathered_max as u64) as usize };
+        let (length, gathered_max) = (self.length.map(stored_length), gathered_max.min(GATHERED_MAX));
+        Self { length, sha256: None, limit_bytes: u64::MAX, gathered_max, ..self.clone() }
+    }
 }
 
-pub(crate) async fn upload<S, E>(files: &Files, request: UploadRequest, source: S) -> Result<StoredBlob, UploadError>
-where
-    S: Stream<Item = Result<Bytes, E>>,
-    E: Into<Box<dyn std::error::Error + Send + Sync>>,
-{
-    if let Some(length) = request.length.filter(|length| *length > request.limit_bytes) {
-        tracing::debug!(length, limit = request.limit_bytes, "rejected an upload because of its announced length");
-        return Err(UploadError::TooLarge { limit_bytes: request.limit_bytes });
-    }
-    let mut candidates = candidates_of(files, &request);
+pub(crate) async fn upload(
+    files: &Files,
+    request: UploadRequest,
+    source: impl Stream<Item = Result<Bytes, UploadError>>,
+) -> Result<StoredBlob, UploadError> {
+    request.check_limit(request.length.unwrap_or(0))?;
+    let source = std::pin::pin!(source);
+    let Some(key) = files.config.keyring.current()? else { return store(files, &request, source).await };
+    let mut sealer = Sealer::new(files, &request, &key)?;
+    // Boxed, so that the future of an upload is not twice as large.
+    let stored = Box::pin(store(files, &request.encrypted(), sealer.seal(source))).await?;
+    let BlobDigest { sha256, length } = sealer.digest().ok_or(StoreError::Closed)?;
+    let ciphertext = Ciphertext { key: key.number(), length: stored.length, sha256: stored.sha256 };
+    Ok(StoredBlob { sha256, length, encryption: Some(Encryption { ciphertext, _key: key }), ..stored })
+}
+
+async fn store(
+    files: &Files,
+    request: &UploadRequest,
+    source: impl Stream<Item = Result<Bytes, UploadError>>,
+) -> Result<StoredBlob, UploadError> {
+    let mut candidates = candidates_of(files, request);
     let wanted = request.replicas.max(1);
     if candidates.len() + 1 < wanted {
         return Err(UploadError::TooFewNodes { wanted, reached: candidates.len() + 1 });
@@ -66,19 +96,19 @@ where
     let writer = files.store.writer(request.blob, request.length)?;
     let alive_min = wanted.saturating_sub(spare.len() + 1);
     let mut outlet =
-        LargeBodyWriter { files, request: &request, nodes: &candidates, alive_min, writer, fan_out: None, first: None };
+        LargeBodyWriter { files, request, nodes: &candidates, alive_min, writer, fan_out: None, first: None };
     let (length, last) = outlet.stream(source).await?;
     // If the holders are unreachable, the cluster may have no majority. Streaming detects that before a command is proposed.
     let is_reachable = candidates.iter().all(|node| files.replicator.reaches(*node));
     if let Some(gathered) = outlet.gathered(&last).filter(|_| is_reachable) {
         let digest = Hasher::digest_of(&gathered);
-        check_sha256(&request, digest)?;
+        request.check_sha256(digest)?;
         let nodes = [&[files.node], candidates.as_slice()].concat();
-        return Ok(StoredBlob { sha256: digest.sha256, length, nodes, gathered: Some(gathered) });
+        return Ok(StoredBlob { gathered: Some(gathered), ..StoredBlob::plain(digest.sha256, length, nodes) });
     }
     let (mut writer, fan_out) = outlet.end(last).await?;
     let digest = writer.digest().await?;
-    check_sha256(&request, digest)?;
+    request.check_sha256(digest)?;
     let (local, confirmations) = tokio::join!(writer.finish(None), fan_out.end(digest));
     if let Err(error) = local {
         files.remove_everywhere(request.blob, candidates);
@@ -91,14 +121,7 @@ where
         files.store.delete(request.blob).await?;
         return Err(UploadError::TooFewNodes { wanted, reached });
     }
-    Ok(StoredBlob { sha256: digest.sha256, length, nodes, gathered: None })
-}
-
-fn check_sha256(request: &UploadRequest, actual: BlobDigest) -> Result<(), UploadError> {
-    match request.sha256 {
-        Some(announced) if announced != actual.sha256 => Err(UploadError::WrongChecksum { actual }),
-        _ => Ok(()),
-    }
+    Ok(StoredBlob::plain(digest.sha256, length, nodes))
 }
 
 fn candidates_of(files: &Files, request: &UploadRequest) -> Vec<NodeId> {
@@ -132,23 +155,25 @@ struct LastChunk {
 
 impl LargeBodyWriter<'_> {
     /// Reads the whole body; returns its length and the last chunk.
-    async fn stream<S, E>(&mut self, source: S) -> Result<(u64, LastChunk), UploadError>
-    where
-        S: Stream<Item = Result<Bytes, E>>,
-        E: Into<Box<dyn std::error::Error + Send + Sync>>,
-    {
+    async fn stream(
+        &mut self,
+        source: impl Stream<Item = Result<Bytes, UploadError>>,
+    ) -> Result<(u64, LastChunk), UploadError> {
         let mut source = std::pin::pin!(source);
         let mut chunker = Chunker::new(self.files.store.buffers().clone());
         let mut length = 0;
         // The number of bytes of the current chunk that have already been sent to the nodes.
         let mut ahead = 0;
+        // Set while the client's bytes wait to be encrypted. The nodes then get an empty piece instead.
+        let mut is_alive = false;
         let mut ticks = interval_at(Instant::now() + CHUNK_PATIENCE, CHUNK_PATIENCE);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             let piece = tokio::select! {
                 biased;
                 piece = source.next() => piece,
-                _ = ticks.tick(), if chunker.filling().len() > ahead || self.first.is_some() => {
+                _ = ticks.tick(), if chunker.filling().len() > ahead || self.first.is_some() || is_alive && self.fan_out.is_some() => {
+                    is_alive = false;
                     self.send_first().await?;
                     // Send a copy, so that the disk still gets the whole, aligned chunk.
                     let early = Bytes::copy_from_slice(&chunker.filling()[ahead..]);
@@ -158,11 +183,10 @@ impl LargeBodyWriter<'_> {
                 }
             };
             let Some(piece) = piece else { break };
-            let mut piece = piece.map_err(|error| UploadError::Source(error.into()))?;
+            let mut piece = piece?;
+            is_alive = piece.is_empty();
             length += piece.len() as u64;
-            if length > self.request.limit_bytes {
-                return Err(UploadError::TooLarge { limit_bytes: self.request.limit_bytes });
-            }
+            self.request.check_limit(length)?;
             while let Some(chunk) = chunker.push(&mut piece) {
                 if self.fan_out.is_none() && self.first.is_none() && chunk.len() <= self.request.gathered_max {
                     self.first = Some(chunk);
@@ -171,9 +195,7 @@ impl LargeBodyWriter<'_> {
                 self.take(chunk, mem::take(&mut ahead)).await?;
             }
         }
-        if let Some(announced) = self.request.length.filter(|announced| *announced != length) {
-            return Err(UploadError::WrongLength { announced, actual: length });
-        }
+        self.request.check_length(length)?;
         Ok((length, LastChunk { chunk: chunker.finish(), ahead }))
     }
 
@@ -220,9 +242,7 @@ impl LargeBodyWriter<'_> {
             self.fan_out = Some(self.open());
         }
         let Some(fan_out) = &mut self.fan_out else { return Ok(()) };
-        if !piece.is_empty() {
-            fan_out.send(piece).await;
-        }
+        fan_out.send(piece).await;
         if fan_out.alive() < self.alive_min {
             return Err(UploadError::TooFewNodes { wanted: self.request.replicas, reached: fan_out.alive() + 1 });
         }

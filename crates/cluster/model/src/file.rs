@@ -47,7 +47,7 @@ pub(crate) fn property_bytes(properties: &Properties) -> u64 {
     properties.iter().flat_map(|all| all.iter()).map(|(name, value)| (name.len() + value.len()) as u64).sum()
 }
 
-/// A blob, and the nodes that hold a complete, synced copy of it.
+/// The stored bytes of a blob, which may be [encrypted](crate::EncryptedBlob), and the nodes that hold a complete, synced copy.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct BlobRecord {
     pub length: u64,

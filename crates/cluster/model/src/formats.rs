@@ -100,6 +100,8 @@ pub enum Feature {
     Erasure,
     /// [`Command::RotateSecret`] without the new secret, which the nodes fetch from each other.
     SecretOverMesh,
+    /// [`Command::ChangeEncryption`], [`Command::WithEncryptedContents`], and their tables.
+    Encryption,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -144,6 +146,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::Batches, Release::new(0, 9), "configuration files"),
     (Feature::Erasure, Release::new(0, 9), "erasures of deleted contents"),
     (Feature::SecretOverMesh, Release::new(0, 9), "changes of the cluster secret that keep it out of the log"),
+    (Feature::Encryption, Release::new(0, 9), "encryption of stored contents"),
 ];
 
 /// The snapshot version used from each release onwards.
@@ -311,6 +314,7 @@ impl Command {
             }
             Self::ChangeErasure { .. } => Some(Feature::Erasure),
             Self::RotateSecret { sealed, .. } if sealed.0.is_empty() => Some(Feature::SecretOverMesh),
+            Self::ChangeEncryption { .. } | Self::WithEncryptedContents { .. } => Some(Feature::Encryption),
             Self::ChangeSharedRoutes { .. } => Some(Feature::SharedRoutes),
             Self::PutExpectation { .. } | Self::RemoveExpectation { .. } | Self::AdvanceDeadlines { .. } => {
                 Some(Feature::ExpectedFiles)

@@ -114,6 +114,7 @@ impl State {
             administrators,
             routes,
             blobs,
+            data_keys,
             events,
             transfers,
             lanes,
@@ -248,7 +249,7 @@ impl State {
                 format!("upload {id} is finished but still has parts")
             })?;
             for part in &upload.parts {
-                let length = self.blobs.get(&part.blob).map(|blob| blob.length);
+                let length = self.blobs.clear_digest(part.blob).map(|(length, _)| length);
                 ensure(length == Some(part.length), || format!("part {} of {id} has the wrong length", part.blob))?;
                 *partial_bytes.entry(account.clone()).or_default() += part.length;
             }
@@ -280,7 +281,7 @@ impl State {
             ensure(self.accounts.contains(account), || format!("{account} has files but is not an account"))?;
             for file in Walk::of(top).filter_map(Entry::file) {
                 *references.entry(file.blob).or_default() += 1;
-                let row = self.blobs.get(&file.blob).map(|row| (row.length, row.sha256));
+                let row = self.blobs.clear_digest(file.blob);
                 ensure(row == Some((file.length, file.sha256)), || {
                     format!("the contents {} of a file are missing", file.blob)
                 })?;
@@ -306,12 +307,18 @@ impl State {
         for one in self.run_files.values().flatten().chain(self.run_results.values()).chain(in_quarantine) {
             *references.entry(one.file.blob).or_default() += 1;
         }
+        let references: BTreeMap<_, _> =
+            references.into_iter().map(|(contents, count)| (self.blobs.blob_of(contents), count)).collect();
         let rows: BTreeMap<_, _> = self.blobs.iter().map(|(id, blob)| (*id, i64::from(blob.references))).collect();
         ensure(rows == references, || {
             format!("blobs have the reference counts {references:?}, but their rows record {rows:?}")
         })?;
         ensure(self.blobs.are_counted(), || "the counts of blobs by holder are wrong".to_owned())?;
         ensure(self.blobs.are_carried_rightly(), || "carried contents do not match their rows".to_owned())?;
+        ensure(self.blobs.are_encrypted_rightly(), || "encrypted blobs do not match their rows".to_owned())?;
+        ensure(self.blobs.encrypted().values().all(|row| self.data_keys.contains(&row.key)), || {
+            "a blob is encrypted under a key that does not exist".to_owned()
+        })?;
         ensure(self.files.is_summed_up(), || "the folder totals are wrong".to_owned())?;
         let is_flat = !self.has_folders();
         ensure(!is_flat || self.files.flat_digest() == self.files.recomputed_flat_digest(), || {
@@ -412,7 +419,7 @@ impl State {
         ensure(self.quarantine.iter().all(|(blob, _)| self.is_held(*blob)), || {
             "a quarantined blob is not held".to_owned()
         })?;
-        ensure(self.blobs.held.iter().all(|(blob, _)| self.blobs.contains(blob)), || {
+        ensure(self.blobs.held.iter().all(|(blob, _)| self.blobs.has_contents(*blob)), || {
             "a held blob does not exist".to_owned()
         })?;
         let first = self.feed.first().map_or(1, |(position, _)| *position);

@@ -14,8 +14,8 @@
 //! | `login`, `access`, `request` | administrators' logins and requests |
 //! | `login_policy` | expiry and history of passwords; the mandatory second factor |
 //! | `file`, `folder`, `file_tree`, `shared_folder`, `lock`, `temporary_names`, `upload`, `attempt` | the namespace |
-//! | `contents`, `recount` | contents and their copies |
 //! | `erasure` | removing deleted contents from the disks |
+//! | `contents`, `recount`, `data_key` | contents, their copies and their keys |
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
 //! | `work`, `route_run`, `work_area`, `action`, `selector` | steps and their runs |
 //! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `feed`, `report` | logs and monthly figures |
@@ -36,6 +36,7 @@ mod audit;
 mod audit_chain;
 mod command;
 mod contents;
+mod data_key;
 mod deduplication;
 mod erasure;
 mod event;
@@ -123,7 +124,10 @@ pub use command::{
     NodeStarted, OpenLoginSession, OpenPartnerSession, OpenUpload, ParameterChange, PublishFile, PutAccount,
     PutCondition, PutPartnerGroup, Replaces, ResolveAnswer, StoreFile, VersionedRow, Withdrawn,
 };
-pub use contents::{CarriedContent, Contents};
+pub use contents::{CarriedContent, Contents, EncryptedBlob};
+pub use data_key::{
+    CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, EncryptionChange, KeyUsage, Retirement,
+};
 pub use deduplication::RememberedKey;
 pub use erasure::{Erasure, ErasureChange, NodeErasure};
 pub use event::{

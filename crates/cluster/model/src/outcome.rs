@@ -372,6 +372,14 @@ pub enum Rejection {
         "the configuration has changed since the file was compared with it, so nothing was changed: apply the file again"
     )]
     ConfigurationChanged,
+    #[error("there is no data key {number}: 'flotilla encryption status' lists the keys")]
+    NoSuchDataKey { number: u32 },
+    #[error("data key {number} encrypts new data: add another one with 'flotilla encryption rotate' first")]
+    CurrentDataKey { number: u32 },
+    #[error("another data key was added at the same time, so this one was not")]
+    DataKeyAddedMeanwhile,
+    #[error("a cluster can have at most {limit} data keys: retire one first")]
+    TooManyDataKeys { limit: u64 },
 }
 
 fn how_to_finish(older: &[String]) -> String {

@@ -265,6 +265,8 @@ pub struct State {
     /// May have rows whose expectation no longer applies, until the primary removes them.
     pub deadline_watches: Table<crate::WatchKey, crate::DeadlineWatch>,
     pub(crate) deadline_results: crate::expectation::DeadlineResults,
+    /// By number. Empty while encryption is off.
+    pub data_keys: Table<u32, crate::DataKeyRow>,
     /// Lane counts accumulated during a command; empty between commands.
     pub(crate) tally: Vec<(LaneId, LaneTotals)>,
     // Derived data: rebuilt from the tables, never persisted and not in the digest (except for the lanes' turns in the queue).
@@ -422,6 +424,8 @@ impl State {
             self.shared_routes.digest(),
             self.route_versions.digest(),
             self.erasure.digest(),
+            self.data_keys.digest(),
+            self.blobs.encrypted().digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);

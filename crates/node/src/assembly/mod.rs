@@ -166,7 +166,7 @@ async fn take_part(parts: &Parts) -> Result<()> {
     let address =
         PeerAddress { name: ground.config.node.name.clone(), address: ground.config.cluster.advertise.to_string() };
     let taking_part = async {
-        make_cluster(&ground.dir, consensus, address).await?;
+        make_cluster(&ground.dir, &ground.secrets.current(), consensus, address).await?;
         wait_announced(consensus, id, ground.session).await
     };
     tokio::select! {

@@ -11,7 +11,7 @@ use flotilla_consensus::Consensus;
 use flotilla_credentials::{Limits, Passwords};
 use flotilla_edge::{Edges, OwnPorts};
 use flotilla_file_space::{Partners, PartnersConfig, Services};
-use flotilla_files::{BlobStore, BlobStoreConfig, DiskProbe, FileService, Files, FilesConfig};
+use flotilla_files::{BlobStore, BlobStoreConfig, DiskProbe, FileService, Files, FilesConfig, Keyring};
 use flotilla_ldap::Directories;
 use flotilla_model::{Member, NodeId, Protocol};
 use flotilla_oidc::SignOns;
@@ -240,7 +240,9 @@ fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore,
     let node = ground.identity.node;
     let store_config = BlobStoreConfig { loops: loops.clone(), ..BlobStoreConfig::new(ground.dir.blobs()) };
     let store = BlobStore::open(store_config, Handle::current())?;
+    let consensus = core.consensus.clone();
     let config = FilesConfig {
+        keyring: Keyring::new(ground.secrets.clone(), move || consensus.view().state),
         background_bytes_per_second: repair_rate(core.consensus.clone(), node),
         carried: carried(core.consensus.clone()),
         objects: Some(Arc::new(ObjectReader { log: Arc::clone(&core.log), services: Arc::clone(&core.services) })),

@@ -1,7 +1,8 @@
-//! Work that the cluster starts on its own. It runs on the primary, and each command is safe even if two nodes briefly both act as the
+//! Work that the cluster starts on its own. Most of it runs on the primary, and each command is safe even if two nodes briefly both act as the
 //! primary.
 
 mod deadlines;
+mod encryption;
 mod feed;
 mod object_store;
 mod scheduler;
@@ -31,14 +32,16 @@ pub(crate) struct Automation {
 
 impl Automation {
     /// The loops run until the node stops.
-    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 5] {
+    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 7] {
         let (schedules, feed, objects) = (self.clone(), self.clone(), self.clone());
-        let deadlines = self.clone();
+        let (deadlines, keys, conversion) = (self.clone(), self.clone(), self.clone());
         [
             tokio::spawn(loops.keep("schedules", move || schedules.clone().fire_schedules())),
             tokio::spawn(loops.keep("deadlines", move || deadlines.clone().judge_deadlines())),
             tokio::spawn(loops.keep("tracking", move || feed.clone().send_feed())),
             tokio::spawn(loops.keep("object-stores", move || objects.clone().move_contents())),
+            tokio::spawn(loops.keep("data-keys", move || keys.clone().retire_keys())),
+            tokio::spawn(loops.keep("encryption", move || conversion.clone().convert_contents())),
             tokio::spawn(loops.keep("services", move || self.clone().probe_services())),
         ]
     }

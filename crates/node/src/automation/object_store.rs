@@ -113,13 +113,20 @@ fn tasks(
     let until_ms = rule.older_than.as_ref().map_or(now_ms, |age| age.before_ms(now_ms));
     let least_bytes = rule.larger_than.as_ref().map_or(0, |size| size.bytes()).max(1);
     let files = all_files(state).filter(|file| file.arrived_ms <= until_ms && file.length >= least_bytes);
-    let is_new =
-        |blob: &BlobId| !state.objects.contains(blob) && !state.is_held(*blob) && !state.blobs.carried().contains(blob);
-    let copies = files.map(|file| file.blob).filter(is_new).map(|blob| (Task::Copy, blob));
+    // Converting a blob would make its object useless.
+    let is_new = |blob: &BlobId| {
+        !state.objects.contains(blob)
+            && !state.blobs.carried().contains(blob)
+            && !state.is_to_be_converted(state.blobs.key_of(*blob))
+    };
+    let blobs = files.filter(|file| !state.is_held(file.blob)).map(|file| state.blobs.blob_of(file.blob));
+    let copies = blobs.filter(is_new).map(|blob| (Task::Copy, blob));
+    // A conversion brings the contents of a whole bucket back to the nodes, which have no room to keep them.
+    let keep_ms_of = |blob: BlobId| if state.blobs.contents_of(blob) == blob { keep_ms } else { 0 };
     orphans.retain(|blob, _| state.objects.contains(blob));
     let objects = state.objects.iter().filter(|(_, object)| object.site.as_str() == rule.site);
     let others = objects.filter_map(|(blob, object)| match state.blobs.get(blob) {
-        Some(row) => (!row.holders.is_empty() && object.since_ms.saturating_add(keep_ms) <= now_ms)
+        Some(row) => (!row.holders.is_empty() && object.since_ms.saturating_add(keep_ms_of(*blob)) <= now_ms)
             .then_some((Task::Evict, *blob)),
         None => (*orphans.entry(*blob).or_insert(now_ms) + DELETION_DELAY_MS.min(keep_ms) <= now_ms)
             .then_some((Task::Delete, *blob)),
@@ -213,7 +220,7 @@ impl Automation {
         Ok(Some(match (task, row) {
             (Task::Delete, None) => session.remove(&path).await.map(|()| ObjectChange::Gone)?,
             (Task::Copy, Some(row)) => {
-                let source = ContentReader::new(&self.files, &self.log, blob, None);
+                let source = ContentReader::as_stored(&self.files, &self.log, blob);
                 let delivery =
                     Delivery { path, id: blob.to_string(), length: row.length, sha256: row.sha256.0, replaces: true };
                 let committed = session.commit(session.stage(&delivery, &source).await?, &source).await;

@@ -14,10 +14,11 @@ use crate::shutdown;
 use crate::testing::wait_until;
 
 /// The loops of a node without peers. `memory` belongs to the process; traces and links are tested in their own crates.
-const KNOWN: [&str; 23] = [
+const KNOWN: [&str; 25] = [
     "carried-contents",
     "contents-check",
     "contents-sweep",
+    "data-keys",
     "dead-letters",
     "deadlines",
     "directories",
@@ -25,6 +26,7 @@ const KNOWN: [&str; 23] = [
     "divergence",
     "edges",
     "elections",
+    "encryption",
     "gateway-observer",
     "heartbeats",
     "history",
@@ -62,7 +64,8 @@ async fn node(loops: &Loops, dir: &std::path::Path) -> Node {
         sftp_port: None,
         ftps_port: None,
     };
-    let options = InitOptions { place, cluster_name: "test".to_owned(), administrator: "admin".to_owned() };
+    let options =
+        InitOptions { place, cluster_name: "test".to_owned(), administrator: "admin".to_owned(), encrypts: true };
     let made = init(&options).await.unwrap();
     let config = NodeConfig::load(&made.config_file).unwrap();
     Node::start(config, ProcessLog::default(), loops.clone()).await.unwrap()

@@ -20,6 +20,8 @@ pub struct InitOptions {
     pub place: NodeLocation,
     pub cluster_name: String,
     pub administrator: String,
+    /// Whether the cluster encrypts what it stores from the start.
+    pub encrypts: bool,
 }
 
 /// The result of `init`. The password is shown once and never stored.
@@ -96,6 +98,7 @@ pub async fn init(options: &InitOptions) -> Result<InitReport, InitError> {
         must_change_password: true,
         now_ms: now_ms(),
     });
+    commands.extend(options.encrypts.then(|| FirstCommand::AddDataKey { now_ms: now_ms() }));
     dir.write_json(&dir.bootstrap_file(), &commands)?;
     LocalToken::load_or_create(dir.root())?;
     let identity = Identity {

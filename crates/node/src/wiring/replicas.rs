@@ -61,6 +61,7 @@ impl Replicator for Replicas {
             };
             let Some(chunk) = chunk else { break };
             match chunk {
+                Ok(chunk) if chunk.is_empty() => stream.keep_alive().await.map_err(|error| failure(error.into()))?,
                 Ok(chunk) => stream.send(chunk).await.map_err(|error| failure(error.into()))?,
                 Err(error) => {
                     stream.abort(Refusal::new(CODE_ABANDONED, error.to_string())).await;

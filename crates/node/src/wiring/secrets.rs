@@ -6,8 +6,8 @@ use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
 use flotilla_integration_core::secret_context;
 use flotilla_model::{
-    AcmeChange, Command, EventKind, KindPattern, Route, Sealed, SecretRotation, SharedRouteChange, SshAccessChange,
-    SshHostKeyChange, State, Step, Webhook,
+    AcmeChange, Command, DataKeyRow, EncryptionChange, EventKind, KindPattern, Route, Sealed, SecretRotation,
+    SharedRouteChange, SshAccessChange, SshHostKeyChange, State, Step, Webhook,
 };
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
 use flotilla_ssh_keys::{host_key_context, partner_factor_context};
@@ -80,6 +80,7 @@ impl SecretStore for Secrets {
         }
         commands.extend(shared_routes_anew(state, &set)?);
         commands.extend(second_factors_anew(state, &set)?);
+        commands.extend(data_keys_anew(state, &set)?);
         commands.extend(acme_anew(state, &set)?);
         commands.extend(ssh_anew(state, &set)?);
         commands.extend(integrations_anew(state, &set)?);
@@ -105,6 +106,22 @@ fn shared_routes_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, St
                 };
                 commands.push(Command::ChangeSharedRoutes { change, now_ms: now_ms() });
             }
+        }
+    }
+    Ok(commands)
+}
+
+/// Reseals the data keys. A key that cannot be unsealed stops the rotation: another node may still open it, and the files depend on it.
+fn data_keys_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
+    let mut commands = Vec::new();
+    for (&number, row) in state.data_keys.iter() {
+        let context = DataKeyRow::context(number);
+        if set.keys(Purpose::SealedValues).iter().all(|key| key.open(&context, &row.sealed.0).is_err()) {
+            return Err(format!("this node cannot unseal data key {number}: make another node primary"));
+        }
+        if let Some(sealed) = sealed_anew(&context, &row.sealed, set)? {
+            let change = EncryptionChange::SealKey { number, former: row.sealed.clone(), sealed };
+            commands.push(Command::ChangeEncryption { change, now_ms: now_ms() });
         }
     }
     Ok(commands)

@@ -50,6 +50,8 @@ impl From<Rejection> for Problem {
             Rejection::QuotaBytes { .. } | Rejection::QuotaFiles { .. } | Rejection::TooManyAccountFiles { .. } => {
                 &codes::QUOTA_EXCEEDED
             }
+            // A node that was marked as down during an upload is not asked before its data key is forgotten.
+            Rejection::NoSuchDataKey { .. } => &codes::NO_QUORUM,
             Rejection::TooFewReplicas { .. } => &codes::TOO_FEW_NODES,
             Rejection::QueueFull { .. } | Rejection::QueueBytesFull { .. } | Rejection::BacklogFull => {
                 &codes::QUEUE_FULL
@@ -107,6 +109,7 @@ impl From<UploadError> for Problem {
                 None if source.is::<StreamError>() => return Self::new(&codes::NO_HOLDER, source).retryable(),
                 _ => return Self::new(&codes::BODY_CUT_OFF, source),
             },
+            UploadError::Key(_) => &codes::INTERNAL,
             UploadError::Store(error) => return Self::store(error),
         };
         Self::new(code, error).retryable()

@@ -238,7 +238,7 @@ impl Subject {
 
     fn missing_contents(&self, state: &State) -> Option<String> {
         let file = self.file.as_ref().filter(|file| file.transfer != MADE_UP)?;
-        (!state.blobs.contains(&file.blob))
+        (!state.blobs.has_contents(file.blob))
             .then(|| "the contents are gone: the file was removed or replaced".to_owned())
     }
 

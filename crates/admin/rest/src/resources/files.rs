@@ -128,8 +128,9 @@ impl Cursor {
 }
 
 fn describe(state: &State, account: &AccountName, path: &FilePath, file: &FileRecord) -> FileView {
-    let nodes = state.blobs.get(&file.blob).map_or_else(Vec::new, |blob| blob.holders.clone());
-    let is_available = (state.objects.contains(&file.blob) && state.blobs.contains(&file.blob))
+    let blob = state.blobs.blob_of(file.blob);
+    let nodes = state.blobs.get(&blob).map_or_else(Vec::new, |blob| blob.holders.clone());
+    let is_available = (state.objects.contains(&blob) && state.blobs.contains(&blob))
         || nodes.iter().any(|node| state.members.get(node).is_some_and(|member| member.is_up()));
     FileView {
         account: account.to_string(),

@@ -232,8 +232,12 @@ impl<'a> StepRun<'a> {
 
     /// Retries the proposal until it gets a response, so that an election does not waste the work of the attempt.
     async fn change(&self, change: RunChange) -> Result<(), StepFailure> {
-        let (event, lease, started) = (self.work.event.id, self.work.lease, Instant::now());
-        let command = Command::ChangeRun(ChangeRun {
+        self.propose(self.command(change)).await
+    }
+
+    fn command(&self, change: RunChange) -> Command {
+        let (event, lease) = (self.work.event.id, self.work.lease);
+        Command::ChangeRun(ChangeRun {
             event,
             attempt: lease.attempt,
             node: lease.node,
@@ -241,7 +245,11 @@ impl<'a> StepRun<'a> {
             step: self.index,
             change,
             now_ms: now_ms(),
-        });
+        })
+    }
+
+    async fn propose(&self, command: Command) -> Result<(), StepFailure> {
+        let started = Instant::now();
         // Check the size here: the log would reject an oversized command with the same error as during an election, and the step would be
         // retried.
         let bytes = command.encoded_bytes();

@@ -188,7 +188,8 @@ impl StepRun<'_> {
         let account = input.map_or(&self.work.event.account, |one| &one.account).clone();
         let (path, transfer) = (self.spelled(&account, path), input.map_or(TransferId(0), |one| one.file.transfer));
         let file = FileSubject { path, blob, length: stored.length, sha256: stored.sha256, transfer };
-        self.change(RunChange::HoldResult { result: WorkFile { account, file }, holders: stored.nodes }).await?;
+        let change = RunChange::HoldResult { result: WorkFile { account, file }, holders: stored.nodes.clone() };
+        self.propose(stored.wrap(self.command(change))).await?;
         Ok(stored.length)
     }
 
@@ -214,7 +215,7 @@ impl StepRun<'_> {
             let (length, sha256) = store.put(blob, limit_bytes, chunks).await?;
             // The copy of the state requires as many holders as the real one.
             let nodes = self.state().servers().to_vec();
-            return Ok((blob, StoredBlob { sha256, length, nodes, gathered: None }));
+            return Ok((blob, StoredBlob::plain(sha256, length, nodes)));
         }
         let request = {
             let state = self.state();

@@ -15,11 +15,11 @@ use crate::StoreError;
 const BATCHES_MAX: u32 = 3;
 
 /// Processes the batches in order.
-pub(super) trait BatchProcessor: Send + 'static {
+pub(crate) trait BatchProcessor: Send + 'static {
     fn take(&mut self, batch: &[Bytes]) -> Result<(), StoreError>;
 }
 
-pub(super) struct BlockingWorker<T: BatchProcessor> {
+pub(crate) struct BlockingWorker<T: BatchProcessor> {
     inner: Arc<Mutex<Inner<T>>>,
     room: Arc<Semaphore>,
     runtime: Handle,
@@ -38,14 +38,14 @@ struct Batch {
 }
 
 impl<T: BatchProcessor> BlockingWorker<T> {
-    pub(super) fn new(value: T, runtime: &Handle) -> Self {
+    pub(crate) fn new(value: T, runtime: &Handle) -> Self {
         let inner = Inner { value: Some(Box::new(value)), waiting: VecDeque::new(), failure: None };
         let room = Arc::new(Semaphore::new(BATCHES_MAX as usize));
         Self { inner: Arc::new(Mutex::new(inner)), room, runtime: runtime.clone() }
     }
 
     /// Waits for room and queues a batch. After a failure, every call returns that error.
-    pub(super) async fn push(&self, chunks: Arc<[Bytes]>) -> Result<(), StoreError> {
+    pub(crate) async fn push(&self, chunks: Arc<[Bytes]>) -> Result<(), StoreError> {
         let room = Arc::clone(&self.room).acquire_owned().await.map_err(|_| StoreError::Closed)?;
         let mut inner = self.inner.lock();
         if let Some(failure) = &inner.failure {
@@ -60,7 +60,7 @@ impl<T: BatchProcessor> BlockingWorker<T> {
     }
 
     /// Waits for all batches and returns the consumer.
-    pub(super) async fn settle(&self) -> Result<Box<T>, StoreError> {
+    pub(crate) async fn settle(&self) -> Result<Box<T>, StoreError> {
         let _all = self.room.acquire_many(BATCHES_MAX).await.map_err(|_| StoreError::Closed)?;
         let mut inner = self.inner.lock();
         match &inner.failure {

@@ -39,6 +39,7 @@ mod tombstones;
 mod writer;
 
 pub use blob_store::{BlobStat, BlobStore};
+pub(crate) use blocking_worker::BlockingWorker;
 pub use compaction::CompactionReport;
 pub use partial_copy::PartialCopy;
 pub use read_only::{FoundCopy, ReadOnlyStore, StoredCopy, VerifyingReader};

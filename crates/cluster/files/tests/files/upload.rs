@@ -23,10 +23,7 @@ async fn an_upload_stores_identical_bytes_on_enough_nodes() {
         let bytes = bytes_of(size, 4);
         let stored = fleet.files(1).upload(fleet.request(blob, 2, &[1, 2, 2, 3]), body(&bytes, 7_000)).await.unwrap();
         let digest = digest_of(&bytes);
-        assert_eq!(
-            stored,
-            StoredBlob { sha256: digest.sha256, length: digest.length, nodes: ids(&[1, 2]), gathered: None }
-        );
+        assert_eq!(stored, StoredBlob::plain(digest.sha256, digest.length, ids(&[1, 2])));
         for node in [1, 2] {
             assert_eq!(get(&fleet.node(node).store, BlobId(blob), ByteRange::ALL).await.unwrap(), bytes);
         }

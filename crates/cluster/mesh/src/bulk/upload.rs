@@ -44,6 +44,12 @@ impl UploadStream {
         Ok(())
     }
 
+    /// Sends an empty chunk, so that the receiver keeps waiting for a sender that has nothing to send yet.
+    pub async fn keep_alive(&mut self) -> Result<(), StreamError> {
+        self.waiting.push(Frame::new(FrameKind::Chunk, 0, Bytes::new()));
+        self.flush().await
+    }
+
     /// Writes the buffered data. Call this if it is unknown when more data will follow.
     pub async fn flush(&mut self) -> Result<(), StreamError> {
         self.connection.write_watching(&self.waiting).await?;

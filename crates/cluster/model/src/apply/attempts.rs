@@ -17,7 +17,7 @@ impl State {
         if marks().count() < self.limits.marks {
             return Ok(None);
         }
-        let is_gone = |row: &PartialUpload| row.replaced().is_some_and(|blob| !self.blobs.contains(&blob));
+        let is_gone = |row: &PartialUpload| row.replaced().is_some_and(|blob| !self.blobs.has_contents(blob));
         let useless = marks().find(|(_, row)| row.path == *path || is_gone(row));
         let lapsed = || marks().find(|(_, row)| matches!(row.condition, PutCondition::Lapsed(_)));
         let full = Rejection::TooManyUploads { limit: self.limits.marks as u64 };
@@ -60,7 +60,7 @@ impl State {
     pub(super) fn lapsed(&self, account: &AccountName, id: UploadId) -> Option<PartialUpload> {
         let row = self.upload(account, id)?;
         let replaced =
-            row.replaced().filter(|blob| self.blobs.get(blob).is_some_and(|contents| contents.length > 0))?;
+            row.replaced().filter(|blob| self.blobs.clear_digest(*blob).is_some_and(|(length, _)| length > 0))?;
         Some(PartialUpload {
             condition: PutCondition::Lapsed(replaced),
             expires_ms: self.header.clock_ms + LAPSED_CHECK_MS,

@@ -326,6 +326,13 @@ fn in_ranges(events: &[EventId]) -> String {
 fn described(command: &Command) -> Option<AuditAction> {
     use Command as C;
     match command {
+        C::ChangeEncryption { change: crate::EncryptionChange::AddKey { number, .. }, .. } => audit_action(
+            if *number == 1 { "encryption.enable" } else { "encryption.rotate" },
+            format!("data key {number}"),
+        ),
+        C::ChangeEncryption { change: crate::EncryptionChange::RetireKey { number }, .. } => {
+            audit_action("encryption.retire", format!("data key {number}"))
+        }
         C::CreateJoinToken { .. } => audit_action("join-token.create", ""),
         C::AdmitMember(AdmitMember { name, .. }) => audit_action("member.admit", name),
         C::RemoveMember { node, .. } => audit_action("member.remove", format!("node {node}")),

@@ -13,7 +13,7 @@ impl State {
         if length != contents.len() as u64 {
             return Err(Rejection::NestedCommand);
         }
-        let is_new = !self.blobs.contains(&blob);
+        let is_new = !self.blobs.has_contents(blob);
         let outcome = self.dispatch(&command)?;
         if is_new {
             self.blobs.carry(blob, contents.clone());

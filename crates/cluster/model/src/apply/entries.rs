@@ -253,7 +253,7 @@ impl State {
             return Ok(());
         };
         if let Some(route) = self.route_by_name(account, to, file, now_ms)
-            && self.blobs.contains(&file.blob)
+            && self.blobs.has_contents(file.blob)
         {
             self.check_room(self.queue_bounds(), 0, 0)?;
             self.check_lane(&route.lane.clone().unwrap_or_else(|| LaneName::of(account)))?;

@@ -193,7 +193,7 @@ impl State {
                 return Err(Rejection::WrongEventState { event, state: state.name().to_owned() });
             }
         };
-        if !self.blobs.contains(&row.blob) {
+        if !self.blobs.has_contents(row.blob) {
             return Err(Rejection::ContentsGone { transfer: id });
         }
         if !self.members.contains(&node) {

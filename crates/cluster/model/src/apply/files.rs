@@ -93,7 +93,7 @@ impl State {
         is_part: bool,
     ) -> Result<FileTarget, Rejection> {
         let FileStored { account, path, blob, length, holders, condition, protocol, remote, now_ms, .. } = command;
-        if self.blobs.contains(blob) && !is_part {
+        if self.blobs.has_contents(*blob) && !is_part {
             // The transfer's row has already been removed from the log, and an id must never be reused for different contents.
             return Err(Rejection::BlobTaken { blob: *blob });
         }
@@ -140,9 +140,13 @@ impl State {
         let transfer = TransferId(self.header.last_transfer);
         self.count_arrival(command, transfer);
         // An upload's only part keeps its reference while its release is waiting in the backlog.
-        let references = self.blobs.get(blob).map_or(0, |row| row.references);
-        let row = BlobRecord { length: *length, sha256: *sha256, holders: copies.clone(), references };
-        self.blobs.insert(*blob, row);
+        let (id, holders) = (self.blobs.blob_of(*blob), copies.clone());
+        if self.blobs.key_of(id).is_some() {
+            self.blobs.change_holders(id, |old| *old = holders);
+        } else {
+            let references = self.blobs.get(blob).map_or(0, |row| row.references);
+            self.blobs.insert(*blob, BlobRecord { length: *length, sha256: *sha256, holders, references });
+        }
         if let Some(scanner) = scanner {
             self.blobs.held.insert(*blob, scanner);
         }

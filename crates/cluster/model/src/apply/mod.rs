@@ -7,6 +7,7 @@
 //! | `batches` | many changes of the configuration in one step |
 //! | `login`, `access` | administrators |
 //! | `files`, `entries`, `locks`, `partial_uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
+//! | `encryption` | data keys and encrypted contents |
 //! | `routes`, `schedules`, `publish` | what starts events |
 //! | `shared_routes`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and how it ends |
@@ -35,6 +36,7 @@ mod carried;
 mod clock;
 mod current_route;
 mod delay;
+mod encryption;
 mod entries;
 mod event_ends;
 mod event_operations;
@@ -113,6 +115,8 @@ impl State {
             C::ChangeSshAccess { .. }
                 | C::ChangeSshHostKeys { .. }
                 | C::WithContents { .. }
+                | C::WithEncryptedContents { .. }
+                | C::ChangeEncryption { .. }
                 | C::ContentsWritten { .. }
                 | C::StageAccounts { .. }
                 | C::StageBatch { .. }
@@ -268,6 +272,10 @@ impl State {
             C::ChangeSshAccess { account, change, now_ms } => self.change_ssh_access(account, change, *now_ms),
             C::ChangeSshHostKeys { change, now_ms } => self.change_ssh_host_keys(change, *now_ms),
             C::WithContents { contents, command } => self.with_contents(contents, command),
+            C::WithEncryptedContents { ciphertext, carried, command } => {
+                self.with_encrypted_contents(*ciphertext, carried.as_ref(), command)
+            }
+            C::ChangeEncryption { change, now_ms } => self.change_encryption(change, *now_ms),
             C::ContentsWritten { node, contents } => self.contents_written(*node, contents),
             C::ChangeRun(command) => self.change_run(command),
             C::FireSchedule { account, kind, firing, node, now_ms } => {

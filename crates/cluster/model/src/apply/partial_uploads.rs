@@ -90,7 +90,7 @@ impl State {
         if row.parts.len() >= UPLOAD_PARTS_MAX {
             return Err(Rejection::TooManyParts { limit: UPLOAD_PARTS_MAX as u64 });
         }
-        if self.blobs.contains(blob) {
+        if self.blobs.has_contents(*blob) {
             return Err(Rejection::BlobTaken { blob: *blob });
         }
         if row.is_mark() {
@@ -141,17 +141,25 @@ impl State {
         let blob = *blob;
         // The values in the state override those from the proposer.
         command.condition = condition;
-        if is_part && let Some(row) = self.blobs.get(&blob) {
+        if is_part && let Some((row, (_, sha256))) = self.blobs.row_of(blob).zip(self.blobs.clear_digest(blob)) {
             command.holders.clone_from(&row.holders);
-            command.sha256 = row.sha256;
+            command.sha256 = sha256;
         }
         if wanted.is_some_and(|wanted| wanted != command.sha256) {
             return Err(Rejection::UploadChecksum { actual: command.sha256 });
         }
         let target = self.check_file(&command, freed_bytes, is_part)?;
         let carried = self.blobs.carried().get(&blob).cloned();
+        // The command does not describe the ciphertext, so an encrypted part's row must outlive the part.
+        let is_encrypted = self.blobs.key_of(self.blobs.blob_of(blob)).is_some();
+        if is_encrypted {
+            self.blobs.refer_to(blob);
+        }
         self.drop_parts(account, &parts);
         let outcome = self.record_file(&command, target.completed());
+        if is_encrypted {
+            self.release_content(blob);
+        }
         if let Some(content) = carried {
             self.blobs.put_carried(blob, content);
         }

@@ -97,7 +97,7 @@ impl State {
         // The file cannot be released if its account has been removed.
         let is_orphan = !self.accounts.contains(&one.account)
             || (one.account == event.account && self.check_same_account(&one.account, event.created_ms).is_err());
-        if has_limits && !self.blobs.contains(&blob) {
+        if has_limits && !self.blobs.has_contents(blob) {
             return None;
         }
         self.blobs.held.insert(blob, scanner);
@@ -107,7 +107,7 @@ impl State {
         self.blobs.refer_to(blob);
         self.remove_name(&one);
         // Any reference other than those of the quarantine and the run means that the file was renamed or copied.
-        let has_names = self.blobs.get(&blob).is_some_and(|row| row.references > 2) || !self.recounts.is_empty();
+        let has_names = self.blobs.row_of(blob).is_some_and(|row| row.references > 2) || !self.recounts.is_empty();
         if has_names && !has_limits {
             let names = self.files.iter().filter(|(.., row)| row.blob == blob);
             for (account, path) in names.map(|(account, path, _)| (account.clone(), path)).collect::<Vec<_>>() {

@@ -158,7 +158,7 @@ impl State {
     fn hold_result(&mut self, event: EventId, result: &WorkFile, holders: &[NodeId]) -> Result<(), Rejection> {
         let FileSubject { blob, length, sha256, .. } = result.file;
         let last = self.run_results.range((event, 0)..=(event, u32::MAX)).next_back();
-        if self.blobs.contains(&blob) {
+        if self.blobs.has_contents(blob) {
             let is_repeated = last.is_some_and(|(_, last)| last == result);
             return if is_repeated { Ok(()) } else { Err(Rejection::BlobTaken { blob }) };
         }

@@ -95,6 +95,7 @@ impl Command {
             | Self::Once { command, .. }
             | Self::FinishUpload { file: command, .. }
             | Self::ChangeRun(ChangeRun { change: RunChange::Fetched { file: command, .. }, .. })
+            | Self::WithEncryptedContents { command, .. }
             | Self::WithContents { command, .. } => Some(command),
             _ => None,
         }

@@ -630,6 +630,17 @@ pub enum Command {
         change: crate::ErasureChange,
         now_ms: u64,
     },
+    /// Wraps a command that introduces contents and gives their clear length and checksum. Small contents are `carried`, as in
+    /// [`Command::WithContents`].
+    WithEncryptedContents {
+        ciphertext: crate::Ciphertext,
+        carried: Option<Payload>,
+        command: EncodedCommand,
+    },
+    ChangeEncryption {
+        change: crate::EncryptionChange,
+        now_ms: u64,
+    },
 }
 
 /// The kinds of existing entry that a file or folder may replace.
@@ -657,8 +668,7 @@ impl Command {
         const AROUND_THE_DATA: usize = 64;
         match self {
             Self::PublishEvents { events, .. } => events.iter().map(|event| event.data.len() + AROUND_THE_DATA).sum(),
-            Self::WithContents { contents, .. } => contents.len() + AROUND_THE_DATA,
-            _ => 0,
+            _ => self.carried_contents().map_or(0, |contents| contents.len() + AROUND_THE_DATA),
         }
     }
 
@@ -666,10 +676,18 @@ impl Command {
     pub fn payloads(&self) -> impl Iterator<Item = &Payload> {
         let (events, contents) = match self {
             Self::PublishEvents { events, .. } => (events.as_slice(), None),
-            Self::WithContents { contents, .. } => (&[][..], Some(contents)),
-            _ => (&[][..], None),
+            _ => (&[][..], self.carried_contents()),
         };
         events.iter().map(|event| &event.data).chain(contents)
+    }
+
+    /// The stored bytes of a small file that the command carries.
+    pub fn carried_contents(&self) -> Option<&Payload> {
+        match self {
+            Self::WithContents { contents, .. } => Some(contents),
+            Self::WithEncryptedContents { carried, .. } => carried.as_ref(),
+            _ => None,
+        }
     }
 
     /// The id and length of the new contents that the command introduces, if [`Command::WithContents`] may wrap it.

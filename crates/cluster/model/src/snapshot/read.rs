@@ -129,6 +129,8 @@ impl Reader<'_, '_> {
         }
         if self.version >= 21 {
             state.erasure = self.table()?;
+            state.data_keys = self.table()?;
+            state.blobs.set_encrypted(self.table()?);
         }
         Ok(())
     }

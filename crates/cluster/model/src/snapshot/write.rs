@@ -119,6 +119,8 @@ impl Writer<'_, '_> {
         }
         if self.version >= 21 {
             self.table(&state.erasure)?;
+            self.table(&state.data_keys)?;
+            self.table(state.blobs.encrypted())?;
         }
         Ok(())
     }

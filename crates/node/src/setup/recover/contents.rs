@@ -81,7 +81,7 @@ fn supply_from_entries(replayed: &Replayed, supplies: &mut BTreeMap<BlobId, Supp
         if lacking.is_empty() {
             return;
         }
-        let Command::WithContents { contents, .. } = command else { continue };
+        let Some(contents) = command.carried_contents() else { continue };
         let Ok(bytes) = contents.read() else { continue };
         for blob in lacking.remove(digest(&SHA256, &bytes).as_ref()).unwrap_or_default() {
             // Copy the bytes, so that the rest of the entry is freed.

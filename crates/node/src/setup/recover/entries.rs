@@ -56,6 +56,7 @@ fn inner(command: &Command) -> Option<Command> {
         Command::Attributed { command, .. }
         | Command::IfVersion { command, .. }
         | Command::Once { command, .. }
+        | Command::WithEncryptedContents { command, .. }
         | Command::WithContents { command, .. }
         | Command::FinishUpload { file: command, .. } => command.decode(),
         Command::StoreFile(command) => Some(Command::FileStored(command.file.clone())),

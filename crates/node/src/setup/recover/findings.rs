@@ -113,7 +113,7 @@ fn doubt_about(survivor: &OldFolder, state: &State) -> Option<&'static str> {
 fn missing(state: &State, inventory: &Inventory) -> Vec<MissingFile> {
     let (mut missing, mut named) = (Vec::new(), BTreeSet::new());
     let mut note = |kind, account: &AccountName, path: &FilePath, blob: BlobId, size_bytes| {
-        let Some(reason) = inventory.loss(blob) else { return };
+        let Some(reason) = inventory.loss(state.blobs.blob_of(blob)) else { return };
         let (account, path) = (account.to_string(), path.to_string());
         // A file and its arrival event share one row.
         if named.insert((account.clone(), path.clone(), blob)) {
@@ -124,7 +124,7 @@ fn missing(state: &State, inventory: &Inventory) -> Vec<MissingFile> {
         note("file", account, &path, file.blob, file.length);
     }
     for ((account, _), upload) in state.uploads.iter() {
-        if let Some(part) = upload.parts.iter().find(|part| inventory.loss(part.blob).is_some()) {
+        if let Some(part) = upload.parts.iter().find(|part| inventory.loss(state.blobs.blob_of(part.blob)).is_some()) {
             note("unfinished-upload", account, &upload.path, part.blob, upload.parts_bytes());
         }
     }

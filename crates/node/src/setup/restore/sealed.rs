@@ -2,7 +2,7 @@
 
 use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_integration_core::secret_context;
-use flotilla_model::{Route, Sealed, State};
+use flotilla_model::{DataKeyRow, Route, Sealed, State};
 use flotilla_pki::{ClusterSecret, Key, Purpose};
 
 /// Describes each sealed value in the state that none of `secrets` can decrypt.
@@ -35,6 +35,11 @@ pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Ve
     for (name, row) in state.integrations.iter() {
         if row.secret.as_ref().is_some_and(|secret| !opens(&secret_context(name), secret)) {
             found.push(format!("the password of the integration {name}"));
+        }
+    }
+    for (number, row) in state.data_keys.iter() {
+        if !opens(&DataKeyRow::context(*number), &row.sealed) {
+            found.push(format!("data key {number}, without which its files cannot be read"));
         }
     }
     found

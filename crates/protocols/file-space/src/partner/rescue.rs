@@ -35,7 +35,13 @@ pub async fn rescue(partners: &Partners, remains: PartialCopy) {
     let row = state.uploads.iter().find(|((_, of), row)| *of == id && row.length == LENGTH_UNKNOWN);
     let is_waiting = |account| state.attempt_rows(account).any(|(of, row)| of == id && row.parts.is_empty());
     let Some(((account, _), row)) = row.filter(|((account, _), _)| is_waiting(account)) else { return };
-    let (account, path, length) = (account.clone(), row.path.clone(), remains.length);
+    let (account, path) = (account.clone(), row.path.clone());
+    let (length, chunks) = match partners.files.open_partial_copy(remains).await {
+        Ok(opened) => opened,
+        Err(error) => {
+            return tracing::info!(%account, %path, %error, "an upload that another node was receiving is lost");
+        }
+    };
     let has_room = state.check_target(&account, &path, length);
     let copies = has_room.map_err(Problem::from).and_then(|_| ReplicaPlan::plan(&state, partners.node));
     drop(state);
@@ -51,7 +57,7 @@ pub async fn rescue(partners: &Partners, remains: PartialCopy) {
             candidates,
             gathered_max: 0,
         };
-        let mut stored = partners.files.upload(request, remains.chunks()).await?;
+        let mut stored = partners.files.upload(request, chunks).await?;
         let expires_ms = expires_ms(partners);
         let append = |stored: &StoredBlob| part(&account, (id, 0), blob, stored, expires_ms);
         record(partners, None, blob, &mut stored, append).await

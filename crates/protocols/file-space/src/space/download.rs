@@ -2,8 +2,8 @@
 
 use std::ops::Range;
 
-use flotilla_files::{BlobDigest, ByteRange, ChunkStream, Download, ReadError, ReadRequest, StreamError};
-use flotilla_model::{BlobId, Entry, FileRecord, NodeId, PartialUpload, State};
+use flotilla_files::{BlobDigest, ByteRange, ChunkStream, Download, Location, ReadError, StreamError};
+use flotilla_model::{Entry, FileRecord, PartialUpload, State};
 use futures::{StreamExt, TryStreamExt, stream};
 
 use crate::authority::{Operation, Permit};
@@ -43,20 +43,9 @@ pub(crate) async fn open_even_if_held(
     record: &FileRecord,
     range: Range<u64>,
 ) -> Result<Download, ReadError> {
-    let request = ReadRequest {
-        blob: record.blob,
-        digest: BlobDigest { sha256: record.sha256, length: record.length },
-        range: ByteRange::new(range),
-        holders: holders(state, record.blob),
-    };
-    partners.files.read(request).await
-}
-
-/// The nodes that hold the blob, running nodes first.
-fn holders(state: &State, blob: BlobId) -> Vec<NodeId> {
-    let mut holders = state.blobs.get(&blob).map_or_else(Vec::new, |blob| blob.holders.clone());
-    holders.sort_by_key(|node| !state.members.get(node).is_some_and(flotilla_model::Member::is_up));
-    holders
+    let location =
+        partners.files.locate(state, record.blob, BlobDigest { sha256: record.sha256, length: record.length });
+    partners.files.read_contents(location, ByteRange::new(range)).await
 }
 
 /// Streams the first `length` bytes of an upload's parts, in order.
@@ -65,7 +54,7 @@ fn open_parts(partners: &Partners, state: &State, upload: &PartialUpload, length
     let mut reads = Vec::with_capacity(upload.parts.len());
     for part in &upload.parts {
         // Skipping the part would produce a file with a gap.
-        let Some(row) = state.blobs.get(&part.blob) else {
+        let Some(location) = Location::of(state, part.blob) else {
             return stream::iter([Err(StreamError::Aborted("the unfinished upload has ended".to_owned()))]).boxed();
         };
         let wanted = left.min(part.length);
@@ -73,15 +62,13 @@ fn open_parts(partners: &Partners, state: &State, upload: &PartialUpload, length
             break;
         }
         left -= wanted;
-        let digest = BlobDigest { sha256: row.sha256, length: row.length };
-        let (range, holders) = (ByteRange::new(0..wanted), holders(state, part.blob));
-        reads.push(ReadRequest { blob: part.blob, digest, range, holders });
+        reads.push((location, ByteRange::new(0..wanted)));
     }
     let files = partners.files.clone();
-    let parts = stream::iter(reads).then(move |read| {
+    let parts = stream::iter(reads).then(move |(location, range)| {
         let files = files.clone();
         async move {
-            let opened = files.read(read).await;
+            let opened = files.read_contents(location, range).await;
             opened.map(|part| part.chunks).map_err(|error| StreamError::Aborted(error.to_string()))
         }
     });

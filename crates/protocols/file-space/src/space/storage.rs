@@ -6,8 +6,8 @@ use std::net::SocketAddr;
 use bytes::Bytes;
 use flotilla_files::{StoredBlob, UploadError, UploadRequest};
 use flotilla_model::{
-    BlobId, Command, EncodedCommand, Feature, FilePath, FileStored, Member, Payload, PutCondition, Rejection, Sha256,
-    StoreFile, UploadId,
+    BlobId, Command, EncodedCommand, Feature, FilePath, FileStored, Member, PutCondition, Rejection, Sha256, StoreFile,
+    UploadId,
 };
 use flotilla_telemetry::{Upload, UploadSpan};
 use futures::Stream;
@@ -197,13 +197,7 @@ pub(crate) async fn record(
     let mut member_changes = 0;
     let mut may_be_named = false;
     let error = loop {
-        let named = command(stored);
-        let named = match &stored.gathered {
-            Some(bytes) => {
-                Command::WithContents { contents: Payload::from(bytes.clone()), command: EncodedCommand::new(&named) }
-            }
-            None => named,
-        };
+        let named = stored.wrap(command(stored));
         let proposed = match permit {
             Some(permit) => permit.propose(named, Repeat::Harmless).await,
             None => propose(partners, named, Repeat::Harmless).await,

@@ -65,8 +65,12 @@ impl CompleteUpload<'_> {
     /// Returns `false` if there are several parts, or if too few nodes still hold the only part.
     async fn of_one_part(&self) -> Result<bool, Problem> {
         let [part] = self.upload.parts.as_slice() else { return Ok(false) };
-        let Some(row) = self.permit.state().blobs.get(&part.blob) else { return Ok(false) };
-        let stored = StoredBlob { sha256: row.sha256, length: row.length, nodes: row.holders.clone(), gathered: None };
+        let blobs = &self.permit.state().blobs;
+        let Some((row, (length, sha256))) = blobs.row_of(part.blob).zip(blobs.clear_digest(part.blob)) else {
+            return Ok(false);
+        };
+        // The state already knows how the part is stored.
+        let stored = StoredBlob::plain(sha256, length, row.holders.clone());
         let mut incoming = self.incoming(Some(part.blob))?;
         incoming.span.stored(stored.length, &stored.nodes);
         let committing = incoming.span.commit();

@@ -5,6 +5,7 @@ use std::sync::{Arc, OnceLock};
 
 use flotilla_actors::ports::ProposalError;
 use flotilla_clock::now_ms;
+use flotilla_files::StoredBlob;
 use flotilla_model::{
     BlobId, Command, EncodedCommand, Feature, FetchedFile, FilePath, FileStored, Protocol, PutCondition, Rejection,
     RemoteFate, RunChange, Sha256,
@@ -191,7 +192,7 @@ impl Fetching<'_> {
             blob,
             length: stored.length,
             sha256: stored.sha256,
-            holders: stored.nodes,
+            holders: stored.nodes.clone(),
             node: run.steps.node,
             protocol: Protocol::Fetch,
             remote: self.step.site.clone(),
@@ -199,7 +200,7 @@ impl Fetching<'_> {
             started_ms,
             now_ms: now_ms(),
         };
-        let Some(row) = self.record(file, version, contents, tally).await? else {
+        let Some(row) = self.record(file, version, (contents, &stored), tally).await? else {
             tally.note(&file.path, "another run has fetched it");
             return Ok(None);
         };
@@ -223,7 +224,7 @@ impl Fetching<'_> {
         &self,
         file: &RemoteFile,
         mut version: Sha256,
-        contents: FileStored,
+        (contents, stored): (FileStored, &StoredBlob),
         tally: &mut Tally,
     ) -> Result<Option<FetchedFile>, StepFailure> {
         let (blob, sha256, mut may_be_duplicate) = (contents.blob, contents.sha256, false);
@@ -246,7 +247,8 @@ impl Fetching<'_> {
         }
         let (source, name, modified_ms) = (self.known.source, hash(&file.path), file.modified_ms);
         let encoded = EncodedCommand::new(&Command::FileStored(contents));
-        self.run.change(RunChange::Fetched { source, name, version, modified_ms, file: encoded }).await?;
+        let change = RunChange::Fetched { source, name, version, modified_ms, file: encoded };
+        self.run.propose(stored.wrap(self.run.command(change))).await?;
         let Some(row) = self.row(file).filter(|row| row.blob == blob) else { return Ok(None) };
         tally.fetched.push(file.path.clone());
         if may_be_duplicate {
@@ -265,7 +267,7 @@ impl Fetching<'_> {
     async fn checksum_of(&self, blob: BlobId) -> Result<Option<Sha256>, StepFailure> {
         let searching = self.run.computed(move |state, _| {
             let logged = || state.transfers.values().rev().find(|row| row.blob == blob).map(|row| row.sha256);
-            Ok(state.blobs.get(&blob).map(|row| row.sha256).or_else(logged))
+            Ok(state.blobs.clear_digest(blob).map(|(_, sha256)| sha256).or_else(logged))
         });
         searching.await
     }

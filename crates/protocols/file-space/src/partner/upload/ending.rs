@@ -1,8 +1,6 @@
 //! The ways an upload ends: the file is created, the received bytes are kept, or the upload fails.
 
-use flotilla_files::{BlobDigest, ByteRange, ChunkStream, ReadRequest};
 use flotilla_model::{BlobId, FilePath, LENGTH_UNKNOWN, Outcome, PutCondition, Rejection, Replaces, UploadId};
-use futures::{StreamExt, stream};
 
 use super::{Received, Upload};
 use crate::authority::Operation;
@@ -64,16 +62,7 @@ impl Upload {
 
     /// Stores the first `length` bytes as a new blob.
     async fn cut(&self, received: Received, length: u64) -> Result<Received, Problem> {
-        let (partners, whole) = (&*self.partner.partners, &received.stored);
-        let chunks: ChunkStream = match &whole.gathered {
-            Some(bytes) => stream::iter([Ok(bytes.slice(..length as usize))]).boxed(),
-            None => {
-                let (blob, digest) = (self.blob, BlobDigest { sha256: whole.sha256, length: whole.length });
-                let request =
-                    ReadRequest { blob, digest, range: ByteRange::new(0..length), holders: whole.nodes.clone() };
-                partners.files.read(request).await?.chunks
-            }
-        };
+        let chunks = self.partner.partners.files.read_upload(self.blob, &received.stored, length).await?;
         let (file, mut incoming) = self.new_file(BlobId(new_id()))?;
         let stored = receive(&file, &mut incoming, chunks).await;
         self.discard(received).await;

@@ -6,7 +6,10 @@
 //! The status, the metrics, the console and `servers remove --wait` all ask how many blobs lack copies, in clusters with millions of blobs.
 //! So blobs are counted per set of holders; with few nodes, there are few such sets.
 
+mod encrypted;
+
 use std::ops::Deref;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -17,16 +20,21 @@ use crate::ordered_map::OrderedMap;
 use crate::payload::Payload;
 use crate::state::State;
 use crate::table::Table;
+pub use encrypted::EncryptedBlob;
+use encrypted::EncryptedBlobs;
 
-/// All blobs, readable as a table.
+/// All blobs, readable as a table. To look up the contents that a file or an event names, use [`Contents::row_of`].
 #[derive(Clone, Default)]
 pub struct Contents {
     rows: Table<BlobId, BlobRecord>,
     /// The number of blobs held by each exact set of nodes. Each set is sorted.
     by_holders: OrderedMap<Vec<NodeId>, u64>,
+    /// The total length of the rows.
+    stored_bytes: u64,
+    encrypted: EncryptedBlobs,
     carried: Table<BlobId, CarriedContent>,
     carried_bytes: u64,
-    /// Blobs that are withheld from partners, each with the scanner that must release it.
+    /// Contents that are withheld from partners, each with the scanner that must release it.
     pub(crate) held: Table<BlobId, crate::IntegrationName>,
 }
 
@@ -40,31 +48,40 @@ pub struct CarriedContent {
 
 impl Contents {
     pub(crate) fn insert(&mut self, id: BlobId, row: BlobRecord) {
-        if let Some(old) = self.rows.get(&id).map(|old| old.holders.clone()) {
-            self.count_out(&old);
+        if let Some(old) = self.rows.get(&id).cloned() {
+            self.count_out(&old.holders);
+            self.stored_bytes = self.stored_bytes.wrapping_sub(old.length);
         }
+        self.stored_bytes = self.stored_bytes.wrapping_add(row.length);
         self.count_in(row.holders.clone());
         self.rows.insert(id, row);
     }
 
     /// Adds a reference from a file, event or upload.
-    pub(crate) fn refer_to(&mut self, id: BlobId) {
-        self.rows.update(&id, |row| row.references = row.references.saturating_add(1));
+    pub(crate) fn refer_to(&mut self, contents: BlobId) {
+        self.rows.update(&self.blob_of(contents), |row| row.references = row.references.saturating_add(1));
     }
 
     /// Drops a reference. The row is removed with the last one.
-    pub(crate) fn release(&mut self, id: BlobId) {
+    pub(crate) fn release(&mut self, contents: BlobId) {
+        let id = self.blob_of(contents);
         let left = self.rows.update(&id, |row| {
             row.references = row.references.saturating_sub(1);
             row.references
         });
-        if left == Some(0)
-            && let Some(row) = self.rows.remove(&id)
-        {
-            self.count_out(&row.holders);
-            self.held.remove(&id);
-            self.carry_no_more(id);
+        if left == Some(0) {
+            self.remove(id);
+            self.held.remove(&contents);
         }
+    }
+
+    fn remove(&mut self, id: BlobId) -> Option<Arc<BlobRecord>> {
+        let row = self.rows.remove(&id)?;
+        self.count_out(&row.holders);
+        self.stored_bytes = self.stored_bytes.wrapping_sub(row.length);
+        self.encrypted.remove(id, row.length);
+        self.carry_no_more(id);
+        Some(row)
     }
 
     /// Returns `None` if the blob does not exist.
@@ -144,7 +161,8 @@ impl Contents {
     }
 
     pub(crate) fn are_counted(&self) -> bool {
-        self.by_holders == Self::from(self.rows.clone()).by_holders
+        let counted = Self::from(self.rows.clone());
+        self.by_holders == counted.by_holders && self.stored_bytes == counted.stored_bytes
     }
 
     /// Whether all carried contents match their rows.
@@ -162,7 +180,8 @@ impl Contents {
 
 impl From<Table<BlobId, BlobRecord>> for Contents {
     fn from(rows: Table<BlobId, BlobRecord>) -> Self {
-        let mut contents = Self { rows, ..Self::default() };
+        let stored_bytes = rows.values().map(|row| row.length).fold(0, u64::wrapping_add);
+        let mut contents = Self { rows, stored_bytes, ..Self::default() };
         let holders: Vec<_> = contents.rows.values().map(|row| row.holders.clone()).collect();
         holders.into_iter().for_each(|holders| contents.count_in(holders));
         contents

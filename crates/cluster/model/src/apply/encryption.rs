@@ -1,0 +1,149 @@
+//! Data keys, encrypted contents, and the conversion of stored contents to the current key.
+
+use crate::command::{ChangeRun, Command, EncodedCommand};
+use crate::data_key::{
+    CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, EncryptionChange, Retirement,
+};
+use crate::ids::BlobId;
+use crate::outcome::{Outcome, Rejection};
+use crate::payload::Payload;
+use crate::route_run::RunChange;
+use crate::sealed::Sealed;
+use crate::state::State;
+
+/// Older conversions are refused, because the sweep may have removed their blobs.
+const CONVERSION_AGE_MAX_MS: u64 = 300_000;
+
+/// The id of the contents that a command introduces, if it may be wrapped in [`Command::WithEncryptedContents`].
+fn new_contents(command: &Command) -> Option<BlobId> {
+    match command {
+        Command::ChangeRun(ChangeRun { change: RunChange::HoldResult { result, .. }, .. }) => Some(result.file.blob),
+        Command::ChangeRun(ChangeRun { change: RunChange::Fetched { file, .. }, .. }) => {
+            Some(file.decode()?.named_contents()?.0)
+        }
+        _ => Some(command.named_contents()?.0),
+    }
+}
+
+impl State {
+    pub(super) fn with_encrypted_contents(
+        &mut self,
+        ciphertext: Ciphertext,
+        carried: Option<&Payload>,
+        command: &EncodedCommand,
+    ) -> Result<Outcome, Rejection> {
+        let command = command.decode().ok_or(Rejection::NestedCommand)?;
+        let blob = new_contents(&command).ok_or(Rejection::NestedCommand)?;
+        if carried.is_some_and(|bytes| bytes.len() as u64 != ciphertext.length) {
+            return Err(Rejection::NestedCommand);
+        }
+        if self.blobs.has_contents(blob) {
+            return self.dispatch(&command);
+        }
+        // A repeated command gets its first answer, even if the file and its key are gone by now.
+        if self.transfer_of_blob.get(&blob).is_none() {
+            self.data_key(ciphertext.key)?;
+        }
+        let outcome = self.dispatch(&command)?;
+        self.blobs.note_encrypted(blob, ciphertext);
+        if let Some(bytes) = carried {
+            self.blobs.carry(blob, bytes.clone());
+        }
+        Ok(outcome)
+    }
+
+    pub(super) fn data_key(&self, number: u32) -> Result<&DataKeyRow, Rejection> {
+        self.data_keys.get(&number).ok_or(Rejection::NoSuchDataKey { number })
+    }
+
+    pub(super) fn change_encryption(&mut self, change: &EncryptionChange, now_ms: u64) -> Result<Outcome, Rejection> {
+        match change {
+            EncryptionChange::AddKey { number, sealed } => self.add_data_key(*number, sealed, now_ms)?,
+            EncryptionChange::RetireKey { number } => self.retire_data_key(*number, now_ms)?,
+            EncryptionChange::SealKey { number, former, sealed } => {
+                if self.data_keys.get(number).is_some_and(|row| row.sealed == *former) {
+                    self.data_keys.update(number, |row| row.sealed = sealed.clone());
+                }
+            }
+            EncryptionChange::ReleaseKey { number, node } => {
+                if !self.members.contains(node) {
+                    return Err(Rejection::NoSuchMember { node: *node });
+                }
+                self.data_keys.update(number, |row| {
+                    if let Some(Retirement { released_by, .. }) = &mut row.retirement
+                        && let Err(at) = released_by.binary_search(node)
+                    {
+                        released_by.insert(at, *node);
+                    }
+                });
+            }
+            EncryptionChange::ForgetKey { number } => {
+                if !self.is_key_unused(*number) {
+                    return Err(Rejection::ConditionFailed);
+                }
+                self.data_keys.remove(number);
+                self.set_needs_erasure(true);
+            }
+            EncryptionChange::Convert(conversions) => {
+                if conversions.len() > CONVERSIONS_MAX
+                    || self.header.clock_ms.saturating_sub(now_ms) > CONVERSION_AGE_MAX_MS
+                {
+                    return Err(Rejection::ConditionFailed);
+                }
+                conversions.iter().for_each(|conversion| self.convert(conversion));
+            }
+            EncryptionChange::ErasureRequested => self.set_needs_erasure(false),
+        }
+        Ok(Outcome::Done)
+    }
+
+    fn add_data_key(&mut self, number: u32, sealed: &Sealed, now_ms: u64) -> Result<(), Rejection> {
+        if self.data_keys.get(&number).is_some_and(|row| row.sealed == *sealed) {
+            return Ok(());
+        }
+        if number != self.next_data_key() {
+            return Err(Rejection::DataKeyAddedMeanwhile);
+        }
+        if self.data_keys.len() >= DATA_KEYS_MAX {
+            return Err(Rejection::TooManyDataKeys { limit: DATA_KEYS_MAX as u64 });
+        }
+        // Data that was deleted before encryption was switched on may still be in the log.
+        let has_stored_data = self.header.last_transfer > 0 || self.header.last_event > 0 || !self.uploads.is_empty();
+        let needs_erasure = self.data_keys.values().next_back().map_or(has_stored_data, |row| row.needs_erasure);
+        self.set_needs_erasure(false);
+        self.advance_clock(now_ms);
+        let created_ms = self.header.clock_ms;
+        self.data_keys
+            .insert(number, DataKeyRow { sealed: sealed.clone(), created_ms, retirement: None, needs_erasure });
+        Ok(())
+    }
+
+    fn retire_data_key(&mut self, number: u32, now_ms: u64) -> Result<(), Rejection> {
+        let is_retiring = self.data_key(number)?.retirement.is_some();
+        if self.current_data_key() == Some(number) {
+            return Err(Rejection::CurrentDataKey { number });
+        }
+        if !is_retiring {
+            self.advance_clock(now_ms);
+            let retirement = Retirement { since_ms: self.header.clock_ms, released_by: Vec::new() };
+            self.data_keys.update(&number, |row| row.retirement = Some(retirement));
+        }
+        Ok(())
+    }
+
+    pub(super) fn set_needs_erasure(&mut self, needs_erasure: bool) {
+        if let Some(current) = self.current_data_key() {
+            self.data_keys.update(&current, |row| row.needs_erasure = needs_erasure);
+        }
+    }
+
+    fn convert(&mut self, conversion: &Conversion) {
+        let applies = self.blobs.contains(&conversion.from)
+            && !self.blobs.has_contents(conversion.to)
+            && self.data_keys.contains(&conversion.ciphertext.key);
+        if applies && let Ok(holders) = self.check_holders(&conversion.holders) {
+            self.blobs.convert(conversion, holders);
+            self.set_needs_erasure(true);
+        }
+    }
+}

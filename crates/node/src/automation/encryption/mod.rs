@@ -1,0 +1,46 @@
+//! Brings stored data under the current data key, and ends the retirement of keys.
+//!
+//! The state says what is left, so the work continues after any failure without a record of its own.
+
+mod contents;
+
+use flotilla_actors::ports::ProposalError;
+use flotilla_clock::now_ms;
+use flotilla_model::{Command, EncryptionChange, Member, State};
+
+use super::{Automation, LOOK_EVERY};
+
+impl Automation {
+    /// Runs on every node, because each one must release a retiring key.
+    pub(super) async fn retire_keys(self) {
+        loop {
+            tokio::time::sleep(LOOK_EVERY).await;
+            self.files.keyring().drop_forgotten();
+            let state = self.log.view().state;
+            for change in self.key_changes(&state) {
+                if let Err(error) = self.change_encryption(change, now_ms()).await {
+                    tracing::debug!(%error, "a step in the retirement of a data key will be retried");
+                }
+            }
+        }
+    }
+
+    fn key_changes(&self, state: &State) -> Vec<EncryptionChange> {
+        let (node, mut changes) = (self.node, Vec::new());
+        let stores_data = state.members.get(&node).is_some_and(Member::is_full);
+        for (&number, row) in state.data_keys.iter() {
+            let Some(retirement) = &row.retirement else { continue };
+            if stores_data && !retirement.released_by.contains(&node) && !self.files.keyring().is_in_use(number) {
+                changes.push(EncryptionChange::ReleaseKey { number, node });
+            }
+            if self.is_primary() && state.is_key_unused(number) {
+                changes.push(EncryptionChange::ForgetKey { number });
+            }
+        }
+        changes
+    }
+
+    async fn change_encryption(&self, change: EncryptionChange, now_ms: u64) -> Result<(), ProposalError> {
+        self.log.propose(Command::ChangeEncryption { change, now_ms }).await.map(drop)
+    }
+}
