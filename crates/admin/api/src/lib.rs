@@ -11,8 +11,8 @@
 //! | `route_test` | the test of a route on a copy |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
-//! | `administrator`, `session`, `api_token` | administrators |
 //! | `cluster`, `servers`, `join`, `sync`, `backup`, `erasure`, `parameter`, `configuration` | members and settings |
+//! | `administrator`, `session`, `api_token`, `approval` | administrators |
 //! | `certificate`, `authority`, `acme`, `secret` | keys and trust |
 //! | `status`, `doctor`, `statistics`, `report`, `history` | monitoring |
 //! | `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
@@ -31,6 +31,7 @@ mod activity;
 mod administrator;
 mod afterwards_step;
 mod api_token;
+mod approval;
 mod argument_lines;
 mod audit;
 mod authority;
@@ -104,6 +105,10 @@ pub use administrator::{
 };
 pub use afterwards_step::{AfterwardsStep, OriginalChoice, ResultsChoice};
 pub use api_token::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView};
+pub use approval::{
+    ApprovalDetail, ApprovalRejection, ApprovalView, ApprovalsQuery, EMERGENCY_HEADER, FourEyesChange, FourEyesView,
+    HeldChangeView, HeldValueView,
+};
 pub use audit::{AuditError, AuditExportQuery, AuditQuery, AuditView};
 pub use authority::{AuthorityView, GenerateAuthority, ImportAuthorities, RemoveAuthorityQuery, RenewAuthority};
 pub use automation::{FeedPage, FeedQuery, QuarantineView, ScheduleRunView, ScheduleView, SchedulesQuery};

@@ -24,8 +24,13 @@ pub struct Problem {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[serde(rename = "mend")]
     pub remedy: Option<String>,
+    /// With the code `approval-required`: the number of the request that waits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub approval: Option<u64>,
 }
 
 impl Problem {
     pub const CONTENT_TYPE: &str = "application/problem+json";
+    /// The code of a change that waits for a second administrator.
+    pub const APPROVAL_REQUIRED: &str = "approval-required";
 }

@@ -7,7 +7,7 @@ use flotilla_api::Problem;
 use flotilla_api::account_settings::InvalidSetting;
 use flotilla_config::parameters::ParameterError;
 use flotilla_credentials::CredentialError;
-use flotilla_model::Rejection;
+use flotilla_model::{ApprovalRefusal, Rejection};
 use flotilla_replicated_log::ProposalError;
 
 use crate::problems::Code;
@@ -20,12 +20,14 @@ pub struct ApiError {
     pub detail: String,
     pub field: Option<String>,
     pub remedy: Option<String>,
+    /// The request that the change has become.
+    pub approval: Option<u64>,
 }
 
 impl ApiError {
     /// Creates an error with the code's default status.
     pub fn new(code: Code, detail: impl Into<String>) -> Self {
-        Self { status: code.status(), code, detail: detail.into(), field: None, remedy: None }
+        Self { status: code.status(), code, detail: detail.into(), field: None, remedy: None, approval: None }
     }
 
     /// Overrides the status with another one that the code allows.
@@ -66,6 +68,7 @@ impl ApiError {
             detail: self.detail.clone(),
             field: self.field.clone(),
             remedy: self.remedy.clone(),
+            approval: self.approval,
         }
     }
 }
@@ -163,6 +166,14 @@ fn code_of(rejection: &Rejection) -> Code {
         R::BatchIncomplete | R::BatchRefused { .. } | R::ConfigurationChanged => Code::WrongState,
         R::NoSuchDataKey { .. } => Code::NotFound,
         R::CurrentDataKey { .. } | R::DataKeyAddedMeanwhile | R::TooManyDataKeys { .. } => Code::WrongState,
+        R::Approval(ApprovalRefusal::Waits { .. }) => Code::ApprovalRequired,
+        R::Approval(ApprovalRefusal::NoSuchRequest { .. }) => Code::NotFound,
+        R::Approval(
+            ApprovalRefusal::SamePerson { .. }
+            | ApprovalRefusal::NotAnApprover
+            | ApprovalRefusal::NotTheRequester { .. },
+        ) => Code::Forbidden,
+        R::Approval(_) => Code::WrongState,
         R::RequestKeyReused => Code::IdempotencyKeyReused,
         R::LastMember | R::LastAdministrator => Code::LastOfItsKind,
         R::WrongEventState { .. }
@@ -195,6 +206,11 @@ impl From<Rejection> for ApiError {
             R::NoSuchScanner { .. } => error.at("hold_until_scanned"),
             R::NoSuchPartnerIntegration { kind, .. } if kind == flotilla_model::Integration::SITE => error.at("site"),
             R::NoSuchPartnerIntegration { .. } => error.at("pgp_key"),
+            R::Approval(ApprovalRefusal::Waits { request, needs_repeat }) => {
+                let then = if needs_repeat { ", then repeat this operation" } else { "" };
+                let remedy = format!("have another administrator run 'flotilla approvals approve {request}'{then}");
+                Self { approval: Some(request), ..error }.remedy(remedy)
+            }
             R::PasswordMissing => error.at("password"),
             R::RequestKeyReused => error.at("Idempotency-Key"),
             R::TooManySteps { .. } => error.at("steps"),

@@ -102,6 +102,8 @@ pub enum Feature {
     SecretOverMesh,
     /// [`Command::ChangeEncryption`], [`Command::WithEncryptedContents`], and their tables.
     Encryption,
+    /// [`Command::ChangeApprovals`] and its tables.
+    FourEyes,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -147,6 +149,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::Erasure, Release::new(0, 9), "erasures of deleted contents"),
     (Feature::SecretOverMesh, Release::new(0, 9), "changes of the cluster secret that keep it out of the log"),
     (Feature::Encryption, Release::new(0, 9), "encryption of stored contents"),
+    (Feature::FourEyes, Release::new(0, 9), "approvals by a second administrator"),
 ];
 
 /// The snapshot version used from each release onwards.
@@ -315,6 +318,7 @@ impl Command {
             Self::ChangeErasure { .. } => Some(Feature::Erasure),
             Self::RotateSecret { sealed, .. } if sealed.0.is_empty() => Some(Feature::SecretOverMesh),
             Self::ChangeEncryption { .. } | Self::WithEncryptedContents { .. } => Some(Feature::Encryption),
+            Self::ChangeApprovals(_) => Some(Feature::FourEyes),
             Self::ChangeSharedRoutes { .. } => Some(Feature::SharedRoutes),
             Self::PutExpectation { .. } | Self::RemoveExpectation { .. } | Self::AdvanceDeadlines { .. } => {
                 Some(Feature::ExpectedFiles)

@@ -19,6 +19,7 @@
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
 //! | `work`, `route_run`, `work_area`, `action`, `selector` | steps and their runs |
 //! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `feed`, `report` | logs and monthly figures |
+//! | `approval` | changes that wait for a second administrator |
 //! | `expectation` | expected files and their deadlines |
 //! | `ids`, `names`, `mix`, `planted` | identifiers, validated names, hash mixing, planted bugs for the simulation |
 
@@ -31,6 +32,7 @@ mod activity;
 mod added;
 mod administrator;
 mod apply;
+mod approval;
 mod attempt;
 mod audit;
 mod audit_chain;
@@ -115,6 +117,10 @@ pub use administrator::{Administrator, AdministratorRole};
 pub use apply::{
     CLOCK_TOLERANCE_MS, Firing, NewHome, ObjectChange, QuarantinedFile, REST_MS, Schedule, ScheduleRun, StoredObject,
     TestSubject,
+};
+pub use approval::{
+    ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, ChangeKind,
+    ChangedValue, Difference, EMERGENCY_CREDENTIAL, EmergencyChange, LOCAL_CREDENTIAL,
 };
 pub use audit::{AuditId, AuditRecord, Origin};
 pub use audit_chain::{ChainCheck, ChainError};

@@ -54,6 +54,11 @@ pub enum Outcome {
     PublishedAs {
         path: FilePath,
     },
+    /// The command was not applied. It waits for a second administrator.
+    AwaitsApproval {
+        request: u64,
+        needs_repeat: bool,
+    },
 }
 
 /// The result of publishing one of an application's events.
@@ -380,6 +385,8 @@ pub enum Rejection {
     DataKeyAddedMeanwhile,
     #[error("a cluster can have at most {limit} data keys: retire one first")]
     TooManyDataKeys { limit: u64 },
+    #[error("{0}")]
+    Approval(crate::ApprovalRefusal),
 }
 
 fn how_to_finish(older: &[String]) -> String {

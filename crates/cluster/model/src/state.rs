@@ -206,6 +206,7 @@ pub struct State {
     pub login_sessions: Table<LoginSessionId, LoginSession>,
     pub login_failures: Table<AccountName, LoginFailures>,
     pub second_factors: Table<AccountName, SecondFactor>,
+    pub approvals: crate::Approvals,
     /// Administrators' requests that were carried out under an idempotency key.
     pub requests: Table<Sha256, RememberedRequest>,
     /// Keyed by the certificate's SHA-256.
@@ -419,6 +420,7 @@ impl State {
             self.site_states.digest(),
             self.downloads.digest(),
             self.expectations_digest(),
+            self.approvals.digest(),
             self.report_rows.digest(),
             self.report_start.digest(),
             self.shared_routes.digest(),

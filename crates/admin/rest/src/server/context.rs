@@ -7,7 +7,7 @@ use flotilla_client::LocalToken;
 use flotilla_credentials::{LeakyBuckets, Passwords, Rate};
 use flotilla_edge::Edges;
 use flotilla_ldap::Directories;
-use flotilla_model::{Command, EncodedCommand, NodeId, Origin};
+use flotilla_model::{ApprovalRefusal, Command, EncodedCommand, NodeId, Origin, Outcome};
 use flotilla_oidc::SignOns;
 use flotilla_pki::{CredentialsHandle, SecretHandle};
 use flotilla_replicated_log::{Committed, ProposalError, ReplicatedLog, View};
@@ -167,6 +167,11 @@ impl Admin {
         let origin = Origin { who: caller.name.clone(), remote: caller.remote.clone() };
         let (credential, command) = (caller.credential.to_string(), EncodedCommand::new(&command));
         let attributed = Command::Attributed { origin, credential, command, now_ms: now_ms() };
-        self.shared.parts.log.propose(attributed).await
+        let committed = self.shared.parts.log.propose(attributed).await?;
+        if let Outcome::AwaitsApproval { request, needs_repeat } = committed.outcome {
+            // As an error, a held change stops its handler and cannot be mistaken for success.
+            return Err(ProposalError::Rejected(ApprovalRefusal::Waits { request, needs_repeat }.into()));
+        }
+        Ok(committed)
     }
 }

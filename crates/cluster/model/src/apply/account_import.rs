@@ -117,7 +117,7 @@ impl State {
             });
         }
         *self = imported;
-        self.drop_import_parts(|staged| staged.import == import);
+        self.unstage_import(import);
         accounts.iter().for_each(|account| self.audit_new_account(by, account));
         Ok(Outcome::Done)
     }
@@ -174,6 +174,23 @@ impl State {
         for (audit_action, after) in rows.into_iter().filter_map(|(audit_action, after)| Some((audit_action?, after))) {
             self.write_audit(by, audit_action, [None, after]);
         }
+    }
+
+    /// The commands that would stage an import again, in the order of its parts.
+    pub(super) fn staged_import(&self, import: u128) -> Vec<Command> {
+        let own = self.import_parts().filter(|(_, row)| row.import == import);
+        let parts: BTreeMap<u32, &ImportPart> = own.map(|(_, row)| (row.part, row)).collect();
+        let stage = |row: &ImportPart| Command::StageAccounts {
+            import,
+            part: row.part,
+            accounts: row.accounts.clone(),
+            now_ms: 0,
+        };
+        parts.into_values().map(stage).collect()
+    }
+
+    pub(super) fn unstage_import(&mut self, import: u128) {
+        self.drop_import_parts(|staged| staged.import == import);
     }
 
     pub(super) fn forget_import_parts(&mut self) {

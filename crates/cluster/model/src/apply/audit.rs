@@ -21,8 +21,8 @@ use super::ssh;
 
 /// A command's operation and subject, as text.
 pub(super) struct AuditAction {
-    operation: String,
-    subject: String,
+    pub(super) operation: String,
+    pub(super) subject: String,
 }
 
 /// The user, and how they logged in.
@@ -32,7 +32,7 @@ pub(super) fn audit_action(operation: &str, subject: impl ToString) -> Option<Au
     Some(AuditAction { operation: operation.to_owned(), subject: subject.to_string() })
 }
 
-fn of_node(name: &str, node: Option<NodeId>) -> String {
+pub(super) fn of_node(name: &str, node: Option<NodeId>) -> String {
     node.map_or_else(|| name.to_owned(), |node| format!("{name} of node {node}"))
 }
 
@@ -65,20 +65,26 @@ impl State {
             Command::IfVersion { row, expected_version, command } => {
                 check_version(Some(expected_version), self.version_of(&row))?;
                 let command = command.decode().ok_or(Rejection::NestedCommand)?;
-                self.carried_out(by, &command, now_ms)
+                self.gated(by, &command, now_ms)
             }
             Command::Once { key, request, answer, command } => {
                 self.check_new_request(&key, &request, &answer)?;
                 let command = command.decode().ok_or(Rejection::NestedCommand)?;
-                let outcome = self.carried_out(by, &command, now_ms)?;
-                self.remember_request(key, request, answer);
+                let outcome = self.gated(by, &command, now_ms)?;
+                if !matches!(outcome, Outcome::AwaitsApproval { .. }) {
+                    self.remember_request(key, request, answer);
+                }
                 Ok(outcome)
             }
-            command => self.carried_out(by, &command, now_ms),
+            command => self.gated(by, &command, now_ms),
         }
     }
 
     pub(super) fn carried_out(&mut self, by: Author<'_>, command: &Command, now_ms: u64) -> Result<Outcome, Rejection> {
+        if let Command::ChangeApprovals(change) = command {
+            self.check_formats(command)?;
+            return self.change_approvals(by, change, now_ms);
+        }
         if let Command::ImportAccounts { import, parts } = command {
             self.check_formats(command)?;
             return self.import_accounts(by, *import, *parts, now_ms);
@@ -135,7 +141,7 @@ impl State {
     }
 
     /// Whether the command adds an SSH key that the account already has, with the same settings and from the same author.
-    fn repeats_key(&self, command: &Command) -> bool {
+    pub(super) fn repeats_key(&self, command: &Command) -> bool {
         let Command::ChangeSshAccess { account, change: SshAccessChange::PutKey(key), .. } = command else {
             return false;
         };
@@ -144,7 +150,7 @@ impl State {
     }
 
     /// Describes the current state of a command's subject, without secrets.
-    fn shown(&self, command: &Command) -> Option<String> {
+    pub(super) fn shown(&self, command: &Command) -> Option<String> {
         use Command as C;
         match command {
             C::SetParameter { name, node, .. } => {
@@ -323,7 +329,7 @@ fn in_ranges(events: &[EventId]) -> String {
 }
 
 /// Describes a user's command. `None` for commands that only nodes propose. One match, so that all operations are listed in one place.
-fn described(command: &Command) -> Option<AuditAction> {
+pub(super) fn described(command: &Command) -> Option<AuditAction> {
     use Command as C;
     match command {
         C::ChangeEncryption { change: crate::EncryptionChange::AddKey { number, .. }, .. } => audit_action(

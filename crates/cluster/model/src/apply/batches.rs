@@ -119,7 +119,7 @@ impl State {
     }
 
     /// Covers the rows that a batch can change, and the secret that seals their values. Logins and transfers leave it unchanged.
-    fn configuration_digest(&self) -> u64 {
+    pub(super) fn configuration_digest(&self) -> u64 {
         let key_digest = |(id, key): (_, &SshKey)| row_digest(&id, &(&key.label, key.expires_ms, &key.networks));
         let digests = [
             self.parameters.digest(),
@@ -177,7 +177,7 @@ impl State {
         check_counts(&commands)?;
         let mut next = self.clone();
         next.advance_clock(now_ms);
-        next.drop_batch_parts(|staged| staged.batch == batch);
+        next.unstage_batch(batch);
         for command in &commands {
             let result = next.carried_out(by, command, now_ms);
             result.map_err(|rejection| Rejection::BatchRefused { reason: rejection.to_string() })?;
@@ -187,6 +187,19 @@ impl State {
         }
         *self = next;
         Ok(Outcome::Done)
+    }
+
+    /// The commands that would stage a batch again, in the order of its parts.
+    pub(super) fn staged_batch(&self, batch: u128) -> Vec<Command> {
+        let own = self.batch_parts().filter(|(_, row)| row.batch == batch);
+        let parts: BTreeMap<u32, &BatchPart> = own.map(|(_, row)| (row.part, row)).collect();
+        let stage =
+            |row: &BatchPart| Command::StageBatch { batch, part: row.part, commands: row.commands.clone(), now_ms: 0 };
+        parts.into_values().map(stage).collect()
+    }
+
+    pub(super) fn unstage_batch(&mut self, batch: u128) {
+        self.drop_batch_parts(|staged| staged.batch == batch);
     }
 
     pub(super) fn forget_batch_parts(&mut self) {

@@ -65,6 +65,7 @@ impl State {
         self.expire_uploads();
         self.forget_locks();
         self.forget_requests();
+        self.expire_requests(clock_ms, None);
         self.forget_import_parts();
         self.forget_batch_parts();
         self.forget_directory_refusals();

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `members`, `trust`, `acme`, `secret`, `parameters`, `restored` | the cluster |
 //! | `accounts`, `administrators`, `account_import`, `partner_groups`, `partner_sessions`, `ssh`, `integrations` | partners and the company's systems |
+//! | `approvals`, `approval_difference` | changes that wait for a second administrator |
 //! | `batches` | many changes of the configuration in one step |
 //! | `login`, `access` | administrators |
 //! | `files`, `entries`, `locks`, `partial_uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
@@ -26,6 +27,8 @@ mod accounts;
 mod acme;
 mod activity;
 mod administrators;
+mod approval_difference;
+mod approvals;
 mod attempts;
 mod audit;
 mod audit_retention;
@@ -204,6 +207,7 @@ impl State {
             C::RecordOperation { .. }
             | C::IfVersion { .. }
             | C::Once { .. }
+            | C::ChangeApprovals(_)
             | C::ImportAccounts { .. }
             | C::CommitBatch { .. } => Err(Rejection::NestedCommand),
             C::SetParameters { changes, changed_by, now_ms } => self.set_parameters(changes, changed_by, *now_ms),

@@ -641,6 +641,8 @@ pub enum Command {
         change: crate::EncryptionChange,
         now_ms: u64,
     },
+    /// Inside `Attributed`: sets the policy of four eyes, or decides on a request.
+    ChangeApprovals(crate::ApprovalChange),
 }
 
 /// The kinds of existing entry that a file or folder may replace.

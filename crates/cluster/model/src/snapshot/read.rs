@@ -131,6 +131,9 @@ impl Reader<'_, '_> {
             state.erasure = self.table()?;
             state.data_keys = self.table()?;
             state.blobs.set_encrypted(self.table()?);
+            state.approvals.settings = self.table()?;
+            state.approvals.requests = self.table()?;
+            state.approvals.commands = self.table()?;
         }
         Ok(())
     }

@@ -121,6 +121,9 @@ impl Writer<'_, '_> {
             self.table(&state.erasure)?;
             self.table(&state.data_keys)?;
             self.table(state.blobs.encrypted())?;
+            self.table(&state.approvals.settings)?;
+            self.table(&state.approvals.requests)?;
+            self.table(&state.approvals.commands)?;
         }
         Ok(())
     }

@@ -14,6 +14,7 @@
 //! | `reports` | monthly figures |
 //! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
 //! | `login`, `login_policy`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
+//! | `approvals` | four eyes |
 //! | `batches` | many changes of the configuration in one step |
 //! | `setup`, `acme` | members, parameters and certificates |
 //! | `expectations` | expected files and their deadlines |
@@ -25,6 +26,7 @@ mod account_settings;
 mod acme;
 mod activity;
 mod api_tokens;
+mod approvals;
 mod attempts;
 mod audit;
 mod automation;

@@ -1,0 +1,224 @@
+//! Sorts commands into the kinds of change that a policy can choose.
+
+use serde::{Deserialize, Serialize};
+
+use super::ApprovalChange;
+use crate::acme::AcmeChange;
+use crate::administrator::AdministratorRole;
+use crate::command::{Command, EventAction};
+use crate::erasure::ErasureChange;
+use crate::integration::Integration;
+use crate::names::{AccountName, IntegrationName};
+use crate::ssh::SshAccessChange;
+use crate::state::State;
+
+/// Persisted: variants are only added, at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ChangeKind {
+    /// Changes that could give one person a second identity, or remove the evidence. They always wait while four eyes is on.
+    Access,
+    Integrations,
+    Routes,
+    Keys,
+    Accounts,
+    Tokens,
+    Parameters,
+    Cluster,
+    Backups,
+    Files,
+}
+
+impl ChangeKind {
+    pub const ALL: [Self; 10] = [
+        Self::Access,
+        Self::Integrations,
+        Self::Routes,
+        Self::Keys,
+        Self::Accounts,
+        Self::Tokens,
+        Self::Parameters,
+        Self::Cluster,
+        Self::Backups,
+        Self::Files,
+    ];
+
+    pub fn name(self) -> &'static str {
+        self.words().0
+    }
+
+    /// The changes that the kind includes, for users.
+    pub fn description(self) -> &'static str {
+        self.words().1
+    }
+
+    pub fn parse(text: &str) -> Option<Self> {
+        Self::ALL.into_iter().find(|kind| kind.name() == text)
+    }
+
+    fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Access => (
+                "access",
+                "administrators and other people's credentials, directories and sign-on, the cluster secret, join tokens, \
+                 the parameters Access.*, Audit.* and Passwords.*, and four eyes itself",
+            ),
+            Self::Integrations => {
+                ("integrations", "sites, scanners, mail servers, feeds, object stores, calendars, Edges")
+            }
+            Self::Routes => ("routes", "routes, schedules, expected files, and retries with other steps"),
+            Self::Keys => ("keys", "PGP keys, SSH host keys, and the encryption of stored files"),
+            Self::Accounts => ("accounts", "partners' accounts, groups, SSH keys and second factors"),
+            Self::Tokens => ("tokens", "an administrator's own API tokens and client certificates"),
+            Self::Parameters => ("parameters", "all other parameters"),
+            Self::Cluster => ("cluster", "removing and reordering members; certificates and CAs"),
+            Self::Backups => ("backups", "backups, and exports of certificates with their keys"),
+            Self::Files => ("files", "deleting partners' files or the history of events, and ending a quarantine"),
+        }
+    }
+
+    fn of_parameter(name: &str) -> Self {
+        if ["Access.", "Audit.", "Passwords."].iter().any(|group| name.starts_with(group)) {
+            Self::Access
+        } else {
+            Self::Parameters
+        }
+    }
+
+    /// Directories, sign-on providers and unknown kinds may decide who is an administrator.
+    fn of_integration(kind: &str) -> Self {
+        match kind {
+            Integration::PGP_KEY => Self::Keys,
+            kind if kind == "edge" || Integration::SERVICES.contains(&kind) => Self::Integrations,
+            _ => Self::Access,
+        }
+    }
+
+    /// For operations outside the log. An operation that is not listed always waits.
+    fn of_operation(operation: &str) -> Option<Self> {
+        match operation {
+            "primary.hand-over" | "route.test" | "integration.probe" | "sync.repair" | "sync.repair-refused" => None,
+            // The cluster renews certificates by itself anyway.
+            "certificate.renew" => None,
+            // These are recorded before the cluster runs.
+            "cluster.restore" | "cluster.recover" => None,
+            "cluster.backup" | "certificate.export" => Some(Self::Backups),
+            name if name.starts_with("certificate.") || name.starts_with("authority.") => Some(Self::Cluster),
+            _ => Some(Self::Access),
+        }
+    }
+}
+
+impl Command {
+    /// Whether the requester must carry the operation out after the approval: its result is a secret that only the requester gets, or most
+    /// of the work happens outside the log.
+    pub(crate) fn needs_repeat(&self) -> bool {
+        matches!(
+            self,
+            Self::RecordOperation { .. }
+                | Self::CreateApiToken(_)
+                | Self::CreateJoinToken { .. }
+                | Self::RemoveMember { .. }
+                | Self::RotateSecret { .. }
+                | Self::ChangeSshAccess { change: SshAccessChange::EnrolFactor { .. }, .. }
+        )
+    }
+}
+
+impl State {
+    /// The kinds that a command belongs to; none if it never waits. `author` is `None` for a caller without a name.
+    ///
+    /// One match, so that all decisions are in one place.
+    pub(crate) fn kinds_of(&self, command: &Command, author: Option<&str>) -> Vec<ChangeKind> {
+        use ChangeKind as K;
+        use Command as C;
+        let is_own = |name: &AccountName| author == Some(name.as_str());
+        let role_of = |name: &AccountName| self.administrators.get(name).map(|row| row.role);
+        let of_credential = |owner: &AccountName| if is_own(owner) { K::Tokens } else { K::Access };
+        let of_stored = |name: &IntegrationName| self.integrations.get(name).map(|row| K::of_integration(&row.kind));
+        let kind = match command {
+            C::SetParameters { changes, .. } => {
+                return changes.iter().map(|change| K::of_parameter(&change.name)).collect();
+            }
+            C::PutIntegration { name, integration, .. } => {
+                return of_stored(name).into_iter().chain([K::of_integration(&integration.kind)]).collect();
+            }
+            C::RemoveIntegration { name, .. } => of_stored(name),
+            C::SetParameter { name, .. } => Some(K::of_parameter(name)),
+            C::RecordOperation { operation, .. } => K::of_operation(operation),
+            C::ChangeApprovals(ApprovalChange::SetPolicy(new)) => {
+                let is_as_strict =
+                    new.as_ref().zip(self.approvals.policy()).is_some_and(|(new, old)| new.is_as_strict_as(old));
+                (!is_as_strict).then_some(K::Access)
+            }
+            C::ChangeApprovals(_) => None,
+
+            // Everybody may change their own password and set up their own second factor.
+            C::PutAdministrator { name, role, .. } => {
+                let keeps_role = role_of(name).is_some_and(|old| role.is_none_or(|new| new == old));
+                (!(is_own(name) && keeps_role)).then_some(K::Access)
+            }
+            C::PutDelegate { name, accounts, .. } => {
+                let has = |account| self.delegations.get(name).is_some_and(|row| row.accounts.contains(account));
+                let gains_nothing = role_of(name) == Some(AdministratorRole::Delegate) && accounts.iter().all(has);
+                (!(is_own(name) && gains_nothing)).then_some(K::Access)
+            }
+            C::EnrolSecondFactor { name, .. } | C::ConfirmSecondFactor { name, .. } => {
+                (!is_own(name)).then_some(K::Access)
+            }
+            C::CreateApiToken(token) => Some(of_credential(&token.owner)),
+            C::AddAdministratorCertificate(certificate) => Some(of_credential(&certificate.administrator)),
+            C::RemoveAdministrator { .. }
+            | C::SetAdministratorEnabled { .. }
+            | C::RemoveSecondFactor { .. }
+            | C::CreateJoinToken { .. }
+            | C::AdmitMember(_)
+            | C::RotateSecret { .. } => Some(K::Access),
+
+            C::ChangeSshAccess { change: SshAccessChange::SpendCode { .. }, .. } => None,
+            C::PutAccount(_)
+            | C::RemoveAccount { .. }
+            | C::ImportAccounts { .. }
+            | C::PutPartnerGroup(_)
+            | C::RemovePartnerGroup { .. }
+            | C::ChangeSshAccess { .. } => Some(K::Accounts),
+            C::PutRoute { .. }
+            | C::PutKindRoute { .. }
+            | C::ChangeSharedRoutes { .. }
+            | C::PutExpectation { .. }
+            | C::RemoveExpectation { .. }
+            | C::ChangeEvents { action: EventAction::Retry { steps: Some(_) }, .. } => Some(K::Routes),
+            C::ChangeSshHostKeys { .. } | C::FinishRotation { .. } | C::ChangeEncryption { .. } => Some(K::Keys),
+            C::ChangeAcmeCertificate { change: AcmeChange::Renew, .. } => None,
+            C::RemoveMember { .. }
+            | C::MoveMember { .. }
+            | C::TrustAuthority { .. }
+            | C::ReplaceAuthority { .. }
+            | C::DistrustAuthority { .. }
+            | C::RevokeCertificate { .. }
+            | C::ChangeAcmeCertificate { .. } => Some(K::Cluster),
+            C::ChangeErasure { change: ErasureChange::Request { .. }, .. } => None,
+            C::RemoveFile { .. } | C::EndQuarantine { .. } | C::ChangeErasure { .. } => Some(K::Files),
+
+            // Daily operation, which runs only what has been approved.
+            C::ChangeEvents { .. }
+            | C::SetLane { .. }
+            | C::SetTransactionManager { .. }
+            | C::SetMemberLeaving { .. }
+            | C::ResubmitTransfer { .. }
+            | C::FireSchedule { .. }
+            | C::CancelUpload { .. } => None,
+            // Logins, and shutting out a stolen credential. Unlocking cannot wait, because the locked user may be the only approver.
+            C::OpenLoginSession(_)
+            | C::EndLoginSession { .. }
+            | C::EndPartnerSession { .. }
+            | C::RevokeApiToken { .. }
+            | C::RemoveAdministratorCertificate { .. }
+            | C::UnlockAdministrator { .. } => None,
+            // A batch is judged by its commands.
+            C::CommitBatch { .. } => None,
+            _ => Some(K::Access),
+        };
+        kind.into_iter().collect()
+    }
+}

@@ -1,0 +1,252 @@
+//! Four eyes: changes that wait until a second administrator approves them. `apply/approvals.rs` enforces the rules.
+
+mod kinds;
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::administrator::{Administrator, AdministratorRole};
+use crate::audit::Origin;
+use crate::command::EncodedCommand;
+use crate::ids::Sha256;
+use crate::state::State;
+use crate::table::Table;
+
+pub use kinds::ChangeKind;
+
+/// Starts the credential of a change that skips the approval. The admin server sets it only for a caller on the node's own host.
+pub const EMERGENCY_CREDENTIAL: &str = "EMERGENCY";
+/// Starts the credential of a caller who has a node's folder, and therefore no name.
+pub const LOCAL_CREDENTIAL: &str = "local token";
+
+/// Which changes wait, and for how long.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ApprovalPolicy {
+    /// [`ChangeKind::Access`] waits even if it is not listed.
+    pub kinds: BTreeSet<ChangeKind>,
+    pub lifetime_s: u64,
+}
+
+impl ApprovalPolicy {
+    /// Three days, which covers a weekend.
+    pub const LIFETIME_S_DEFAULT: u64 = 3 * 86_400;
+    /// A minute to 30 days.
+    pub const LIFETIME_S: std::ops::RangeInclusive<u64> = 60..=30 * 86_400;
+
+    pub fn holds(&self, kind: ChangeKind) -> bool {
+        kind == ChangeKind::Access || self.kinds.contains(&kind)
+    }
+
+    /// The kinds that wait, including the one that always does.
+    pub fn held_kinds(&self) -> Vec<ChangeKind> {
+        ChangeKind::ALL.into_iter().filter(|kind| self.holds(*kind)).collect()
+    }
+
+    fn is_as_strict_as(&self, other: &Self) -> bool {
+        other.kinds.iter().all(|kind| self.holds(*kind)) && self.lifetime_s <= other.lifetime_s
+    }
+}
+
+/// A change that skipped the approval.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct EmergencyChange {
+    pub at_ms: u64,
+    /// Contains the reason.
+    pub credential: String,
+    /// The operation and its subject.
+    pub change: String,
+}
+
+/// The policy, and what outlasts it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub(crate) struct FourEyes {
+    pub(crate) policy: Option<ApprovalPolicy>,
+    pub(crate) last_request: u64,
+    pub(crate) emergencies: u64,
+    pub(crate) last_emergency: Option<EmergencyChange>,
+}
+
+/// Persisted: variants are only added, at the end.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ApprovalStatus {
+    Waiting,
+    /// Approved, and the requester has yet to repeat the operation.
+    Granted,
+    Applied,
+    Rejected,
+    Withdrawn,
+    Expired,
+}
+
+impl ApprovalStatus {
+    pub const ALL: [Self; 6] =
+        [Self::Waiting, Self::Granted, Self::Applied, Self::Rejected, Self::Withdrawn, Self::Expired];
+
+    pub fn is_open(self) -> bool {
+        matches!(self, Self::Waiting | Self::Granted)
+    }
+
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Waiting => "waiting",
+            Self::Granted => "granted",
+            Self::Applied => "applied",
+            Self::Rejected => "rejected",
+            Self::Withdrawn => "withdrawn",
+            Self::Expired => "expired",
+        }
+    }
+}
+
+/// A change that needs, or needed, an approval.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ApprovalRequest {
+    pub origin: Origin,
+    pub credential: String,
+    pub kind: ChangeKind,
+    /// As in the audit log.
+    pub operation: String,
+    pub subject: String,
+    /// The approval only permits the operation. The requester repeats it, because the requester needs its result.
+    pub needs_repeat: bool,
+    pub status: ApprovalStatus,
+    pub requested_ms: u64,
+    pub expires_ms: u64,
+    pub approved_by: Vec<String>,
+    /// The user who ended the request, and the reason.
+    pub note: Option<String>,
+    /// Hash of everything that must be unchanged at the approval.
+    pub(crate) target: Sha256,
+    /// Hash of the target and the new values, by which a repeated request is recognised.
+    pub(crate) intent: Sha256,
+}
+
+impl ApprovalRequest {
+    /// The limit on open requests in the cluster.
+    pub const OPEN_MAX: usize = 200;
+    /// The limit for one requester, so that nobody can block the others.
+    pub const OPEN_OF_REQUESTER_MAX: usize = 50;
+    /// The number of ended requests that are kept. The audit log has the older ones.
+    pub const ENDED_MAX: usize = 200;
+    /// The limit on the commands of all open requests: twice the largest batch.
+    pub const BYTES_MAX: usize = 64 << 20;
+
+    /// Whether the request was made with a node's folder.
+    pub fn is_local(&self) -> bool {
+        self.credential.starts_with(LOCAL_CREDENTIAL)
+    }
+
+    /// A local request has no name, so its author could be any one of the approvers.
+    pub fn approvals_needed(&self) -> usize {
+        if self.is_local() { 2 } else { 1 }
+    }
+}
+
+/// The effect of [`crate::Command::ChangeApprovals`]. Persisted: variants are only added, at the end.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ApprovalChange {
+    /// `None` switches four eyes off.
+    SetPolicy(Option<ApprovalPolicy>),
+    Approve {
+        request: u64,
+    },
+    Reject {
+        request: u64,
+        reason: String,
+    },
+    Withdraw {
+        request: u64,
+    },
+}
+
+/// Why four eyes stopped a command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+pub enum ApprovalRefusal {
+    /// Never returned by `apply`. The admin server makes it from [`crate::Outcome::AwaitsApproval`], so that no handler reports success.
+    #[error("nothing has changed yet: this waits for approval as request {request}")]
+    Waits { request: u64, needs_repeat: bool },
+    #[error("there is no request {request}")]
+    NoSuchRequest { request: u64 },
+    #[error("request {request} is {}", status.name())]
+    NotWaiting { request: u64, status: ApprovalStatus },
+    #[error("you made or already approved request {request}: another administrator must approve it")]
+    SamePerson { request: u64 },
+    #[error("only a named user with the role administrator can approve or reject a request")]
+    NotAnApprover,
+    #[error("only its requester can withdraw request {request}: reject it instead")]
+    NotTheRequester { request: u64 },
+    #[error(
+        "request {request} is stale, because its target, its requester's rights or the cluster secret has changed: reject or withdraw it, \
+         and make the change again"
+    )]
+    Stale { request: u64 },
+    #[error("four eyes needs two enabled users with the role administrator: add one with 'flotilla admin add'")]
+    TooFewApprovers,
+    #[error(
+        "at most {of_requester} requests of one user can be open, and {all} requests of {bytes} bytes in total: have some approved, or \
+         withdraw them"
+    )]
+    TooManyRequests { of_requester: u64, all: u64, bytes: u64 },
+}
+
+/// The effect of a request on one subject.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Difference {
+    pub operation: String,
+    pub subject: String,
+    pub values: Vec<ChangedValue>,
+}
+
+/// One value that changes. A secret is replaced by a placeholder.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChangedValue {
+    pub name: String,
+    pub before: Option<String>,
+    pub after: Option<String>,
+}
+
+/// The tables of four eyes.
+#[derive(Clone, Default)]
+pub struct Approvals {
+    /// At most one row.
+    pub(crate) settings: Table<(), FourEyes>,
+    pub requests: Table<u64, ApprovalRequest>,
+    /// The commands of open requests, by request and position. All but the last one stage parts.
+    pub(crate) commands: Table<(u64, u32), EncodedCommand>,
+}
+
+impl Approvals {
+    /// `None` while four eyes is off.
+    pub fn policy(&self) -> Option<&ApprovalPolicy> {
+        self.settings.get(&())?.policy.as_ref()
+    }
+
+    /// The number of changes that have skipped the approval.
+    pub fn emergencies(&self) -> u64 {
+        self.settings.get(&()).map_or(0, |row| row.emergencies)
+    }
+
+    pub fn last_emergency(&self) -> Option<&EmergencyChange> {
+        self.settings.get(&())?.last_emergency.as_ref()
+    }
+
+    pub fn waiting(&self) -> usize {
+        self.requests.values().filter(|row| row.status == ApprovalStatus::Waiting).count()
+    }
+
+    pub(crate) fn digest(&self) -> u64 {
+        self.settings.digest().wrapping_add(self.requests.digest()).wrapping_add(self.commands.digest())
+    }
+}
+
+impl State {
+    /// The administrators who can approve a request.
+    pub fn approvers(&self) -> impl Iterator<Item = &Administrator> {
+        let is_able = |row: &&Administrator| {
+            row.role == AdministratorRole::Administrator && row.enabled && !row.password.is_gone()
+        };
+        self.administrators.values().filter(is_able)
+    }
+}
