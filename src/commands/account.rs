@@ -8,6 +8,7 @@ use flotilla_client::Client;
 
 use super::account_settings::{SettingArguments, describe};
 use super::added::Added;
+use super::administrator::password_expiry;
 use super::{account_activity, account_import, call, ssh_keys};
 use crate::cli::{ConnectionArguments, WatchArguments, units};
 use crate::commands::account_activity::{AccountSessionCommand, AccountUploadCommand};
@@ -192,7 +193,17 @@ fn list(rows: &[AccountView]) -> String {
             row.source_in_words(),
         ]
     };
-    table(["account", "state", "files", "bytes", "quota of files", "quota of bytes", "source"], rows.iter().map(line))
+    if rows.iter().all(|row| row.password_expires_at.is_none()) {
+        let headings = ["account", "state", "files", "bytes", "quota of files", "quota of bytes", "source"];
+        return table(headings, rows.iter().map(line));
+    }
+    let longer = |row: &AccountView| {
+        let [name, state, files, bytes, quota_files, quota_bytes, source] = line(row);
+        let expiry = or_dash(password_expiry(row.password_expires_at, row.has_password_expired));
+        [name, state, files, bytes, quota_files, quota_bytes, source, expiry]
+    };
+    let headings = ["account", "state", "files", "bytes", "quota of files", "quota of bytes", "source", "password"];
+    table(headings, rows.iter().map(longer))
 }
 
 fn one(row: &AccountView) -> String {
@@ -211,6 +222,7 @@ fn one(row: &AccountView) -> String {
         ),
         ("version", row.version.to_string()),
     ];
+    lines.extend(password_expiry(row.password_expires_at, row.has_password_expired).map(|text| ("password", text)));
     lines.extend(describe(row.values().into_iter().filter(|(setting, _)| !setting.in_force)));
     lines.extend(describe(row.in_force.values()));
     lines.iter().map(|(name, text)| format!("{name:<9} {text}")).collect::<Vec<_>>().join("\n")

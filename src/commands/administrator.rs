@@ -15,7 +15,7 @@ use crate::commands::administrator_certificate::AdministratorCertificateCommand;
 use crate::commands::second_factor::SecondFactorCommand;
 use crate::connection::connect;
 use crate::exit::{USAGE, coded};
-use crate::output::{Format, answer, table};
+use crate::output::{Format, answer, or_dash, table};
 use crate::standard_input::read_new_password;
 
 #[derive(Debug, Subcommand)]
@@ -205,7 +205,15 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
 fn list(rows: &[AdministratorView]) -> String {
     let line =
         |row: &AdministratorView| [row.name.clone(), role(row), log_in(row), standing(row), row.source_in_words()];
-    table(["administrator", "role", "login", "state", "source"], rows.iter().map(line))
+    let expiry = |row: &AdministratorView| password_expiry(row.password_expires_at, row.has_password_expired);
+    if rows.iter().all(|row| row.password_expires_at.is_none()) {
+        return table(["administrator", "role", "login", "state", "source"], rows.iter().map(line));
+    }
+    let longer = |row: &AdministratorView| {
+        let [name, role, login, state, source] = line(row);
+        [name, role, login, state, source, or_dash(expiry(row))]
+    };
+    table(["administrator", "role", "login", "state", "source", "password"], rows.iter().map(longer))
 }
 
 fn role(row: &AdministratorView) -> String {
@@ -228,7 +236,10 @@ fn log_in(row: &AdministratorView) -> String {
 fn standing(row: &AdministratorView) -> String {
     match (row.login_state(), row.locked_until) {
         (LoginState::Enabled | LoginState::Locked, Some(end)) => format!("locked until {end}"),
-        (LoginState::Enabled, None) if row.must_change_password => "has to change the password".to_owned(),
+        (LoginState::Enabled, None) if row.must_change_password || row.has_password_expired => {
+            "has to change the password".to_owned()
+        }
+        (LoginState::Enabled, None) if row.must_enrol_second_factor => "has to set up a second factor".to_owned(),
         (state, _) => state.to_string(),
     }
 }
@@ -241,5 +252,11 @@ fn one(row: &AdministratorView) -> String {
         ("state", standing(row)),
         ("source", row.source_in_words()),
     ];
-    lines.map(|(name, text)| format!("{name:<15}{text}")).join("\n")
+    let expiry = password_expiry(row.password_expires_at, row.has_password_expired).map(|text| ("password", text));
+    lines.into_iter().chain(expiry).map(|(name, text)| format!("{name:<15}{text}")).collect::<Vec<_>>().join("\n")
+}
+
+/// Such as `expires 2027-03-28T09:30:00Z`. `None` if the password does not expire.
+pub(super) fn password_expiry(at: Option<jiff::Timestamp>, has_expired: bool) -> Option<String> {
+    at.map(|at| format!("{} {at:.0}", if has_expired { "expired" } else { "expires" }))
 }

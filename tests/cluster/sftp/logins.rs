@@ -124,3 +124,32 @@ async fn logins_blocked_by_a_policy_are_recorded_as_refusals() -> Result<()> {
     ];
     expect(&workdir, expected).await
 }
+
+#[tokio::test]
+async fn sftp_and_ftps_tell_the_client_that_its_password_has_expired_and_keys_still_work() -> Result<()> {
+    const CAUSE: &str = "the password expired on 20";
+    let workdir = PartnerFolder::start(1).await?;
+    let command = async |arguments: &[&str]| workdir.scene.cluster.command(0, arguments).await;
+    command(&["param", "set", "Passwords.partnerMaxAge", "1s"]).await?;
+    wait_until("the password has expired", DEADLINE, async || {
+        Ok((command(&["account", "show", ACCOUNT]).await?["has_password_expired"] == true).then_some(()))
+    })
+    .await?;
+    for method in ["-oPreferredAuthentications=password", "-oPreferredAuthentications=keyboard-interactive"] {
+        let ended = workdir.sftp_with(0, &[method], "ls\n").await?;
+        assert!(!ended.is_success && ended.text.contains(CAUSE), "{method}: {}", ended.text);
+    }
+    let url = format!("ftp://{}/", workdir.scene.cluster.nodes[0].ftps_address());
+    let user = format!("{ACCOUNT}:{}", crate::common::PASSWORD);
+    let ended = workdir.run("curl", &["-v", "-k", "--ssl-reqd", "-u", &user, &url], "").await?;
+    assert!(!ended.is_success && ended.text.contains(&format!("530 {CAUSE}")), "{}", ended.text);
+    assert!(enters(&workdir, ACCOUNT, &["key"]).await?);
+    wait_until("both protocols have recorded the cause", DEADLINE, async || {
+        let page: Page<ActivityView> =
+            serde_json::from_value(command(&["activity", "list", "--kind", "login"]).await?)?;
+        let refused = page.items.iter().filter(|row| row.failure.as_ref().is_some_and(|text| text.starts_with(CAUSE)));
+        let protocols: Vec<_> = refused.map(|row| row.protocol.as_str()).collect();
+        Ok((protocols.contains(&"sftp") && protocols.contains(&"ftps")).then_some(()))
+    })
+    .await
+}

@@ -3,6 +3,7 @@
 use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use askama::Template;
+use flotilla_model::PasswordExpiry;
 
 use super::assets::{ASSETS, Assets};
 use super::health::Health;
@@ -137,6 +138,8 @@ pub(super) struct Frame {
     pub(super) queue_path: &'static str,
     pub(super) csrf: String,
     pub(super) notice: Option<String>,
+    /// Set if the visitor's password expires soon.
+    pub(super) password_expiry: Option<PasswordExpiry>,
     /// Text of the search field.
     pub(super) search: String,
 }

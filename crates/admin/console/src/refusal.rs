@@ -22,7 +22,7 @@ pub(super) enum Refusal {
     LogIn {
         then: String,
     },
-    /// A temporary password must be changed first.
+    /// The visitor must first set a new password or set up a second factor.
     SetPassword,
     /// The request followed a link from another site. The browser sends the session cookie only when our own page repeats the request.
     AskAgain,
@@ -57,7 +57,7 @@ impl Refusal {
                 let then = path.filter(|_| is_get).unwrap_or_default();
                 Self::LogIn { then }
             }
-            Code::PasswordChangeRequired => Self::SetPassword,
+            Code::PasswordChangeRequired | Code::SecondFactorNotEnrolled => Self::SetPassword,
             Code::CrossSite if is_get => Self::AskAgain,
             _ => Self::Problem(error),
         }

@@ -5,7 +5,7 @@ use std::pin::Pin;
 
 use actix_web::dev::Payload;
 use actix_web::{FromRequest, HttpMessage, HttpRequest, web};
-use flotilla_model::AdministratorRole;
+use flotilla_model::{AccountName, AdministratorRole, PasswordExpiry};
 
 use super::health::{Health, attention};
 use super::refusal::Refusal;
@@ -37,10 +37,15 @@ impl Visitor {
         Ok(visitor)
     }
 
+    pub(super) fn password_expiry(&self) -> Option<PasswordExpiry> {
+        let (state, name) = (self.admin.view().state, AccountName::parse(&self.caller.name).ok()?);
+        state.administrator_password_expiry(state.administrators.get(&name)?)
+    }
+
     pub(super) fn frame(&self, title: impl Into<String>, section: Section) -> Frame {
         let (state, facts) = (self.admin.view().state, self.admin.parts().facts.status());
         let cluster = cluster::status(&self.admin);
-        let is_delegate = self.is_delegate();
+        let (is_delegate, now_ms) = (self.is_delegate(), crate::server::now_ms());
         Frame {
             title: title.into(),
             section,
@@ -56,6 +61,7 @@ impl Visitor {
             queue_path: self.queue_path(),
             csrf: self.csrf.clone(),
             notice: self.notice.as_deref().and_then(|name| notice::text(name, &state, &cluster)),
+            password_expiry: self.password_expiry().filter(|expiry| expiry.is_near(now_ms) && !expiry.is_over(now_ms)),
             search: String::new(),
         }
     }

@@ -36,6 +36,7 @@ codes! {
     BODY_CUT_OFF = BAD_REQUEST, "body-cut-off", "The body ended early", "send it again; nothing was stored";
     UNAUTHORIZED = UNAUTHORIZED, "unauthorized", "Name or password is wrong or missing", "send the account's name and password with HTTP Basic";
     CODE_NEEDED = FORBIDDEN, "code-needed", "The account needs a one-time code in addition to the password", "log in on the partner's page, or use SFTP";
+    PASSWORD_EXPIRED = FORBIDDEN, "password-expired", "The password has expired", "set a new one on the partner's page, or ask the administrator";
     TOO_MANY_PARTS = FORBIDDEN, "too-many-parts", "The upload has too many parts", "restart the upload with larger parts";
     TOP_FOLDER = FORBIDDEN, "top-folder", "The top folder cannot be changed", "specify a file or folder in it";
     INTO_ITSELF = FORBIDDEN, "into-itself", "A folder cannot be placed inside itself", "choose another destination";

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flotilla_credentials::{BasicCredentials, CredentialError, is_of_other_kind};
 use flotilla_ldap::{DirectoryVerdict, local_name};
-use flotilla_model::{AccountName, Command, Password, Protocol, PutAccount, State};
+use flotilla_model::{AccountName, Command, Feature, Password, Protocol, PutAccount, State};
 use http::header;
 use tokio::time::timeout;
 
@@ -136,6 +136,26 @@ pub async fn check_password(
     credentials: &BasicCredentials,
     client: Client,
 ) -> Result<(AccountName, Arc<State>), Problem> {
+    let (account, state) = check_password_of_any_age(partners, credentials, client).await?;
+    check_password_age(&state, &account)
+        .inspect_err(|problem| partners.activity.refused(&account, client, problem.detail()))?;
+    Ok((account, state))
+}
+
+/// Refuses an expired password. Call this only after the password was checked, because the error reveals that the account exists.
+pub fn check_password_age(state: &State, account: &AccountName) -> Result<(), Problem> {
+    let expiry = state.accounts.get(account).and_then(|row| state.account_password_expiry(row));
+    let Some(expiry) = expiry.filter(|expiry| expiry.is_over(now_ms())) else { return Ok(()) };
+    let detail = format!("the password expired on {expiry}: set a new one on the web page, or ask the administrator");
+    Err(Problem::new(&codes::PASSWORD_EXPIRED, detail))
+}
+
+/// Like [`check_password`], but accepts an expired password. The caller must then allow nothing but setting a new one.
+pub async fn check_password_of_any_age(
+    partners: &Partners,
+    credentials: &BasicCredentials,
+    client: Client,
+) -> Result<(AccountName, Arc<State>), Problem> {
     let account = AccountName::parse(&credentials.name).ok().map(|name| partners.known_name(name));
     let name = account.as_ref().map_or(credentials.name.as_str(), AccountName::as_str);
     let mut check = partners.begin_check((name, account.as_ref()), client, WRONG_PASSWORD).await?;
@@ -225,6 +245,7 @@ async fn renew_hash(
     let Ok(hash) = partners.passwords.hash(&credentials.password).await else { return state };
     let command = Command::PutAccount(PutAccount {
         password: Some(Password::Hash(hash)),
+        is_same_password: state.formats().has(Feature::LoginPolicy),
         expected_version: Some(account.version),
         ..PutAccount::new(name.clone(), now_ms())
     });

@@ -61,7 +61,13 @@ impl From<Problem> for Reply {
             552
         } else if is(&[&codes::BAD_PATH]) {
             553
-        } else if is(&[&codes::UNAUTHORIZED, &codes::ACCOUNT_DISABLED, &codes::ACCOUNT_CHANGED, &codes::CODE_NEEDED]) {
+        } else if is(&[
+            &codes::UNAUTHORIZED,
+            &codes::ACCOUNT_DISABLED,
+            &codes::ACCOUNT_CHANGED,
+            &codes::CODE_NEEDED,
+            &codes::PASSWORD_EXPIRED,
+        ]) {
             530
         } else if is(&[&codes::STANDBY, &codes::STOPPING, &codes::SESSIONS_FULL, &codes::UPGRADE_UNFINISHED]) {
             421

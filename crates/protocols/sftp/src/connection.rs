@@ -79,6 +79,17 @@ impl Connection {
         Auth::Reject { proceed_with_methods: Some(methods()), partial_success: false }
     }
 
+    /// An SSH refusal carries no text. So a client with a correct but expired password is accepted without a partner, and is then
+    /// disconnected with the reason.
+    fn refuse_password(&mut self, problem: Problem) -> Auth {
+        tracing::debug!(%problem, "a login was refused");
+        if !problem.is_of(&codes::PASSWORD_EXPIRED) {
+            return Self::refused();
+        }
+        self.refusal = Some(problem);
+        Auth::Accept
+    }
+
     /// Logs the client in, unless a one-time code is still required.
     fn accept(&mut self, partial: PartialLogin) -> Auth {
         if partial.state.asks_for_code(&partial.account, Protocol::Sftp) {
@@ -185,10 +196,7 @@ impl Handler for Connection {
         }
         Ok(match self.password(user, password).await {
             Ok(partial) => self.accept(partial),
-            Err(problem) => {
-                tracing::debug!(%problem, "a login was refused");
-                Self::refused()
-            }
+            Err(problem) => self.refuse_password(problem),
         })
     }
 
@@ -252,7 +260,7 @@ impl Handler for Connection {
                 Auth::Accept => Auth::Accept,
                 _ => Self::ask(CODE, true),
             },
-            Err(_) => Self::refused(),
+            Err(problem) => self.refuse_password(problem),
         })
     }
 
@@ -260,6 +268,9 @@ impl Handler for Connection {
         self.login_slot = None;
         self.logged_in.cancel();
         match &self.refusal {
+            Some(problem) if problem.is_of(&codes::PASSWORD_EXPIRED) => {
+                session.disconnect(Disconnect::NoMoreAuthMethodsAvailable, problem.detail(), "")
+            }
             Some(problem) => session.disconnect(Disconnect::TooManyConnections, problem.detail(), ""),
             None => Ok(()),
         }

@@ -3,6 +3,7 @@
 use actix_web::web;
 use askama::Template;
 use flotilla_api::AdministratorChange;
+use flotilla_model::PasswordExpiry;
 use serde::Deserialize;
 
 use crate::error::ApiError;
@@ -19,17 +20,28 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
 struct PasswordPage {
     frame: Frame,
     has_second_factor: bool,
-    /// The password is temporary, and no other page is available until a new one is set.
+    /// The password is temporary or has expired, and no other page is available until a new one is set.
     must_change: bool,
+    /// No other page is available until a second factor is set up.
+    must_enrol: bool,
+    has_expired: bool,
+    expiry: Option<PasswordExpiry>,
 }
 
 async fn show(visitor: Visitor) -> Answer {
     let own = web::Path::from(visitor.caller.name.clone());
     let found = administrators::show(visitor.admin.clone(), visitor.anybody()?, own).await;
     // The node's own token belongs to no administrator.
-    let has_second_factor = found.is_ok_and(|row| row.document.has_second_factor);
+    let row = found.ok().map(|row| row.document);
     let must_change = visitor.caller.must_change_password;
-    Ok(page(&PasswordPage { frame: visitor.frame("Your login", Section::Own), has_second_factor, must_change }))
+    Ok(page(&PasswordPage {
+        frame: visitor.frame("Your login", Section::Own),
+        has_second_factor: row.as_ref().is_some_and(|row| row.has_second_factor),
+        must_change,
+        must_enrol: !must_change && row.as_ref().is_some_and(|row| row.must_enrol_second_factor),
+        has_expired: row.is_some_and(|row| row.has_password_expired),
+        expiry: visitor.password_expiry(),
+    }))
 }
 
 #[derive(Deserialize)]

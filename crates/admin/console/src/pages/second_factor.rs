@@ -24,6 +24,8 @@ struct EnrolmentPage {
     enrolment: SecondFactorEnrolment,
     /// The key's URI as a QR code.
     qr: String,
+    /// The cluster requires a second factor, so the session ends when this one becomes active.
+    is_required: bool,
 }
 
 #[derive(Deserialize)]
@@ -34,7 +36,8 @@ async fn enrol(Form { visitor, fields: Nothing {} }: Form<Nothing>) -> Answer {
     let own = web::Path::from(visitor.caller.name.clone());
     let enrolment = second_factor::enrol(visitor.admin.clone(), visitor.anybody()?, own).await?.into_inner();
     let qr = qr_picture(&enrolment.uri);
-    Ok(page(&EnrolmentPage { frame: visitor.frame("Second factor", Section::Own), enrolment, qr }))
+    let is_required = visitor.admin.view().state.requires_second_factor();
+    Ok(page(&EnrolmentPage { frame: visitor.frame("Second factor", Section::Own), enrolment, qr, is_required }))
 }
 
 #[derive(Deserialize)]

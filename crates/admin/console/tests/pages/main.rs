@@ -4,12 +4,13 @@
 //! |---|---|
 //! | `forms`, `long_lists` | forms and lists of all pages |
 //! | `deadlines` | missing files in the health field, and last results |
-//! | `expectations`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites` | the pages of one subject |
+//! | `expectations`, `login_rules`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod deadlines;
 mod expectations;
 mod forms;
+mod login_rules;
 mod long_lists;
 mod retention;
 mod route_context;

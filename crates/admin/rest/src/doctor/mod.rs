@@ -10,12 +10,14 @@
 //! | `rules` | stored folder rules that have no effect |
 //! | `schedules` | stored cron lines that are ambiguous |
 //! | `deadlines` | expected files that are missing or came late |
+//! | `logins` | passwords that expire, and missing second factors |
 //! | `sites` | sites whose last use has failed |
 
 mod agreement;
 mod chains;
 mod copies;
 mod deadlines;
+mod logins;
 mod node_health;
 mod public_certificates;
 mod rules;
@@ -30,6 +32,7 @@ use flotilla_model::NodeId;
 
 pub(crate) use copies::{edge_problems, isolation};
 pub(crate) use deadlines::missed_deadlines;
+pub(crate) use logins::login_problems;
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;
 pub(crate) use schedules::ambiguous_schedules;

@@ -8,8 +8,8 @@ use flotilla_model::NodeId;
 use futures::future::join_all;
 
 use crate::doctor::{
-    NodeExamination, ambiguous_schedules, diagnose, edge_problems, isolation, misread_rules, missed_deadlines,
-    public_certificates, site_problems,
+    NodeExamination, ambiguous_schedules, diagnose, edge_problems, isolation, login_problems, misread_rules,
+    missed_deadlines, public_certificates, site_problems,
 };
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -43,6 +43,7 @@ pub async fn examine(
     if query.node.is_none_or(|only| only == own) {
         items.extend(public_certificates(&state, own, now_ms()));
         items.extend(misread_rules(&state, own));
+        items.extend(login_problems(&state, own, now_ms()));
         items.extend(ambiguous_schedules(&state, own));
     }
     items.extend(missed_deadlines(&state, query.node.unwrap_or(own)));

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
+//! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `login_rules`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
 //! | `accounts`, `account_import`, `account_settings`, `partner_settings`, `integration_changes`, `account_activity`, `routes_by_kind`, `shared_routes`, `dry_runs` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
 //! | `read_only_endpoints`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `consensus` | the cluster |
@@ -40,6 +40,7 @@ mod integration_changes;
 mod joining;
 mod lanes;
 mod lockout;
+mod login_rules;
 mod parameters;
 mod partner_settings;
 mod read_only_endpoints;

@@ -17,7 +17,7 @@ fn name(text: &str) -> AccountName {
 }
 
 /// A directory and a provider whose partners join the group.
-fn integrations(group: &str) -> [(&'static str, IntegrationRequest); 2] {
+pub(crate) fn integrations(group: &str) -> [(&'static str, IntegrationRequest); 2] {
     let partners = json!([{"members_of": "cn=p", "group": group}]);
     let directory = json!({"bind_dn": "cn=a", "base_dn": "dc=b", "partners": partners});
     let sign_on = json!({"client_id": "c", "partners": partners});

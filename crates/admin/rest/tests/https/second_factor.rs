@@ -28,7 +28,7 @@ fn now_s() -> u64 {
 }
 
 /// The code for the current or the next time step. Either stays valid if the step changes during the test.
-fn code_at(enrolment: &SecondFactorEnrolment, steps: u64) -> String {
+pub(crate) fn code_at(enrolment: &SecondFactorEnrolment, steps: u64) -> String {
     let totp = Totp::from_url(&enrolment.uri).unwrap();
     totp.generate(now_s() + steps * 30).to_string()
 }

@@ -2,7 +2,7 @@
 
 use actix_web::http::header;
 use flotilla_credentials::{BasicCredentials, parse_basic};
-use flotilla_file_space::{Caller, Problem, Proof, check_password, codes, refused};
+use flotilla_file_space::{Caller, Problem, Proof, check_password, check_password_age, codes, refused};
 use flotilla_model::Protocol;
 use flotilla_sessions::CSRF_HEADER;
 
@@ -17,6 +17,7 @@ pub(crate) async fn authenticate(context: &Context, head: RequestHead<'_>) -> Re
         && let Some(session) = Session::of(context, head).await
     {
         session.check_header(head)?;
+        check_password_age(&session.state, &session.account)?;
         return Ok(session.caller.holding(named_locks(head)));
     }
     let credentials = credentials(context, head).map_err(|problem| {

@@ -6,7 +6,7 @@ use actix_web::http::header::{self, HeaderValue};
 use askama::Template;
 
 use crate::access::Session;
-use crate::context::Context;
+use crate::context::{Context, now_ms};
 use crate::page::assets::{ASSETS, Assets};
 use flotilla_file_space::Problem;
 
@@ -18,11 +18,18 @@ pub(super) struct Frame {
     /// Empty if nobody is logged in.
     pub(super) who: String,
     pub(super) csrf: String,
+    /// Set if the password has expired or expires soon.
+    pub(super) password_warning: Option<String>,
 }
 
 impl Frame {
     pub(super) fn of_anybody(context: &Context) -> Self {
-        Self { cluster: context.state().cluster().name.clone(), who: String::new(), csrf: String::new() }
+        Self {
+            cluster: context.state().cluster().name.clone(),
+            who: String::new(),
+            csrf: String::new(),
+            password_warning: None,
+        }
     }
 
     pub(super) fn of(session: &Session) -> Self {
@@ -30,12 +37,22 @@ impl Frame {
             cluster: session.state.cluster().name.clone(),
             who: session.account.to_string(),
             csrf: session.cookie.csrf_text(),
+            password_warning: password_warning(session),
         }
     }
 
     pub(super) fn assets(&self) -> &'static Assets {
         &ASSETS
     }
+}
+
+fn password_warning(session: &Session) -> Option<String> {
+    let (state, now_ms) = (&session.state, now_ms());
+    let expiry = state.account_password_expiry(state.accounts.get(&session.account)?)?;
+    if expiry.is_over(now_ms) {
+        return Some(format!("Your password expired on {expiry}. Choose a new one to continue."));
+    }
+    expiry.is_near(now_ms).then(|| format!("Your password expires on {expiry}. Choose a new one before then."))
 }
 
 /// The notice about the previous action or the next step. Only fixed texts are shown, never the query itself.

@@ -22,7 +22,7 @@ use crate::page::target::{FILES, LOGIN, ROOT};
 use crate::request::head::RequestHead;
 use crate::request::path::encode;
 use flotilla_file_space::Problem;
-use flotilla_file_space::check_password;
+use flotilla_file_space::check_password_of_any_age;
 use flotilla_file_space::codes;
 use flotilla_file_space::commit::{CommitError, Repeat, commit};
 
@@ -129,7 +129,7 @@ async fn open(
     credentials: &BasicCredentials,
     next: &str,
 ) -> Result<HttpResponse, Problem> {
-    let (account, state) = check_password(context, credentials, head.client()).await?;
+    let (account, state) = check_password_of_any_age(context, credentials, head.client()).await?;
     if state.asks_for_code(&account, Protocol::Https) {
         context.activity.code_expected(&state, &account, head.client());
         return second_factor::ask(context, head, &state, account, next).await;

@@ -42,6 +42,7 @@ use crate::access::Session;
 use crate::context::Context;
 use crate::request::head::RequestHead;
 use flotilla_file_space::Problem;
+use flotilla_file_space::check_password_age;
 use flotilla_file_space::codes;
 
 pub(crate) use target::PageTarget;
@@ -80,6 +81,11 @@ async fn dispatch(
         _ => {}
     }
     let Some(session) = Session::of(context, head).await else { return Ok(login::first(head)) };
+    if !matches!(target, PageTarget::Password | PageTarget::Logout)
+        && check_password_age(&session.state, &session.account).is_err()
+    {
+        return Ok(frame::see_other(target::PASSWORD));
+    }
     match (target, head.method.as_str()) {
         (PageTarget::Alive, "GET" | "HEAD") => Ok(HttpResponse::NoContent().finish()),
         (PageTarget::Files, "GET" | "HEAD") => browse::browse(context, head, session).await,

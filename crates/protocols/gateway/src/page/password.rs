@@ -4,7 +4,7 @@ use actix_web::HttpResponse;
 use actix_web::http::StatusCode;
 use actix_web::web::Payload;
 use askama::Template;
-use flotilla_credentials::{BasicCredentials, PasswordRules};
+use flotilla_credentials::{BasicCredentials, CredentialError, PasswordRules};
 use flotilla_model::{Command, EncodedCommand, Origin, Password, PutAccount, Rejection};
 use serde::Deserialize;
 use zeroize::Zeroizing;
@@ -16,7 +16,7 @@ use crate::page::frame::{Frame, html, sentence};
 use crate::page::login::left;
 use crate::request::head::RequestHead;
 use flotilla_file_space::Problem;
-use flotilla_file_space::check_password;
+use flotilla_file_space::check_password_of_any_age;
 use flotilla_file_space::codes;
 use flotilla_file_space::commit::{CommitError, Repeat, commit};
 use flotilla_file_space::error_mapping::RETRY_AFTER_S;
@@ -68,12 +68,19 @@ pub(super) async fn change(
     }
 }
 
+fn not_hashed(error: CredentialError) -> Problem {
+    match error {
+        CredentialError::UsedBefore => Problem::new(&codes::PASSWORD_UNFIT, error),
+        _ => Problem::new(&codes::PASSWORDS_BUSY, error).retry_after_s(RETRY_AFTER_S),
+    }
+}
+
 async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields: Passwords) -> Result<(), Problem> {
     if fields.password != fields.again {
         return Err(Problem::new(&codes::PASSWORD_UNFIT, "the two new passwords do not match"));
     }
     let credentials = BasicCredentials { name: session.account.to_string(), password: Zeroizing::new(fields.old) };
-    let (name, state) = check_password(context, &credentials, head.client()).await?;
+    let (name, state) = check_password_of_any_age(context, &credentials, head.client()).await?;
     if state.accounts.get(&name).is_some_and(|row| row.password.directory_person().is_some()) {
         let reason = "your password is managed by your company's directory: change it there";
         return Err(Problem::new(&codes::PASSWORD_UNFIT, reason));
@@ -84,8 +91,9 @@ async fn set(context: &Context, head: RequestHead<'_>, session: &Session, fields
         kinds_min: parameters.password_kinds_min(),
     };
     rules.check(&fields.password).map_err(|error| Problem::new(&codes::PASSWORD_UNFIT, error))?;
-    let hash = context.passwords.hash(&fields.password).await;
-    let hash = hash.map_err(|error| Problem::new(&codes::PASSWORDS_BUSY, error).retry_after_s(RETRY_AFTER_S))?;
+    let recent = state.accounts.get(&name).map(|row| state.recent_account_passwords(row)).unwrap_or_default();
+    context.passwords.check_unused(recent, &fields.password).await.map_err(not_hashed)?;
+    let hash = context.passwords.hash(&fields.password).await.map_err(not_hashed)?;
     let now_ms = now_ms();
     let change = Command::PutAccount(PutAccount {
         expected_version: state.accounts.get(&name).map(|row| row.version),

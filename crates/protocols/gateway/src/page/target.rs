@@ -8,6 +8,7 @@ use crate::request::head::RequestHead;
 pub(super) const ROOT: &str = "/web/";
 pub(super) const FILES: &str = "/web/files/";
 pub(super) const LOGIN: &str = "/web/login";
+pub(super) const PASSWORD: &str = "/web/password";
 pub(super) const SIGN_ON: &str = "/web/sso/";
 
 /// The page that a path names.

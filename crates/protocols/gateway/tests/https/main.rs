@@ -7,7 +7,7 @@
 //! | `resumable`, `tus_extensions` | resumable uploads |
 //! | `events` | application events |
 //! | `page` | the page for browsers |
-//! | `access`, `refused_logins`, `connections` | logins and their records, connection limits, graceful shutdown |
+//! | `access`, `refused_logins`, `password_rules`, `connections` | logins and their records, connection limits, graceful shutdown |
 //! | `limits` | XML, times and responses at and beyond their limits |
 //! | `clients_address` | load balancers, and pages of other web sites |
 //! | `outcome` | changes while the log fails |
@@ -28,6 +28,7 @@ mod log;
 mod nodes;
 mod outcome;
 mod page;
+mod password_rules;
 mod paths;
 mod raw;
 mod rclone;

@@ -23,23 +23,23 @@ fn fields(request: RequestBuilder, fields: &[(&str, &str)]) -> RequestBuilder {
 }
 
 /// A browser that is logged in.
-struct Visit {
-    cookie: String,
-    csrf: String,
+pub(crate) struct Visit {
+    pub(crate) cookie: String,
+    pub(crate) csrf: String,
 }
 
-async fn log_in(rig: &Rig, account: &str, password: &str) -> Response {
+pub(crate) async fn log_in(rig: &Rig, account: &str, password: &str) -> Response {
     let form = [("name", account), ("password", password), ("next", "")];
     fields(rig.client.post(rig.url("/web/login")), &form).send().await.unwrap()
 }
 
-fn cookie_of(response: &Response) -> String {
+pub(crate) fn cookie_of(response: &Response) -> String {
     let cookie = header(response, "set-cookie");
     assert!(cookie.ends_with("; Path=/; Secure; HttpOnly; SameSite=Strict"), "{cookie}");
     cookie.split(';').next().unwrap().to_owned()
 }
 
-async fn visit(rig: &Rig) -> Visit {
+pub(crate) async fn visit(rig: &Rig) -> Visit {
     let answer = log_in(rig, "ann", PASSWORD).await;
     assert_eq!((answer.status(), header(&answer, "location")), (StatusCode::SEE_OTHER, "/web/files/"));
     let cookie = cookie_of(&answer);
@@ -52,17 +52,17 @@ async fn visit(rig: &Rig) -> Visit {
 }
 
 impl Visit {
-    fn get(&self, rig: &Rig, path: &str) -> RequestBuilder {
+    pub(crate) fn get(&self, rig: &Rig, path: &str) -> RequestBuilder {
         rig.client.get(rig.url(path)).header("cookie", &self.cookie)
     }
 
-    async fn page(&self, rig: &Rig, path: &str) -> String {
+    pub(crate) async fn page(&self, rig: &Rig, path: &str) -> String {
         let answer = self.get(rig, path).send().await.unwrap();
         assert_eq!(answer.status(), StatusCode::OK, "{path}");
         answer.text().await.unwrap()
     }
 
-    async fn form(&self, rig: &Rig, path: &str, wanted: &[(&str, &str)]) -> Response {
+    pub(crate) async fn form(&self, rig: &Rig, path: &str, wanted: &[(&str, &str)]) -> Response {
         let mut form = vec![("csrf", self.csrf.as_str())];
         form.extend(wanted);
         fields(rig.client.post(rig.url(path)).header("cookie", &self.cookie), &form).send().await.unwrap()

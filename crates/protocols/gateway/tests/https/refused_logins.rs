@@ -8,14 +8,14 @@ use crate::log::name;
 use crate::rig::{PASSWORD, Rig, rig, rig_with};
 
 /// Stops the gateway, which writes all rows. Returns the name and the failure of each.
-async fn recorded(rig: Rig) -> Vec<(String, String)> {
+pub(crate) async fn recorded(rig: Rig) -> Vec<(String, String)> {
     rig.gateway.stop(Duration::from_secs(5)).await;
     let state = rig.log.state();
     assert!(state.activity.values().all(|row| row.remote == "127.0.0.1" && row.kind.name() == "login"));
     state.activity.values().map(|row| (row.who().to_owned(), row.failure.clone().unwrap_or_default())).collect()
 }
 
-async fn status(rig: &Rig, name: &str, password: &str) -> u16 {
+pub(crate) async fn status(rig: &Rig, name: &str, password: &str) -> u16 {
     rig.client.get(rig.url("/files/")).basic_auth(name, Some(password)).send().await.unwrap().status().as_u16()
 }
 
