@@ -376,6 +376,11 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ],
     },
     Need {
+        name: "Python's cryptography",
+        source: pip("target/tools/cryptography", &["cryptography==51.0.1"]),
+        tests: &[Tests::of("flotilla-cipher", &["tests::python::"])],
+    },
+    Need {
         name: "moto and aiosmtpd",
         source: pip(
             "target/tools/services",

@@ -17,6 +17,9 @@ mod key;
 mod layout;
 mod whole;
 
+#[cfg(test)]
+mod tests;
+
 pub use chunks::{Decryptor, Encryptor};
 pub use error::CipherError;
 pub use key::DataKey;

@@ -9,9 +9,10 @@
 //! | `ber` | certificates and keys in BER |
 //! | `routes` | cron lines, placeholders |
 //! | `text` | files for the step `convert` |
-//! | `log`, `snapshot` | stored data |
+//! | `log`, `snapshot`, `cipher` | stored data |
 
 mod ber;
+mod cipher;
 mod edge;
 mod ftp;
 mod http;
@@ -48,6 +49,7 @@ pub const TARGETS: &[FuzzTarget] = &[
     FuzzTarget { name: "command-batch", check: log::check_batch, seeds: log::batches, rounds: 5000 },
     FuzzTarget { name: "snapshot", check: snapshot::check_state, seeds: snapshot::states, rounds: 100 },
     FuzzTarget { name: "snapshot-file", check: snapshot::check_file, seeds: snapshot::files, rounds: 200 },
+    FuzzTarget { name: "cipher", check: cipher::check, seeds: cipher::seeds, rounds: 500 },
 ];
 
 fn texts(texts: &[&str]) -> Vec<Vec<u8>> {
