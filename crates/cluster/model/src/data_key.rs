@@ -81,8 +81,8 @@ pub enum EncryptionChange {
     },
     /// Skips the conversions that no longer apply; the sweep removes their blobs. The command's time is when the first blob was stored.
     Convert(Vec<Conversion>),
-    /// Clears [`DataKeyRow::needs_erasure`].
-    ErasureRequested,
+    /// Requests the erasure that [is due](State::is_erasure_of_converted_due).
+    RequestErasure,
 }
 
 /// The data that is stored under one key, or in clear.
@@ -132,6 +132,11 @@ impl State {
             bytes: sum.bytes + one.bytes,
             events: sum.events + one.events,
         })
+    }
+
+    /// Whether a conversion has ended, and the old form of its data may still be on the disks.
+    pub fn is_erasure_of_converted_due(&self) -> bool {
+        self.data_keys.last().is_some_and(|(_, row)| row.needs_erasure) && self.left_to_convert().is_empty()
     }
 
     /// The running full nodes that have not yet released a retiring key.

@@ -7,7 +7,7 @@
 //! | `missing` | files in the state whose contents are missing |
 //! | `durability`, `crash`, `damage`, `maintenance` | syncs, crashes, damage and repair |
 //! | `read_only` | the directory of a stopped node |
-//! | `upload`, `download` | several nodes |
+//! | `upload`, `download`, `encryption` | several nodes |
 
 // The helper functions are test code too, but clippy does not recognize them as such.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
@@ -17,6 +17,7 @@ mod damage;
 mod deleted;
 mod download;
 mod durability;
+mod encryption;
 mod maintenance;
 mod missing;
 mod model;

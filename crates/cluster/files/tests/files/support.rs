@@ -211,6 +211,7 @@ pub(crate) struct Node {
     pub(crate) asked: AtomicU64,
     /// Bytes of copies received.
     pub(crate) received: AtomicU64,
+    pub(crate) empty_pieces: AtomicU64,
     _directory: TempDir,
 }
 
@@ -231,7 +232,14 @@ pub(crate) fn fleet(count: u64) -> Arc<Fleet> {
         let directory = tempfile::tempdir().unwrap();
         let store = open(directory.path());
         let mood = Mutex::new(Mood::Healthy);
-        Arc::new(Node { store, mood, asked: AtomicU64::new(0), received: AtomicU64::new(0), _directory: directory })
+        Arc::new(Node {
+            store,
+            mood,
+            asked: 0.into(),
+            received: 0.into(),
+            empty_pieces: 0.into(),
+            _directory: directory,
+        })
     };
     Arc::new(Fleet { nodes: (1..=count).map(|number| (NodeId(number), node())).collect() })
 }
@@ -277,7 +285,7 @@ fn in_mood(mood: Mood, chunks: ChunkStream) -> ChunkStream {
                 Mood::HangsAfter(limit) if passed > limit => std::future::pending().await,
                 Mood::Garbles => chunk.map(|chunk| {
                     let mut garbled = chunk.to_vec();
-                    garbled[0] ^= 1;
+                    garbled.iter_mut().take(1).for_each(|byte| *byte ^= 1);
                     garbled.into()
                 }),
                 _ => chunk,
@@ -312,6 +320,7 @@ impl Replicator for InMemory {
         let chunks: ChunkStream = Box::pin(chunks.inspect(move |chunk| {
             let length = chunk.as_ref().map_or(0, |chunk| chunk.len() as u64);
             receiver.received.fetch_add(length, Ordering::SeqCst);
+            receiver.empty_pieces.fetch_add((length == 0).into(), Ordering::SeqCst);
         }));
         service
             .handle_put(blob, length, in_mood(mood, chunks), Some(seal))

@@ -4,6 +4,7 @@ use crate::command::{ChangeRun, Command, EncodedCommand};
 use crate::data_key::{
     CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, EncryptionChange, Retirement,
 };
+use crate::erasure::ErasureChange;
 use crate::ids::BlobId;
 use crate::outcome::{Outcome, Rejection};
 use crate::payload::Payload;
@@ -41,7 +42,7 @@ impl State {
             return self.dispatch(&command);
         }
         // A repeated command gets its first answer, even if the file and its key are gone by now.
-        if self.transfer_of_blob.get(&blob).is_none() {
+        if !self.was_committed(blob) {
             self.data_key(ciphertext.key)?;
         }
         let outcome = self.dispatch(&command)?;
@@ -92,7 +93,13 @@ impl State {
                 }
                 conversions.iter().for_each(|conversion| self.convert(conversion));
             }
-            EncryptionChange::ErasureRequested => self.set_needs_erasure(false),
+            EncryptionChange::RequestErasure => {
+                if !self.is_erasure_of_converted_due() {
+                    return Err(Rejection::ConditionFailed);
+                }
+                self.change_erasure(&ErasureChange::Request { is_urgent: false }, now_ms)?;
+                self.set_needs_erasure(false);
+            }
         }
         Ok(Outcome::Done)
     }

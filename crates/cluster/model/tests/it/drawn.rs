@@ -237,6 +237,7 @@ fn any_command_of_folders() -> impl Strategy<Value = Command> {
             name: name(of), was_right, now_ms,
         }),
         7 => any_command_of_groups(),
+        8 => crate::encryption::any_command_of_encryption(),
         3 => (1u64..5, 90u128..110).prop_map(|(node, first)| Command::ContentsWritten {
             node: NodeId(node), contents: (first..first + 5).map(BlobId).collect(),
         }),

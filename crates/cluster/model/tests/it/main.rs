@@ -5,7 +5,7 @@
 //! | `common`, `drawn` | predefined and random states and commands |
 //! | `properties`, `golden`, `named_fields`, `snapshots`, `formats`, `restored` | invariants, stored formats, upgrades and restores |
 //! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
-//! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `carried` | files and contents |
+//! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `carried`, `encryption` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
 //! | `operators`, `resubmission`, `current_route`, `work_areas`, `automation` | what operators and routes do with events |
 //! | `shared_routes` | routes for many accounts, and versions of routes |
@@ -41,6 +41,7 @@ mod deep_trees;
 mod disabling;
 mod drawn;
 mod drawn_limits;
+mod encryption;
 mod erasure;
 mod expectations;
 mod file_names;

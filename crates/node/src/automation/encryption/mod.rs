@@ -37,6 +37,9 @@ impl Automation {
                 changes.push(EncryptionChange::ForgetKey { number });
             }
         }
+        if self.is_primary() && state.is_erasure_of_converted_due() {
+            changes.push(EncryptionChange::RequestErasure);
+        }
         changes
     }
 
