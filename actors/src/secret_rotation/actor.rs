@@ -77,6 +77,7 @@ fn value(command: &Command) -> String {
         Command::SealSecondFactor { name, .. } => format!("second factor of {name}"),
         Command::ChangeAcmeCertificate { alias, .. } => format!("keys of the certificate {alias}"),
         Command::ChangeSshHostKeys { .. } => "an SFTP host key".to_owned(),
+        Command::ChangeAuditLog { .. } => "the audit log's key".to_owned(),
         Command::ChangeSshAccess { account, .. } => format!("second factor of the partner {account}"),
         _ => String::new(),
     }

@@ -95,6 +95,20 @@ pub const CATALOGUE: &[Parameter] = &[
         Unit::None,
         "Maximum audit records. The oldest are deleted first, but partner records never displace administrator ones.",
     ),
+    integer(
+        "Audit.retention",
+        (DAY_S, 36_500 * DAY_S),
+        "34560000",
+        Unit::Seconds,
+        "How long audit records are kept. If Audit.maxRecords deletes one earlier, 'flotilla audit verify' fails.",
+    ),
+    integer(
+        "Audit.signingInterval",
+        (1, 3600),
+        "60",
+        Unit::Seconds,
+        "The longest time for which new audit records stay without a signature.",
+    ),
     word(
         CLUSTER_CRYPTO_ALIAS,
         Kind::Name { length_max: 64 },

@@ -1,12 +1,12 @@
 //! The audit log.
 
-use flotilla_model::{AuditId, AuditRecord, ChainCheck, ChainError, Origin, Sha256};
+use flotilla_model::{AuditId, AuditRecord, ChainCheck, ChainError, Origin, Sha256, State};
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 use utoipa::{IntoParams, ToSchema};
 
-use super::to_ms;
+use super::{AuditSignatureView, from_ms, to_ms};
 
 /// One recorded change.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -34,6 +34,9 @@ pub struct AuditView {
     /// The hash of this row.
     #[serde(default)]
     pub hash: String,
+    /// Present on the newest signed row. It covers all earlier rows too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signature: Option<AuditSignatureView>,
 }
 
 /// An integrity violation in an audit log.
@@ -48,6 +51,24 @@ pub enum AuditError {
 }
 
 impl AuditView {
+    /// Describes a row of the state's log.
+    pub fn of(state: &State, row: &AuditRecord) -> Self {
+        Self {
+            id: row.id.0,
+            at: from_ms(row.at_ms),
+            who: row.origin.who.clone(),
+            remote: row.origin.remote.clone(),
+            operation: row.operation.clone(),
+            subject: row.subject.clone(),
+            before: row.before.clone(),
+            after: row.after.clone(),
+            credential: row.credential.clone(),
+            previous: row.previous.map(|hash| hash.to_string()),
+            hash: row.hash().to_string(),
+            signature: AuditSignatureView::on_row(state, row.id.0),
+        }
+    }
+
     fn record(&self) -> Result<AuditRecord, AuditError> {
         let previous =
             self.previous.as_deref().map(|text| Sha256::parse(text).ok_or(AuditError::Previous { id: self.id }));

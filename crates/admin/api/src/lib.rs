@@ -10,7 +10,7 @@
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `route_test` | the test of a route on a copy |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
-//! | `transfer`, `activity`, `audit`, `server_log`, `change` | logs and streams |
+//! | `transfer`, `activity`, `audit`, `audit_evidence`, `audit_signature`, `server_log`, `change` | logs and streams |
 //! | `cluster`, `servers`, `join`, `sync`, `backup`, `erasure`, `parameter`, `configuration` | members and settings |
 //! | `administrator`, `session`, `api_token`, `approval` | administrators |
 //! | `certificate`, `authority`, `acme`, `secret` | keys and trust |
@@ -34,6 +34,8 @@ mod api_token;
 mod approval;
 mod argument_lines;
 mod audit;
+mod audit_evidence;
+mod audit_signature;
 mod authority;
 mod automation;
 mod backup;
@@ -110,6 +112,11 @@ pub use approval::{
     HeldChangeView, HeldValueView,
 };
 pub use audit::{AuditError, AuditExportQuery, AuditQuery, AuditView};
+pub use audit_evidence::{AuditKeyView, AuditLoweringView, AuditShorteningView, AuditStatus, EarlyRemovalsView};
+pub use audit_signature::{
+    AUDIT_KEY_CONTEXT, AuditSignatureError, AuditSignatureView, AuditSigningError, AuditStatement,
+    audit_key_fingerprint, new_audit_key, sign_audit_log,
+};
 pub use authority::{AuthorityView, GenerateAuthority, ImportAuthorities, RemoveAuthorityQuery, RenewAuthority};
 pub use automation::{FeedPage, FeedQuery, QuarantineView, ScheduleRunView, ScheduleView, SchedulesQuery};
 pub use backup::{BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest};

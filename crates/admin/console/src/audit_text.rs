@@ -21,6 +21,8 @@ const DEEDS: &[(&str, &str)] = &[
     ("api-token.create", "created the API token {}"),
     ("api-token.revoke", "revoked the API token {}"),
     ("audit.link", "linked the audit log to {}"),
+    ("audit.replace-key", "replaced the audit log's signing key with {}"),
+    ("audit.shorten", "removed old rows; the audit log began at {}"),
     ("authority.generate", "created a CA: {}"),
     ("authority.remove", "removed the CA {}"),
     ("authority.renew", "renewed the CA of {}"),
@@ -137,6 +139,7 @@ mod tests {
             credential: None,
             previous: None,
             hash: String::new(),
+            signature: None,
         })
     }
 
@@ -154,6 +157,7 @@ mod tests {
     fn every_operation_has_a_sentence() {
         let sources = [
             include_str!("../../../cluster/model/src/apply/audit.rs"),
+            include_str!("../../../cluster/model/src/apply/audit_evidence.rs"),
             include_str!("../../../cluster/model/src/apply/batches.rs"),
             include_str!("../../../cluster/model/src/apply/ssh.rs"),
             include_str!("../../../node/src/setup/recover/mod.rs"),

@@ -174,6 +174,7 @@ fn code_of(rejection: &Rejection) -> Code {
             | ApprovalRefusal::NotTheRequester { .. },
         ) => Code::Forbidden,
         R::Approval(_) => Code::WrongState,
+        R::TooManyAuditLowerings { .. } => Code::WrongState,
         R::RequestKeyReused => Code::IdempotencyKeyReused,
         R::LastMember | R::LastAdministrator => Code::LastOfItsKind,
         R::WrongEventState { .. }

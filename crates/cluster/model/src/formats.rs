@@ -104,6 +104,8 @@ pub enum Feature {
     Encryption,
     /// [`Command::ChangeApprovals`] and its tables.
     FourEyes,
+    /// [`Command::ChangeAuditLog`], the record of removed audit rows, and their tables.
+    AuditEvidence,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -150,6 +152,7 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::SecretOverMesh, Release::new(0, 9), "changes of the cluster secret that keep it out of the log"),
     (Feature::Encryption, Release::new(0, 9), "encryption of stored contents"),
     (Feature::FourEyes, Release::new(0, 9), "approvals by a second administrator"),
+    (Feature::AuditEvidence, Release::new(0, 9), "signatures and retention of the audit log"),
 ];
 
 /// The snapshot version used from each release onwards.
@@ -330,6 +333,7 @@ impl Command {
                 latest(commands.filter_map(|command| command.feature()).chain([Feature::Batches]))
             }
             Self::CommitBatch { .. } => Some(Feature::Batches),
+            Self::ChangeAuditLog { .. } => Some(Feature::AuditEvidence),
             Self::SetParameter { name, .. } if is_of_login_policy(name) => Some(Feature::LoginPolicy),
             Self::SetParameters { changes, .. } if changes.iter().any(|change| is_of_login_policy(&change.name)) => {
                 Some(Feature::LoginPolicy)

@@ -167,6 +167,7 @@ impl State {
             downloads
         );
         table!(run_placements, file_expiries, expiry_sweep);
+        table!(audit_keys, audit_signatures, audit_shortenings);
         self.check_derived_digests()
     }
 

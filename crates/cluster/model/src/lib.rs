@@ -18,7 +18,7 @@
 //! | `contents`, `recount`, `data_key` | contents, their copies and their keys |
 //! | `event`, `new_event`, `payload`, `lane`, `queue`, `deduplication`, `journal` | the event queue |
 //! | `work`, `route_run`, `work_area`, `action`, `selector` | steps and their runs |
-//! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `feed`, `report` | logs and monthly figures |
+//! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `audit_evidence`, `feed`, `report` | logs and monthly figures |
 //! | `approval` | changes that wait for a second administrator |
 //! | `expectation` | expected files and their deadlines |
 //! | `ids`, `names`, `mix`, `planted` | identifiers, validated names, hash mixing, planted bugs for the simulation |
@@ -36,6 +36,7 @@ mod approval;
 mod attempt;
 mod audit;
 mod audit_chain;
+mod audit_evidence;
 mod command;
 mod contents;
 mod data_key;
@@ -124,6 +125,7 @@ pub use approval::{
 };
 pub use audit::{AuditId, AuditRecord, Origin};
 pub use audit_chain::{ChainCheck, ChainError};
+pub use audit_evidence::{AuditChange, AuditKey, AuditLowering, AuditShortening, AuditSignature, EarlyRemovals};
 pub use command::{
     AddAdministratorCertificate, AdmitMember, AppendToUpload, ChangeProperties, ChangeRun, Command, CopyEntry,
     CreateApiToken, EncodedCommand, EncodingError, EventAction, FileStored, JoinUploads, MoveEntry, NewAccount,

@@ -387,6 +387,11 @@ pub enum Rejection {
     TooManyDataKeys { limit: u64 },
     #[error("{0}")]
     Approval(crate::ApprovalRefusal),
+    #[error(
+        "the audit log's limits were lowered {limit} times, and each of these changes must stay on record for at least 400 days: \
+         keep the limit or raise it"
+    )]
+    TooManyAuditLowerings { limit: u64 },
 }
 
 fn how_to_finish(older: &[String]) -> String {

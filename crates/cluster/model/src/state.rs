@@ -92,6 +92,10 @@ pub mod parameter_names {
     /// In seconds.
     pub const QUARANTINE_RETENTION: &str = "Quarantine.retention";
     pub const MAX_AUDIT_RECORDS: &str = "Audit.maxRecords";
+    /// In seconds.
+    pub const AUDIT_RETENTION: &str = "Audit.retention";
+    /// In seconds.
+    pub const AUDIT_SIGNING_INTERVAL: &str = "Audit.signingInterval";
     /// 0 disables lockouts.
     pub const MAX_LOGIN_FAILURES: &str = "Access.maxLoginFailures";
     /// In seconds.
@@ -190,6 +194,10 @@ pub struct State {
     pub idempotency_keys: Table<(AccountName, EventKey), RememberedKey>,
     pub journal: Journal,
     pub audit: Table<AuditId, AuditRecord>,
+    /// This table and the next two have at most one row each.
+    pub(crate) audit_keys: Table<(), crate::AuditKey>,
+    pub(crate) audit_signatures: Table<(), crate::AuditSignature>,
+    pub(crate) audit_shortenings: Table<(), crate::AuditShortening>,
     /// Every value that a parameter was set to, by version. The oldest are dropped first.
     pub parameter_history: Table<u64, ParameterVersion>,
     /// Local certificates of the nodes, by node and alias.
@@ -428,6 +436,9 @@ impl State {
             self.erasure.digest(),
             self.data_keys.digest(),
             self.blobs.encrypted().digest(),
+            self.audit_keys.digest(),
+            self.audit_signatures.digest(),
+            self.audit_shortenings.digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);

@@ -121,6 +121,15 @@ impl Client {
         self.get(&format!("logs/audit/{id}")).await
     }
 
+    pub async fn audit_status(&self) -> Result<flotilla_api::AuditStatus, ClientError> {
+        self.get("logs/audit/status").await
+    }
+
+    /// Replaces the key that signs the audit log, and returns the new one.
+    pub async fn replace_audit_key(&self) -> Result<flotilla_api::AuditKeyView, ClientError> {
+        self.read(self.request(Method::POST, "logs/audit/key")).await
+    }
+
     pub async fn accounts(&self) -> Result<Vec<AccountView>, ClientError> {
         let page: Page<AccountView> = self.get("accounts").await?;
         Ok(page.items)

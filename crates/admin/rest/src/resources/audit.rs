@@ -2,7 +2,7 @@
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpResponse, web};
-use flotilla_api::{AuditExportQuery, AuditQuery, AuditView, Page, from_ms, to_ms};
+use flotilla_api::{AuditExportQuery, AuditQuery, AuditView, Page, to_ms};
 use flotilla_model::{AuditId, AuditRecord};
 
 use super::{SCANNED_ROWS_MAX, checked_limit, page_size};
@@ -35,7 +35,7 @@ pub(crate) async fn list(
     for (id, row) in rows.by_ref().take(SCANNED_ROWS_MAX) {
         page.next_cursor = Some(id.0);
         if is_wanted(row, &query) {
-            page.items.push(describe(row));
+            page.items.push(AuditView::of(&state, row));
         }
         if page.items.len() == limit {
             break;
@@ -57,7 +57,7 @@ pub async fn search(admin: &Admin, _: Read, query: AuditQuery, part: Part) -> Re
             "operation" => SortKey::Text(&row.operation),
             _ => SortKey::Number(row.id.0),
         });
-        found.map(describe)
+        found.map(|row| AuditView::of(&state, row))
     };
     web::block(found).await.map_err(|error| ApiError::internal(error.to_string()))
 }
@@ -66,9 +66,9 @@ async fn show(admin: web::Data<Admin>, _: Read, id: web::Path<u64>) -> Result<we
     let state = admin.view().state;
     let row = state.audit.get(&AuditId(*id)).ok_or_else(|| {
         ApiError::not_found(format!("there is no row {id} in the audit log"))
-            .remedy("old rows are removed when Audit.maxRecords is reached")
+            .remedy("old rows are removed after Audit.retention, or when Audit.maxRecords is reached")
     })?;
-    Ok(web::Json(describe(row)))
+    Ok(web::Json(AuditView::of(&state, row)))
 }
 
 /// The maximum number of rows per export, a few megabytes. A client that needs more continues after the last row.
@@ -87,7 +87,8 @@ async fn export(
     let written = web::block(move || {
         let mut lines = Vec::new();
         for (_, row) in state.audit.range(first..).take(limit) {
-            serde_json::to_writer(&mut lines, &describe(row)).map_err(|error| ApiError::internal(error.to_string()))?;
+            serde_json::to_writer(&mut lines, &AuditView::of(&state, row))
+                .map_err(|error| ApiError::internal(error.to_string()))?;
             lines.push(b'\n');
         }
         Ok::<_, ApiError>(lines)
@@ -105,20 +106,4 @@ fn is_wanted(row: &AuditRecord, query: &AuditQuery) -> bool {
         && query.subject.as_deref().is_none_or(|part| row.subject.contains(part))
         && query.since.is_none_or(|since| row.at_ms >= to_ms(since))
         && query.until.is_none_or(|until| row.at_ms < to_ms(until))
-}
-
-fn describe(row: &AuditRecord) -> AuditView {
-    AuditView {
-        id: row.id.0,
-        at: from_ms(row.at_ms),
-        who: row.origin.who.clone(),
-        remote: row.origin.remote.clone(),
-        operation: row.operation.clone(),
-        subject: row.subject.clone(),
-        before: row.before.clone(),
-        after: row.after.clone(),
-        credential: row.credential.clone(),
-        previous: row.previous.map(|hash| hash.to_string()),
-        hash: row.hash().to_string(),
-    }
 }

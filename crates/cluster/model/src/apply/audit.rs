@@ -102,6 +102,7 @@ impl State {
         if self.repeats_key(command) && self.formats().has(Feature::Limits) {
             return Ok(Outcome::Done);
         }
+        let lowered = self.lowered_audit_limits(command)?;
         let before = self.shown(command);
         let changed_route = self.changed_route(command);
         let outcome = match command {
@@ -115,6 +116,7 @@ impl State {
         if let Some(changed) = changed_route {
             self.keep_route_version(changed, &by.0.who);
         }
+        self.note_lowered_audit_limits(by, lowered);
         let after = self.shown(command);
         self.write_audit(by, audit_action, [before, after]);
         Ok(outcome)
@@ -195,6 +197,7 @@ impl State {
                 let AcmeSettings { directory_url, names, contacts, .. } = &row.settings;
                 format!("{} from {directory_url}, contact {}", names.join(", "), contacts.join(", "))
             }),
+            C::ChangeAuditLog { .. } => self.audit_key().map(|key| key.fingerprint().to_string()),
             C::ChangeSshHostKeys { .. } => {
                 let keys = self.ssh_host_keys.values().map(|key| format!("{} {}", key.algorithm, key.fingerprint));
                 Some(keys.collect::<Vec<_>>().join(", "))
@@ -413,6 +416,7 @@ pub(super) fn described(command: &Command) -> Option<AuditAction> {
         C::ConfirmSecondFactor { name, .. } => audit_action("second-factor.confirm", name),
         C::RemoveSecondFactor { name } => audit_action("second-factor.reset", name),
         C::RecordOperation { operation, subject, .. } => audit_action(operation, subject),
+        C::ChangeAuditLog { change, .. } => super::audit_evidence::action_for_audit_log(change),
         C::ChangeSshAccess { account, change, .. } => ssh::action_for_access(account, change),
         C::ChangeSshHostKeys { change, .. } => ssh::action_for_host_keys(change),
         C::ChangeAcmeCertificate { alias, change: AcmeChange::Configure(_), .. } => audit_action("acme.put", alias),

@@ -5,7 +5,7 @@
 use crate::audit::{AuditId, AuditRecord};
 use crate::audit_chain::Link;
 use crate::formats::Feature;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 
 /// The maximum number of rows that one command removes for each of the two removal reasons. If the limit is lowered, the log shrinks over
 /// several commands.
@@ -17,7 +17,7 @@ impl State {
     /// Appends a row, setting its number, time and predecessor.
     pub(super) fn add_audit_row(&mut self, row: AuditRecord) {
         // The newest row is always kept, because numbering continues from it.
-        let limit = self.number(parameter_names::MAX_AUDIT_RECORDS, 100_000).max(1);
+        let limit = self.audit_rows_max().max(1);
         let protects = self.formats().has(Feature::Limits);
         let run_rows = (limit / 4).clamp(1, RUN_ROWS_MAX);
         if protects && self.open_run_rows() >= if row.is_of_administrator() { 1 } else { run_rows } {
@@ -46,8 +46,10 @@ impl State {
         }
     }
 
-    fn remove_audit_row(&mut self, id: AuditId) {
-        self.audit.remove(&id);
+    pub(super) fn remove_audit_row(&mut self, id: AuditId) {
+        if let Some(row) = self.audit.remove(&id) {
+            self.count_removed_audit_row(&row);
+        }
         self.audit_index.remove(id);
     }
 

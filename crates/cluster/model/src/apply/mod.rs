@@ -16,7 +16,7 @@
 //! | `work_areas`, `file_expiries` | files that exist only in a run, and what stays afterwards |
 //! | `test_runs` | runs in a private copy of the state, for tests of routes |
 //! | `event_operations`, `current_route` | operator actions on events |
-//! | `audit`, `audit_retention`, `activity`, `tracking`, `reports` | logs and monthly figures |
+//! | `audit`, `audit_retention`, `audit_evidence`, `activity`, `tracking`, `reports` | logs and monthly figures |
 //! | `expectations` | expected files and their deadlines |
 //! | `budget`, `backlog` | account limits; work that is spread over several commands |
 //! | `clock` | expiries and timers |
@@ -31,6 +31,7 @@ mod approval_difference;
 mod approvals;
 mod attempts;
 mod audit;
+mod audit_evidence;
 mod audit_retention;
 mod backlog;
 mod batches;
@@ -123,6 +124,7 @@ impl State {
                 | C::ContentsWritten { .. }
                 | C::StageAccounts { .. }
                 | C::StageBatch { .. }
+                | C::ChangeAuditLog { .. }
                 | C::PutExpectation { .. }
                 | C::ChangeSharedRoutes { .. }
                 | C::PutPartnerGroup(_)
@@ -296,6 +298,7 @@ impl State {
             C::AdvanceDeadlines { account, key, plan, node, now_ms } => {
                 self.advance_deadlines((account.clone(), key.clone()), plan.as_ref(), *node, *now_ms)
             }
+            C::ChangeAuditLog { change, now_ms } => self.change_audit_log(change, *now_ms),
             C::RetryEvent(withdrawn)
             | C::DiscardEvent(withdrawn)
             | C::ResolveEvent(withdrawn)

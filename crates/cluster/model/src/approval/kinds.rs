@@ -189,6 +189,7 @@ impl State {
             | C::RemoveExpectation { .. }
             | C::ChangeEvents { action: EventAction::Retry { steps: Some(_) }, .. } => Some(K::Routes),
             C::ChangeSshHostKeys { .. } | C::FinishRotation { .. } | C::ChangeEncryption { .. } => Some(K::Keys),
+            C::ChangeAuditLog { .. } => Some(K::Keys),
             C::ChangeAcmeCertificate { change: AcmeChange::Renew, .. } => None,
             C::RemoveMember { .. }
             | C::MoveMember { .. }

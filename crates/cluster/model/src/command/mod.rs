@@ -643,6 +643,11 @@ pub enum Command {
     },
     /// Inside `Attributed`: sets the policy of four eyes, or decides on a request.
     ChangeApprovals(crate::ApprovalChange),
+    /// Changes the audit log's key or signature, or removes its expired rows.
+    ChangeAuditLog {
+        change: crate::AuditChange,
+        now_ms: u64,
+    },
 }
 
 /// The kinds of existing entry that a file or folder may replace.

@@ -134,6 +134,9 @@ impl Reader<'_, '_> {
             state.approvals.settings = self.table()?;
             state.approvals.requests = self.table()?;
             state.approvals.commands = self.table()?;
+            state.audit_keys = self.table()?;
+            state.audit_signatures = self.table()?;
+            state.audit_shortenings = self.table()?;
         }
         Ok(())
     }

@@ -124,6 +124,9 @@ impl Writer<'_, '_> {
             self.table(&state.approvals.settings)?;
             self.table(&state.approvals.requests)?;
             self.table(&state.approvals.commands)?;
+            self.table(&state.audit_keys)?;
+            self.table(&state.audit_signatures)?;
+            self.table(&state.audit_shortenings)?;
         }
         Ok(())
     }

@@ -197,7 +197,7 @@ fn changes_to_lanes_and_the_promotion_order_require_the_current_version() {
     state.check_invariants().unwrap();
 }
 
-fn by(who: &str, command: &Command) -> Command {
+pub(crate) fn by(who: &str, command: &Command) -> Command {
     let origin = Origin { who: who.to_owned(), remote: "192.0.2.9".to_owned() };
     Command::Attributed {
         origin,
@@ -207,14 +207,14 @@ fn by(who: &str, command: &Command) -> Command {
     }
 }
 
-fn with_limits(rows_max: u64) -> State {
+pub(crate) fn with_limits(rows_max: u64) -> State {
     let mut state = three_nodes();
     state.apply(&begin()).unwrap();
     state.apply(&set("Audit.maxRecords", rows_max)).unwrap();
     state
 }
 
-fn write_rows(state: &mut State, who: &str, count: usize) {
+pub(crate) fn write_rows(state: &mut State, who: &str, count: usize) {
     for _ in 0..count {
         state.apply(&by(who, &account("a"))).unwrap();
     }
@@ -224,7 +224,7 @@ fn rows_by(state: &State, who: &str) -> usize {
     state.audit.values().filter(|row| row.origin.who == who).count()
 }
 
-fn verified<'a>(mut rows: impl Iterator<Item = &'a AuditRecord>) -> Result<ChainCheck, ChainError> {
+pub(crate) fn verified<'a>(mut rows: impl Iterator<Item = &'a AuditRecord>) -> Result<ChainCheck, ChainError> {
     let mut check = ChainCheck::default();
     rows.try_for_each(|row| check.follow(row))?;
     check.finish().map(|()| check)

@@ -124,6 +124,7 @@ fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::automation::samples());
     samples.extend(crate::account_import::samples());
     samples.extend(crate::batches::samples());
+    samples.extend(crate::audit_evidence::samples());
     samples.extend(crate::approvals::samples());
     samples.extend(crate::sites::samples());
     samples.extend(crate::expectations::samples());

@@ -13,7 +13,7 @@
 //! | `erasure` | the erasure of deleted contents |
 //! | `reports` | monthly figures |
 //! | `account_settings`, `account_import`, `ssh`, `partner_sessions`, `activity`, `integrations`, `sites` | partners |
-//! | `login`, `login_policy`, `api_tokens`, `disabling`, `people_of_accounts`, `audit` | administrators |
+//! | `login`, `login_policy`, `api_tokens`, `disabling`, `people_of_accounts`, `audit`, `audit_evidence` | administrators |
 //! | `approvals` | four eyes |
 //! | `batches` | many changes of the configuration in one step |
 //! | `setup`, `acme` | members, parameters and certificates |
@@ -29,6 +29,7 @@ mod api_tokens;
 mod approvals;
 mod attempts;
 mod audit;
+mod audit_evidence;
 mod automation;
 mod backlog;
 mod batches;

@@ -1,0 +1,196 @@
+//! Keeps the audit log's key and signature, removes rows by age, and records every way in which the log gets shorter.
+
+use super::audit::{AuditAction, Author, audit_action};
+use crate::audit::{AuditId, AuditRecord, Origin, SYSTEM, shortened_to};
+use crate::audit_evidence::{
+    AuditChange, AuditLowering, AuditShortening, AuditSignature, DAY_MS, EarlyRemovals, RETENTION_DEFAULT_S,
+    ROWS_DEFAULT,
+};
+use crate::command::Command;
+use crate::formats::Feature;
+use crate::ids::Sha256;
+use crate::outcome::{Outcome, Rejection};
+use crate::state::State;
+use crate::state::parameter_names::{AUDIT_RETENTION, MAX_AUDIT_RECORDS};
+
+const SHORTEN_OPERATION: &str = "audit.shorten";
+/// The maximum number of rows that one command removes by age.
+const EXPIRED_MAX: usize = 1000;
+/// The maximum number of listed lowerings. A further one is refused, because dropping a recent one would hide its author.
+const LOWERINGS_MAX: usize = 20;
+/// The maximum length of a text in a lowering. Every signature repeats the list.
+const LOWERING_TEXT_MAX_BYTES: usize = 200;
+/// The minimum time between two rows about early removals. Each such row may displace another.
+const NOTE_EVERY_MS: u64 = 3_600_000;
+
+/// A parameter's name, its value before a command, and its lower value afterwards.
+pub(super) type Lowered = (&'static str, u64, u64);
+
+impl State {
+    pub(super) fn change_audit_log(&mut self, change: &AuditChange, now_ms: u64) -> Result<Outcome, Rejection> {
+        self.advance_clock(now_ms);
+        match change {
+            AuditChange::CreateKey(_) if self.audit_key().is_some() => {}
+            AuditChange::CreateKey(key) | AuditChange::ReplaceKey(key) => {
+                self.audit_keys.insert((), key.clone());
+                self.audit_signatures.remove(&());
+            }
+            AuditChange::SealKey { former, secret } => {
+                if self.audit_key().is_some_and(|key| key.private == *former) {
+                    self.audit_keys.update(&(), |key| key.private = secret.clone());
+                }
+            }
+            AuditChange::Sign { key, signature } => {
+                if self.is_next_signature(*key, signature) {
+                    self.audit_signatures.insert((), signature.clone());
+                }
+            }
+            AuditChange::Shorten => self.shorten_audit_log(),
+        }
+        Ok(Outcome::Done)
+    }
+
+    fn is_next_signature(&self, key: Sha256, new: &AuditSignature) -> bool {
+        self.audit_key().is_some_and(|current| current.fingerprint() == key)
+            && self.audit.get(&new.row).is_some_and(|row| row.hash() == new.hash)
+            && self.audit_signature().is_none_or(|old| old.row <= new.row && old.revision <= new.revision)
+    }
+
+    /// Whether the primary should propose [`AuditChange::Shorten`]. Expired rows wait for up to a day, so that they are removed together.
+    pub fn is_audit_shortening_due(&self) -> bool {
+        let is_unnoted = |record: &AuditShortening| {
+            record.early_rows() > record.noted_early_rows
+                && (record.noted_early_rows == 0 || self.header.clock_ms >= record.noted_ms + NOTE_EVERY_MS)
+        };
+        self.expired_audit_row(DAY_MS).is_some() || self.audit_shortenings.get(&()).is_some_and(is_unnoted)
+    }
+
+    /// The oldest row, if its retention ended at least `overdue_ms` ago. The newest row stays, because numbering continues from it. An
+    /// isolated copy keeps all rows, because an old backup is often restored to read them.
+    fn expired_audit_row(&self, overdue_ms: u64) -> Option<AuditId> {
+        let (id, row) = self.audit.first().filter(|_| self.audit.len() > 1 && !self.is_isolated())?;
+        let kept_ms = self.audit_retention_s().saturating_mul(1000).saturating_add(overdue_ms);
+        (row.at_ms.saturating_add(kept_ms) <= self.header.clock_ms).then_some(*id)
+    }
+
+    fn shorten_audit_log(&mut self) {
+        if !self.is_audit_shortening_due() {
+            return;
+        }
+        for _ in 0..EXPIRED_MAX {
+            let Some(id) = self.expired_audit_row(0) else { break };
+            self.remove_audit_row(id);
+        }
+        // The last command of a series writes the row.
+        if self.expired_audit_row(DAY_MS).is_some() {
+            return;
+        }
+        let record = self.audit_shortening();
+        let first = self.audit.first().map_or(0, |(id, _)| id.0);
+        let after = format!("{} rows removed so far, {} before their time", record.removed_rows, record.early_rows());
+        if let Some(action) = audit_action(SHORTEN_OPERATION, format!("row {first}")) {
+            let origin = Origin { who: SYSTEM.0.to_owned(), remote: String::new() };
+            self.write_audit((&origin, SYSTEM.1), action, [None, Some(after)]);
+        }
+        // Rows that the new row has displaced count as noted. Otherwise a full log would replace its rows with notes.
+        let clock_ms = self.header.clock_ms;
+        self.change_shortening(|record| (record.noted_early_rows, record.noted_ms) = (record.early_rows(), clock_ms));
+    }
+
+    fn change_shortening(&mut self, change: impl FnOnce(&mut AuditShortening)) {
+        if self.audit_shortenings.is_empty() {
+            self.audit_shortenings.insert((), AuditShortening::default());
+        }
+        self.audit_shortenings.update(&(), change);
+    }
+
+    /// Counts a row that has left the log, for whatever reason.
+    pub(super) fn count_removed_audit_row(&mut self, row: &AuditRecord) {
+        if !self.formats().has(Feature::AuditEvidence) {
+            return;
+        }
+        let (retention_s, removed_ms) = (self.audit_retention_s(), self.header.clock_ms);
+        let is_about_the_log = row.link().is_some() || (row.is_of_system() && row.operation == SHORTEN_OPERATION);
+        self.change_shortening(|record| {
+            record.removed_rows += 1;
+            let since = record.lowerings.iter().filter(|it| it.parameter == AUDIT_RETENTION && it.at_ms >= row.at_ms);
+            let promised_s = since.map(|lowering| lowering.from).fold(retention_s, u64::max);
+            let due_ms = row.at_ms.saturating_add(promised_s.saturating_mul(1000));
+            if due_ms <= removed_ms || is_about_the_log {
+                return;
+            }
+            let none = EarlyRemovals { rows: 0, administrator_rows: 0, last_row: row.id, removed_ms, due_ms };
+            let early = record.early.unwrap_or(none);
+            record.early = Some(EarlyRemovals {
+                rows: early.rows + 1,
+                administrator_rows: early.administrator_rows + u64::from(row.is_of_administrator()),
+                last_row: early.last_row.max(row.id),
+                removed_ms,
+                due_ms: early.due_ms.max(due_ms),
+            });
+        });
+    }
+
+    /// The log's limits that a user's command would lower. Refuses the command if the record has no room for them.
+    pub(super) fn lowered_audit_limits(&self, command: &Command) -> Result<Vec<Lowered>, Rejection> {
+        let changes: Vec<_> = match command {
+            Command::SetParameter { name, node, value, .. } => vec![(name, node, value)],
+            Command::SetParameters { changes, .. } => {
+                changes.iter().map(|it| (&it.name, &it.node, &it.value)).collect()
+            }
+            _ => Vec::new(),
+        };
+        if changes.is_empty() || !self.formats().has(Feature::AuditEvidence) {
+            return Ok(Vec::new());
+        }
+        let lowered = |(parameter, default): (&'static str, u64)| {
+            let (_, _, value) = changes.iter().rfind(|(name, node, _)| *name == parameter && node.is_none())?;
+            let to = value.as_deref().and_then(|text| text.parse().ok()).unwrap_or(default);
+            let from = self.number(parameter, default);
+            (to < from).then_some((parameter, from, to))
+        };
+        let limits = [(AUDIT_RETENTION, RETENTION_DEFAULT_S), (MAX_AUDIT_RECORDS, ROWS_DEFAULT)];
+        let lowered: Vec<Lowered> = limits.into_iter().filter_map(lowered).collect();
+        let recent = self.audit_shortening().lowerings.iter().filter(|it| !self.may_forget_lowering(it)).count();
+        if !lowered.is_empty() && recent + lowered.len() > LOWERINGS_MAX {
+            return Err(Rejection::TooManyAuditLowerings { limit: LOWERINGS_MAX as u64 });
+        }
+        Ok(lowered)
+    }
+
+    /// Independent of the current retention, so that lowering it frees no room.
+    fn may_forget_lowering(&self, lowering: &AuditLowering) -> bool {
+        let former_s = if lowering.parameter == AUDIT_RETENTION { lowering.from } else { 0 };
+        lowering.at_ms.saturating_add(former_s.max(RETENTION_DEFAULT_S).saturating_mul(1000)) <= self.header.clock_ms
+    }
+
+    pub(super) fn note_lowered_audit_limits(&mut self, (origin, credential): Author<'_>, lowered: Vec<Lowered>) {
+        let short = |text: &str| shortened_to(text.to_owned(), LOWERING_TEXT_MAX_BYTES);
+        for (parameter, from, to) in lowered {
+            let mut record = self.audit_shortening();
+            if record.lowerings.len() >= LOWERINGS_MAX
+                && let Some(old) = record.lowerings.iter().position(|it| self.may_forget_lowering(it))
+            {
+                record.lowerings.remove(old);
+            }
+            record.lowerings.push(AuditLowering {
+                parameter: parameter.to_owned(),
+                from,
+                to,
+                origin: Origin { who: short(&origin.who), remote: short(&origin.remote) },
+                credential: short(credential),
+                at_ms: self.header.clock_ms,
+            });
+            record.lowerings_count += 1;
+            self.audit_shortenings.insert((), record);
+        }
+    }
+}
+
+/// `None` for the changes that only nodes propose.
+pub(super) fn action_for_audit_log(change: &AuditChange) -> Option<AuditAction> {
+    match change {
+        AuditChange::ReplaceKey(key) => audit_action("audit.replace-key", key.fingerprint()),
+        _ => None,
+    }
+}
