@@ -44,6 +44,7 @@ use crate::commands::quarantine::QuarantineCommand;
 use crate::commands::queue::arguments::QueueCommand;
 use crate::commands::recover::RecoverArguments;
 use crate::commands::report::MonthlyReportArguments;
+use crate::commands::root_key::RootKeyCommand;
 use crate::commands::route::arguments::RouteCommand;
 use crate::commands::schedule::ScheduleCommand;
 use crate::commands::servers::ServersCommand;
@@ -199,6 +200,9 @@ pub(crate) enum Command {
     /// The cluster secret.
     #[command(subcommand)]
     Taeh(TaehCommand),
+    /// The key that protects the cluster secret on this host.
+    #[command(subcommand)]
+    RootKey(RootKeyCommand),
     /// The nodes' CAs, and the CAs that the cluster trusts.
     #[command(subcommand)]
     Ca(AuthorityCommand),
@@ -242,6 +246,7 @@ impl Command {
                 | Self::Restore(_)
                 | Self::Recover(_)
                 | Self::Run(_)
+                | Self::RootKey(_)
                 | Self::Profile(_)
                 | Self::Completions(_)
                 | Self::Man(_)

@@ -10,7 +10,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use flotilla_client::{Client, Endpoints, LocalToken, Login, MemberLogin};
 use flotilla_config::NodeConfig;
-use flotilla_node::OtherMembers;
+use flotilla_node::{OtherMembers, open_configured_store};
 use flotilla_pki::{Store, TrustStore, own_node_client_config, shown_client_config, trusting_client_config};
 use rustls::ClientConfig;
 use zeroize::Zeroizing;
@@ -173,13 +173,25 @@ fn by_node_file(file: &Path, meant: NodeSelection) -> Result<Access> {
     // Trust the node by its key, and any proxy in front of it by the CAs that the node trusts.
     let store = Store::open(config.node.data_dir.join("pki"))?;
     let tls = own_node_client_config(&store, &store.load_trust()?)?;
-    let mut endpoints = Endpoints::new([&config.admin.url]).for_user(Some(system_user()));
-    if let Some((host, address)) = own_address(&config.admin.url, config.admin.listen) {
+    let own = own_address(&config.admin.url, config.admin.listen);
+    // A node with a root key accepts its token only from its own host, so the request must not pass through a proxy or NAT.
+    let url = match (&own, &config.node.root_key) {
+        (None, Some(_)) => {
+            format!("https://{}", SocketAddr::new(local_ip(config.admin.listen), config.admin.listen.port()))
+        }
+        _ => config.admin.url.clone(),
+    };
+    let mut endpoints = Endpoints::new([&url]).for_user(Some(system_user()));
+    if let Some((host, address)) = own {
         endpoints = endpoints.with_address(&host, address);
     }
     let others = OtherMembers::of_folder(&config.node.data_dir).filter(|_| meant == NodeSelection::Cluster);
-    let login = match others.and_then(|others| Some((MemberLogin::load(&store, others.own).ok()?, others))) {
-        Some((elsewhere, others)) => {
+    let login = match others {
+        Some(others) => {
+            let file = file.to_owned();
+            let open = move || open_configured_store(&file, &config.node).map_err(|error| error.to_string());
+            let report = |reason: &str| remark(&format!("the other nodes cannot be asked: {reason}"));
+            let elsewhere = MemberLogin::deferred(others.own, open, report);
             for (host, address) in &others.hosts {
                 endpoints = endpoints.with_address(host, *address);
             }
@@ -203,8 +215,11 @@ fn own_address(url: &str, listen: SocketAddr) -> Option<(String, IpAddr)> {
     let url = reqwest::Url::parse(url).ok()?;
     // A different port belongs to a proxy in front of the node.
     let host = url.domain().filter(|_| url.port_or_known_default() == Some(listen.port()))?;
-    let address = if listen.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { listen.ip() };
-    Some((host.to_owned(), address))
+    Some((host.to_owned(), local_ip(listen)))
+}
+
+fn local_ip(listen: SocketAddr) -> IpAddr {
+    if listen.ip().is_unspecified() { Ipv4Addr::LOCALHOST.into() } else { listen.ip() }
 }
 
 fn by_urls(arguments: &ConnectionArguments) -> Result<Access> {

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | `node_config`, `node_keys`, `layers`, `node_file` | the node file: typed values, keys, defaults and environment, rendering |
 //! | `telemetry_settings`, `host` | validation of the node file's values |
+//! | `root_key` | the source of a node's root key |
 //! | `servers` | the `servers` file |
 //! | `parameters` | the catalogue of the cluster's parameters |
 //! | `directory`, `edge`, `services` | settings of integrations |
@@ -26,6 +27,7 @@ mod node_keys;
 pub mod parameters;
 mod problem;
 mod quantity;
+mod root_key;
 pub mod servers;
 mod services;
 mod size;
@@ -47,6 +49,7 @@ pub use node_config::{
 pub use node_file::NodeFile;
 pub use problem::{ConfigError, Mismatch, Problem};
 pub use quantity::{Size, TimeSpan};
+pub use root_key::{RootKeySource, VaultTransit, replace_root_key};
 pub use services::{
     CalendarSettings, MailSettings, PgpKeySettings, ScannerSettings, SiteSettings, StoreSettings, TrackingSettings,
 };

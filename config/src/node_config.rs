@@ -12,6 +12,7 @@ use crate::host::{HostPort, bracketed, check_host, check_https_url};
 use crate::layers::{self, Layers};
 use crate::node_keys::{self, *};
 use crate::problem::{ConfigError, Mismatch, Problem};
+use crate::root_key::RootKeySource;
 use crate::telemetry_settings::{
     LogFormat, parse_format, parse_level, parse_otlp_endpoint, parse_ratio, parse_service_name,
 };
@@ -42,6 +43,8 @@ pub struct NodeSection {
     pub commands_dir: Option<PathBuf>,
     /// The folder that contains all `file://` sites.
     pub sites_dir: Option<PathBuf>,
+    /// `None` if the cluster secret lies unprotected in the data folder.
+    pub root_key: Option<RootKeySource>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -199,6 +202,7 @@ impl ValueParser {
         let data_dir = self.read(NODE_DATA_DIR, parse_path);
         let commands_dir = self.read(NODE_COMMANDS_DIR, parse_path);
         let sites_dir = self.read(NODE_SITES_DIR, parse_path);
+        let root_key = self.root_key(folder);
         let cluster_listen = self.read(CLUSTER_LISTEN, parse_socket);
         let admin_listen = self.read(ADMIN_LISTEN, parse_socket);
         let gateway_listen = self.read(GATEWAY_LISTEN, parse_socket);
@@ -236,6 +240,7 @@ impl ValueParser {
                 data_dir: folder.join(data_dir?),
                 commands_dir: commands_dir.map(|path| folder.join(path)),
                 sites_dir: sites_dir.map(|path| folder.join(path)),
+                root_key,
             },
             cluster: ClusterSection { listen: cluster_listen?, advertise: advertise? },
             admin: AdminSection { listen: admin_listen?, url: admin_url? },
@@ -256,6 +261,13 @@ impl ValueParser {
                 cluster_connections_max: cluster_connections_max?,
                 password_checks_max: password_checks_max?,
             },
+        })
+    }
+
+    fn root_key(&mut self, folder: &Path) -> Option<RootKeySource> {
+        RootKeySource::parse(&self.0.texts, folder).unwrap_or_else(|error| {
+            self.0.problems.extend(error.problems);
+            None
         })
     }
 

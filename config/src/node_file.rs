@@ -49,6 +49,11 @@ impl NodeFile {
         self.with(crate::node_keys::FTPS_LISTEN, &address.to_string())
     }
 
+    pub fn root_key(self, source: Option<&crate::RootKeySource>) -> Self {
+        let values = source.map(crate::RootKeySource::values).unwrap_or_default();
+        values.iter().fold(self, |file, (key, value)| file.with(key, value))
+    }
+
     fn with(mut self, key: &'static str, value: &str) -> Self {
         self.values.retain(|(known, _)| *known != key);
         self.values.push((key, value.to_owned()));

@@ -37,6 +37,15 @@ pub(crate) const NODE_NAME: &str = "node.name";
 pub(crate) const NODE_DATA_DIR: &str = "node.data_dir";
 pub(crate) const NODE_COMMANDS_DIR: &str = "node.commands_dir";
 pub(crate) const NODE_SITES_DIR: &str = "node.sites_dir";
+pub(crate) const ROOT_KEY_FILE: &str = "node.root_key_file";
+pub(crate) const ROOT_KEY_CREDENTIAL: &str = "node.root_key_credential";
+pub(crate) const ROOT_KEY_COMMAND: &str = "node.root_key_command";
+pub(crate) const ROOT_KEY_VAULT: &str = "node.root_key_vault";
+pub(crate) const ROOT_KEY_VAULT_KEY: &str = "node.root_key_vault_key";
+pub(crate) const ROOT_KEY_VAULT_TOKEN_FILE: &str = "node.root_key_vault_token_file";
+pub(crate) const ROOT_KEY_VAULT_CA_FILE: &str = "node.root_key_vault_ca_file";
+pub(crate) const ROOT_KEY_VAULT_MOUNT: &str = "node.root_key_vault_mount";
+pub(crate) const ROOT_KEY_VAULT_NAMESPACE: &str = "node.root_key_vault_namespace";
 pub(crate) const CLUSTER_LISTEN: &str = "cluster.listen";
 pub(crate) const CLUSTER_ADVERTISE: &str = "cluster.advertise";
 pub(crate) const ADMIN_LISTEN: &str = "admin.listen";
@@ -91,6 +100,55 @@ pub(crate) const KEYS: &[NodeFileKey] = &[
         "/mnt/exchange",
         "The folder that contains all file:// sites. Every node must see the same files there.",
     ),
+    text(
+        ROOT_KEY_FILE,
+        WhenUnset::Unset("the cluster secret lies unprotected in the data folder"),
+        "/etc/flotilla/keys/root.key",
+        "The file with the root key, which protects the cluster secret. Set one of the four sources, or use 'flotilla root-key set'.",
+    ),
+    text(
+        ROOT_KEY_CREDENTIAL,
+        WhenUnset::Unset("not set"),
+        "root-key",
+        "The name of the systemd credential with the root key.",
+    ),
+    text(
+        ROOT_KEY_COMMAND,
+        WhenUnset::Unset("not set"),
+        "/usr/local/bin/fetch-root-key node-1",
+        "A program that prints the root key, and its arguments. No shell runs it.",
+    ),
+    text(
+        ROOT_KEY_VAULT,
+        WhenUnset::Unset("not set"),
+        "https://vault.example.org:8200",
+        "The Vault server whose transit engine holds the root key.",
+    ),
+    text(
+        ROOT_KEY_VAULT_KEY,
+        WhenUnset::Unset("not set; required with node.root_key_vault"),
+        "flotilla-node-1",
+        "The name of the key in the transit engine.",
+    ),
+    text(
+        ROOT_KEY_VAULT_TOKEN_FILE,
+        WhenUnset::Unset("not set; required with node.root_key_vault"),
+        "/etc/flotilla/keys/vault.token",
+        "The file with the token for Vault.",
+    ),
+    text(
+        ROOT_KEY_VAULT_CA_FILE,
+        WhenUnset::Unset("the operating system's CAs are trusted"),
+        "/etc/flotilla/vault-ca.pem",
+        "The file with the CA of Vault's certificate.",
+    ),
+    text(
+        ROOT_KEY_VAULT_MOUNT,
+        WhenUnset::Unset("transit"),
+        "transit",
+        "The path at which the transit engine is mounted.",
+    ),
+    text(ROOT_KEY_VAULT_NAMESPACE, WhenUnset::Unset("the root namespace"), "payments", "The namespace in Vault."),
     text(
         CLUSTER_LISTEN,
         WhenUnset::Default("0.0.0.0:44431"),

@@ -9,6 +9,7 @@
 //! | `transfers`, `activity`, `audit`, `audit_chain`, `tracking`, `log` | logs |
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `session`, `profile` | administrators |
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
+//! | `root_key` | the key that protects a node's cluster secret |
 //! | `status`, `doctor`, `metrics`, `statistics`, `report`, `history` | monitoring |
 //! | `configuration`, `configuration_values` | `export` and `apply`, and the values that `apply` reads |
 //! | `manual` | `completions` and `man` |
@@ -53,6 +54,7 @@ pub(crate) mod queue;
 pub(crate) mod recover;
 pub(crate) mod report;
 mod restore;
+pub(crate) mod root_key;
 pub(crate) mod route;
 pub(crate) mod schedule;
 mod second_factor;
@@ -148,6 +150,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Sync(command) => sync::run(command, format).await,
         Command::Doctor(arguments) => doctor::run(&arguments, format).await,
         Command::Taeh(command) => taeh::run(command, format).await,
+        Command::RootKey(command) => root_key::run(command, format),
         Command::Profile(command) => profile::run(command, format).await,
         Command::Completions(arguments) => manual::completions(&arguments, format),
         Command::Man(arguments) => manual::man(&arguments, format),

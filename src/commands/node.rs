@@ -13,6 +13,7 @@ use flotilla_node::setup::{self, InitOptions, JoinOptions, NodeLocation, Permiss
 use flotilla_supervised_tasks::Loops;
 use serde::Serialize;
 
+use super::root_key::{self, RootKeyArguments};
 use crate::exit::{CHECK_FAILED, FATAL, REMOVED, USAGE, coded, in_full};
 use crate::node_files::{node_file, require_readable};
 use crate::output::{Format, answer, list, print, remark};
@@ -46,6 +47,11 @@ pub(crate) struct LocationArguments {
     /// Port for partners (FTPS), such as 8021. [default: no FTPS]
     #[arg(long)]
     pub(crate) ftps_port: Option<u16>,
+    #[command(flatten)]
+    pub(crate) root_key: Box<RootKeyArguments>,
+    /// Keep the cluster secret in clear text. Without this, a node in /var/lib/flotilla gets a key file if /etc/flotilla/keys exists.
+    #[arg(long)]
+    pub(crate) no_root_key: bool,
 }
 
 #[derive(Debug, Args)]
@@ -94,8 +100,8 @@ pub(crate) struct RunArguments {
 
 const BREATHE_EVERY: Duration = Duration::from_secs(5);
 
-pub(super) fn place(arguments: &LocationArguments) -> NodeLocation {
-    NodeLocation {
+pub(super) fn place(arguments: &LocationArguments) -> Result<NodeLocation> {
+    Ok(NodeLocation {
         dir: arguments.dir.clone(),
         name: arguments.name.clone(),
         bind: arguments.bind,
@@ -104,7 +110,8 @@ pub(super) fn place(arguments: &LocationArguments) -> NodeLocation {
         transfer_port: arguments.transfer_port,
         sftp_port: arguments.sftp_port,
         ftps_port: arguments.ftps_port,
-    }
+        root_key: arguments.root_key.of_new_node(&arguments.dir, arguments.no_root_key)?,
+    })
 }
 
 #[derive(Serialize)]
@@ -126,12 +133,13 @@ struct SetupSummary {
 /// `flotilla init`
 pub(super) async fn init(arguments: &InitArguments, format: Format) -> Result<()> {
     let options = InitOptions {
-        place: place(&arguments.place),
+        place: place(&arguments.place)?,
         cluster_name: arguments.cluster_name.clone(),
         administrator: arguments.admin.clone(),
         encrypts: !arguments.no_encryption,
     };
     let report = setup::init(&options).await?;
+    root_key::tell(&options.place);
     let made = SetupSummary {
         node: report.node.0,
         cluster_id: report.cluster_id,
@@ -175,8 +183,9 @@ pub(super) async fn join(arguments: &JoinArguments, format: Format) -> Result<()
         Some("-") => Permission::Token(read_line("the token")?),
         Some(token) => Permission::Token(token.to_owned()),
     };
-    let options = JoinOptions { place: place(&arguments.place), primary: arguments.primary.clone(), permission, role };
+    let options = JoinOptions { place: place(&arguments.place)?, primary: arguments.primary.clone(), permission, role };
     let report = setup::join(&options).await?;
+    root_key::tell(&options.place);
     let made = SetupSummary {
         node: report.node.0,
         cluster_id: report.cluster_id,

@@ -16,7 +16,7 @@ use crate::progress::metered;
 
 pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<()> {
     let options = RestoreOptions {
-        place: place(&arguments.place),
+        place: place(&arguments.place)?,
         runs_pending_steps: arguments.run_pending_steps,
         is_stopped: arguments.stopped,
         counter_gap: arguments.counter_gap,
@@ -24,8 +24,9 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
     let password = password(arguments.archive_password_file.as_deref())?;
     let (source, meter) = (source(&arguments.archive)?, Arc::new(Meter::default()));
     let total_bytes = AtomicU64::new(source.length.unwrap_or_default());
-    let work = tokio::spawn(restore(options, source, password, Arc::clone(&meter)));
+    let work = tokio::spawn(restore(options.clone(), source, password, Arc::clone(&meter)));
     let report = metered("restored", &meter, &total_bytes, work).await?.map_err(|error| coded(CHECK_FAILED, error))?;
+    super::root_key::tell(&options.place);
     answer(format, &report, |report| {
         let (node, cluster) = (report.made.node, &report.made.cluster_id);
         let (archive, next) = (told(&report.archive), next_steps(&report.made));

@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
 use flotilla_api::{SecretExport, SecretView};
 use flotilla_client::Client;
-use flotilla_node::setup::{export_secret, folder_secret, import_secret};
+use flotilla_node::setup::{folder_secret, import_secret};
 
 use super::call;
 use crate::cli::{ConnectionArguments, exit_codes};
@@ -122,9 +122,8 @@ async fn show(store: &SecretStoreArguments, format: Format) -> Result<()> {
 async fn export(store: &SecretStoreArguments, out: Option<&Path>, format: Format) -> Result<()> {
     let export = match &store.dir {
         Some(dir) => {
-            let wrong = |error| coded(CHECK_FAILED, error);
-            let fingerprint = folder_secret(dir).map_err(wrong)?.fingerprint();
-            SecretExport { fingerprint, secret: export_secret(dir).map_err(wrong)?.to_string() }
+            let secret = folder_secret(dir).map_err(|error| coded(CHECK_FAILED, error))?;
+            SecretExport { fingerprint: secret.fingerprint(), secret: secret.to_text().to_string() }
         }
         None => call(connect(&store.connection)?.export_secret().await)?,
     };

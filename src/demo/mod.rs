@@ -78,6 +78,7 @@ async fn build(
     base_port: u16,
     progress: &Progress,
 ) -> Result<(LocalCluster, Report)> {
+    Layout::use_root_keys(&arguments.dir)?;
     let mut cluster =
         LocalCluster::start(binary, &arguments.dir, nodes, base_port, &[], |step| progress.say(&step_text(&step)))
             .await?;

@@ -1,7 +1,8 @@
 //! The folders and ports of a local cluster, and the settings needed to restart it.
 
-use std::fs;
+use std::fs::{self, Permissions};
 use std::net::{Ipv4Addr, TcpListener};
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
@@ -20,6 +21,7 @@ pub struct Layout {
 
 impl Layout {
     const FILE: &str = "cluster.json";
+    const ROOT_KEYS: &str = "root-keys";
 
     /// Loads the saved layout, or returns `None` in a new folder.
     pub fn load(dir: &Path) -> Result<Option<Self>> {
@@ -55,6 +57,20 @@ impl Layout {
 
     pub fn node_dir(dir: &Path, number: u16) -> PathBuf {
         dir.join(format!("node{number}"))
+    }
+
+    /// Gives a root key to each node that is created in `dir` from now on.
+    pub fn use_root_keys(dir: &Path) -> Result<()> {
+        let folder = dir.join(Self::ROOT_KEYS);
+        let created =
+            fs::create_dir_all(&folder).and_then(|()| fs::set_permissions(&folder, Permissions::from_mode(0o700)));
+        created.with_context(|| format!("cannot create {}", folder.display()))
+    }
+
+    /// The key file of the node in `node_dir`, if its cluster uses root keys.
+    pub fn root_key_file(node_dir: &Path) -> Option<PathBuf> {
+        let folder = Some(node_dir.with_file_name(Self::ROOT_KEYS)).filter(|folder| folder.is_dir())?;
+        Some(folder.join(node_dir.file_name()?).with_extension("key"))
     }
 
     pub fn ports(&self, number: u16) -> NodePorts {

@@ -23,6 +23,9 @@ pub(crate) fn location_arguments(network: &NodeNetwork, dir: &Path, layout: &Lay
     arguments.push(ports.cluster.to_string());
     arguments.extend(["--admin-port".to_owned(), ports.admin.to_string()]);
     arguments.extend(["--transfer-port".to_owned(), ports.transfer.to_string()]);
+    if let Some(file) = Layout::root_key_file(dir) {
+        arguments.extend(["--root-key-file".to_owned(), file.display().to_string()]);
+    }
     arguments
 }
 

@@ -8,6 +8,7 @@ use flotilla_files::OpenError;
 use flotilla_pki::{SecretFileError, StoreError};
 
 use crate::data_dir::DataDirError;
+use crate::root_key::RootKeyError;
 
 /// Some of the node's files are damaged or missing.
 #[derive(Debug, thiserror::Error)]
@@ -23,11 +24,19 @@ fn is_cause(cause: &(dyn std::error::Error + 'static)) -> bool {
     if let Some(error) = cause.downcast_ref::<StartError>() {
         return error.is_damage();
     }
-    if let Some(error) = cause.downcast_ref::<StoreError>() {
+    let store_error = match cause.downcast_ref::<RootKeyError>() {
+        Some(RootKeyError::Store(error)) => Some(error),
+        Some(error) => return error.is_permanent(),
+        None => cause.downcast_ref::<StoreError>(),
+    };
+    if let Some(error) = store_error {
         return match error {
             StoreError::Secret(SecretFileError::Read { source, .. }) => source.kind() == io::ErrorKind::NotFound,
             StoreError::Secret(error) => !matches!(error, SecretFileError::Permissions { .. }),
-            StoreError::Certificate { .. } | StoreError::Key { .. } | StoreError::Authority { .. } => true,
+            StoreError::Certificate { .. }
+            | StoreError::Key { .. }
+            | StoreError::Authority { .. }
+            | StoreError::LocalKey { .. } => true,
             _ => false,
         };
     }

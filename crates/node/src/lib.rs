@@ -5,6 +5,7 @@
 //! | `setup`, `bootstrap` | `init`, `join`, `restore` and `recover` |
 //! | `run`, `assembly`, `shutdown`, `signals`, `service_manager` | a node's lifecycle |
 //! | `data_dir`, `addresses`, `damage` | its data folder |
+//! | `root_key` | the key that protects its cluster secret |
 //! | `wiring`, `credentials`, `tls_ports` | ports between crates, and the certificates that they use |
 //! | `partner_ports` | HTTPS, SFTP and FTPS |
 //! | `automation` | schedules, the tracking feed and object stores |
@@ -33,6 +34,7 @@ mod partner_ports;
 mod removal;
 mod replication;
 mod rescue;
+mod root_key;
 mod run;
 mod service_manager;
 pub mod setup;
@@ -51,6 +53,9 @@ pub use flotilla_telemetry::ProcessLog;
 
 pub use addresses::OtherMembers;
 pub use data_dir::{DataDir, DataDirError, Identity, Seed};
+pub use root_key::{
+    RootKeyChange, RootKeyError, RootKeyReport, change_root_key, open_configured_store, root_key_facts, show_root_key,
+};
 pub use run::{RunEnd, run};
 pub use signals::is_hang_up_ignored;
 

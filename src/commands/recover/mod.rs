@@ -17,7 +17,7 @@ use serde::Serialize;
 use super::node::{LocationArguments, place};
 use super::restore::next_steps;
 use crate::descriptors;
-use crate::exit::{CHECK_FAILED, coded};
+use crate::exit::{CHECK_FAILED, USAGE, coded};
 use crate::output::{Format, answer, print, printable};
 use crate::progress::metered;
 use crate::standard_input::confirm;
@@ -75,7 +75,13 @@ pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<
         return trial_replay::perform(arguments).await;
     }
     descriptors::raise_limit();
-    let recovery = Recovery::begin(options(arguments)).await.map_err(refused)?;
+    let options = options(arguments)?;
+    let recovery = Recovery::begin(options.clone()).await.map_err(refused)?;
+    if recovery.drops_root_key() && !arguments.dry_run && !arguments.place.no_root_key {
+        let text =
+            "the survivor has a root key: name one for the new node, such as --root-key-file, or add --no-root-key";
+        return Err(coded(USAGE, text));
+    }
     trial_replay::watch(arguments).await?;
     let meter = Arc::new(Meter::default());
     let work = tokio::spawn(recovery.examine(Arc::clone(&meter)));
@@ -98,6 +104,7 @@ pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<
     let announced = plan.findings.missing.len();
     let work = tokio::spawn(plan.carry_out(Arc::clone(&meter)));
     let (made, findings) = metered("copied", &meter, &total_bytes, work).await?.map_err(refused)?;
+    super::root_key::tell(&options.new_node.place);
     answer(format, &Recovered { made: Some(&made), findings: &findings }, |_| {
         let outcome = report::outcome(&findings, announced, &arguments.place.dir);
         format!(
@@ -109,17 +116,17 @@ pub(super) async fn run(arguments: &RecoverArguments, format: Format) -> Result<
     })
 }
 
-fn options(arguments: &RecoverArguments) -> RecoverOptions {
-    RecoverOptions {
+fn options(arguments: &RecoverArguments) -> Result<RecoverOptions> {
+    Ok(RecoverOptions {
         survivor: arguments.survivor.clone(),
         files_from: arguments.files_from.clone(),
         stop_before: arguments.stop_before,
         reads_object_stores: !arguments.without_object_store,
         new_node: RestoreOptions {
-            place: place(&arguments.place),
+            place: place(&arguments.place)?,
             runs_pending_steps: arguments.run_pending_steps,
             is_stopped: arguments.stopped,
             counter_gap: arguments.counter_gap,
         },
-    }
+    })
 }

@@ -4,6 +4,7 @@
 
 use std::fs::File;
 use std::io::{self, Read};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
@@ -33,7 +34,11 @@ pub enum LocalTokenError {
 }
 
 #[derive(Clone)]
-pub struct LocalToken(Zeroizing<String>);
+pub struct LocalToken {
+    text: Zeroizing<String>,
+    /// The address of the admin port, if only its own host may present the token.
+    host: Option<IpAddr>,
+}
 
 impl LocalToken {
     pub const FILE_NAME: &str = "admin.token";
@@ -58,7 +63,7 @@ impl LocalToken {
         if !(LENGTH_MIN..=LENGTH_MAX).contains(&token.len()) || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
             return Err(LocalTokenError::Damaged { path });
         }
-        Ok(Self(token))
+        Ok(Self { text: token, host: None })
     }
 
     /// Reads the token of a data folder, creating it if necessary.
@@ -73,7 +78,7 @@ impl LocalToken {
 
     fn create(data_dir: &Path) -> Result<Self, LocalTokenError> {
         let bytes = Zeroizing::new(random_bytes::<LENGTH_RANDOM>()?);
-        let token = Self(Zeroizing::new(URL_SAFE_NO_PAD.encode(bytes.as_ref())));
+        let token = Self { text: Zeroizing::new(URL_SAFE_NO_PAD.encode(bytes.as_ref())), host: None };
         let path = Self::path(data_dir);
         let failed = |source| LocalTokenError::File { path: path.clone(), source };
         let text = Zeroizing::new(format!("{}\n", token.expose()));
@@ -83,11 +88,26 @@ impl LocalToken {
 
     /// The text that follows `Authorization: Bearer`.
     pub fn expose(&self) -> &str {
-        &self.0
+        &self.text
+    }
+
+    /// With the address that the admin port listens on, accepts the token only from that host. A node with a root key does this, because
+    /// a copy of its folder contains the token.
+    #[must_use]
+    pub fn restricted_to(self, host: Option<IpAddr>) -> Self {
+        Self { host, ..self }
+    }
+
+    /// Whether a client with this IP address may present the token.
+    pub fn is_accepted_from(&self, remote: &str) -> bool {
+        self.host.is_none_or(|host| {
+            let own = [host.to_canonical(), Ipv4Addr::LOCALHOST.into(), Ipv6Addr::LOCALHOST.into()];
+            remote.parse::<IpAddr>().is_ok_and(|remote| own.contains(&remote))
+        })
     }
 
     pub fn matches(&self, presented: &str) -> bool {
-        self.0.as_bytes().ct_eq(presented.as_bytes()).into()
+        self.text.as_bytes().ct_eq(presented.as_bytes()).into()
     }
 }
 

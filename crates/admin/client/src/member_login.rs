@@ -7,6 +7,8 @@
 //! The text is `flotilla-member1_` followed by base64 (URL alphabet, no padding) of the node id (8 bytes), the time (8 bytes, milliseconds
 //! since 1970), a MAC under the cluster secret (32 bytes) and the CA's signature.
 
+use std::sync::{Arc, LazyLock};
+
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use flotilla_model::{NodeId, State};
@@ -33,23 +35,45 @@ pub enum MemberLoginError {
 #[derive(Clone)]
 pub struct MemberLogin {
     node: NodeId,
+    signer: Arc<LazyLock<Option<Signer>, LoadSigner>>,
+}
+
+type LoadSigner = Box<dyn FnOnce() -> Option<Signer> + Send>;
+
+struct Signer {
     authority: Authority,
     key: Key,
 }
 
-impl MemberLogin {
-    /// Loads the credentials of `node`, the member whose keys are in `store`.
-    pub fn load(store: &Store, node: NodeId) -> Result<Self, MemberLoginError> {
+impl Signer {
+    fn load(store: &Store) -> Result<Self, MemberLoginError> {
         let authority = store.load_authority()?.ok_or(MemberLoginError::NoAuthority)?;
-        let key = store.load_secrets()?.current().derive(Purpose::MemberLogin);
-        Ok(Self { node, authority, key })
+        Ok(Self { authority, key: store.load_secrets()?.current().derive(Purpose::MemberLogin) })
+    }
+}
+
+impl MemberLogin {
+    /// The credentials of the member `node`. They are loaded only when another member is asked, because `open` may have to fetch the root
+    /// key. If that fails, `report` gets the reason, and no other member is asked.
+    pub fn deferred(
+        node: NodeId,
+        open: impl FnOnce() -> Result<Store, String> + Send + 'static,
+        report: fn(&str),
+    ) -> Self {
+        let load = move || open().and_then(|store| Signer::load(&store).map_err(|error| error.to_string()));
+        Self::with(node, Box::new(move || load().map_err(|reason| report(&reason)).ok()))
+    }
+
+    fn with(node: NodeId, load: LoadSigner) -> Self {
+        Self { node, signer: Arc::new(LazyLock::new(load)) }
     }
 
     /// The text that follows `Authorization: Bearer`, for a request sent now.
     pub(crate) fn to_text(&self, now_ms: u64) -> Option<Zeroizing<String>> {
         let statement = [self.node.0.to_be_bytes(), now_ms.to_be_bytes()].concat();
-        let signature = self.authority.sign_statement(&statement).ok()?;
-        let bytes = [&statement, &self.key.mac(&[&statement])[..], &signature].concat();
+        let signer = LazyLock::force(&self.signer).as_ref()?;
+        let signature = signer.authority.sign_statement(&statement).ok()?;
+        let bytes = [&statement, &signer.key.mac(&[&statement])[..], &signature].concat();
         Some(Zeroizing::new(format!("{PREFIX}{}", URL_SAFE_NO_PAD.encode(bytes))))
     }
 }
@@ -122,7 +146,8 @@ mod tests {
         let node = node.unwrap();
         let login = |authority: &Authority, secret: &ClusterSecret, node| {
             let key = secret.derive(Purpose::MemberLogin);
-            MemberLogin { node, authority: authority.clone(), key }.to_text(NOW_MS).unwrap()
+            let signer = Signer { authority: authority.clone(), key };
+            MemberLogin::with(node, Box::new(move || Some(signer))).to_text(NOW_MS).unwrap()
         };
         let secrets = SecretSet::new(secret.clone());
         let let_in = |text: &str, now_ms| member_of(text, &state, &secrets, now_ms);

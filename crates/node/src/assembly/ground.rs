@@ -17,6 +17,7 @@ use super::Removed;
 use crate::credentials::own_credentials;
 use crate::damage::Damaged;
 use crate::data_dir::{DataDir, Identity};
+use crate::root_key::open_at_start;
 use crate::setup::random_number;
 use crate::setup::restore::check_finished;
 use crate::tls_ports::PortCredentials;
@@ -54,7 +55,7 @@ impl Ground {
         }
         let cluster_id = identity.cluster_number();
         let cluster_id = cluster_id.ok_or_else(|| Damaged("identity.json contains no cluster id".to_owned()))?;
-        let pki = Store::open(dir.pki())?;
+        let pki = open_at_start(&dir, config.node.root_key.as_ref())?;
         let secrets = SecretHandle::new(pki.load_secrets()?);
         let ports = PortCredentials::new(&pki, own_credentials(&pki)?);
         let session = SessionId(random_number().context("the system's random number generator failed")? as u64);

@@ -63,6 +63,7 @@ async fn node(loops: &Loops, dir: &std::path::Path) -> Node {
         transfer_port,
         sftp_port: None,
         ftps_port: None,
+        root_key: None,
     };
     let options =
         InitOptions { place, cluster_name: "test".to_owned(), administrator: "admin".to_owned(), encrypts: true };

@@ -25,6 +25,7 @@ pub(crate) struct Keys {
     pub(crate) store: Store,
     pub(crate) name: String,
     pub(crate) admin_url: String,
+    pub(crate) root_key: flotilla_api::nodes::RootKeyFacts,
     pub(crate) ports: PortCredentials,
     /// Notifies the certificates actor.
     pub(crate) store_changed: watch::Sender<()>,

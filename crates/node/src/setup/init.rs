@@ -6,13 +6,14 @@ use flotilla_credentials::{CredentialError, Limits, Passwords, random_bytes, ran
 use flotilla_model::{
     AccountName, AdministratorRole, AdmitMember, Authority, MemberRole, NameError, NodeId, Release, parameter_names,
 };
-use flotilla_pki::{ClusterSecret, SecretError, Store, StoreError};
+use flotilla_pki::{ClusterSecret, SecretError, StoreError};
 
 use super::NodeLocation;
 use super::preflight::{self, Obstacles};
 use super::trust::{CLUSTER_ALIAS, TrustError, load_or_make_authority, store_trust};
 use crate::bootstrap::FirstCommand;
 use crate::data_dir::{DataDir, DataDirError, Identity};
+use crate::root_key::{Protection, RootKeyError};
 
 /// The settings with which `init` creates a cluster and its first node.
 #[derive(Clone, Debug)]
@@ -54,6 +55,8 @@ pub enum InitError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
+    RootKey(#[from] RootKeyError),
+    #[error(transparent)]
     Trust(#[from] TrustError),
     #[error(transparent)]
     Password(#[from] CredentialError),
@@ -74,7 +77,7 @@ pub async fn init(options: &InitOptions) -> Result<InitReport, InitError> {
     let administrator = AccountName::parse(&options.administrator)?;
     let place = &preflight::look_at_place(&options.place).await?;
     let dir = DataDir::create(&place.dir)?;
-    let store = Store::open(dir.pki())?;
+    let store = Protection::of_new_node(&dir, place.root_key.as_ref())?.apply()?;
     let secret = match store.find_secrets()? {
         Some(secrets) => secrets.current().clone(),
         None => {

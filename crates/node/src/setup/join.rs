@@ -5,12 +5,13 @@ use flotilla_api::JoinRequest;
 use flotilla_api::join_token::{JoinToken, OpenError, TokenError, TokenSecret, open_secret};
 use flotilla_client::{Client, ClientError, LocalToken, LocalTokenError, Login};
 use flotilla_model::{MemberRole, NodeId};
-use flotilla_pki::{Store, StoreError, pinned_client_config, trusting_client_config};
+use flotilla_pki::{StoreError, pinned_client_config, trusting_client_config};
 
 use super::NodeLocation;
 use super::preflight::{self, Obstacles};
 use super::trust::{TrustError, load_or_make_authority, store_trust};
 use crate::data_dir::{DataDir, DataDirError, Identity, Seed};
+use crate::root_key::{Protection, RootKeyError, open_unfinished};
 
 /// The settings with which `join` adds a node to an existing cluster.
 #[derive(Clone, Debug)]
@@ -57,6 +58,8 @@ pub enum JoinError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
+    RootKey(#[from] RootKeyError),
+    #[error(transparent)]
     Trust(#[from] TrustError),
     #[error(
         "{0}: a manual join requires the cluster secret and the other nodes' CAs: run 'flotilla taeh import --dir …' and \
@@ -87,8 +90,8 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
     };
     let place = &preflight::look(place, &options.primary, &tls).await?;
     let dir = DataDir::create(&place.dir)?;
-    let store = Store::open(dir.pki())?;
-    let authority = load_or_make_authority(&store, place)?;
+    let protection = Protection::of_new_node(&dir, place.root_key.as_ref())?;
+    let authority = load_or_make_authority(&protection.store, place)?;
 
     let client = Client::new(&options.primary, tls, Login::None)?;
     let request = JoinRequest {
@@ -104,6 +107,8 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
     let answer = client.join(&request).await?;
     let secret = open_secret(&permit, &answer.sealed_secret)?;
     let node = answer.node;
+    // Until now, a refused join has left a folder that the manual steps can correct without the root key.
+    let store = protection.apply()?;
     store_trust(&store, &secret, &authority, place, node.0, &answer.certificate_alias, &answer.authorities_pem)?;
     LocalToken::load_or_create(dir.root())?;
     let others = answer.members.iter().filter(|member| member.node != node);
@@ -130,7 +135,7 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
 
 /// The permit, TLS configuration and secret fingerprint for a host whose secret and CAs were imported manually.
 fn by_hand(place: &NodeLocation) -> Result<(TokenSecret, rustls::ClientConfig, Option<String>), JoinError> {
-    let store = Store::open(DataDir::new(&place.dir).pki())?;
+    let store = open_unfinished(&DataDir::new(&place.dir), place.root_key.as_ref())?;
     let secrets = store.load_secrets().map_err(|error| JoinError::Unprepared(error.to_string()))?;
     let trust = store.load_trust()?;
     let own = store.load_authority()?.map(|authority| authority.fingerprint());

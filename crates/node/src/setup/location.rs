@@ -3,7 +3,7 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::PathBuf;
 
-use flotilla_config::{HostPort, Mismatch, NodeFile, check_host};
+use flotilla_config::{HostPort, Mismatch, NodeFile, RootKeySource, check_host};
 
 /// The folder, name and ports of a new node.
 #[derive(Clone, Debug)]
@@ -19,6 +19,8 @@ pub struct NodeLocation {
     /// If unset, the node listens on the default port if that is free.
     pub sftp_port: Option<u16>,
     pub ftps_port: Option<u16>,
+    /// Paths in the source are absolute.
+    pub root_key: Option<RootKeySource>,
 }
 
 impl NodeLocation {
@@ -61,6 +63,7 @@ impl NodeLocation {
     pub fn node_file(&self) -> String {
         let file = NodeFile::new(&self.name)
             .data_dir(".")
+            .root_key(self.root_key.as_ref())
             .cluster_listen(self.listen(self.cluster_port))
             .cluster_advertise(&self.host_port(self.cluster_port))
             .admin_listen(self.listen(self.admin_port))
@@ -120,6 +123,7 @@ mod tests {
                 transfer_port,
                 sftp_port: None,
                 ftps_port: None,
+                root_key: None,
             };
             let addresses: Vec<IpAddr> = addresses.iter().map(|text| text.parse().unwrap()).collect();
             place.listen_where_found(&addresses);

@@ -29,5 +29,5 @@ pub use recover::{
 pub use restore::{
     ContinuedCounter, FirstNode, FollowUp, RestoreError, RestoreOptions, RestoreReport, Room, Verified, restore, verify,
 };
-pub use secret::{FolderSecretError, export_secret, folder_secret, import_secret};
+pub use secret::{FolderSecretError, folder_secret, import_secret};
 pub(crate) use trust::CLUSTER_ALIAS;

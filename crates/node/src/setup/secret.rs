@@ -4,9 +4,9 @@
 use std::path::Path;
 
 use flotilla_pki::{ClusterSecret, SecretFileError, Store, StoreError};
-use zeroize::Zeroizing;
 
 use crate::data_dir::{DataDir, DataDirError};
+use crate::root_key::{RootKeyError, open_folder};
 
 /// Why a folder's secret could not be read or changed.
 #[derive(Debug, thiserror::Error)]
@@ -15,6 +15,8 @@ pub enum FolderSecretError {
     DataDir(#[from] DataDirError),
     #[error(transparent)]
     Store(#[from] StoreError),
+    #[error(transparent)]
+    RootKey(#[from] RootKeyError),
     #[error("the secret cannot be imported: {0}")]
     Text(SecretFileError),
     #[error("{folder:?} has no secret that could be replaced: check --dir, or omit --replace")]
@@ -27,13 +29,7 @@ pub enum FolderSecretError {
 
 /// The secret of a node's folder.
 pub fn folder_secret(folder: &Path) -> Result<ClusterSecret, FolderSecretError> {
-    let store = Store::open(DataDir::new(folder).pki())?;
-    Ok(store.load_secrets()?.current().clone())
-}
-
-/// The contents of the secret's file.
-pub fn export_secret(folder: &Path) -> Result<Zeroizing<String>, FolderSecretError> {
-    Ok(folder_secret(folder)?.to_text())
+    Ok(open_folder(&DataDir::new(folder))?.load_secrets()?.current().clone())
 }
 
 /// Stores a secret in the folder and returns its fingerprint. A replaced secret is kept, so that values sealed with it can still be opened.
@@ -45,7 +41,8 @@ pub fn import_secret(folder: &Path, text: &str, replace: bool) -> Result<String,
     }
     let dir = DataDir::open_or_create(folder)?;
     let _lock = dir.lock()?;
-    let store = Store::open(dir.pki())?;
+    Store::open(dir.pki())?;
+    let store = open_folder(&dir)?;
     match store.find_secrets()? {
         Some(set) if set.current() == &new => {}
         Some(set) if !replace => {
@@ -83,7 +80,7 @@ mod tests {
         let refused = import_secret(&path, &second.to_text(), false).unwrap_err().to_string();
         assert!(refused.contains(&first.fingerprint()) && refused.contains(&second.fingerprint()), "{refused}");
         import_secret(&path, &second.to_text(), true).unwrap();
-        assert_eq!(*export_secret(&path).unwrap(), *second.to_text());
+        assert_eq!(folder_secret(&path).unwrap(), second);
         assert!(matches!(import_secret(&path, "rubbish", true), Err(FolderSecretError::Text(_))));
         assert_eq!(folder_secret(&path).unwrap(), second);
     }

@@ -28,11 +28,13 @@ pub enum Purpose {
     JoinByHand,
     /// Logins to one member with the credentials in another member's folder.
     MemberLogin,
+    /// The only use of a root key and of a local key: wrapping the next key down.
+    Wrapping,
 }
 
 impl Purpose {
     #[cfg(test)]
-    pub(crate) const ALL: [Purpose; 8] = [
+    pub(crate) const ALL: [Purpose; 9] = [
         Self::MeshProof,
         Self::Cookies,
         Self::SealedValues,
@@ -41,6 +43,7 @@ impl Purpose {
         Self::Fingerprint,
         Self::JoinByHand,
         Self::MemberLogin,
+        Self::Wrapping,
     ];
 
     fn label(self) -> &'static [u8] {
@@ -53,6 +56,7 @@ impl Purpose {
             Self::Fingerprint => b"flotilla v1 fingerprint",
             Self::JoinByHand => b"flotilla v1 join by hand",
             Self::MemberLogin => b"flotilla v1 member login",
+            Self::Wrapping => b"flotilla v1 wrapping",
         }
     }
 }

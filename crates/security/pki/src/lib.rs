@@ -14,6 +14,7 @@
 //! | `credentials`, `handle`, `tls`, `optional_client_auth`, `acme` | the active credentials, and their rustls configurations |
 //! | `trust`, `peer`, `handshake`, `pin`, `outbound_trust` | which peers a connection trusts |
 //! | `secret`, `secret_file`, `key`, `rotation`, `next_secret` | the cluster secret, and keys derived from it |
+//! | `root_key` | the keys that protect the cluster secret on disk |
 //! | `store`, `atomic`, `file_permissions` | the folder on disk |
 //! | `fuzzing` | entry points for the fuzz targets |
 
@@ -44,6 +45,7 @@ mod pin;
 mod pkcs12;
 mod request;
 mod revocation;
+mod root_key;
 mod rotation;
 mod secret;
 mod secret_file;
@@ -75,6 +77,7 @@ pub use peer::{PeerCertificateError, PeerSide};
 pub use pkcs12::{Pkcs12Error, Pkcs12Profile};
 pub use request::{CertificateRequest, IssueParameters};
 pub use revocation::{RevokedSerials, SerialNumber};
+pub use root_key::{LocalKeys, RootKey, WrappedKeys};
 pub use secret::{ClusterSecret, SECRETS_MAX, SecretError, SecretHandle, SecretSet};
 pub use secret_file::SecretFileError;
 pub use signature::is_signed_by;
@@ -82,6 +85,6 @@ pub use store::{Replace, Store, StoreError, StoredAuthority};
 pub use suitability::{HttpsChain, UnusableCertificate};
 pub use tls::{
     ShownError, crypto_provider, https_client_config, https_server_config, mesh_client_config, mesh_server_config,
-    own_node_client_config, pinned_client_config, shown_client_config, trusting_client_config,
+    own_node_client_config, pinned_client_config, shown_client_config, system_client_config, trusting_client_config,
 };
 pub use trust::TrustStore;

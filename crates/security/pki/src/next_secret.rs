@@ -18,7 +18,7 @@ impl Store {
     pub fn keep_next_secret(&self, next: &ClusterSecret) -> Result<(), StoreError> {
         let _turn = self.turn();
         self.next_secret_paths()?.iter().rev().skip(KEPT_MAX - 1).try_for_each(|path| remove_if_present(path))?;
-        Ok(next.save(&self.folder().join(format!("{PREFIX}{}", next.fingerprint())))?)
+        Ok(self.save_secret(next, &self.folder().join(format!("{PREFIX}{}", next.fingerprint())))?)
     }
 
     /// The kept secret with this fingerprint, if any.
@@ -27,7 +27,7 @@ impl Store {
         let name = format!("{PREFIX}{fingerprint}");
         let is_named = |path: &PathBuf| path.file_name().is_some_and(|own| *own == *name);
         let Some(path) = self.next_secret_paths()?.into_iter().find(is_named) else { return Ok(None) };
-        Ok(Some(ClusterSecret::load(&path)?))
+        self.secret_if_present(&path)
     }
 
     pub(crate) fn forget_next_secrets(&self) -> Result<(), StoreError> {
@@ -35,7 +35,7 @@ impl Store {
     }
 
     /// Oldest first.
-    fn next_secret_paths(&self) -> Result<Vec<PathBuf>, StoreError> {
+    pub(crate) fn next_secret_paths(&self) -> Result<Vec<PathBuf>, StoreError> {
         let read = |source| StoreError::Read { path: self.folder().to_owned(), source };
         let mut found = Vec::new();
         for entry in fs::read_dir(self.folder()).map_err(read)? {

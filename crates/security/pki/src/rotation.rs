@@ -44,7 +44,7 @@ impl Store {
         let _turn = self.turn();
         let set = self.load_secrets()?;
         if let Some(previous) = set.previous() {
-            previous.save(&self.retired_secret_path())?;
+            self.save_secret(previous, &self.retired_secret_path())?;
             remove_if_present(&self.previous_secret_path())?;
         }
         self.load_secrets()

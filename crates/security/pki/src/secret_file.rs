@@ -4,9 +4,10 @@
 //! flotilla-cluster-secret v1
 //! 3q2+7wAAAA…
 //! ```
+//! Version 1 holds the secret itself. Version 2 holds it sealed under the node's local key, and never leaves the node's folder.
 
 use std::fs;
-use std::io;
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
 use base64::Engine;
@@ -15,9 +16,11 @@ use zeroize::Zeroizing;
 
 use crate::atomic::{self, Visibility};
 use crate::file_permissions::exposed_mode;
+use crate::root_key::LocalKeys;
 use crate::secret::{ClusterSecret, SecretError};
 
 const HEADER: &str = "flotilla-cluster-secret v1";
+const HEADER_WRAPPED: &str = "flotilla-cluster-secret v2";
 const HEADER_ANY_VERSION: &str = "flotilla-cluster-secret ";
 /// Room for the longest secret in base64, its header and line breaks.
 const FILE_MAX_BYTES: u64 = 16 * 1024;
@@ -36,12 +39,23 @@ pub enum SecretFileError {
         mode: u32,
     },
     /// The file was written by a newer version.
-    #[error("cluster secret {path:?} has the unknown format {found:?}; this version reads {HEADER:?}")]
+    #[error("cluster secret {path:?} has the unknown format {found:?}; this version reads v1 and v2")]
     Version {
         path: PathBuf,
         /// The file's first line.
         found: String,
     },
+    /// The file is wrapped, and no root key is at hand.
+    #[error(
+        "cluster secret {path:?} is wrapped under a root key: name its source in the node file, such as node.root_key_file; to pass \
+         the secret to another node, use 'flotilla taeh export'"
+    )]
+    Wrapped { path: PathBuf },
+    /// The local key does not open the file.
+    #[error(
+        "cluster secret {path:?} is damaged, or was copied from another node; restore it from a copy of the folder, or let the node join again"
+    )]
+    Unopened { path: PathBuf },
     /// The header line is missing, or the rest is not base64.
     #[error(
         "{path:?} is not a cluster secret file, which begins with the line {HEADER:?}; export it again from a member"
@@ -62,9 +76,16 @@ fn remedy_for(error: &io::Error) -> &'static str {
     }
 }
 
+/// Whether the file exists and needs the root key.
+pub(crate) fn is_wrapped(path: &Path) -> bool {
+    let mut header = [0; HEADER_WRAPPED.len()];
+    fs::File::open(path).and_then(|mut file| file.read_exact(&mut header)).is_ok()
+        && header == HEADER_WRAPPED.as_bytes()
+}
+
 impl ClusterSecret {
     /// Reads a secret file, and rejects it if other users can read it.
-    pub fn load(path: &Path) -> Result<Self, SecretFileError> {
+    pub(crate) fn load(path: &Path, keys: Option<&LocalKeys>) -> Result<Self, SecretFileError> {
         let read = |source| SecretFileError::Read { path: path.to_owned(), source };
         let metadata = fs::metadata(path).map_err(read)?;
         if let Some(mode) = exposed_mode(path, &metadata).map_err(read)? {
@@ -74,16 +95,16 @@ impl ClusterSecret {
             return Err(SecretFileError::Format { path: path.to_owned() });
         }
         let bytes = Zeroizing::new(fs::read(path).map_err(read)?);
-        Self::parse(&bytes, path)
+        Self::parse(&bytes, path, keys)
     }
 
     /// Parses the contents of a secret file, tolerating the changes that mail programs and editors make. `path` is only used in errors.
-    fn parse(file: &[u8], path: &Path) -> Result<Self, SecretFileError> {
+    fn parse(file: &[u8], path: &Path, keys: Option<&LocalKeys>) -> Result<Self, SecretFileError> {
         let format = || SecretFileError::Format { path: path.to_owned() };
         let text = Zeroizing::new(flotilla_config::text::decode(file).map_err(|_| format())?);
         let (header, body) = text.split_once('\n').ok_or_else(format)?;
         let header = header.trim_end();
-        if header != HEADER {
+        if header != HEADER && header != HEADER_WRAPPED {
             if header.starts_with(HEADER_ANY_VERSION) {
                 let found = header.chars().take(64).collect();
                 return Err(SecretFileError::Version { path: path.to_owned(), found });
@@ -92,13 +113,17 @@ impl ClusterSecret {
         }
         let digits: Zeroizing<Vec<u8>> =
             Zeroizing::new(body.bytes().filter(|byte| !byte.is_ascii_whitespace()).collect());
-        let bytes = Zeroizing::new(STANDARD.decode(digits.as_slice()).map_err(|_| format())?);
+        let mut bytes = Zeroizing::new(STANDARD.decode(digits.as_slice()).map_err(|_| format())?);
+        if header == HEADER_WRAPPED {
+            let keys = keys.ok_or_else(|| SecretFileError::Wrapped { path: path.to_owned() })?;
+            bytes = keys.open_secret(&bytes).ok_or_else(|| SecretFileError::Unopened { path: path.to_owned() })?;
+        }
         Self::from_bytes(bytes).map_err(|source| SecretFileError::Secret { path: path.to_owned(), source })
     }
 
     /// Parses the output of [`ClusterSecret::to_text`], as transferred by `join`.
     pub fn from_text(text: &str) -> Result<Self, SecretFileError> {
-        Self::parse(text.as_bytes(), Path::new("(text)"))
+        Self::parse(text.as_bytes(), Path::new("(text)"), None)
     }
 
     /// The contents of the secret file. Send them only over an authenticated channel.
@@ -107,10 +132,17 @@ impl ClusterSecret {
         Zeroizing::new(format!("{HEADER}\n{}\n", digits.as_str()))
     }
 
-    /// Atomically writes the secret file, readable only by its owner.
-    pub fn save(&self, path: &Path) -> Result<(), SecretFileError> {
-        atomic::write(path, self.to_text().as_bytes(), Visibility::Owner)
-            .map_err(|source| SecretFileError::Write { path: path.to_owned(), source })
+    /// Atomically writes the secret file, readable only by its owner, and wrapped if there are `keys`.
+    pub(crate) fn save(&self, path: &Path, keys: Option<&LocalKeys>) -> Result<(), SecretFileError> {
+        let failed = |source| SecretFileError::Write { path: path.to_owned(), source };
+        let text = match keys {
+            Some(keys) => {
+                let sealed = keys.seal_secret(self.bytes()).map_err(|error| failed(io::Error::other(error)))?;
+                Zeroizing::new(format!("{HEADER_WRAPPED}\n{}\n", STANDARD.encode(sealed)))
+            }
+            None => self.to_text(),
+        };
+        atomic::write(path, text.as_bytes(), Visibility::Owner).map_err(failed)
     }
 }
 
@@ -125,12 +157,12 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("taeh");
         let secret = ClusterSecret::generate().unwrap();
-        secret.save(&path).unwrap();
+        secret.save(&path, None).unwrap();
         assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
-        assert_eq!(ClusterSecret::load(&path).unwrap(), secret);
+        assert_eq!(ClusterSecret::load(&path, None).unwrap(), secret);
         let other = ClusterSecret::generate().unwrap();
-        other.save(&path).unwrap();
-        assert_eq!(ClusterSecret::load(&path).unwrap(), other);
+        other.save(&path, None).unwrap();
+        assert_eq!(ClusterSecret::load(&path, None).unwrap(), other);
         assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1, "no temporary file is left");
     }
 
@@ -154,14 +186,14 @@ mod tests {
     fn each_file_defect_has_its_own_error() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("taeh");
-        assert!(ClusterSecret::load(&path).unwrap_err().to_string().ends_with("or let the node join again"));
+        assert!(ClusterSecret::load(&path, None).unwrap_err().to_string().ends_with("or let the node join again"));
         let denied = SecretFileError::Read { path: path.clone(), source: io::ErrorKind::PermissionDenied.into() };
         assert!(denied.to_string().contains("chown"), "{denied}");
-        ClusterSecret::generate().unwrap().save(&path).unwrap();
+        ClusterSecret::generate().unwrap().save(&path, None).unwrap();
         fs::set_permissions(&path, fs::Permissions::from_mode(0o640)).unwrap();
-        assert!(matches!(ClusterSecret::load(&path), Err(SecretFileError::Permissions { mode: 0o640, .. })));
+        assert!(matches!(ClusterSecret::load(&path, None), Err(SecretFileError::Permissions { mode: 0o640, .. })));
         assert!(matches!(
-            ClusterSecret::from_text("flotilla-cluster-secret v2\nAAAA\n"),
+            ClusterSecret::from_text("flotilla-cluster-secret v3\nAAAA\n"),
             Err(SecretFileError::Version { .. })
         ));
         for bad in ["", "hello\nAAAA", "flotilla-cluster-secret v1\n***\n"] {

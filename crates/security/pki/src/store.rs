@@ -3,6 +3,8 @@
 //! ```text
 //! taeh, taeh.previous        cluster secret, and the previous one while both are accepted
 //! taeh.retired               the previous secret once it is no longer accepted; only opens sealed values
+//! taeh.next-<fingerprint>    the secret of a rotation that this node has not adopted yet
+//! local-key                  the key that wraps these files, itself wrapped under the root key
 //! ca.pem, ca.key             internal CA
 //! local/<alias>.pem, .key    local certificates
 //! trust/<fingerprint>.pem    exchanged CA certificates
@@ -19,6 +21,7 @@ mod locals;
 mod pair;
 mod requests;
 mod revocations;
+mod wrapping;
 
 use std::fs;
 use std::io;
@@ -35,6 +38,7 @@ use crate::certificate::{CertificateError, parse_chain_pem};
 use crate::fingerprint::Fingerprint;
 use crate::key::{Key, Purpose};
 use crate::key_file::{KeyFileError, PrivateKey};
+use crate::root_key::LocalKeys;
 use crate::secret::{ClusterSecret, SecretSet};
 use crate::secret_file::SecretFileError;
 use crate::suitability::UnusableCertificate;
@@ -51,6 +55,8 @@ const FILE_MAX_BYTES: u64 = 1024 * 1024;
 pub struct Store {
     folder: PathBuf,
     turn: Arc<ReentrantMutex<()>>,
+    /// `None` if the node has no root key, or if the root key was not fetched.
+    local_keys: Option<Arc<LocalKeys>>,
 }
 
 /// An error of the PKI store, with the affected file or entry.
@@ -65,6 +71,11 @@ pub enum StoreError {
     /// The secret file is unusable.
     #[error(transparent)]
     Secret(#[from] SecretFileError),
+    /// The wrapped local key is unusable.
+    #[error(
+        "{path:?} is missing, damaged or from a later release; restore it from a copy of the folder, or let the node join again"
+    )]
+    LocalKey { path: PathBuf },
     /// A certificate file is unusable.
     #[error("{path:?}: {source}")]
     Certificate { path: PathBuf, source: CertificateError },
@@ -121,12 +132,12 @@ impl Store {
         for path in [folder.clone(), folder.join("local"), folder.join("trust"), folder.join("requests")] {
             atomic::create_folder(&path).map_err(|source| StoreError::Write { path, source })?;
         }
-        Ok(Self { folder, turn: Arc::default() })
+        Ok(Self { folder, turn: Arc::default(), local_keys: None })
     }
 
     /// Refers to a folder without creating anything in it, for read-only use.
     pub fn existing(folder: impl Into<PathBuf>) -> Self {
-        Self { folder: folder.into(), turn: Arc::default() }
+        Self { folder: folder.into(), turn: Arc::default(), local_keys: None }
     }
 
     /// Locks the store so that several files can be read or written as a unit. To check and then change something, hold the lock across
@@ -157,9 +168,9 @@ impl Store {
         let _turn = self.turn();
         // Write the previous secret first, so that both are still available after a crash in between.
         if let Some(previous) = previous {
-            previous.save(&self.previous_secret_path())?;
+            self.save_secret(previous, &self.previous_secret_path())?;
         }
-        current.save(&self.secret_path())?;
+        self.save_secret(current, &self.secret_path())?;
         if previous.is_none() {
             remove_if_present(&self.previous_secret_path())?;
         }
@@ -169,11 +180,11 @@ impl Store {
     /// Reads the active secrets.
     pub fn load_secrets(&self) -> Result<SecretSet, StoreError> {
         let _turn = self.turn();
-        let mut set = SecretSet::new(ClusterSecret::load(&self.secret_path())?);
-        if let Some(previous) = secret_if_present(&self.previous_secret_path())? {
+        let mut set = SecretSet::new(ClusterSecret::load(&self.secret_path(), self.local_keys.as_deref())?);
+        if let Some(previous) = self.secret_if_present(&self.previous_secret_path())? {
             set = set.accepting(previous);
         }
-        if let Some(retired) = secret_if_present(&self.retired_secret_path())? {
+        if let Some(retired) = self.secret_if_present(&self.retired_secret_path())? {
             set = set.opening(retired);
         }
         Ok(set)
@@ -188,6 +199,14 @@ impl Store {
                 Ok(None)
             }
             found => found.map(Some),
+        }
+    }
+
+    pub(crate) fn secret_if_present(&self, path: &Path) -> Result<Option<ClusterSecret>, StoreError> {
+        match ClusterSecret::load(path, self.local_keys.as_deref()) {
+            Ok(secret) => Ok(Some(secret)),
+            Err(SecretFileError::Read { source, .. }) if source.kind() == io::ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(error.into()),
         }
     }
 
@@ -265,14 +284,6 @@ fn read_limited(path: &Path) -> Result<Option<zeroize::Zeroizing<String>>, Store
         Ok(_) => {}
     }
     fs::read_to_string(path).map(|text| Some(zeroize::Zeroizing::new(text))).map_err(read)
-}
-
-fn secret_if_present(path: &Path) -> Result<Option<ClusterSecret>, StoreError> {
-    match ClusterSecret::load(path) {
-        Ok(secret) => Ok(Some(secret)),
-        Err(SecretFileError::Read { source, .. }) if source.kind() == io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(error.into()),
-    }
 }
 
 pub(crate) fn remove_if_present(path: &Path) -> Result<(), StoreError> {

@@ -108,6 +108,14 @@ pub fn trusting_client_config(trust: &TrustStore) -> Result<ClientConfig, rustls
     Ok(builder.with_root_certificates(trust.roots()).with_no_client_auth())
 }
 
+/// Like [`trusting_client_config`], with the operating system's CAs.
+pub fn system_client_config() -> Result<ClientConfig, rustls::Error> {
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+    let builder = ClientConfig::builder_with_provider(crypto_provider()).with_safe_default_protocol_versions()?;
+    Ok(builder.with_root_certificates(roots).with_no_client_auth())
+}
+
 /// Like [`trusting_client_config`], but presents this certificate on request.
 pub fn shown_client_config(trust: &TrustStore, chain_pem: &[u8], key_pem: &[u8]) -> Result<ClientConfig, ShownError> {
     let key = PrivateKeyDer::from_pem_slice(key_pem).map_err(|_| ShownError::Key)?;

@@ -40,6 +40,23 @@ pub struct Examination {
     /// Holds an error message if the check did not finish.
     #[serde(default)]
     pub contents: Option<Result<ContentFacts, String>>,
+    /// Older versions do not report this.
+    #[serde(default)]
+    pub root_key: Option<RootKeyFacts>,
+}
+
+/// How a node's cluster secret was protected when the node started.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RootKeyFacts {
+    /// The node has no root key.
+    Unset,
+    /// This file in the data folder holds the root key, or gives access to it.
+    InDataFolder {
+        file: String,
+    },
+    Outside {
+        source: String,
+    },
 }
 
 /// Files whose contents are missing. Each group is described by a count and the first few names.

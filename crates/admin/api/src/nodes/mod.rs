@@ -13,7 +13,8 @@ use async_trait::async_trait;
 use flotilla_model::NodeId;
 
 pub use examination::{
-    CertificateFacts, ContentFacts, DiskFacts, Examination, MemberCertificate, PortFacts, TargetFacts, TargetKind,
+    CertificateFacts, ContentFacts, DiskFacts, Examination, MemberCertificate, PortFacts, RootKeyFacts, TargetFacts,
+    TargetKind,
 };
 pub use log_lines::{LogLines, LogRequest, NodeLogLine};
 pub use pki::{PkiAnswer, PkiRequest};

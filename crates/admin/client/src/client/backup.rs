@@ -69,7 +69,9 @@ impl Client {
         let mut failed = Vec::new();
         for index in self.nodes.in_turn() {
             let Some(mut request) = self.nodes.addressed(&request, index) else { break };
-            self.log_in_elsewhere(&mut request, index);
+            if !self.log_in_elsewhere(&mut request, index) {
+                continue;
+            }
             match self.begin(request, index).await {
                 Ok(response) => {
                     self.nodes.answered(index);

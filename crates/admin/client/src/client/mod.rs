@@ -186,7 +186,9 @@ impl Client {
         for index in self.nodes.in_turn() {
             // A request can be cloned unless its body is a stream, and no request here has a streaming body.
             let Some(mut request) = self.nodes.addressed(&request, index) else { break };
-            self.log_in_elsewhere(&mut request, index);
+            if !self.log_in_elsewhere(&mut request, index) {
+                continue;
+            }
             match self.ask(request, index).await {
                 Ok(answer) if Some(answer.status) == passed_on && !self.is_own(index) => {
                     failed.extend(success(answer).err())
@@ -208,16 +210,17 @@ impl Client {
     }
 
     /// Switches credentials when the request goes to another node. A folder's token is valid only for the folder's own node, which is first
-    /// in the list.
-    fn log_in_elsewhere(&self, request: &mut Request, index: usize) {
-        let Login::Folder { elsewhere, .. } = &self.login else { return };
+    /// in the list. Returns `false` if there are no credentials for this node.
+    fn log_in_elsewhere(&self, request: &mut Request, index: usize) -> bool {
+        let Login::Folder { elsewhere, .. } = &self.login else { return true };
         if index == 0 {
-            return;
+            return true;
         }
         let text = elsewhere.to_text(flotilla_clock::machine_ms());
-        if let Some(value) = text.and_then(|text| HeaderValue::try_from(format!("Bearer {}", *text)).ok()) {
-            request.headers_mut().insert(AUTHORIZATION, value);
-        }
+        let value = text.and_then(|text| HeaderValue::try_from(format!("Bearer {}", *text)).ok());
+        let Some(value) = value else { return false };
+        request.headers_mut().insert(AUTHORIZATION, value);
+        true
     }
 
     async fn ask(&self, request: Request, index: usize) -> Result<Answer, ClientError> {

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `node_health`, `targets` | findings about one node: clock, disk, certificates, names and ports |
 //! | `storage` | findings about one node: memory, snapshots, files without contents |
+//! | `root_key` | whether a node's root key lies outside its data folder |
 //! | `agreement`, `state_digests`, `chains` | comparisons between nodes |
 //! | `public_certificates` | orders from public CAs |
 //! | `copies` | the isolation of a restored copy, and Edges that two clusters connect to |
@@ -20,6 +21,7 @@ mod deadlines;
 mod logins;
 mod node_health;
 mod public_certificates;
+mod root_key;
 mod rules;
 mod schedules;
 mod sites;
@@ -59,6 +61,7 @@ pub(crate) fn diagnose(nodes: &[NodeExamination]) -> Vec<Finding> {
             Ok(found) => {
                 node_health::judge(one, found, &mut findings);
                 storage::judge(one.node, found, &mut findings);
+                findings.extend(found.root_key.as_ref().map(|facts| root_key::judge(one.node, facts)));
                 targets::judge(one.node, &found.targets, &mut findings);
             }
             Err(reason) => findings.push(failed(

@@ -6,7 +6,8 @@ use flotilla_model::NodeId;
 
 use super::{NodeExamination, diagnose};
 use flotilla_api::nodes::{
-    CertificateFacts, ContentFacts, DiskFacts, Examination, MemberCertificate, PortFacts, TargetFacts, TargetKind,
+    CertificateFacts, ContentFacts, DiskFacts, Examination, MemberCertificate, PortFacts, RootKeyFacts, TargetFacts,
+    TargetKind,
 };
 
 const NOW_MS: u64 = 1_800_000_000_000;
@@ -57,6 +58,7 @@ fn well() -> Examination {
         snapshot_failure: None,
         process: using(699),
         contents: Some(Ok(ContentFacts::default())),
+        root_key: Some(RootKeyFacts::Outside { source: "the file /etc/root.key".to_owned() }),
     }
 }
 
@@ -108,7 +110,10 @@ fn a_healthy_cluster_is_reported_as_healthy() {
     assert_eq!(with(|_| {}), []);
     let all = diagnose(&[examined(1, Ok(well()))]);
     let checks: Vec<_> = all.iter().map(|finding| finding.check.as_str()).collect();
-    assert_eq!(checks, ["clock", "disk", "certificates", "memory", "contents", "names", "ports", "names", "agreement"]);
+    assert_eq!(
+        checks,
+        ["clock", "disk", "certificates", "memory", "contents", "root key", "names", "ports", "names", "agreement"]
+    );
 }
 
 type Change = fn(&mut Examination);
@@ -121,6 +126,13 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
     (|found| found.disk.free_bytes = 1 << 30, "disk", Warning, "1024 MiB free"),
     (|found| found.disk.free_bytes = 1 << 20, "disk", Failed, "1 MiB free"),
     (|found| found.disk = DiskFacts::default(), "disk", Failed, "is not writable"),
+    (|found| found.root_key = Some(RootKeyFacts::Unset), "root key", Warning, "beside the data"),
+    (
+        |found| found.root_key = Some(RootKeyFacts::InDataFolder { file: "/d/k".to_owned() }),
+        "root key",
+        Warning,
+        "/d/k",
+    ),
     (|found| found.process = using(700), "memory", Warning, "700 of 1000 MiB"),
     (|found| found.process = using(900), "memory", Failed, "(90 %)"),
     (|found| found.snapshot_failure = Some("bad checksum".to_owned()), "snapshot", Failed, "bad checksum"),

@@ -36,7 +36,8 @@ pub(super) fn start(listener: TcpListener, parts: &Parts) -> Result<AdminServer>
         edges: Some(Arc::clone(&parts.edges)),
         credentials: ground.ports.administration.clone(),
         secrets: ground.secrets.clone(),
-        local_token: LocalToken::load_or_create(ground.dir.root())?,
+        local_token: LocalToken::load_or_create(ground.dir.root())?
+            .restricted_to(ground.config.node.root_key.as_ref().map(|_| ground.config.admin.listen.ip())),
         admin_url: ground.config.admin.url.clone(),
         sftp_port: port_of(Protocol::Sftp),
         ftps_port: port_of(Protocol::Ftps),

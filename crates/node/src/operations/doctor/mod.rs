@@ -60,6 +60,7 @@ impl Operations {
             snapshot_failure: self.consensus.snapshot_failure(),
             process: process_usage(),
             contents: Some(contents),
+            root_key: Some(self.keys.root_key.clone()),
             // Read the clock last, because the caller assumes that the response was created midway between its own two clock readings.
             now_ms: machine_ms(),
         }

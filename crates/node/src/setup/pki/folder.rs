@@ -15,6 +15,7 @@ use flotilla_pki::{
 use super::problems::{of_alias, of_store};
 use super::{PkiContext, carry_out};
 use crate::data_dir::{DataDir, DataDirError, Identity};
+use crate::root_key::{RootKeyError, open_folder};
 
 /// The keys and certificates in a folder, which stays locked while this value exists.
 pub struct FolderPki {
@@ -31,6 +32,8 @@ pub enum FolderPkiError {
     DataDir(#[from] DataDirError),
     #[error(transparent)]
     Store(#[from] StoreError),
+    #[error(transparent)]
+    RootKey(#[from] RootKeyError),
 }
 
 impl FolderPki {
@@ -41,7 +44,8 @@ impl FolderPki {
         let identity = dir.read_json(&dir.identity_file())?;
         // A new folder has no node file yet, and an invalid node file is left for `flotilla run --check` to report.
         let name = NodeConfig::load(&dir.config_file()).ok().map(|config| config.node.name);
-        Ok(Self { store: Store::open(dir.pki())?, identity, name, _lock: lock })
+        Store::open(dir.pki())?;
+        Ok(Self { store: open_folder(&dir)?, identity, name, _lock: lock })
     }
 
     /// Carries out a request.

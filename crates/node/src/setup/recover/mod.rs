@@ -30,9 +30,11 @@ use self::folders::OldFolder;
 use self::objects::ObjectStores;
 use super::preflight;
 use super::restore::{
-    FirstNode, Inheritance, RestoreError, RestoreOptions, Room, Unfinished, bytes_below, settle, unopened,
+    FirstNode, Inheritance, RestoreError, RestoreOptions, Room, Unfinished, bytes_below, protected_store, settle,
+    unopened,
 };
 use crate::data_dir::{DataDir, DataDirError};
+use crate::root_key::{RootKeyError, open_folder};
 
 pub use contents::{ContentTotals, Loss};
 pub use entries::ListedEntry;
@@ -68,6 +70,8 @@ pub enum RecoverError {
     Roundabout { folder: PathBuf },
     #[error(transparent)]
     Secret(#[from] StoreError),
+    #[error(transparent)]
+    RootKey(#[from] RootKeyError),
     #[error("{0}; {remedy}", remedy = remedy(.0))]
     Replay(ReplayError),
     #[error("the log contains no cluster up to entry {index}: use the folder of another node, or a backup")]
@@ -136,8 +140,13 @@ impl Recovery {
         let others = others.collect::<Result<_, _>>()?;
         Unfinished::check_usable(&place.dir)?;
         *place = preflight::look_at_place(place).await.map_err(RestoreError::from)?;
-        let secrets = Store::existing(survivor.dir.pki()).load_secrets()?;
+        let secrets = open_folder(&survivor.dir)?.load_secrets()?;
         Ok(Self { options, survivor, others, secrets })
+    }
+
+    /// Whether the new node would store in clear text a secret that the survivor has wrapped.
+    pub fn drops_root_key(&self) -> bool {
+        self.options.new_node.place.root_key.is_none() && Store::existing(self.survivor.dir.pki()).has_wrapped_secrets()
     }
 
     /// Builds the state and reads all contents that it references.
@@ -185,11 +194,13 @@ impl RecoveryPlan {
         let options = &recovery.options.new_node;
         let unfinished = Unfinished::begin(&options.place.dir, Some(data_bytes))?;
         let dir = &unfinished.dir;
+        let store = protected_store(dir, &options.place)?;
         inventory.copy(&state, &stores, dir, runtime, meter)?;
         findings.note_contents(&state, &inventory);
         dir.write_json(&dir.recovery_file(), &findings)?;
         let (secrets, audit_row) = (recovery.kept_secrets(), Some(audit_row(&findings)));
-        let made = settle(options, dir, Inheritance { state, log_index: findings.log_index, secrets, audit_row })?;
+        let made =
+            settle(options, dir, store, Inheritance { state, log_index: findings.log_index, secrets, audit_row })?;
         unfinished.finish()?;
         Ok((made, findings))
     }

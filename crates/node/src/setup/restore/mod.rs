@@ -34,6 +34,7 @@ use super::preflight::{self, Obstacles};
 use super::trust::{TrustError, load_or_make_authority, store_trust};
 use super::{NodeLocation, random_number};
 use crate::data_dir::{DataDir, DataDirError, Identity};
+use crate::root_key::{Protection, RootKeyError};
 
 pub(super) use contents::ContentWriter;
 pub use folder::Room;
@@ -112,6 +113,8 @@ pub enum RestoreError {
     #[error(transparent)]
     Store(#[from] StoreError),
     #[error(transparent)]
+    RootKey(#[from] RootKeyError),
+    #[error(transparent)]
     Trust(#[from] TrustError),
     #[error("the state of the original cluster cannot be used here: {0}")]
     State(#[from] Rejection),
@@ -150,27 +153,33 @@ fn fill(
     let place = &options.place;
     let unfinished = Unfinished::begin(&place.dir, source.length)?;
     let dir = &unfinished.dir;
+    let store = protected_store(dir, place)?;
     let mut contents = ContentWriter::open(dir, runtime)?;
     let restorable = read(source, password, dir.root(), &mut contents, meter)?;
     contents.finish()?;
     let archive = Verified::of(&restorable, meter)?;
     let secrets = restorable.secrets.iter().map(|text| ClusterSecret::from_text(text)).collect::<Result<_, _>>()?;
     let (state, log_index) = (restorable.state.state, restorable.end.log_index);
-    let made = settle(options, dir, Inheritance { state, log_index, secrets, audit_row: None })?;
+    let made = settle(options, dir, store, Inheritance { state, log_index, secrets, audit_row: None })?;
     unfinished.finish()?;
     Ok(RestoreReport { made, archive })
+}
+
+/// Fetches the new node's root key. Call this before the long work begins.
+pub(super) fn protected_store(dir: &DataDir, place: &NodeLocation) -> Result<Store, RestoreError> {
+    Ok(Protection::of_new_node(dir, place.root_key.as_ref())?.apply()?)
 }
 
 /// Sets up everything except the files, with this node as the only member in the state.
 pub(super) fn settle(
     options: &RestoreOptions,
     dir: &DataDir,
+    store: Store,
     inheritance: Inheritance,
 ) -> Result<FirstNode, RestoreError> {
     let place = &options.place;
     let Inheritance { mut state, log_index, secrets, audit_row } = inheritance;
     let secret = secrets.first().ok_or(RestoreError::NoSecret)?;
-    let store = Store::open(dir.pki())?;
     store.save_secrets(secret, None)?;
     let authority = load_or_make_authority(&store, place)?;
     let cluster_id = random_number().ok_or(RestoreError::Random)?;

@@ -105,6 +105,9 @@ fn bearer(admin: &Admin, token: &str, user: Option<&str>, remote: String) -> Res
     let unknown = || refuse(None, "the token is unknown");
     let Some(secret) = ApiTokenSecret::from_text(token) else {
         if admin.parts().local_token.matches(token) {
+            if !admin.parts().local_token.is_accepted_from(&remote) {
+                return Err(refuse(None, "the local token of a node with a root key was presented by another host"));
+            }
             return Ok(Caller::local(FolderReader::new(None, user), remote));
         }
         let node = member_of(token, &state, &admin.parts().secrets.current(), now_ms).ok_or_else(unknown)?;
