@@ -277,11 +277,13 @@ fn serve(
     token: &LocalToken,
 ) -> AdminServer {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let viewed = Arc::clone(&log);
     let admin = Admin::new(AdminParts {
         log,
         facts: Arc::new(FixedFacts),
         nodes: Arc::new(NoNodes),
         contents: Arc::new(NoContents),
+        data_keys: Arc::new(flotilla_files::Keyring::new(secrets.clone(), move || viewed.view().state)),
         route_tests: Arc::new(NoSteps),
         passwords: passwords(),
         directories: None,

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `checksum`, `publish`, `log_line`, `command`, `webhook` | the step of that name |
 //! | `actions` | steps that select, change and move files |
-//! | `subject`, `failure`, `restored`, `plain_text` | what a step works on, and how it ends |
+//! | `subject`, `failure`, `restored`, `plain_text`, `echoes` | what a step works on, and how it ends |
 //! | `route_test` | the test of a route on a copy |
 //! | `content_source` | stored contents as a stream |
 //! | `clients`, `cpu`, `instrumentation`, `metrics` | HTTP clients, compute threads, spans and metrics |
@@ -15,6 +15,7 @@ mod clients;
 mod command;
 mod content_source;
 mod cpu;
+mod echoes;
 mod failure;
 mod instrumentation;
 mod log_line;

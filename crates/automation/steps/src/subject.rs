@@ -37,13 +37,13 @@ impl Steps {
         self.files.read_contents(location, ByteRange::ALL).await.map_err(StepFailure::internal)
     }
 
-    /// The data of an application event.
+    /// The data of an application event, as it was published. If its key was retired after the claim, the next attempt gets the new data.
     pub(super) async fn data(&self, data: &Payload) -> Result<Bytes, StepFailure> {
         let bytes = if data.is_in_memory() {
-            data.read()
+            data.open(self.files.keyring())
         } else {
-            let data = data.clone();
-            tokio::task::spawn_blocking(move || data.read()).await.map_err(StepFailure::internal)?
+            let (data, files) = (data.clone(), self.files.clone());
+            tokio::task::spawn_blocking(move || data.open(files.keyring())).await.map_err(StepFailure::internal)?
         };
         bytes.map_err(|error| StepFailure::internal(format!("the event's data cannot be read: {error}")))
     }

@@ -14,6 +14,9 @@ pub const DATA_KEYS_MAX: usize = 1000;
 /// The most contents that one [`EncryptionChange::Convert`] switches.
 pub const CONVERSIONS_MAX: usize = 256;
 
+/// The most events that one [`EncryptionChange::ConvertEvents`] changes.
+pub const REENCRYPTED_EVENTS_MAX: usize = 512;
+
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct DataKeyRow {
     pub sealed: Sealed,
@@ -83,6 +86,8 @@ pub enum EncryptionChange {
     Convert(Vec<Conversion>),
     /// Requests the erasure that [is due](State::is_erasure_of_converted_due).
     RequestErasure,
+    /// Replaces the data of events in the queue and the journal. Skips events that are gone.
+    ConvertEvents(Vec<crate::ReencryptedData>),
 }
 
 /// The data that is stored under one key, or in clear.
@@ -91,6 +96,7 @@ pub struct KeyUsage {
     pub contents: u64,
     /// The stored size of the contents, counting one copy of each.
     pub bytes: u64,
+    /// Applications' events in the queue or the journal.
     pub events: u64,
 }
 
@@ -112,7 +118,7 @@ impl State {
 
     /// The data under a key. With `None`, the data that is stored in clear.
     pub fn key_usage(&self, key: Option<u32>) -> KeyUsage {
-        self.blobs.usage_of(key)
+        KeyUsage { events: self.events_under_key(key), ..self.blobs.usage_of(key) }
     }
 
     /// Whether data under this key, or clear data, must be encrypted again under the current key.

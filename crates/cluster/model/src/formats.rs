@@ -321,6 +321,9 @@ impl Command {
             Self::ChangeErasure { .. } => Some(Feature::Erasure),
             Self::RotateSecret { sealed, .. } if sealed.0.is_empty() => Some(Feature::SecretOverMesh),
             Self::ChangeEncryption { .. } | Self::WithEncryptedContents { .. } => Some(Feature::Encryption),
+            Self::PublishEvents { events, .. } if events.iter().any(|event| event.data.data_key().is_some()) => {
+                Some(Feature::Encryption)
+            }
             Self::ChangeApprovals(_) => Some(Feature::FourEyes),
             Self::ChangeSharedRoutes { .. } => Some(Feature::SharedRoutes),
             Self::PutExpectation { .. } | Self::RemoveExpectation { .. } | Self::AdvanceDeadlines { .. } => {

@@ -29,6 +29,7 @@ impl State {
         self.check_members()?;
         self.check_contents()?;
         self.check_events()?;
+        self.event_key_violation().map_or(Ok(()), |text| Err(Violation(text)))?;
         self.check_lanes()?;
         self.check_keys()?;
         self.check_access()?;

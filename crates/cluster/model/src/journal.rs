@@ -5,11 +5,11 @@ use std::ops::Bound;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::event::{EventTable, KeyedByEvent, Run};
+use crate::event::{EventTable, EventsByKey, KeyedByEvent, OptionWithKey, Run};
 use crate::ids::EventId;
 use crate::interned::Shared;
 use crate::names::{AccountName, KindName};
-use crate::payload::Payload;
+use crate::payload::{Payload, StoredBytes};
 
 /// How an event ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -47,7 +47,7 @@ impl JournalEntry {
 
     /// Bytes counted against the journal's limit.
     fn cost(&self) -> u64 {
-        (self.data.len() + self.kind.as_str().len() + 128) as u64
+        self.data.clear_length() + self.kind.as_str().len() as u64 + 128
     }
 }
 
@@ -67,26 +67,30 @@ impl KeyedByEvent for JournalEntry {
 
 /// An entry as stored in a snapshot. The field order defines the format.
 #[derive(Serialize, Deserialize)]
-struct EntryRow {
+struct EntryRow<D> {
     id: EventId,
     kind: KindName,
     account: AccountName,
-    data: Payload,
+    data: D,
     published_ms: u64,
-    ended: Option<(EventEnd, u64)>,
+    ended: OptionWithKey<(EventEnd, u64)>,
 }
 
 impl Serialize for JournalEntry {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let Self { id, header, data, published_ms, ended } = self.clone();
         let JournalHeader { kind, account } = JournalHeader::clone(&header);
+        let ended = OptionWithKey::with_key_of(ended, &data);
         EntryRow { id, kind, account, data, published_ms, ended }.serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for JournalEntry {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let EntryRow { id, kind, account, data, published_ms, ended } = EntryRow::deserialize(deserializer)?;
+        let EntryRow { id, kind, account, data, published_ms, ended } =
+            EntryRow::<StoredBytes>::deserialize(deserializer)?;
+        let (ended, key) = ended.split_key();
+        let data = data.under_key::<D::Error>(key)?;
         Ok(Self { ended, ..Self::new(id, JournalHeader { kind, account }, data, published_ms) })
     }
 }
@@ -96,6 +100,8 @@ impl<'de> Deserialize<'de> for JournalEntry {
 pub struct Journal {
     entries: EventTable<JournalEntry>,
     bytes: u64,
+    /// The queue counts the events that have not ended.
+    ended_by_key: EventsByKey,
 }
 
 impl Journal {
@@ -131,6 +137,10 @@ impl Journal {
         self.entries.last().map(|entry| entry.id)
     }
 
+    pub(crate) fn ended_by_key(&self) -> &EventsByKey {
+        &self.ended_by_key
+    }
+
     pub(crate) fn digest(&self) -> u64 {
         self.entries.digest()
     }
@@ -143,12 +153,28 @@ impl Journal {
     /// Appends entries in order.
     pub(crate) fn extend(&mut self, entries: Vec<JournalEntry>) {
         self.bytes += entries.iter().map(JournalEntry::cost).sum::<u64>();
+        entries.iter().filter(|entry| entry.ended.is_some()).for_each(|entry| self.ended_by_key.add(&entry.data));
         self.entries.extend(entries);
     }
 
     /// Records that a range of events has ended. Skips events whose entries are already gone.
     pub(crate) fn note_end(&mut self, run: Run, end: EventEnd, ended_ms: u64) {
-        self.entries.update_run(run, |entry| entry.ended = Some((end, ended_ms)));
+        self.entries.update_run(run, |entry| {
+            if entry.ended.replace((end, ended_ms)).is_none() {
+                self.ended_by_key.add(&entry.data);
+            }
+        });
+    }
+
+    /// Replaces an entry's data with data of the same clear length, if the entry still exists.
+    pub(crate) fn replace_data(&mut self, id: EventId, data: &Payload) {
+        self.entries.update(&id, |entry| {
+            if entry.ended.is_some() {
+                self.ended_by_key.remove(&entry.data);
+                self.ended_by_key.add(data);
+            }
+            entry.data = data.clone();
+        });
     }
 
     /// Drops up to `at_once` of the oldest entries that exceed the limits, and returns the id of the last one dropped.
@@ -164,6 +190,9 @@ impl Journal {
         let mut last = None;
         self.entries.remove_first(surplus, |entry| {
             self.bytes -= entry.cost();
+            if entry.ended.is_some() {
+                self.ended_by_key.remove(&entry.data);
+            }
             last = Some(entry.id);
         });
         last

@@ -134,13 +134,14 @@ pub use command::{
 };
 pub use contents::{CarriedContent, Contents, EncryptedBlob};
 pub use data_key::{
-    CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, EncryptionChange, KeyUsage, Retirement,
+    CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, EncryptionChange, KeyUsage,
+    REENCRYPTED_EVENTS_MAX, Retirement,
 };
 pub use deduplication::RememberedKey;
 pub use erasure::{Erasure, ErasureChange, NodeErasure};
 pub use event::{
-    EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject, KeyedByEvent, Lease,
-    Subject,
+    DataKeySource, EventHeader, EventKind, EventOptions, EventRecord, EventState, EventTable, FileSubject,
+    KeyedByEvent, Lease, ReencryptedData, Subject,
 };
 pub use expectation::{
     CountedFile, Deadline, DeadlineChange, DeadlineCounts, DeadlineMail, DeadlinePlan, DeadlineRule, DeadlineState,

@@ -1,13 +1,14 @@
 //! Events as an application submits them for publication.
 
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
+use crate::event::OptionWithKey;
 use crate::lane::Priority;
 use crate::names::{EventKey, KindName};
-use crate::payload::Payload;
+use crate::payload::{Payload, StoredBytes};
 
 /// An event that an application publishes.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewEvent {
     pub kind: KindName,
     pub data: Payload,
@@ -38,5 +39,38 @@ impl NewEvent {
             expires_ms: None,
             trace_id: None,
         }
+    }
+}
+
+/// An event as stored in a command. The field order defines the format.
+#[derive(Serialize, Deserialize)]
+struct NewEventRow<N, D, K> {
+    kind: N,
+    data: D,
+    ordering_key: K,
+    idempotency_key: K,
+    priority: Option<Priority>,
+    not_before_ms: Option<u64>,
+    expires_ms: Option<u64>,
+    trace_id: OptionWithKey<u128>,
+}
+
+impl Serialize for NewEvent {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Self { kind, data, ordering_key, idempotency_key, .. } = self;
+        let Self { priority, not_before_ms, expires_ms, trace_id, .. } = *self;
+        let trace_id = OptionWithKey::with_key_of(trace_id, data);
+        NewEventRow { kind, data, ordering_key, idempotency_key, priority, not_before_ms, expires_ms, trace_id }
+            .serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for NewEvent {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let NewEventRow { kind, data, ordering_key, idempotency_key, priority, not_before_ms, expires_ms, trace_id } =
+            NewEventRow::<KindName, StoredBytes, Option<EventKey>>::deserialize(deserializer)?;
+        let (trace_id, key) = trace_id.split_key();
+        let data = data.under_key::<D::Error>(key)?;
+        Ok(Self { kind, data, ordering_key, idempotency_key, priority, not_before_ms, expires_ms, trace_id })
     }
 }

@@ -18,8 +18,13 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 pub struct Payload {
     data: Arc<Data>,
     length: u32,
+    /// The data key that encrypts an event's data, or [`NO_KEY`]. The enclosing row stores it. An `Option` would make each event larger.
+    key: u32,
     hash: u64,
 }
+
+/// Data keys are numbered upwards, and never reach this number.
+const NO_KEY: u32 = u32::MAX;
 
 struct Data {
     place: RwLock<PayloadStorage>,
@@ -50,7 +55,7 @@ thread_local! {
 }
 
 impl Payload {
-    /// The maximum size of an event's data.
+    /// The maximum size of an event's data, before encryption.
     pub const MAX_LENGTH: usize = 64 << 10;
 
     /// Copies the bytes. The caller must have checked their length.
@@ -73,7 +78,8 @@ impl Payload {
         (0..encoded.len()).find(|at| encoded[*at..].starts_with(data))
     }
 
-    /// Returns the bytes. If they are not in memory, they are read from the file, which may block, and checked against their hash.
+    /// Returns the bytes as they are stored; [`Payload::open`] decrypts them. If they are not in memory, they are read from the file, which
+    /// may block, and checked against their hash.
     pub fn read(&self) -> io::Result<Bytes> {
         let (file, offset) = match &*self.data.place.read() {
             PayloadStorage::Memory(bytes) => return Ok(bytes.clone()),
@@ -110,6 +116,23 @@ impl Payload {
         }
     }
 
+    /// Records which data key encrypts the bytes.
+    pub(crate) fn under_key(self, key: Option<u32>) -> Self {
+        Self { key: key.unwrap_or(NO_KEY), ..self }
+    }
+
+    /// The number of the data key, if this is an event's encrypted data.
+    pub fn data_key(&self) -> Option<u32> {
+        (self.key != NO_KEY).then_some(self.key)
+    }
+
+    /// The length of an event's data as it was published. Limits count it, and users see it.
+    pub fn clear_length(&self) -> u64 {
+        let stored = u64::from(self.length);
+        self.data_key().and_then(|_| flotilla_cipher::clear_length(stored)).unwrap_or(stored)
+    }
+
+    /// The length of the stored bytes.
     pub fn len(&self) -> usize {
         self.length as usize
     }
@@ -122,7 +145,8 @@ impl Payload {
 impl From<Bytes> for Payload {
     fn from(bytes: Bytes) -> Self {
         let (length, hash) = (bytes.len() as u32, hash_of(&bytes));
-        Self { data: Arc::new(Data { place: RwLock::new(PayloadStorage::Memory(bytes)), length }), length, hash }
+        let data = Arc::new(Data { place: RwLock::new(PayloadStorage::Memory(bytes)), length });
+        Self { data, length, key: NO_KEY, hash }
     }
 }
 
@@ -185,7 +209,7 @@ fn hash_of(bytes: &[u8]) -> u64 {
 impl PartialEq for Payload {
     fn eq(&self, other: &Self) -> bool {
         self.hash == other.hash
-            && self.length == other.length
+            && (self.length, self.key) == (other.length, other.key)
             && matches!((self.read(), other.read()), (Ok(own), Ok(others)) if own == others)
     }
 }
@@ -195,6 +219,9 @@ impl Eq for Payload {}
 impl Hash for Payload {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.hash.hash(state);
+        if let Some(key) = self.data_key() {
+            key.hash(state);
+        }
     }
 }
 
@@ -212,22 +239,34 @@ impl Serialize for Payload {
 
 impl<'de> Deserialize<'de> for Payload {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_bytes(Visitor)
+        deserializer.deserialize_bytes(Visitor { bytes_max: Self::MAX_LENGTH })
     }
 }
 
-struct Visitor;
+/// An event's data whose key has not been read yet. If it is encrypted, it may be longer than [`Payload::MAX_LENGTH`].
+pub(crate) struct StoredBytes(pub(crate) Payload);
+
+impl<'de> Deserialize<'de> for StoredBytes {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let bytes_max = flotilla_cipher::stored_length(Payload::MAX_LENGTH as u64) as usize;
+        deserializer.deserialize_bytes(Visitor { bytes_max }).map(Self)
+    }
+}
+
+struct Visitor {
+    bytes_max: usize,
+}
 
 impl de::Visitor<'_> for Visitor {
     type Value = Payload;
 
     fn expecting(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "at most {} bytes", Payload::MAX_LENGTH)
+        write!(formatter, "at most {} bytes", self.bytes_max)
     }
 
     fn visit_bytes<E: de::Error>(self, bytes: &[u8]) -> Result<Payload, E> {
         // The input comes from the log and from peers, so reject oversized data before storing it.
-        if bytes.len() > Payload::MAX_LENGTH {
+        if bytes.len() > self.bytes_max {
             return Err(E::invalid_length(bytes.len(), &self));
         }
         let shared = SHARED.with_borrow(|shared| part_of(shared.as_ref()?, bytes));

@@ -32,9 +32,10 @@ pub(crate) struct Automation {
 
 impl Automation {
     /// The loops run until the node stops.
-    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 7] {
+    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 8] {
         let (schedules, feed, objects) = (self.clone(), self.clone(), self.clone());
         let (deadlines, keys, conversion) = (self.clone(), self.clone(), self.clone());
+        let events = self.clone();
         [
             tokio::spawn(loops.keep("schedules", move || schedules.clone().fire_schedules())),
             tokio::spawn(loops.keep("deadlines", move || deadlines.clone().judge_deadlines())),
@@ -42,6 +43,7 @@ impl Automation {
             tokio::spawn(loops.keep("object-stores", move || objects.clone().move_contents())),
             tokio::spawn(loops.keep("data-keys", move || keys.clone().retire_keys())),
             tokio::spawn(loops.keep("encryption", move || conversion.clone().convert_contents())),
+            tokio::spawn(loops.keep("event-encryption", move || events.clone().convert_events())),
             tokio::spawn(loops.keep("services", move || self.clone().probe_services())),
         ]
     }

@@ -14,7 +14,7 @@ use crate::shutdown;
 use crate::testing::wait_until;
 
 /// The loops of a node without peers. `memory` belongs to the process; traces and links are tested in their own crates.
-const KNOWN: [&str; 25] = [
+const KNOWN: [&str; 26] = [
     "carried-contents",
     "contents-check",
     "contents-sweep",
@@ -27,6 +27,7 @@ const KNOWN: [&str; 25] = [
     "edges",
     "elections",
     "encryption",
+    "event-encryption",
     "gateway-observer",
     "heartbeats",
     "history",

@@ -7,8 +7,8 @@ use actix_web::web;
 use flotilla_api::webhook_notice;
 use flotilla_api::{DryRun, DryRunRequest, DryStep};
 use flotilla_model::{
-    AccountName, Arrival, BlobId, EventId, EventKind, FilePath, FileSubject, KindPattern, LaneName, Payload, Protocol,
-    Route, Sha256, State, Step, TransferId, Webhook,
+    AccountName, Arrival, BlobId, DataKeySource, EventId, EventKind, FilePath, FileSubject, KindPattern, LaneName,
+    Protocol, Route, Sha256, State, Step, TransferId, Webhook,
 };
 use flotilla_routes::{Plan, action_of, deletions};
 
@@ -31,7 +31,7 @@ pub async fn dry_run(
 ) -> Result<web::Json<DryRun>, ApiError> {
     let account = name_in_path(&account)?;
     let state = admin.view().state;
-    let subject = Subject::find(&state, &account, &request)?;
+    let subject = Subject::find(&state, &account, &request, admin.parts().data_keys.as_ref())?;
     let (kind, route) = subject.route(&state);
     let shared = KindPattern::parse(&kind).ok().and_then(|kind| state.shared_routes.get(&kind));
     let is_shared = shared.zip(route.as_ref()).is_some_and(|(shared, route)| shared.route.version == route.version);
@@ -89,14 +89,19 @@ struct Subject {
     event: u64,
     received_ms: u64,
     file: Option<FileSubject>,
-    data: Option<Payload>,
+    data: Option<web::Bytes>,
 }
 
 impl Subject {
-    fn find(state: &State, account: &AccountName, request: &DryRunRequest) -> Result<Self, ApiError> {
+    fn find(
+        state: &State,
+        account: &AccountName,
+        request: &DryRunRequest,
+        keys: &dyn DataKeySource,
+    ) -> Result<Self, ApiError> {
         match (request.transfer, request.event, &request.path, &request.schedule) {
             (Some(transfer), None, None, None) => Self::of_transfer(state, account, transfer),
-            (None, Some(event), None, None) => Self::of_event(state, account, event),
+            (None, Some(event), None, None) => Self::of_event(state, account, event, keys),
             (None, None, Some(path), None) => {
                 Self::made_up(account, path, request.size_bytes.unwrap_or(SIZE_MADE_UP_BYTES))
             }
@@ -170,16 +175,17 @@ impl Subject {
         })
     }
 
-    fn of_event(state: &State, account: &AccountName, id: EventId) -> Result<Self, ApiError> {
+    fn of_event(state: &State, account: &AccountName, id: EventId, keys: &dyn DataKeySource) -> Result<Self, ApiError> {
         let row = state.events.get(&id).filter(|row| row.account == *account);
         let row = row.ok_or_else(|| ApiError::not_found(format!("the account {account} has no event {id}")))?;
+        let unreadable = |error| ApiError::internal(format!("the data of event {id} cannot be read: {error}"));
         Ok(Self {
             account: account.clone(),
             kind: row.kind.name().to_owned(),
             event: id.0,
             received_ms: row.created_ms,
             file: row.file().cloned(),
-            data: row.data().cloned(),
+            data: row.data().map(|data| data.open(keys)).transpose().map_err(unreadable)?,
         })
     }
 
@@ -246,7 +252,7 @@ impl Subject {
     fn body(&self) -> Option<String> {
         let bytes = match (&self.file, &self.data) {
             (Some(file), _) => webhook_notice(self.event, &self.account, file, self.received_ms).ok()?,
-            (None, Some(data)) if data.len() <= SHOWN_BYTES_MAX => data.read().ok()?.into(),
+            (None, Some(data)) if data.len() <= SHOWN_BYTES_MAX => data.to_vec(),
             _ => return None,
         };
         String::from_utf8(bytes).ok()

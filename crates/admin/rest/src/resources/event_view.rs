@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flotilla_api::{EventView, from_ms};
-use flotilla_model::{EventRecord, EventState, State};
+use flotilla_model::{DataKeySource, EventRecord, EventState, Payload, State};
 use serde_json::value::RawValue;
 
 use super::{steps, transfers};
@@ -22,7 +22,7 @@ pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
         lane: state.lanes.get(&row.lane).map(|lane| lane.name.to_string()).unwrap_or_default(),
         priority: row.priority.value(),
         path: row.file().map(|file| file.path.to_string()),
-        size_bytes: row.file().map_or_else(|| row.data().map_or(0, |data| data.len() as u64), |file| file.length),
+        size_bytes: row.file().map_or_else(|| row.data().map_or(0, Payload::clear_length), |file| file.length),
         transfer: row.file().map(|file| file.transfer),
         ordering_key: row.ordering_key().map(ToString::to_string),
         expires_at: row.expires_ms().map(from_ms),
@@ -50,13 +50,17 @@ pub(super) fn describe(state: &State, row: &EventRecord) -> EventView {
 }
 
 /// Describes an event, including its step results and its data.
-pub(super) fn describe_in_full(state: &State, row: &EventRecord) -> Result<EventView, ApiError> {
+pub(super) fn describe_in_full(
+    state: &State,
+    row: &EventRecord,
+    keys: &dyn DataKeySource,
+) -> Result<EventView, ApiError> {
     let transfer = row.file().and_then(|file| state.transfers.get(&file.transfer));
     let runs = transfer.map_or(row.steps(), |transfer| &transfer.steps);
     let mut view = EventView { runs: runs.iter().map(transfers::describe_run).collect(), ..describe(state, row) };
     if let Some(data) = row.data() {
         let unreadable = |error| ApiError::internal(format!("the data of event {} cannot be read: {error}", row.id));
-        let data = data.read().map_err(unreadable)?;
+        let data = data.open(keys).map_err(unreadable)?;
         let text = std::str::from_utf8(&data).ok();
         view.data = text.and_then(|text| RawValue::from_string(text.to_owned()).ok());
         view.data_base64 = view.data.is_none().then(|| STANDARD.encode(&data));

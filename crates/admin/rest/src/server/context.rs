@@ -36,6 +36,8 @@ pub struct AdminParts {
     pub facts: Arc<dyn NodeFacts>,
     pub nodes: Arc<dyn NodeOperations>,
     pub contents: Arc<dyn ContentSource>,
+    /// Opens the data of events.
+    pub data_keys: Arc<dyn flotilla_model::DataKeySource>,
     pub route_tests: Arc<dyn RouteTester>,
     pub passwords: Passwords,
     /// Checks passwords against the company's directories. `None` in tests.

@@ -20,6 +20,7 @@ use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 
 use super::{StepFailure, Steps};
+use crate::echoes::EchoFilter;
 pub use guard::Guard;
 use guard::Limit;
 pub use guard::{GUARD_ARGUMENT, guard_commands};
@@ -29,6 +30,8 @@ use process::{End, Invocation, Run};
 const EXIT_TRY_AGAIN: i32 = 75;
 /// The search path that programs get for finding their helpers if the node's environment has no `PATH`.
 const PATH: &str = "/usr/local/bin:/usr/bin:/bin";
+
+type Input = BoxStream<'static, Result<Bytes, String>>;
 
 /// The step's own settings.
 pub(super) struct Order<'a> {
@@ -49,7 +52,7 @@ impl Steps {
         progress: &Progress,
     ) -> Result<String, StepFailure> {
         let (directory, program) = self.program(order.program)?;
-        let input = self.input(event).await?;
+        let (input, echoes) = self.input(event).await?;
         let mut environment = self.environment(event, step);
         environment.extend(order.output.map(|folder| ("FLOTILLA_OUTPUT", folder.display().to_string())));
         let invocation = Invocation {
@@ -61,7 +64,7 @@ impl Steps {
             limit: order.idempotent.then(|| Limit { guard: &self.guard, fence: progress.fence() }),
         };
         let run = match process::run(&invocation, input).await {
-            Ok(run) => run,
+            Ok(run) => Run { output: echoes.apply(run.output), ..run },
             Err(error) => return Err(not_started(&error, &program)),
         };
         if run.leaked > 0 {
@@ -93,12 +96,15 @@ impl Steps {
     }
 
     /// The program's input: the contents of the event's file, read from this node or another, or the event's data if it has no file.
-    async fn input(&self, event: &EventRecord) -> Result<BoxStream<'static, Result<Bytes, String>>, StepFailure> {
+    async fn input(&self, event: &EventRecord) -> Result<(Input, EchoFilter), StepFailure> {
         match &event.subject {
-            Subject::File(file) => Ok(self.read(file).await?.chunks.map_err(|error| error.to_string()).boxed()),
+            Subject::File(file) => {
+                Ok((self.read(file).await?.chunks.map_err(|error| error.to_string()).boxed(), EchoFilter::default()))
+            }
             Subject::Data(data) => {
-                let data = self.data(data).await?;
-                Ok(futures::stream::iter([Ok(data)]).boxed())
+                let clear = self.data(data).await?;
+                let echoes = EchoFilter::of(data, &clear);
+                Ok((futures::stream::iter([Ok(clear)]).boxed(), echoes))
             }
         }
     }

@@ -25,6 +25,7 @@ use reqwest::Response;
 use ring::hmac;
 
 use super::{StepFailure, Steps};
+use crate::echoes::EchoFilter;
 
 pub use idempotency::quoted_from;
 use verdict::Verdict;
@@ -38,12 +39,16 @@ impl Steps {
         call: &Webhook,
         traceparent: Option<String>,
     ) -> Result<String, StepFailure> {
-        let body = match &event.subject {
+        let (body, echoes) = match &event.subject {
             Subject::File(file) => {
                 let notice = webhook_notice(event.id.0, &event.account, file, event.created_ms);
-                Bytes::from(notice.map_err(StepFailure::permanent)?)
+                (Bytes::from(notice.map_err(StepFailure::permanent)?), EchoFilter::default())
             }
-            Subject::Data(data) => self.data(data).await?,
+            Subject::Data(data) => {
+                let clear = self.data(data).await?;
+                let echoes = EchoFilter::of(data, &clear);
+                (clear, echoes)
+            }
         };
         let timestamp = now_ms() / 1000;
         let timeout = Duration::from_millis(call.timeout_ms);
@@ -72,7 +77,7 @@ impl Steps {
             }
             Err(error) => return Err(StepFailure::doubtful(self.http.explain(&error), call.idempotent)),
         };
-        conclude(answer, call.idempotent).await
+        conclude(answer, call.idempotent, &echoes).await
     }
 
     fn sign(&self, sealed: &Sealed, timestamp: u64, body: &[u8]) -> Result<String, StepFailure> {
@@ -89,7 +94,7 @@ impl Steps {
 }
 
 /// Turns the receiver's response into the result of the step.
-async fn conclude(answer: Response, idempotent: bool) -> Result<String, StepFailure> {
+async fn conclude(answer: Response, idempotent: bool, echoes: &EchoFilter) -> Result<String, StepFailure> {
     let status = answer.status();
     let delay = refusal::retry_after(answer.headers(), flotilla_clock::now());
     let verdict = verdict::judge(status, delay.is_some());
@@ -97,7 +102,7 @@ async fn conclude(answer: Response, idempotent: bool) -> Result<String, StepFail
     if verdict == Verdict::Accepted {
         return Ok(message);
     }
-    let text = refusal::text(answer).await;
+    let text = echoes.apply(refusal::text(answer).await);
     if !text.is_empty() {
         message = format!("{message}: {text}");
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use flotilla_cipher::{CipherError, DataKey};
-use flotilla_model::{DataKeyRow, EncryptionChange, Sealed, State};
+use flotilla_model::{DataKeyRow, DataKeySource, EncryptionChange, Sealed, State};
 use flotilla_pki::{Purpose, SecretHandle, SecretSet};
 use parking_lot::Mutex;
 
@@ -74,6 +74,12 @@ impl Keyring {
 
     pub(crate) fn latest_state(&self) -> Option<Arc<State>> {
         self.0.as_ref().map(|keys| (keys.state)())
+    }
+}
+
+impl DataKeySource for Keyring {
+    fn data_key(&self, number: u32) -> std::io::Result<Arc<DataKey>> {
+        self.get(number).map_err(std::io::Error::other)
     }
 }
 

@@ -100,6 +100,7 @@ impl State {
                 self.change_erasure(&ErasureChange::Request { is_urgent: false }, now_ms)?;
                 self.set_needs_erasure(false);
             }
+            EncryptionChange::ConvertEvents(events) => self.convert_events(events)?,
         }
         Ok(Outcome::Done)
     }

@@ -115,7 +115,7 @@ impl State {
         let Some(run) = run else { return };
         let mut lanes: Vec<(LaneId, u64)> = Vec::new();
         self.events.remove_run(run, |event| {
-            self.queue.bytes -= event.counted_bytes();
+            self.queue.release_data(event);
             match lanes.last_mut() {
                 Some((lane, count)) if *lane == event.lane => *count += 1,
                 _ => lanes.push((event.lane, 1)),

@@ -8,7 +8,7 @@
 //! | `batches` | many changes of the configuration in one step |
 //! | `login`, `access` | administrators |
 //! | `files`, `entries`, `locks`, `partial_uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
-//! | `encryption` | data keys and encrypted contents |
+//! | `encryption`, `event_data` | data keys, encrypted contents and encrypted event data |
 //! | `routes`, `schedules`, `publish` | what starts events |
 //! | `shared_routes`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `work`, `route_runs`, `fetched`, `event_ends`, `delay` | work on events, and how it ends |
@@ -42,6 +42,7 @@ mod current_route;
 mod delay;
 mod encryption;
 mod entries;
+mod event_data;
 mod event_ends;
 mod event_operations;
 mod expectations;

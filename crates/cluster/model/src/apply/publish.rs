@@ -44,6 +44,7 @@ impl State {
         }
         // Clone the account's own name, so that all its events share one string.
         let account = row.name.clone();
+        self.check_event_keys(events.iter().map(|event| &event.data))?;
         self.advance_clock(now_ms);
         let bounds = self.queue_bounds();
         let mut destination: Option<Destination> = None;
@@ -128,7 +129,7 @@ impl State {
             return Err(Rejection::EventExpired);
         }
         if to.header.is_some() {
-            self.check_room(bounds, arriving.events.len(), new.data.len() as u64)?;
+            self.check_room(bounds, arriving.events.len(), new.data.clear_length())?;
         }
         self.header.last_event += 1;
         self.header.totals.events_published += 1;

@@ -681,11 +681,15 @@ impl Command {
 
     /// The event data and file contents that the command carries.
     pub fn payloads(&self) -> impl Iterator<Item = &Payload> {
-        let (events, contents) = match self {
-            Self::PublishEvents { events, .. } => (events.as_slice(), None),
-            _ => (&[][..], self.carried_contents()),
+        let (events, converted): (&[NewEvent], &[crate::ReencryptedData]) = match self {
+            Self::PublishEvents { events, .. } => (events.as_slice(), &[]),
+            Self::ChangeEncryption { change: crate::EncryptionChange::ConvertEvents(events), .. } => {
+                (&[], events.as_slice())
+            }
+            _ => (&[], &[]),
         };
-        events.iter().map(|event| &event.data).chain(contents)
+        let converted = converted.iter().map(|event| &event.data);
+        events.iter().map(|event| &event.data).chain(converted).chain(self.carried_contents())
     }
 
     /// The stored bytes of a small file that the command carries.

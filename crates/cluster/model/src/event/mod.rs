@@ -1,8 +1,17 @@
 //! Events: the work to be done, and which worker is doing it.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `header`, `row` | the fields that events share, and an event in a snapshot |
+//! | `table`, `run` | rows by event id, and ranges of ids |
+//! | `encryption`, `stored_data`, `key_counts` | encrypted data, the record of its key, and the events under each key |
 
+mod encryption;
 mod header;
+mod key_counts;
 mod row;
 mod run;
+mod stored_data;
 mod table;
 
 use std::ops::Deref;
@@ -17,9 +26,13 @@ use crate::payload::Payload;
 use crate::route::Route;
 use crate::work::StepReport;
 
+pub use encryption::DataKeySource;
 pub use header::EventHeader;
+pub(crate) use key_counts::EventsByKey;
 pub(crate) use row::EventRow;
 pub(crate) use run::Run;
+pub(crate) use stored_data::OptionWithKey;
+pub use stored_data::ReencryptedData;
 pub use table::{EventTable, KeyedByEvent};
 
 /// The kind of occurrence that an event reports.
@@ -47,7 +60,7 @@ impl EventKind {
 }
 
 /// The file or data that an event is about.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Subject {
     File(Box<FileSubject>),
     /// The data that the application sent, usually JSON.
@@ -192,6 +205,11 @@ impl EventRecord {
         }
     }
 
+    /// Like [`EventRecord::data`], but without the data that `apply` itself writes for a schedule. That data is never encrypted.
+    pub(crate) fn published_data(&self) -> Option<&Payload> {
+        self.data().filter(|_| matches!(self.kind, EventKind::Own(_)))
+    }
+
     pub fn ordering_key(&self) -> Option<&EventKey> {
         self.options.as_ref()?.ordering_key.as_ref()
     }
@@ -207,6 +225,6 @@ impl EventRecord {
 
     /// Bytes counted against `EventQueue.maxBytes`.
     pub(crate) fn counted_bytes(&self) -> u64 {
-        self.data().map_or(0, |data| data.len() as u64)
+        self.data().map_or(0, Payload::clear_length)
     }
 }

@@ -11,7 +11,7 @@ mod runs;
 mod scheduling;
 mod statistics;
 
-use crate::event::{EventRecord, EventState, Run};
+use crate::event::{EventRecord, EventState, EventsByKey, Run};
 use crate::ids::{EventId, LaneId, NodeId};
 use crate::lane::{Lane, LaneCounts};
 use crate::names::{AccountName, EventKey};
@@ -61,8 +61,10 @@ pub(crate) struct Queue {
     /// Events with an ordering key, in order.
     pub(crate) ordered: OrderedSet<(AccountName, EventKey, EventId)>,
     pub(crate) lanes: OrderedMap<LaneId, LaneIndex>,
-    /// The total size of all event data.
+    /// The total size of all event data, before encryption.
     pub(crate) bytes: u64,
+    /// Applications' events, by the key of their data.
+    pub(crate) by_key: EventsByKey,
 }
 
 impl Queue {
@@ -81,6 +83,9 @@ impl Queue {
     /// Adds one event of a batch. The collected events are only indexed once they are [settled](Queue::settle).
     pub(crate) fn add_arriving(&mut self, event: &EventRecord, arrivals: &mut Arrivals) {
         self.bytes += event.counted_bytes();
+        if let Some(data) = event.published_data() {
+            self.by_key.add(data);
+        }
         if let Some(key) = event.ordering_key() {
             self.ordered.insert((event.account.clone(), key.clone(), event.id));
         }
@@ -104,8 +109,16 @@ impl Queue {
         }
     }
 
-    pub(crate) fn remove(&mut self, event: &EventRecord) {
+    /// Stops counting the data of an event that leaves the queue.
+    pub(crate) fn release_data(&mut self, event: &EventRecord) {
         self.bytes -= event.counted_bytes();
+        if let Some(data) = event.published_data() {
+            self.by_key.remove(data);
+        }
+    }
+
+    pub(crate) fn remove(&mut self, event: &EventRecord) {
+        self.release_data(event);
         if let Some(key) = event.ordering_key() {
             self.ordered.remove(&(event.account.clone(), key.clone(), event.id));
         }

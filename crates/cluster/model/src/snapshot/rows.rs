@@ -50,7 +50,7 @@ impl<'a, 'p> Writer<'a, 'p> {
         with_data: impl FnOnce(Payload) -> T,
     ) -> Result<(), SnapshotError> {
         let bytes = data.read()?;
-        self.row(&with_data(bytes.clone().into()))?;
+        self.row(&with_data(Payload::from(bytes.clone()).under_key(data.data_key())))?;
         if let Some(at) = Payload::find(&self.buffer, &bytes) {
             (self.place)(data, self.buffer.len() - at);
         }

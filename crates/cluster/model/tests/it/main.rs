@@ -6,7 +6,7 @@
 //! | `properties`, `golden`, `named_fields`, `snapshots`, `formats`, `restored` | invariants, stored formats, upgrades and restores |
 //! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
 //! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `carried`, `encryption` | files and contents |
-//! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing` | the event queue |
+//! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing`, `event_encryption` | the event queue |
 //! | `operators`, `resubmission`, `current_route`, `work_areas`, `automation` | what operators and routes do with events |
 //! | `shared_routes` | routes for many accounts, and versions of routes |
 //! | `transfer_status`, `file_names` | the state and the names of a file in the transfer log |
@@ -44,6 +44,7 @@ mod drawn;
 mod drawn_limits;
 mod encryption;
 mod erasure;
+mod event_encryption;
 mod expectations;
 mod file_names;
 mod files;

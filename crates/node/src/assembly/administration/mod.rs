@@ -29,6 +29,7 @@ pub(super) fn start(listener: TcpListener, parts: &Parts) -> Result<AdminServer>
         facts: facts.clone(),
         nodes: Arc::new(AnyNode { own: parts.operations(), mesh: core.mesh.clone() }),
         contents: Arc::new(Contents(parts.files.clone())),
+        data_keys: Arc::new(parts.files.keyring().clone()),
         route_tests: Arc::new(Tester(RouteTests::new(Arc::clone(&parts.actors.steps), Handle::current()))),
         passwords: logins.passwords.clone(),
         directories: Some(Arc::clone(&logins.directories)),

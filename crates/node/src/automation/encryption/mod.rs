@@ -3,6 +3,7 @@
 //! The state says what is left, so the work continues after any failure without a record of its own.
 
 mod contents;
+mod events;
 
 use flotilla_actors::ports::ProposalError;
 use flotilla_clock::now_ms;

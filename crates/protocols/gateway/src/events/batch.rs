@@ -4,7 +4,7 @@ use flotilla_model::{EventId, NewEvent, Publication};
 
 use flotilla_file_space::Problem;
 
-/// The size at which a command is full. The log accepts 512 KiB, and the last event may add up to 64 KiB.
+/// The size at which a command is full. The log accepts 512 KiB, and the last event may add up to 64 KiB. Encryption adds up to 41 KiB.
 const BYTES_MAX: usize = 256 << 10;
 /// The maximum number of events per command. A node needs a few milliseconds to apply that many.
 const EVENTS_MAX: usize = 512;

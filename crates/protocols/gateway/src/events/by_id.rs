@@ -2,7 +2,7 @@
 
 use actix_web::HttpResponse;
 use actix_web::http::header;
-use flotilla_model::Payload;
+use flotilla_model::DataKeySource;
 use flotilla_model::{
     AccountName, Command, EventAction, EventEnd, EventId, EventKind, EventRecord, EventState, Outcome,
 };
@@ -46,7 +46,7 @@ pub(crate) async fn get(context: &Context, head: RequestHead<'_>, id: EventId) -
     if !is_known(&state, &account, id) {
         state = context.latest_or_refuse().await?;
     }
-    let body = view(&state, &account, id)?.ok_or_else(|| missing(id))?;
+    let body = view(&state, context.files.keyring(), &account, id)?.ok_or_else(|| missing(id))?;
     let mut response = HttpResponse::Ok();
     response.insert_header((header::CACHE_CONTROL, "private, no-store"));
     Ok(response.content_type("application/json").body(body))
@@ -56,11 +56,16 @@ fn is_known(state: &State, account: &AccountName, id: EventId) -> bool {
     queued(state, account, id).is_some() || ended(state, account, id).is_some()
 }
 
-fn view(state: &State, account: &AccountName, id: EventId) -> Result<Option<Vec<u8>>, Problem> {
+fn view(
+    state: &State,
+    keys: &dyn DataKeySource,
+    account: &AccountName,
+    id: EventId,
+) -> Result<Option<Vec<u8>>, Problem> {
     let (queued, ended) = (queued(state, account, id), ended(state, account, id));
     let data = queued.and_then(EventRecord::data).or_else(|| ended.map(|entry| &entry.data));
     // In a long queue the data may be in a file, which is usually in the page cache.
-    let data = data.map(Payload::read).transpose()?.unwrap_or_default();
+    let data = data.map(|data| data.open(keys)).transpose()?.unwrap_or_default();
     let view = match (queued, ended) {
         (Some(event), _) => of_queued(event, raw(&data)),
         (None, Some(entry)) => of_ended(entry, raw(&data)),

@@ -101,7 +101,7 @@ impl Follower {
                 return self.end(&problem);
             }
             let JournalChunk { mut frames, count, after, is_at_end } =
-                self.subscription.next(self.context.state()).await;
+                self.subscription.next(self.context.state(), self.context.files.keyring()).await;
             self.subscription.after = after;
             add(&self.context.metrics.events_followed, count);
             let is_at_end = is_at_end.unwrap_or_else(|error| {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use flotilla_model::{AccountName, Command, KindName, NewEvent, Outcome, Publication, State};
+use flotilla_model::{AccountName, Command, KindName, NewEvent, Outcome, Payload, Publication, State};
 use flotilla_telemetry::{Publish, Trace};
 use tokio::time::sleep;
 
@@ -45,27 +45,42 @@ pub(crate) async fn publish(context: &Context, account: AccountName, mut batch: 
     };
     drop(state);
     let (events, unanswered) = batch.split();
-    let traces = Traces::begin(context, &account, &events);
-    let outcome = if events.is_empty() {
-        Ok(Vec::new())
-    } else {
-        let count = events.len();
-        let command = Command::PublishEvents { account, node: context.node, events, now_ms: now_ms() };
-        match commit(context, command, repeat).await {
-            Ok(Outcome::Published(publications)) if publications.len() == count => {
-                traces.end(context, &publications);
-                Ok(publications)
-            }
-            Ok(other) => Err(Problem::new(&codes::INTERNAL, format!("unexpected outcome: {other:.100?}"))),
-            Err(error) => Err(error.into()),
-        }
-    };
+    let outcome = if events.is_empty() { Ok(Vec::new()) } else { propose(context, account, events, repeat).await };
     let answers = unanswered.answered(outcome);
     let (tally, metrics) = (answers.tally(), &context.metrics);
     add(&metrics.events_published, tally.published);
     add(&metrics.events_repeated, tally.repeated);
     add(&metrics.events_refused, tally.refused);
     answers
+}
+
+async fn propose(
+    context: &Context,
+    account: AccountName,
+    mut events: Vec<NewEvent>,
+    repeat: Repeat,
+) -> Result<Vec<Publication>, Problem> {
+    let traces = Traces::begin(context, &account, &events);
+    // Held until the command is committed, so that the key cannot be retired in between.
+    let key = context.files.keyring().current().map_err(not_encrypted)?;
+    if let Some(key) = &key {
+        for event in &mut events {
+            event.data = Payload::encrypt(key, &event.data.read()?).map_err(not_encrypted)?;
+        }
+    }
+    let count = events.len();
+    let command = Command::PublishEvents { account, node: context.node, events, now_ms: now_ms() };
+    match commit(context, command, repeat).await? {
+        Outcome::Published(publications) if publications.len() == count => {
+            traces.end(context, &publications);
+            Ok(publications)
+        }
+        other => Err(Problem::new(&codes::INTERNAL, format!("unexpected outcome: {other:.100?}"))),
+    }
+}
+
+fn not_encrypted(error: impl std::fmt::Display) -> Problem {
+    Problem::new(&codes::INTERNAL, format!("cannot encrypt the event's data: {error}; use another node"))
 }
 
 /// The data for the first span of each event, recorded once the events have their ids. Empty unless traces are exported.

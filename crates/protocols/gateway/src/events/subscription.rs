@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 
+use flotilla_files::Keyring;
 use flotilla_model::{AccountName, EventId, JournalEntry, KindPattern, State};
 
 use crate::events::frames;
@@ -34,13 +35,13 @@ pub(super) struct JournalChunk {
 
 impl Subscription {
     /// The next piece of the journal.
-    pub(super) async fn next(&self, state: Arc<State>) -> JournalChunk {
+    pub(super) async fn next(&self, state: Arc<State>, keys: &Keyring) -> JournalChunk {
         // Data is evicted from memory in event order.
         if state.journal.after(self.after).next().is_none_or(|entry| entry.data.is_in_memory()) {
-            return self.collect(&state);
+            return self.collect(&state, keys);
         }
-        let subscription = self.clone();
-        let collected = tokio::task::spawn_blocking(move || subscription.collect(&state)).await;
+        let (subscription, keys) = (self.clone(), keys.clone());
+        let collected = tokio::task::spawn_blocking(move || subscription.collect(&state, &keys)).await;
         collected.unwrap_or_else(|error| JournalChunk {
             frames: Vec::new(),
             count: 0,
@@ -49,7 +50,7 @@ impl Subscription {
         })
     }
 
-    fn collect(&self, state: &State) -> JournalChunk {
+    fn collect(&self, state: &State, keys: &Keyring) -> JournalChunk {
         let mut piece = JournalChunk { frames: Vec::new(), count: 0, after: self.after, is_at_end: Ok(false) };
         let lost = state.journal_lost();
         if lost > piece.after {
@@ -66,7 +67,7 @@ impl Subscription {
             }
             let is_wanted = |kind: &KindPattern| kind.matches(entry.kind.as_str());
             if is_own(entry) && self.kind.as_ref().is_none_or(is_wanted) {
-                match entry.data.read() {
+                match entry.data.open(keys) {
                     Ok(data) => frames::event(entry, &data, &mut piece.frames),
                     Err(error) => return JournalChunk { is_at_end: Err(error), ..piece },
                 }
