@@ -27,6 +27,7 @@ use crate::commands::certificate::arguments::CertificateCommand;
 use crate::commands::configuration::{ApplyArguments, ExportArguments};
 use crate::commands::doctor::DoctorArguments;
 use crate::commands::edge::EdgeCommand;
+use crate::commands::encryption::EncryptionCommand;
 use crate::commands::expect::ExpectCommand;
 use crate::commands::files::FilesCommand;
 use crate::commands::group::GroupCommand;
@@ -197,6 +198,9 @@ pub(crate) enum Command {
     /// Check whether all nodes have the same state.
     #[command(subcommand)]
     Sync(SyncCommand),
+    /// The encryption of stored files and event data, and its keys.
+    #[command(subcommand)]
+    Encryption(EncryptionCommand),
     /// The cluster secret.
     #[command(subcommand)]
     Taeh(TaehCommand),

@@ -21,6 +21,9 @@ use flotilla_backup::{ArchiveWriter, ContentName, End, Meter, StateFile};
 use flotilla_clock::now_ms;
 use flotilla_files::{MissingFiles, is_nowhere};
 use flotilla_model::{BlobId, State};
+use flotilla_node::setup::unopened_data_keys;
+use flotilla_pki::ClusterSecret;
+use zeroize::Zeroizing;
 
 use connection::BlobRequest;
 pub(crate) use connection::Connection;
@@ -83,6 +86,23 @@ impl BackupJob {
         }
     }
 
+    /// Fetches the secrets again if the cluster secret was rotated during the backup, because the state's data keys are then sealed under
+    /// the new one. Returns the data keys that a restored node could not open. This function blocks.
+    pub(crate) fn complete_secrets(&self, secrets: &mut Vec<Zeroizing<String>>, state: &State) -> Result<Vec<u32>> {
+        let (known, latest) = (restored_secrets(secrets)?, state.secret_rotations.values().next_back());
+        if latest.is_some_and(|row| known.iter().all(|secret| secret.fingerprint() != row.fingerprint)) {
+            let Connection { client, runtime, .. } = &self.connection;
+            *secrets = runtime.block_on(client.begin_backup())?.secrets.into_iter().map(Zeroizing::new).collect();
+        }
+        let lost = unopened_data_keys(state, &restored_secrets(secrets)?);
+        ensure!(
+            lost.is_empty() || self.allows_missing,
+            "the cluster secret does not open the data keys {lost:?}, so their files could not be restored; run 'flotilla doctor' \
+             and retry through another node, or with --allow-missing"
+        );
+        Ok(lost)
+    }
+
     /// The blobs for which the state lists no location. Waiting will not bring them back.
     fn lost_contents(&self, state: &State) -> Result<BTreeSet<BlobId>> {
         let mut lost = BTreeSet::new();
@@ -125,6 +145,11 @@ impl Read for ProgressReader<'_> {
         self.bytes.fetch_add(count as u64, Ordering::Relaxed);
         Ok(count)
     }
+}
+
+/// The secrets that a restored node keeps: the current one, and the one before it.
+fn restored_secrets(texts: &[Zeroizing<String>]) -> Result<Vec<ClusterSecret>> {
+    texts.iter().take(2).map(|text| Ok(ClusterSecret::from_text(text)?)).collect()
 }
 
 fn end_of(log_index: u64, state: &State, missing: &BTreeSet<BlobId>) -> End {

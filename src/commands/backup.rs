@@ -12,7 +12,7 @@ use flotilla_backup::{ArchiveWriter, Beginning, FORMAT_VERSION, Meter, Password,
 use flotilla_client::{Client, ClientError};
 use flotilla_clock::now_ms;
 use flotilla_files::MissingFiles;
-use flotilla_node::setup::{Verified, verify};
+use flotilla_node::setup::{Verified, lost_key_warning, verify};
 use serde::Serialize;
 use tokio::runtime::Handle;
 use zeroize::Zeroizing;
@@ -42,10 +42,14 @@ pub(crate) struct BackupArguments {
     /// File with the password that encrypts the archive, readable only by its owner (mode 0600).
     #[arg(long, value_name = "FILE")]
     pub(crate) archive_password_file: Option<PathBuf>,
+    /// Write the archive without a password although it then reveals the keys of an encrypted cluster. Required only if the node keeps
+    /// its root key outside its data folder.
+    #[arg(long, conflicts_with_all = ["archive_password_file", "verify"])]
+    pub(crate) no_archive_password: bool,
     /// Do not read the archive back to verify that it can be restored.
     #[arg(long)]
     pub(crate) no_verify: bool,
-    /// Make the backup even if no running node has the contents of some files; the archive lists them.
+    /// Make the backup even if no running node has the contents of some files; the archive lists them. Also accepts lost data keys.
     #[arg(long)]
     pub(crate) allow_missing: bool,
 }
@@ -71,6 +75,13 @@ pub(crate) struct RestoreArguments {
     pub(crate) counter_gap: Option<u64>,
 }
 
+const CLEAR_ARCHIVE: &str =
+    "the archive is not encrypted: anyone who can read it gets the cluster secret, all password hashes and all files";
+const EXPOSED_KEYS: &str = "WARNING: the archive is not encrypted, which defeats the cluster's encryption: anyone who can read it gets the \
+    cluster secret, the data keys, all password hashes and all files. Use --archive-password-file";
+const PASSWORD_NEEDED: &str = "this node keeps its root key outside its data folder, but an archive without a password would hold the keys \
+    beside the files: use --archive-password-file, or accept that with --no-archive-password";
+
 #[derive(Serialize)]
 struct BackupSummary {
     /// `None`: standard output.
@@ -81,10 +92,11 @@ struct BackupSummary {
     content_bytes: u64,
     missing: Vec<String>,
     files_without_contents: MissingFiles,
-    /// No contents are missing.
+    /// No contents and no data keys are missing.
     is_whole: bool,
     is_encrypted: bool,
     is_verified: bool,
+    warnings: Vec<String>,
 }
 
 pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<()> {
@@ -92,7 +104,9 @@ pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<(
     if let Some(archive) = &arguments.verify {
         let verified = check(archive, password).await?;
         return answer(format, &verified, |verified| {
-            let is_whole = verified.missing.is_empty() && verified.files_without_contents.is_empty();
+            let is_whole = verified.missing.is_empty()
+                && verified.files_without_contents.is_empty()
+                && verified.unopened_data_keys.is_empty();
             let but = if is_whole { "" } else { ", but it is INCOMPLETE" };
             format!("{} can be restored{but}\n\n{}", archive.display(), told(verified))
         });
@@ -111,12 +125,8 @@ pub(super) async fn run(arguments: &BackupArguments, format: Format) -> Result<(
         made.archive = Some(file);
         made
     };
-    if !made.is_encrypted {
-        remark(
-            "the archive is not encrypted: anyone who can read it gets the cluster secret, all password hashes and all files",
-        );
-    }
-    if !made.is_whole {
+    made.warnings.iter().for_each(|warning| remark(warning));
+    if !made.missing.is_empty() {
         remark(&format!("the archive lacks the contents of {}", made.files_without_contents));
     }
     let Some(archive) = made.archive.clone() else { return Ok(()) };
@@ -146,6 +156,16 @@ async fn begin(client: &Client) -> Result<BackupPermission> {
     })
 }
 
+/// Refuses an archive without a password if it would undo the separation of keys and data that the operator has set up.
+fn password_warnings(begun: &BackupPermission, has_password: bool, is_accepted: bool) -> Result<Vec<String>> {
+    match (has_password, begun.is_encryption_on) {
+        (true, _) => Ok(Vec::new()),
+        (false, false) => Ok(vec![CLEAR_ARCHIVE.to_owned()]),
+        (false, true) if begun.has_outside_root_key && !is_accepted => Err(coded(USAGE, PASSWORD_NEEDED)),
+        (false, true) => Ok(vec![EXPOSED_KEYS.to_owned()]),
+    }
+}
+
 /// Returns the archive's path and, if `out` is a folder, the folder for the contents.
 fn place(out: &Path) -> Result<(PathBuf, Option<PathBuf>)> {
     let is_folder = out.is_dir() || out.as_os_str().as_encoded_bytes().ends_with(b"/");
@@ -168,6 +188,7 @@ async fn back_up<W: Write + Send + 'static>(
 ) -> Result<(BackupSummary, W)> {
     let client = connect(&arguments.connection)?;
     let begun = begin(&client).await?;
+    let mut warnings = password_warnings(&begun, password.is_some(), arguments.no_archive_password)?;
     let beginning = Beginning {
         format_version: FORMAT_VERSION,
         software_version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -175,7 +196,7 @@ async fn back_up<W: Write + Send + 'static>(
         cluster_name: begun.cluster_name,
         started_at: from_ms(now_ms()).to_string(),
     };
-    let secrets: Vec<_> = begun.secrets.into_iter().map(Zeroizing::new).collect();
+    let mut secrets: Vec<_> = begun.secrets.into_iter().map(Zeroizing::new).collect();
     let (meter, total_bytes) = (Arc::new(Meter::default()), Arc::new(AtomicU64::new(0)));
     let rounds = BackupJob {
         connection: Connection { client, runtime: Handle::current(), permission: begun.permission },
@@ -188,6 +209,8 @@ async fn back_up<W: Write + Send + 'static>(
     let work = tokio::task::spawn_blocking(move || {
         let mut archive = ArchiveWriter::begin(to, password, folder.as_deref(), &beginning)?;
         let (state, end, files_without_contents) = rounds.run(&mut archive)?;
+        let lost_keys = rounds.complete_secrets(&mut secrets, &state.state)?;
+        warnings.extend(lost_keys.iter().copied().map(lost_key_warning));
         let made = BackupSummary {
             archive: None,
             log_index: end.log_index,
@@ -195,9 +218,10 @@ async fn back_up<W: Write + Send + 'static>(
             content_bytes: end.content_bytes,
             missing: end.missing.clone(),
             files_without_contents,
-            is_whole: end.missing.is_empty(),
+            is_whole: end.missing.is_empty() && lost_keys.is_empty(),
             is_encrypted,
             is_verified: false,
+            warnings,
         };
         let mut to = archive.finish(&secrets, &state, end)?;
         to.flush()?;
@@ -247,6 +271,9 @@ pub(super) fn told(archive: &Verified) -> String {
     }
     if !archive.files_without_contents.is_empty() {
         text += &format!("\nwarning        no contents for {}", archive.files_without_contents);
+    }
+    for number in &archive.unopened_data_keys {
+        text += &format!("\nwarning        {}", lost_key_warning(*number));
     }
     for unopened in &archive.unopened {
         text += &format!("\nwarning        {unopened} cannot be decrypted: set it again");

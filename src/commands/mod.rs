@@ -10,6 +10,7 @@
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `session`, `profile` | administrators |
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
 //! | `root_key` | the key that protects a node's cluster secret |
+//! | `encryption` | the encryption of stored data, and its keys |
 //! | `status`, `doctor`, `metrics`, `statistics`, `report`, `history` | monitoring |
 //! | `configuration`, `configuration_values` | `export` and `apply`, and the values that `apply` reads |
 //! | `manual` | `completions` and `man` |
@@ -35,6 +36,7 @@ mod configuration_values;
 mod differences;
 pub(crate) mod doctor;
 pub(crate) mod edge;
+pub(crate) mod encryption;
 pub(crate) mod expect;
 pub(crate) mod files;
 pub(crate) mod group;
@@ -151,6 +153,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Doctor(arguments) => doctor::run(&arguments, format).await,
         Command::Taeh(command) => taeh::run(command, format).await,
         Command::RootKey(command) => root_key::run(command, format),
+        Command::Encryption(command) => encryption::run(command, format).await,
         Command::Profile(command) => profile::run(command, format).await,
         Command::Completions(arguments) => manual::completions(&arguments, format),
         Command::Man(arguments) => manual::man(&arguments, format),

@@ -5,13 +5,13 @@ use std::sync::atomic::AtomicU64;
 
 use anyhow::Result;
 use flotilla_backup::Meter;
-use flotilla_node::setup::{ContinuedCounter, FirstNode, RestoreOptions, restore};
+use flotilla_node::setup::{ContinuedCounter, FirstNode, RestoreOptions, lost_key_warning, restore};
 
 use super::backup::{password, source, told};
 use super::node::place;
 use crate::commands::backup::RestoreArguments;
 use crate::exit::{CHECK_FAILED, coded};
-use crate::output::{Format, answer, table};
+use crate::output::{Format, answer, remark, table};
 use crate::progress::metered;
 
 pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<()> {
@@ -27,6 +27,7 @@ pub(super) async fn run(arguments: &RestoreArguments, format: Format) -> Result<
     let work = tokio::spawn(restore(options.clone(), source, password, Arc::clone(&meter)));
     let report = metered("restored", &meter, &total_bytes, work).await?.map_err(|error| coded(CHECK_FAILED, error))?;
     super::root_key::tell(&options.place);
+    report.archive.unopened_data_keys.iter().for_each(|number| remark(&lost_key_warning(*number)));
     answer(format, &report, |report| {
         let (node, cluster) = (report.made.node, &report.made.cluster_id);
         let (archive, next) = (told(&report.archive), next_steps(&report.made));

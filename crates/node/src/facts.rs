@@ -21,6 +21,7 @@ use flotilla_files::BlobStore;
 use flotilla_model::{NodeId, SessionId, State};
 use flotilla_supervised_tasks::{LoopStatus, Loops};
 
+use crate::automation::ConversionFailure;
 use crate::fitness::Health;
 use crate::metrics::Measured;
 use crate::partner_ports::PartnerPorts;
@@ -44,6 +45,8 @@ pub(crate) struct Facts {
     pub(crate) failover: Observer<FailoverStatus>,
     pub(crate) store: BlobStore,
     pub(crate) replication: Arc<ReplicationCounters>,
+    pub(crate) conversion_failure: ConversionFailure,
+    pub(crate) has_outside_root_key: bool,
     pub(crate) partner_ports: Arc<PartnerPorts>,
     pub(crate) ports: PortCredentials,
     pub(crate) certificates: Observer<CertificatesStatus>,
@@ -146,6 +149,7 @@ impl Facts {
             under_replicated: self.replication.under_replicated(state),
             repaired_total: self.replication.repaired.load(Ordering::Relaxed),
             damaged_total: counters.corrupt_found,
+            conversion_failure: self.conversion_failure.get(),
         }
     }
 

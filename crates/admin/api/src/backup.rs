@@ -17,6 +17,12 @@ pub struct BackupPermission {
     pub version: String,
     /// The contents of the secret files, starting with the current one. They are needed to decrypt the sealed values in the state.
     pub secrets: Vec<String>,
+    /// The cluster encrypts what it stores. The secrets open its data keys.
+    #[serde(default)]
+    pub is_encryption_on: bool,
+    /// The responding node keeps its root key outside its data folder, so no copy of that folder reveals the secrets.
+    #[serde(default)]
+    pub has_outside_root_key: bool,
 }
 
 impl std::fmt::Debug for BackupPermission {

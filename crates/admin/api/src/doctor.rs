@@ -31,7 +31,7 @@ pub struct Finding {
     /// The node that performed the check.
     #[schema(value_type = u64)]
     pub node: NodeId,
-    /// `names`, `ports`, `clock`, `disk`, `memory`, `snapshot`, `contents`, `certificates`, `agreement`, `versions`, `reach`.
+    /// `names`, `ports`, `clock`, `disk`, `memory`, `snapshot`, `contents`, `encryption`, `certificates`, `agreement`, `versions`, `reach`.
     pub check: String,
     pub level: FindingLevel,
     pub detail: String,

@@ -13,7 +13,7 @@
 //! | `transfer`, `activity`, `audit`, `audit_evidence`, `audit_signature`, `server_log`, `change` | logs and streams |
 //! | `cluster`, `servers`, `join`, `sync`, `backup`, `erasure`, `parameter`, `configuration` | members and settings |
 //! | `administrator`, `session`, `api_token`, `approval` | administrators |
-//! | `certificate`, `authority`, `acme`, `secret` | keys and trust |
+//! | `certificate`, `authority`, `acme`, `secret`, `encryption` | keys and trust |
 //! | `status`, `doctor`, `statistics`, `report`, `history` | monitoring |
 //! | `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
 //! | `nodes` | requests from one node to another |
@@ -46,6 +46,7 @@ mod configuration;
 mod convert_step;
 mod doctor;
 mod dry_run;
+mod encryption;
 mod erasure;
 mod event;
 mod expectation;
@@ -136,6 +137,7 @@ pub use configuration::{
 pub use convert_step::{ConvertStep, LineEndings};
 pub use doctor::{Diagnosis, DoctorQuery, Finding, FindingLevel};
 pub use dry_run::{Deletions, DryRun, DryRunRequest, DryStep};
+pub use encryption::{DataKeyState, DataKeyView, EncryptionView, StoredAmount};
 pub use erasure::{ErasureRequest, ErasureView, KeptContents, NodeErasureView};
 pub use event::{
     CHANGED_EVENTS_MAX, CauseView, EventQuery, EventSelection, EventView, EventsChanged, RefusedEvent, Resolution,

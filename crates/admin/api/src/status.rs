@@ -173,6 +173,9 @@ pub struct FilesStatus {
     pub under_replicated: u64,
     pub repaired_total: u64,
     pub damaged_total: u64,
+    /// Why the node could not encrypt some contents under the current data key. It keeps trying.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conversion_failure: Option<String>,
 }
 
 /// One node's traffic with partners.

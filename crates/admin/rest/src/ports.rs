@@ -50,6 +50,11 @@ pub trait NodeFacts: Send + Sync + 'static {
 
     /// Whether the node can serve partners now.
     fn ready(&self) -> ReadyStatus;
+
+    /// Whether a root key that lies outside the data folder protects this node's cluster secret.
+    fn has_outside_root_key(&self) -> bool {
+        false
+    }
 }
 
 /// File content that a backup needs, starting at a byte offset.

@@ -121,6 +121,8 @@ impl Parts {
             failover: actors.failover.status().clone(),
             store,
             replication: Arc::default(),
+            conversion_failure: Default::default(),
+            has_outside_root_key: has_outside_root_key(&ground),
             measured: Measured::new(
                 watch.metrics,
                 Arc::clone(&partner_ports),
@@ -156,7 +158,10 @@ impl Parts {
         };
         let mut tasks = background.start(loops);
         let (consensus, log, services) = (core.consensus.clone(), Arc::clone(&core.log), Arc::clone(&core.services));
-        tasks.extend(Automation { node, consensus, log, files: files.clone(), services }.start(loops));
+        let conversion_failure = facts.conversion_failure.clone();
+        tasks.extend(
+            Automation { node, consensus, log, conversion_failure, files: files.clone(), services }.start(loops),
+        );
         let (asked, providers) = (Arc::clone(&self.logins.directories), Arc::clone(&self.logins.sign_ons));
         let consensus = core.consensus.clone();
         tasks.push(tokio::spawn(loops.keep("directories", move || {
@@ -253,6 +258,12 @@ fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore,
     let (remains, rescues) = Rescues::new();
     let _ = core.handler.files.set(FileService::new(store.clone()).with_remains(remains));
     Ok((store, files, rescues))
+}
+
+fn has_outside_root_key(ground: &Ground) -> bool {
+    let node = &ground.config.node;
+    let facts = crate::root_key::root_key_facts(node.root_key.as_ref(), &node.data_dir);
+    matches!(facts, flotilla_api::nodes::RootKeyFacts::Outside { .. })
 }
 
 fn edges(ground: &Ground, core: &Core, dialler: &Dialler, ports: &PartnerPorts) -> Edges {

@@ -10,6 +10,7 @@ mod scheduler;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub(crate) use encryption::ConversionFailure;
 use flotilla_actors::ports::ReplicatedLog;
 use flotilla_consensus::Consensus;
 use flotilla_files::Files;
@@ -28,6 +29,7 @@ pub(crate) struct Automation {
     pub(crate) log: Arc<dyn ReplicatedLog>,
     pub(crate) files: Files,
     pub(crate) services: Arc<Services>,
+    pub(crate) conversion_failure: ConversionFailure,
 }
 
 impl Automation {

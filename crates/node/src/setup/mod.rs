@@ -27,7 +27,8 @@ pub use recover::{
     rehearse_replay,
 };
 pub use restore::{
-    ContinuedCounter, FirstNode, FollowUp, RestoreError, RestoreOptions, RestoreReport, Room, Verified, restore, verify,
+    ContinuedCounter, FirstNode, FollowUp, RestoreError, RestoreOptions, RestoreReport, Room, Verified,
+    lost_key_warning, restore, unopened_data_keys, verify,
 };
 pub use secret::{FolderSecretError, folder_secret, import_secret};
 pub(crate) use trust::CLUSTER_ALIAS;

@@ -29,6 +29,12 @@ pub struct Examination {
     /// The nodes whose state differs from this node's, each with the log index at which it differed. Older versions do not report them.
     #[serde(default)]
     pub differing: Vec<(NodeId, u64)>,
+    /// The data keys that the node's cluster secret does not open. Older versions report neither this field nor the next.
+    #[serde(default)]
+    pub unopened_data_keys: Vec<u32>,
+    /// Why the node could not encrypt some contents under the current data key.
+    #[serde(default)]
+    pub conversion_failure: Option<String>,
     /// Whether the node started from a copy of its data and has no vote yet. Older versions do not report this.
     #[serde(default)]
     pub is_restored: bool,

@@ -8,7 +8,7 @@
 //! | `endpoints`, `resolver` | the nodes to use, and their addresses |
 //! | `calls` | accounts, routes, parameters and other plain calls |
 //! | `shared_routes` | shared routes, and the versions of all routes |
-//! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `expectations`, `files`, `queue`, `reports` | calls about that subject |
+//! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `encryption`, `expectations`, `files`, `queue`, `reports` | calls about that subject |
 
 mod access;
 mod acme;
@@ -18,6 +18,7 @@ mod calls;
 mod certificates;
 mod cluster;
 mod configuration;
+mod encryption;
 mod endpoints;
 mod error;
 mod expectations;

@@ -50,6 +50,7 @@ const OTHER_NAMES: &[(&str, &str, &str)] = &[
     ("Add server, join, join token", "/console/cluster/add", "Add node"),
     ("Cluster management, mesh, primary, secondary, servers", "/console/cluster", "Nodes"),
     ("Server configuration, parameters, settings, options", "/console/parameters", "Configuration"),
+    ("encryption at rest, data keys", "/console/secret#encryption", "Encryption of stored data"),
     ("taeh, shared secret, cluster secret", "/console/secret", "Cluster secret"),
     ("Dead letters, failures, resubmit, retry", "/console/attention", "Needs attention"),
     ("Transfer log, track, monitor", "/console/files", "File tracking"),

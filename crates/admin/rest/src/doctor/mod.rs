@@ -5,6 +5,7 @@
 //! | `node_health`, `targets` | findings about one node: clock, disk, certificates, names and ports |
 //! | `storage` | findings about one node: memory, snapshots, files without contents |
 //! | `root_key` | whether a node's root key lies outside its data folder |
+//! | `encryption` | data keys that a node cannot open, and the progress of conversions |
 //! | `agreement`, `state_digests`, `chains` | comparisons between nodes |
 //! | `public_certificates` | orders from public CAs |
 //! | `copies` | the isolation of a restored copy, and Edges that two clusters connect to |
@@ -18,6 +19,7 @@ mod agreement;
 mod chains;
 mod copies;
 mod deadlines;
+mod encryption;
 mod logins;
 mod node_health;
 mod public_certificates;
@@ -34,6 +36,7 @@ use flotilla_model::NodeId;
 
 pub(crate) use copies::{edge_problems, isolation};
 pub(crate) use deadlines::missed_deadlines;
+pub(crate) use encryption::encryption_progress;
 pub(crate) use logins::login_problems;
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;
@@ -60,6 +63,7 @@ pub(crate) fn diagnose(nodes: &[NodeExamination]) -> Vec<Finding> {
         match &one.found {
             Ok(found) => {
                 node_health::judge(one, found, &mut findings);
+                encryption::judge(one.node, found, &mut findings);
                 storage::judge(one.node, found, &mut findings);
                 findings.extend(found.root_key.as_ref().map(|facts| root_key::judge(one.node, facts)));
                 targets::judge(one.node, &found.targets, &mut findings);

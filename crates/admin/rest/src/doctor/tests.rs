@@ -34,6 +34,8 @@ fn well() -> Examination {
         not_after_ms: NOW_MS + 100 * DAY_MS,
     };
     Examination {
+        unopened_data_keys: Vec::new(),
+        conversion_failure: None,
         version: "1.0.0".to_owned(),
         now_ms: NOW_MS,
         secret_fingerprint: "aa".to_owned(),

@@ -13,7 +13,7 @@
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
 //! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
-//! | `certificates`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret` | keys and trust |
+//! | `certificates`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
 //! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
 //! | `edge_take_over` | an Edge after a restore |
 //! | `description` | the API description |
@@ -40,6 +40,7 @@ mod description;
 pub mod doctor;
 pub mod dry_run;
 mod edge_take_over;
+pub mod encryption;
 mod event_filter;
 pub mod event_operations;
 mod event_view;
@@ -159,6 +160,7 @@ pub(crate) fn add(routes: &mut Routes) {
     certificate_authorities::add(routes);
     ssh_host_keys::add(routes);
     secret::add(routes);
+    encryption::add(routes);
     backup::add(routes);
     administrators::add(routes);
     administrator_certificates::add(routes);

@@ -16,6 +16,10 @@ impl NodeFacts for Facts {
         Facts::status(self)
     }
 
+    fn has_outside_root_key(&self) -> bool {
+        self.has_outside_root_key
+    }
+
     fn peers(&self) -> Vec<PeerFacts> {
         let status = self.consensus.status();
         let known = self.failover.get();

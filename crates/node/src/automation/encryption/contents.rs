@@ -89,7 +89,10 @@ impl Automation {
             }
             after = self.convert_batch(batch, &mut failures).await;
         }
-        let Some((blob, error)) = failures.first else { return pause };
+        let Some((blob, error)) = failures.first else {
+            self.conversion_failure.set(None);
+            return pause;
+        };
         let (count, error) = (failures.count, format!("{error:#}"));
         tracing::warn!(count, first = %blob, error, "contents could not be encrypted under the current key and will be retried");
         FAILURE_PAUSE
@@ -105,6 +108,7 @@ impl Automation {
             match result {
                 Ok(converted) => done.extend(converted),
                 Err(error) => {
+                    self.conversion_failure.set(Some(format!("contents could not be encrypted: {error:#}")));
                     failures.count += 1;
                     failures.first.get_or_insert((blob, error));
                 }

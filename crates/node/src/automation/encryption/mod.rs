@@ -5,11 +5,28 @@
 mod contents;
 mod events;
 
+use std::sync::Arc;
+
 use flotilla_actors::ports::ProposalError;
 use flotilla_clock::now_ms;
 use flotilla_model::{Command, EncryptionChange, Member, State};
+use parking_lot::Mutex;
 
 use super::{Automation, LOOK_EVERY};
+
+/// The cause of a failing conversion, for the node's status. It is cleared by a pass without failures.
+#[derive(Clone, Default)]
+pub(crate) struct ConversionFailure(Arc<Mutex<Option<String>>>);
+
+impl ConversionFailure {
+    pub(crate) fn get(&self) -> Option<String> {
+        self.0.lock().clone()
+    }
+
+    fn set(&self, cause: Option<String>) {
+        *self.0.lock() = cause;
+    }
+}
 
 impl Automation {
     /// Runs on every node, because each one must release a retiring key.

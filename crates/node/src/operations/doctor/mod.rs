@@ -17,6 +17,7 @@ use rustls::pki_types::UnixTime;
 use tokio::time::timeout;
 
 use super::Operations;
+use crate::setup::unopened_data_keys;
 use crate::usage::process_usage;
 
 /// A disk that cannot complete a write within this time is slow enough to delay all other work.
@@ -35,6 +36,7 @@ impl Operations {
         let (targets, disk, contents) =
             tokio::join!(network::look_at(targets, &self.http), self.look_at_disk(), contents);
         let credentials = self.keys.ports.cluster.current();
+        let secrets: Vec<_> = self.secrets.current().all().cloned().collect();
         let on_port = |port: TlsPort| {
             let shown = self.keys.ports.of(port).current();
             PortFacts {
@@ -54,6 +56,8 @@ impl Operations {
             disk,
             targets,
             differing: self.sync.get().drifts.iter().map(|drift| (drift.node, drift.index)).collect(),
+            unopened_data_keys: unopened_data_keys(&state, &secrets),
+            conversion_failure: self.facts.conversion_failure.get(),
             is_restored: self.consensus.status().is_restored,
             members: certificates::judge(&credentials, &state, self.node, UnixTime::now()),
             ports: [TlsPort::Administration, TlsPort::Partners].map(on_port).to_vec(),

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use flotilla_api::from_ms;
 use flotilla_consensus::Replayed;
 use flotilla_model::{AccountName, BlobId, FilePath, State};
+use flotilla_pki::ClusterSecret;
 use serde::Serialize;
 
 use super::contents::{ContentTotals, Inventory, Loss};
@@ -12,6 +13,7 @@ use super::entries::{ListedEntry, listed};
 use super::folders::OldFolder;
 use crate::data_dir::Identity;
 use crate::setup::Room;
+use crate::setup::restore::{lost_key_warning, unopened, unopened_data_keys};
 
 /// The result of examining a survivor.
 #[derive(Clone, Debug, Serialize)]
@@ -46,7 +48,7 @@ pub struct MissingFile {
     pub kind: &'static str,
     pub reason: Loss,
     pub size_bytes: u64,
-    /// The id of the contents, which is also the name of their object in an object store.
+    /// The id of the blob that stores the contents, which is also the name of their object in an object store.
     pub content: String,
 }
 
@@ -55,12 +57,14 @@ impl Findings {
         survivor: &OldFolder,
         replayed: &Replayed,
         inventory: &Inventory,
-        unopened: Vec<String>,
+        secrets: &[ClusterSecret],
         room: Room,
     ) -> Self {
         let state = &replayed.state;
         let damage = replayed.damage.iter().cloned();
-        let unopened = unopened.into_iter().map(|value| format!("{value} cannot be decrypted: set it again"));
+        let values =
+            unopened(state, secrets).into_iter().map(|value| format!("{value} cannot be decrypted: set it again"));
+        let unopened = unopened_data_keys(state, secrets).into_iter().map(lost_key_warning).chain(values);
         let mut findings = Self {
             cluster_name: state.cluster().name.clone(),
             cluster_id: format!("{:032x}", state.cluster().id),
@@ -112,8 +116,9 @@ fn doubt_about(survivor: &OldFolder, state: &State) -> Option<&'static str> {
 
 fn missing(state: &State, inventory: &Inventory) -> Vec<MissingFile> {
     let (mut missing, mut named) = (Vec::new(), BTreeSet::new());
-    let mut note = |kind, account: &AccountName, path: &FilePath, blob: BlobId, size_bytes| {
-        let Some(reason) = inventory.loss(state.blobs.blob_of(blob)) else { return };
+    let mut note = |kind, account: &AccountName, path: &FilePath, contents: BlobId, size_bytes| {
+        let blob = state.blobs.blob_of(contents);
+        let Some(reason) = inventory.loss(blob) else { return };
         let (account, path) = (account.to_string(), path.to_string());
         // A file and its arrival event share one row.
         if named.insert((account.clone(), path.clone(), blob)) {

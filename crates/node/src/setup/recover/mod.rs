@@ -31,7 +31,6 @@ use self::objects::ObjectStores;
 use super::preflight;
 use super::restore::{
     FirstNode, Inheritance, RestoreError, RestoreOptions, Room, Unfinished, bytes_below, protected_store, settle,
-    unopened,
 };
 use crate::data_dir::{DataDir, DataDirError};
 use crate::root_key::{RootKeyError, open_folder};
@@ -168,8 +167,7 @@ impl Recovery {
         // The combined size of snapshot and log is an upper bound for the new snapshot.
         let data_bytes = inventory.totals(&state).bytes + bytes_below(&raft);
         let room = Room::at(&place.dir, data_bytes);
-        let findings =
-            Findings::of(&self.survivor, &replayed, &inventory, unopened(&state, &self.kept_secrets()), room);
+        let findings = Findings::of(&self.survivor, &replayed, &inventory, &self.kept_secrets(), room);
         Ok(RecoveryPlan { findings, recovery: self, state, inventory, stores, data_bytes })
     }
 

@@ -42,6 +42,7 @@ pub(crate) use folder::check_finished;
 pub(super) use folder::{Unfinished, bytes_below};
 pub use follow_up::{ContinuedCounter, FollowUp};
 pub(super) use sealed::unopened;
+pub use sealed::{lost_key_warning, unopened_data_keys};
 pub use verify::{Verified, verify};
 
 /// The settings with which `restore` creates a node from a backup.

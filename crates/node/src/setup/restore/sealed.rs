@@ -5,7 +5,7 @@ use flotilla_integration_core::secret_context;
 use flotilla_model::{DataKeyRow, Route, Sealed, State};
 use flotilla_pki::{ClusterSecret, Key, Purpose};
 
-/// Describes each sealed value in the state that none of `secrets` can decrypt.
+/// Describes each sealed value in the state that none of `secrets` can decrypt, apart from data keys. These values can be set again.
 pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Vec<String> {
     let keys: Vec<Key> = secrets.iter().map(|secret| secret.derive(Purpose::SealedValues)).collect();
     let opens = |context: &[u8], sealed: &Sealed| keys.iter().any(|key| key.open(context, &sealed.0).is_ok());
@@ -37,10 +37,19 @@ pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Ve
             found.push(format!("the password of the integration {name}"));
         }
     }
-    for (number, row) in state.data_keys.iter() {
-        if !opens(&DataKeyRow::context(*number), &row.sealed) {
-            found.push(format!("data key {number}, without which its files cannot be read"));
-        }
-    }
     found
+}
+
+/// The data keys that none of `secrets` can decrypt. The data under these keys cannot be read.
+pub fn unopened_data_keys(state: &State, secrets: &[ClusterSecret]) -> Vec<u32> {
+    let keys: Vec<Key> = secrets.iter().map(|secret| secret.derive(Purpose::SealedValues)).collect();
+    let is_unopened = |(number, row): &(&u32, &DataKeyRow)| {
+        keys.iter().all(|key| key.open(&DataKeyRow::context(**number), &row.sealed.0).is_err())
+    };
+    state.data_keys.iter().filter(is_unopened).map(|(number, _)| *number).collect()
+}
+
+/// The warning for a key that [`unopened_data_keys`] has found.
+pub fn lost_key_warning(number: u32) -> String {
+    format!("data key {number} cannot be decrypted: the files and event data under it are UNREADABLE")
 }

@@ -10,7 +10,7 @@ use flotilla_files::{MissingFiles, is_nowhere};
 use flotilla_pki::ClusterSecret;
 
 use super::RestoreError;
-use super::sealed::unopened;
+use super::sealed::{unopened, unopened_data_keys};
 
 /// A summary of a verified backup archive.
 #[derive(Clone, Debug, serde::Serialize)]
@@ -32,6 +32,8 @@ pub struct Verified {
     pub files_without_contents: MissingFiles,
     /// Sealed values that the archive's secrets cannot decrypt. The cluster could not decrypt them either.
     pub unopened: Vec<String>,
+    /// Data keys that a node restored from this archive cannot decrypt.
+    pub unopened_data_keys: Vec<u32>,
 }
 
 impl Verified {
@@ -59,6 +61,8 @@ impl Verified {
                 missing.contains(&blob) || is_nowhere(state, blob)
             }),
             unopened: unopened(state, &secrets),
+            // A restored node keeps the current secret and the one before it.
+            unopened_data_keys: unopened_data_keys(state, &secrets[..secrets.len().min(2)]),
         })
     }
 }
