@@ -106,7 +106,7 @@ pub struct HeldValueView {
     pub after: Option<String>,
 }
 
-/// Body of `POST approvals/{id}/reject`.
+/// Body of `POST approvals/{id}/operations/reject`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct ApprovalRejection {

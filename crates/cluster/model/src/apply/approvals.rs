@@ -78,7 +78,7 @@ impl State {
             _ => Vec::new(),
         };
         let change = HeldChange { parts, command: command.clone() };
-        let kinds = change.commands().into_iter().flat_map(|command| self.kinds_of(&command, name_of(by)));
+        let kinds = change.commands().into_iter().flat_map(|command| self.kinds_of_change(&command, name_of(by)));
         let kind = kinds.filter(|kind| policy.holds(*kind)).min()?;
         Some((kind, change))
     }
@@ -99,7 +99,7 @@ impl State {
         now_ms: u64,
     ) -> Result<Outcome, Rejection> {
         let commands: Vec<_> = change.parts.iter().chain([&change.command]).map(EncodedCommand::new).collect();
-        self.check_room(by, commands.iter().map(EncodedCommand::bytes).sum())?;
+        self.check_room_for_request(by, commands.iter().map(EncodedCommand::bytes).sum())?;
         self.advance_clock(now_ms);
         self.change_four_eyes(|row| row.last_request += 1);
         let request = self.approvals.settings.get(&()).map_or(0, |row| row.last_request);
@@ -134,7 +134,7 @@ impl State {
         Ok(Outcome::AwaitsApproval { request, needs_repeat })
     }
 
-    fn check_room(&self, by: Author<'_>, bytes: usize) -> Result<(), ApprovalRefusal> {
+    fn check_room_for_request(&self, by: Author<'_>, bytes: usize) -> Result<(), ApprovalRefusal> {
         let open = || self.approvals.requests.values().filter(|row| row.status.is_open());
         let held_bytes: usize = self.approvals.commands.values().map(EncodedCommand::bytes).sum();
         let fits = open().count() < ApprovalRequest::OPEN_MAX

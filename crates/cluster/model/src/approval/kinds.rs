@@ -128,8 +128,8 @@ impl Command {
 impl State {
     /// The kinds that a command belongs to; none if it never waits. `author` is `None` for a caller without a name.
     ///
-    /// One match, so that all decisions are in one place.
-    pub(crate) fn kinds_of(&self, command: &Command, author: Option<&str>) -> Vec<ChangeKind> {
+    /// One match without a catch-all arm, so that a new command needs a decision here.
+    pub(crate) fn kinds_of_change(&self, command: &Command, author: Option<&str>) -> Vec<ChangeKind> {
         use ChangeKind as K;
         use Command as C;
         let is_own = |name: &AccountName| author == Some(name.as_str());
@@ -218,7 +218,61 @@ impl State {
             | C::UnlockAdministrator { .. } => None,
             // A batch is judged by its commands.
             C::CommitBatch { .. } => None,
-            _ => Some(K::Access),
+            // No administrator can propose these. Should that change, they wait until they are classified.
+            C::Tick { .. }
+            | C::CreateCluster { .. }
+            | C::NodeStarted(_)
+            | C::NodeLost { .. }
+            | C::FileStored(_)
+            | C::MoveFile { .. }
+            | C::ReplicaAdded { .. }
+            | C::ReplicaLost { .. }
+            | C::Claim { .. }
+            | C::BeginStep { .. }
+            | C::PublishFile(_)
+            | C::RenewLeases { .. }
+            | C::Complete { .. }
+            | C::RetryEvent(_)
+            | C::DiscardEvent(_)
+            | C::ResolveEvent(_)
+            | C::PublishEvents { .. }
+            | C::Audited(_)
+            | C::ReportCertificates { .. }
+            | C::SecretAdopted { .. }
+            | C::Attributed { .. }
+            | C::RecordFailedLogins { .. }
+            | C::SealSecondFactor { .. }
+            | C::IfVersion { .. }
+            | C::Once { .. }
+            | C::OpenUpload(_)
+            | C::AppendToUpload(_)
+            | C::FinishUpload { .. }
+            | C::OpenPartnerSession(_)
+            | C::FileStoredFor(_)
+            | C::StoreFile(_)
+            | C::MakeFolder { .. }
+            | C::RemoveFolder { .. }
+            | C::MoveEntry(_)
+            | C::CopyEntry(_)
+            | C::ChangeProperties(_)
+            | C::LockEntry { .. }
+            | C::Unlock { .. }
+            | C::RecordActivity { .. }
+            | C::SetUploadLength { .. }
+            | C::JoinUploads(_)
+            | C::WithContents { .. }
+            | C::ContentsWritten { .. }
+            | C::PutAccountWith(_)
+            | C::SealIntegration { .. }
+            | C::DirectoryAnswered { .. }
+            | C::ChangeRun(_)
+            | C::FeedRead { .. }
+            | C::ChangeObject { .. }
+            | C::StageAccounts { .. }
+            | C::NoteSite { .. }
+            | C::AdvanceDeadlines { .. }
+            | C::StageBatch { .. }
+            | C::WithEncryptedContents { .. } => Some(K::Access),
         };
         kind.into_iter().collect()
     }
