@@ -20,7 +20,7 @@ const HISTORY_MAX: u64 = 24;
 /// How long before a password expires its owner and the doctor start to warn.
 const WARNING_MS: u64 = 14 * 86_400_000;
 
-/// What a row remembers about its passwords. The record stays empty while no rule needs it.
+/// The age of a row's password, and its predecessors. The record stays empty while no rule needs it.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PasswordRecord {

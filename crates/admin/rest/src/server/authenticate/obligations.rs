@@ -1,5 +1,5 @@
-//! What an administrator who logs in with a password must do before anything else: replace a temporary or expired password, and then set up
-//! a second factor if the cluster requires one. Every request is checked, so the rules also apply to sessions that are already open.
+//! The obligations of an administrator who logs in with a password: to replace a temporary or expired password, and then to set up a
+//! second factor if the cluster requires one. Every request is checked, so the rules also apply to sessions that are already open.
 //!
 //! API tokens, client certificates and a node's local token involve no password, and have no obligations.
 
