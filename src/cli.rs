@@ -20,6 +20,7 @@ use crate::commands::acme::AcmeCommand;
 use crate::commands::activity::ActivityCommand;
 use crate::commands::administrator::AdministratorCommand;
 use crate::commands::api_token::ApiTokenCommand;
+use crate::commands::approvals::ApprovalsCommand;
 use crate::commands::audit::AuditCommand;
 use crate::commands::authority::AuthorityCommand;
 use crate::commands::backup::{BackupArguments, RestoreArguments};
@@ -157,6 +158,9 @@ pub(crate) enum Command {
     /// API tokens, which programs use to authenticate.
     #[command(subcommand)]
     ApiToken(ApiTokenCommand),
+    /// Four eyes: changes that wait until a second administrator approves them.
+    #[command(subcommand)]
+    Approvals(ApprovalsCommand),
     /// Administrators' browser sessions.
     #[command(subcommand)]
     Session(SessionCommand),

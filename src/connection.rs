@@ -76,11 +76,26 @@ pub(crate) fn access(arguments: &ConnectionArguments) -> Result<Access> {
 }
 
 fn access_for(arguments: &ConnectionArguments, meant: NodeSelection) -> Result<Access> {
-    match way(arguments)? {
-        ConnectionMethod::Urls => by_urls(arguments),
-        ConnectionMethod::NodeFile(file) => by_node_file(&file, meant),
-        ConnectionMethod::Profile { name, .. } => by_profile(&name),
+    match (way(arguments)?, &arguments.emergency) {
+        (ConnectionMethod::NodeFile(file), Some(reason)) => in_emergency(&file, reason),
+        (_, Some(_)) => {
+            Err(coded(USAGE, "--emergency works only on a node's own host: specify its node file with --config"))
+        }
+        (ConnectionMethod::Urls, None) => by_urls(arguments),
+        (ConnectionMethod::NodeFile(file), None) => by_node_file(&file, meant),
+        (ConnectionMethod::Profile { name, .. }, None) => by_profile(&name),
     }
+}
+
+/// Connects to the node's own port, because the node must see that the request comes from its host and not from a proxy.
+fn in_emergency(file: &Path, reason: &str) -> Result<Access> {
+    let access = by_node_file(file, NodeSelection::ThisNode)?;
+    let mut address = NodeConfig::load(file).map_err(|error| coded(USAGE, error))?.admin.listen;
+    if address.ip().is_unspecified() {
+        address.set_ip(Ipv4Addr::LOCALHOST.into());
+    }
+    let endpoints = Endpoints::new([format!("https://{address}")]).for_user(Some(system_user())).in_emergency(reason);
+    Ok(Access { endpoints, ..access })
 }
 
 impl Access {

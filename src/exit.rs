@@ -4,21 +4,24 @@ use std::io::Write;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use flotilla_client::ClientError;
 
 use crate::journal;
 
 pub(crate) const CHECK_FAILED: u8 = 1;
 pub(crate) const USAGE: u8 = 2;
 pub(crate) const UNAVAILABLE: u8 = 3;
+pub(crate) const AWAITS_APPROVAL: u8 = 4;
 pub(crate) const FATAL: u8 = 70;
 pub(crate) const REMOVED: u8 = 71;
 
 /// The meaning of each exit code. If a command uses a code more specifically, its own help explains that.
-pub(crate) const CODES: [(u8, &str); 6] = [
+pub(crate) const CODES: [(u8, &str); 7] = [
     (0, "Done"),
     (CHECK_FAILED, "The command failed or was refused, or a check did not pass"),
     (USAGE, "The configuration, the command line or the node's data is invalid: restarting does not help"),
     (UNAVAILABLE, "The cluster could not be reached or has no quorum; nothing was changed"),
+    (AWAITS_APPROVAL, "The change was not made yet: it waits for a second administrator's approval"),
     (FATAL, "An essential component of the node has failed; the cluster takes over"),
     (REMOVED, "The node was removed from the cluster: restarting does not help"),
 ];
@@ -45,6 +48,9 @@ pub(crate) fn coded(code: u8, message: impl ToString) -> anyhow::Error {
 
 /// The code with which this error would end the process.
 pub(crate) fn code_of(error: &anyhow::Error) -> u8 {
+    if error.downcast_ref::<ClientError>().is_some_and(ClientError::awaits_approval) {
+        return AWAITS_APPROVAL;
+    }
     error.downcast_ref::<ExitCodeError>().map_or(CHECK_FAILED, |coded| coded.code)
 }
 

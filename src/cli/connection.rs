@@ -35,6 +35,10 @@ pub(crate) struct ConnectionArguments {
     /// PEM file with the CA of that node, or the CAs of all nodes.
     #[arg(long, requires = "url")]
     pub(crate) ca: Option<PathBuf>,
+    /// Make the change without the approval that four eyes requires. Works only with a node file, on that node's host. The reason goes to
+    /// the audit log, the server log and `doctor`.
+    #[arg(long, value_name = "REASON", conflicts_with_all = ["url", "profile"])]
+    pub(crate) emergency: Option<String>,
 }
 
 /// Selects the key store of a cluster node, or the one in a stopped node's folder.

@@ -145,7 +145,8 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
                 added
             };
             // Version 0 means that the account must not exist yet.
-            added.answer("account", client.put_account(&name, &change, Some(0)).await)?;
+            let result = added.answer("account", client.put_account(&name, &change, Some(0)).await);
+            added.show_if_held("account", format, result)?;
             answer(format, &added, |added| added.text("account"))
         }
         AccountCommand::Set { connection, name, change: arguments, enable, disable, new_password } => {
@@ -163,7 +164,7 @@ pub(super) async fn run(command: AccountCommand, format: Format) -> Result<()> {
             );
             let exists = call(client.accounts().await)?.iter().any(|row| row.name == name);
             ensure!(exists, "there is no account {name:?}: create it with 'flotilla account add'");
-            let done = call(client.put_account(&name, &change, None).await)?;
+            let done = changed.show_if_held("account", format, call(client.put_account(&name, &change, None).await))?;
             if new_password {
                 return answer(format, &changed, |changed| changed.text("account"));
             }

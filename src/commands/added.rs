@@ -6,6 +6,8 @@ use flotilla_credentials::random_password;
 use serde::Serialize;
 
 use super::call;
+use crate::exit::{AWAITS_APPROVAL, code_of};
+use crate::output::{Format, answer};
 
 #[derive(Serialize)]
 pub(super) struct Added {
@@ -38,6 +40,14 @@ impl Added {
             }
             _ => call(answer),
         }
+    }
+
+    /// Shows a generated password even if the change waits for an approval, because the approved change will use it.
+    pub(super) fn show_if_held<T>(&self, what: &str, format: Format, result: Result<T>) -> Result<T> {
+        if self.password.is_some() && result.as_ref().is_err_and(|error| code_of(error) == AWAITS_APPROVAL) {
+            answer(format, self, |added| format!("after the approval: {}", added.text(what)))?;
+        }
+        result
     }
 
     pub(super) fn text(&self, what: &str) -> String {

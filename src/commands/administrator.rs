@@ -158,7 +158,7 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
                 accounts,
                 must_change_password: must_change.then_some(true),
             };
-            call(client.put_administrator(&name, &change).await)?;
+            added.show_if_held("administrator", format, call(client.put_administrator(&name, &change).await))?;
             answer(format, &added, |added| added.text("administrator"))
         }
         AdministratorCommand::Password { connection, name, password_stdin, must_change } => {
@@ -169,7 +169,8 @@ pub(super) async fn run(command: AdministratorCommand, format: Format) -> Result
                 must_change_password: must_change.then_some(true),
                 ..AdministratorChange::default()
             };
-            changed(&name, client.change_administrator(&name, &change).await)?;
+            let result = changed(&name, client.change_administrator(&name, &change).await);
+            added.show_if_held("administrator", format, result)?;
             answer(format, &added, |added| added.text("administrator"))
         }
         AdministratorCommand::Role { connection, name, role, accounts } => {

@@ -7,7 +7,7 @@
 //! | `route`, `schedule`, `expect`, `integration`, `service`, `pgp` | file processing |
 //! | `queue`, `transaction_manager` | events; `transaction_manager` is `tm` |
 //! | `transfers`, `activity`, `audit`, `audit_chain`, `tracking`, `log` | logs |
-//! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `session`, `profile` | administrators |
+//! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `approvals`, `session`, `profile` | administrators |
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
 //! | `root_key` | the key that protects a node's cluster secret |
 //! | `encryption` | the encryption of stored data, and its keys |
@@ -26,6 +26,7 @@ mod added;
 pub(crate) mod administrator;
 mod administrator_certificate;
 pub(crate) mod api_token;
+pub(crate) mod approvals;
 pub(crate) mod audit;
 mod audit_chain;
 pub(crate) mod authority;
@@ -80,7 +81,7 @@ use flotilla_client::ClientError;
 
 use crate::cli::{Cli, Command};
 use crate::demo;
-use crate::exit::{CHECK_FAILED, UNAVAILABLE, USAGE, coded};
+use crate::exit::{AWAITS_APPROVAL, CHECK_FAILED, UNAVAILABLE, USAGE, coded};
 use crate::output::Format;
 use crate::{table, top};
 
@@ -123,6 +124,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Account(command) => account::run(command, format).await,
         Command::Admin(command) => administrator::run(command, format).await,
         Command::ApiToken(command) => api_token::run(command, format).await,
+        Command::Approvals(command) => approvals::run(command, format).await,
         Command::Session(command) => session::run(command, format).await,
         Command::Route(command) => route::run(command, format).await,
         Command::Schedule(command) => schedule::run(command, format).await,
@@ -163,5 +165,9 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
 
 /// Gives a failed call an exit code that indicates whether a retry may help.
 fn call<T>(answer: Result<T, ClientError>) -> Result<T> {
-    answer.map_err(|error| coded(if error.is_retryable() { UNAVAILABLE } else { CHECK_FAILED }, error))
+    answer.map_err(|error| match error {
+        _ if error.awaits_approval() => coded(AWAITS_APPROVAL, error),
+        _ if error.is_retryable() => coded(UNAVAILABLE, error),
+        _ => coded(CHECK_FAILED, error),
+    })
 }

@@ -242,6 +242,7 @@ const PAGES: &[&str] = &[
     "expectations/new",
     "expectations/edit?account=alice",
     "quarantine",
+    "approvals",
     "sites",
     "new-site",
     "new-site?protocol=s3",

@@ -8,7 +8,7 @@
 //! | `files`, `small_files`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | partner transfers |
 //! | `events`, `queue`, `ordering`, `publishing`, `transaction_manager`, `commands`, `webhooks`, `automation` | events and steps |
 //! | `certificates`, `port_certificates`, `acme`, `secret` | keys and trust |
-//! | `access`, `client_certificates`, `delegates`, `directory`, `import`, `rules` | logins, rights and accounts |
+//! | `access`, `client_certificates`, `delegates`, `four_eyes`, `directory`, `import`, `rules` | logins, rights and accounts |
 //! | `administration`, `parameters`, `configuration_file`, `command_line`, `profiles`, `rest`, `console` | the interfaces for administrators |
 //! | `doctor`, `storage_reports`, `server_log`, `statistics`, `report`, `traces`, `top`, `watch_option` | monitoring |
 
@@ -38,6 +38,7 @@ mod edge;
 mod events;
 mod failover;
 mod files;
+mod four_eyes;
 mod ftps;
 mod import;
 mod load;

@@ -16,7 +16,7 @@ mod spreadsheet;
 
 use std::path::PathBuf;
 
-use anyhow::{Result, bail, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use flotilla_api::{AccountImport, AccountToImport, ImportResult, ImportedAccount};
 use flotilla_client::{Client, ClientError};
@@ -78,6 +78,9 @@ pub(super) async fn run(arguments: AccountImportArguments, format: Format) -> Re
     let outcome = create(&client, accounts, new_rows).await?;
     answer(format, &rows, |rows| report::list(rows))?;
     let Err(error) = outcome else { return Ok(()) };
+    if error.awaits_approval() {
+        return call(Err(error)).context("no account was created yet; keep the passwords above for after the approval");
+    }
     bail!("{error}\n  either all accounts were created, with the passwords above, or none: --dry-run shows which")
 }
 
@@ -125,6 +128,10 @@ async fn create(
                 row.update(created);
             }
             Ok(Ok(()))
+        }
+        Err(error) if error.awaits_approval() => {
+            rows.into_iter().for_each(Imported::set_waiting);
+            Ok(Err(error))
         }
         Err(error) if error.is_retryable() || error.problem().is_some_and(|problem| problem.status < 500) => {
             call(Err(error))

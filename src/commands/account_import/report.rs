@@ -60,6 +60,10 @@ impl Imported {
         }
     }
 
+    pub(super) fn set_waiting(&mut self) {
+        self.result = "waits for approval";
+    }
+
     pub(super) fn set_unknown(&mut self) {
         self.result = "unknown";
     }

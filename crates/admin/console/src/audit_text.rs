@@ -20,6 +20,11 @@ const DEEDS: &[(&str, &str)] = &[
     ("administrator-certificate.remove", "removed a client certificate of {}"),
     ("api-token.create", "created the API token {}"),
     ("api-token.revoke", "revoked the API token {}"),
+    ("approval.approve", "approved {}"),
+    ("approval.expire", "ended the undecided or unused {}"),
+    ("approval.reject", "rejected {}"),
+    ("approval.request", "asked for approval of {}"),
+    ("approval.withdraw", "withdrew {}"),
     ("audit.link", "linked the audit log to {}"),
     ("audit.replace-key", "replaced the audit log's signing key with {}"),
     ("audit.shorten", "removed old rows; the audit log began at {}"),
@@ -53,6 +58,8 @@ const DEEDS: &[(&str, &str)] = &[
     ("expectation.put", "changed the expectation {}"),
     ("expectation.remove", "removed the expectation {}"),
     ("file.delete", "deleted the file {}"),
+    ("four-eyes.emergency", "made an EMERGENCY change without approval: {}"),
+    ("four-eyes.set", "changed the settings of four eyes"),
     ("group.put", "changed the partner group {}"),
     ("group.remove", "removed the partner group {}"),
     ("integration.put", "set up the integration {}"),
@@ -159,6 +166,7 @@ mod tests {
     #[test]
     fn every_operation_has_a_sentence() {
         let sources = [
+            include_str!("../../../cluster/model/src/apply/approvals.rs"),
             include_str!("../../../cluster/model/src/apply/audit.rs"),
             include_str!("../../../cluster/model/src/apply/audit_evidence.rs"),
             include_str!("../../../cluster/model/src/apply/batches.rs"),

@@ -35,6 +35,7 @@ pub(super) enum Section {
     Log,
     Doctor,
     Administrators,
+    Approvals,
     Api,
     /// Pages that are not in the menu.
     Own,
@@ -87,6 +88,7 @@ pub(super) const MENU: [(&str, &[Entry]); 6] = [
         "Access",
         &[
             Entry(Section::Administrators, "/console/administrators", "Administrators"),
+            Entry(Section::Approvals, "/console/approvals", "Approvals"),
             Entry(Section::Api, "/api/v2.0/", "REST interface"),
         ],
     ),
@@ -112,6 +114,7 @@ const MENU_OF_DELEGATES: [(&str, &[Entry]); 2] = [
             Entry(Section::Routes, "/console/routes", "Routes"),
             Entry(Section::Schedules, "/console/schedules", "Schedules"),
             Entry(Section::ExpectedFiles, "/console/expected-files", "Expected files"),
+            Entry(Section::Approvals, "/console/approvals", "Approvals"),
         ],
     ),
 ];
@@ -134,6 +137,7 @@ pub(super) struct Frame {
     pub(super) may_operate: bool,
     pub(super) may_administer: bool,
     pub(super) is_delegate: bool,
+    pub(super) has_four_eyes: bool,
     /// The path of the first event queue page that this visitor may see.
     pub(super) queue_path: &'static str,
     pub(super) csrf: String,
@@ -157,6 +161,7 @@ impl Frame {
     pub(super) fn offers(&self, entry: &Entry) -> bool {
         match entry.0 {
             Section::Doctor => self.may_operate,
+            Section::Approvals => !self.is_delegate || self.has_four_eyes,
             Section::Quarantine => self.may_administer,
             _ => true,
         }

@@ -58,6 +58,7 @@ impl Visitor {
             may_operate: OperateOf::of(self.caller.clone(), &state).is_ok(),
             may_administer: Administer::of(self.caller.clone(), &state).is_ok(),
             is_delegate,
+            has_four_eyes: state.approvals.policy().is_some(),
             queue_path: self.queue_path(),
             csrf: self.csrf.clone(),
             notice: self.notice.as_deref().and_then(|name| notice::text(name, &state, &cluster)),

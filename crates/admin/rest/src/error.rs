@@ -209,7 +209,7 @@ impl From<Rejection> for ApiError {
             R::NoSuchPartnerIntegration { .. } => error.at("pgp_key"),
             R::Approval(ApprovalRefusal::Waits { request, needs_repeat }) => {
                 let then = if needs_repeat { ", then repeat this operation" } else { "" };
-                let remedy = format!("have another administrator run 'flotilla approvals approve {request}'{then}");
+                let remedy = format!("have another administrator approve it in the console, or with 'flotilla approvals approve {request}'{then}");
                 Self { approval: Some(request), ..error }.remedy(remedy)
             }
             R::PasswordMissing => error.at("password"),

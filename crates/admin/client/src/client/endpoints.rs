@@ -23,6 +23,7 @@ pub struct Endpoints {
     name: Option<String>,
     dialler: Dialler,
     pub(super) user: Option<String>,
+    pub(super) emergency: Option<String>,
     on_other: Option<fn(&str, &str)>,
     pub(super) connect_timeout: Duration,
     pub(super) request_timeout: Duration,
@@ -37,6 +38,7 @@ impl Endpoints {
             name: None,
             dialler: Dialler::default(),
             user: None,
+            emergency: None,
             on_other: None,
             connect_timeout: CONNECT_TIMEOUT,
             request_timeout: REQUEST_TIMEOUT,
@@ -47,6 +49,13 @@ impl Endpoints {
     #[must_use]
     pub fn for_user(mut self, user: Option<String>) -> Self {
         self.user = user;
+        self
+    }
+
+    /// Makes changes without approval, for this reason. A node accepts that only with its own local token, from its own host.
+    #[must_use]
+    pub fn in_emergency(mut self, reason: &str) -> Self {
+        self.emergency = Some(reason.to_owned());
         self
     }
 

@@ -60,6 +60,11 @@ impl ClientError {
         }
     }
 
+    /// Whether the change was not made because it waits for a second administrator.
+    pub fn awaits_approval(&self) -> bool {
+        self.problem().is_some_and(|problem| problem.code == Problem::APPROVAL_REQUIRED)
+    }
+
     /// Combines the failures of all tried nodes into one error.
     pub(super) fn of_all(mut failed: Vec<Self>) -> Self {
         match failed.pop() {

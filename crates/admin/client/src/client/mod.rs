@@ -8,10 +8,11 @@
 //! | `endpoints`, `resolver` | the nodes to use, and their addresses |
 //! | `calls` | accounts, routes, parameters and other plain calls |
 //! | `shared_routes` | shared routes, and the versions of all routes |
-//! | `access`, `acme`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `encryption`, `expectations`, `files`, `queue`, `reports` | calls about that subject |
+//! | `access`, `acme`, `approvals`, `automation`, `backup`, `certificates`, `cluster`, `configuration`, `encryption`, `expectations`, `files`, `queue`, `reports` | calls about that subject |
 
 mod access;
 mod acme;
+mod approvals;
 mod automation;
 mod backup;
 mod calls;
@@ -44,7 +45,7 @@ pub use error::ClientError;
 
 use crate::{LocalToken, MemberLogin};
 use endpoints::Nodes;
-use flotilla_api::{BASE_PATH, MERGE_PATCH, Problem, SYSTEM_USER_HEADER};
+use flotilla_api::{BASE_PATH, EMERGENCY_HEADER, MERGE_PATCH, Problem, SYSTEM_USER_HEADER};
 
 /// The largest response is a page of 1000 transfers with all their steps.
 const ANSWER_BYTES_MAX: usize = 64 << 20;
@@ -75,6 +76,7 @@ pub struct Client {
     login: Login,
     /// The caller's user name in this host's operating system.
     user: Option<String>,
+    emergency: Option<String>,
     patience: Duration,
 }
 
@@ -105,8 +107,8 @@ impl Client {
             .timeout(endpoints.request_timeout)
             .build()
             .map_err(|source| ClientError::Build { source })?;
-        let user = endpoints.user.clone();
-        Ok(Self { http, nodes: Arc::new(nodes), login, user, patience: endpoints.request_timeout })
+        let (user, emergency) = (endpoints.user.clone(), endpoints.emergency.as_deref().map(calls::segment));
+        Ok(Self { http, nodes: Arc::new(nodes), login, user, emergency, patience: endpoints.request_timeout })
     }
 
     /// The URL of the node that responded last.
@@ -122,6 +124,7 @@ impl Client {
     fn request_absolute(&self, method: Method, path: &str) -> RequestBuilder {
         let request =
             self.http.request(method, format!("{}{path}", self.nodes.template())).header(ACCEPT, "application/json");
+        let request = self.emergency.iter().fold(request, |request, reason| request.header(EMERGENCY_HEADER, reason));
         match &self.login {
             Login::None => request,
             Login::Local(token) | Login::Folder { token, .. } => {

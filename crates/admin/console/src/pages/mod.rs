@@ -8,11 +8,12 @@
 //! | `accounts`, `groups`, `routes`, `sites`, `integrations`, `services` | partners, their routes, and the company's systems |
 //! | `setup`, `cluster`, `parameters`, `certificates`, `secret` | the cluster and its keys |
 //! | `doctor`, `log`, `audit` | diagnostics and logs |
-//! | `administrators`, `login`, `sign_on`, `password`, `second_factor` | administrators and their logins |
+//! | `administrators`, `approvals`, `login`, `sign_on`, `password`, `second_factor` | administrators and their logins |
 
 mod accounts;
 mod activity;
 mod administrators;
+mod approvals;
 mod attention;
 mod audit;
 mod bulk;
@@ -88,6 +89,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(sites::configure)
         .configure(quarantine::configure)
         .configure(administrators::configure)
+        .configure(approvals::configure)
         .configure(audit::configure)
         .configure(log::configure)
         .configure(doctor::configure);

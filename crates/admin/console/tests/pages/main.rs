@@ -4,9 +4,10 @@
 //! |---|---|
 //! | `forms`, `long_lists` | forms and lists of all pages |
 //! | `deadlines` | missing files in the health field, and last results |
-//! | `expectations`, `login_rules`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites` | the pages of one subject |
+//! | `approvals`, `expectations`, `login_rules`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
+mod approvals;
 mod deadlines;
 mod expectations;
 mod forms;

@@ -9,6 +9,7 @@
 //! | `agreement`, `state_digests`, `chains` | comparisons between nodes |
 //! | `public_certificates` | orders from public CAs |
 //! | `copies` | the isolation of a restored copy, and Edges that two clusters connect to |
+//! | `four_eyes` | emergency changes, and too few approvers |
 //! | `rules` | stored folder rules that have no effect |
 //! | `schedules` | stored cron lines that are ambiguous |
 //! | `deadlines` | expected files that are missing or came late |
@@ -20,6 +21,7 @@ mod chains;
 mod copies;
 mod deadlines;
 mod encryption;
+mod four_eyes;
 mod logins;
 mod node_health;
 mod public_certificates;
@@ -37,6 +39,7 @@ use flotilla_model::NodeId;
 pub(crate) use copies::{edge_problems, isolation};
 pub(crate) use deadlines::missed_deadlines;
 pub(crate) use encryption::encryption_progress;
+pub(crate) use four_eyes::four_eyes;
 pub(crate) use logins::login_problems;
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;

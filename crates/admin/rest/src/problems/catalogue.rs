@@ -61,7 +61,8 @@ codes! {
         "`detail` lists the nodes that the switch would cut off, and why: give each a suitable certificate, then switch",
         see "how-to/certificates.md";
     ApprovalRequired "approval-required" [PRECONDITION_REQUIRED] "The change waits for approval",
-        "nothing has changed yet: another administrator must approve the request whose number is in `approval`";
+        "nothing has changed yet: another administrator must approve the request whose number is in `approval`",
+        see "how-to/four-eyes.md";
     AuthorityInUse "authority-in-use" [CONFLICT] "The CA is in use",
         "a member uses this CA or a certificate issued by it: run `flotilla ca renew`, or remove the CA with `--force`", see "how-to/certificates.md";
     BadCredentials "bad-credentials" [UNAUTHORIZED] "Name or password is wrong",

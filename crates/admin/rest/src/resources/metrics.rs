@@ -59,6 +59,14 @@ fn access(registry: &mut Registry, admin: &Admin, view: &View) {
     let locked = state.login_failures.iter().filter(|(name, _)| state.locked_until(name, now_ms).is_some()).count();
     gauge(registry, "administrators_locked", "Administrators whose login is locked", locked as u64);
     gauge(registry, "admin_sessions", "Administrator sessions", state.login_sessions.len() as u64);
+    gauge(registry, "four_eyes_enabled", "1 while four eyes is on", u64::from(state.approvals.policy().is_some()));
+    gauge(
+        registry,
+        "approvals_waiting",
+        "Changes that wait for a second administrator",
+        state.approvals.waiting() as u64,
+    );
+    counter(registry, "emergency_changes", "Changes that have skipped the approval", state.approvals.emergencies());
     gauge(registry, "api_tokens", "API tokens", state.api_tokens.len() as u64);
 }
 

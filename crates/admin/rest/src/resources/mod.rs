@@ -13,8 +13,9 @@
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
 //! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
-//! | `certificates`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
+//! | `certificates`, `certificate_details`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
 //! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
+//! | `approvals` | four eyes |
 //! | `edge_take_over` | an Edge after a restore |
 //! | `description` | the API description |
 
@@ -27,10 +28,12 @@ pub mod activity;
 pub mod administrator_certificates;
 pub mod administrators;
 pub mod api_tokens;
+pub mod approvals;
 pub mod audit;
 pub(crate) mod backup;
 pub mod causes;
 pub mod certificate_authorities;
+mod certificate_details;
 pub mod certificates;
 mod changes;
 pub mod cluster;
@@ -167,6 +170,7 @@ pub(crate) fn add(routes: &mut Routes) {
     second_factor::add(routes);
     sessions::add(routes);
     api_tokens::add(routes);
+    approvals::add(routes);
     health::add(routes);
     metrics::add(routes);
     description::add(routes);

@@ -84,7 +84,15 @@ pub async fn rotate(
         return Err(ApiError::new(Code::WrongState, detail).remedy("nothing needs to be done"));
     }
     let state = admin.fresh_view().await?.state;
+    if request.secret.is_some() && state.approvals.policy().is_some() && !caller.is_in_emergency() {
+        // The approver could not tell that the requester knows the new secret, which opens every administrator's session.
+        let error = ApiError::new(Code::WrongState, "while four eyes is on, the cluster generates its secret itself");
+        return Err(error.at("secret").remedy("run 'flotilla taeh rotate'"));
+    }
     let sealed = if state.formats().has(Feature::SecretOverMesh) {
+        let (fingerprint, previous, sealed) = (fingerprint.clone(), previous.clone(), Sealed(Vec::new()));
+        let rotation = Command::RotateSecret { fingerprint, previous, sealed, now_ms: now_ms() };
+        admin.require_approval(&caller, &state, rotation).await?;
         hand_out(&admin, &state, &new).await?;
         Vec::new()
     } else {

@@ -254,6 +254,7 @@ fn check_removals(state: &State, removed: &[NodeId]) -> Result<(), ApiError> {
 async fn remove_one(admin: &Admin, caller: &Caller, node: NodeId) -> Result<web::Json<Done>, ApiError> {
     let state = admin.fresh_view().await?.state;
     check_removal(&state, node)?;
+    admin.require_approval(caller, &state, Command::RemoveMember { node, now_ms: now_ms() }).await?;
     if admin.parts().facts.status().consensus.primary == Some(node)
         && let Err(error) = admin.ask(node, NodeRequest::HandOver { to: None }).await
     {

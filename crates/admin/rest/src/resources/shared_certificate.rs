@@ -37,8 +37,11 @@ pub(super) async fn hand_on(
     else {
         return Err(strange(node));
     };
+    // An import would wait for an approval, but this is only the rest of the renewal.
+    let has_four_eyes = admin.view().state.approvals.policy().is_some();
+    let operation = if has_four_eyes { "certificate.renew" } else { "certificate.import" };
     for sharer in sharers {
-        note(admin, caller, *sharer, "certificate.import", alias, None, Some(exported.fingerprint.clone())).await?;
+        note(admin, caller, *sharer, operation, alias, None, Some(exported.fingerprint.clone())).await?;
         let import = PkiRequest::put(alias, exported.file.clone());
         if let Err(error) = ask(admin, *sharer, import).await {
             tracing::warn!(node = %sharer, alias, detail = error.detail, "a node keeps the previous certificate for now");

@@ -3,7 +3,7 @@
 //! actix's `HttpServer` exposes a connection only after its TLS handshake, which is too late to limit the connections per address.
 
 use std::io;
-use std::net::SocketAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
@@ -63,7 +63,18 @@ impl Connection {
     pub(super) fn note(&self, extensions: &mut Extensions) {
         client_certificate::note(self.stream.get_ref().1, extensions);
         extensions.insert(Arc::clone(&self.login_slot));
+        if let Ok(address) = self.stream.get_ref().0.local_addr() {
+            extensions.insert(OwnAddress(address.ip()));
+        }
     }
+}
+
+/// The address of this host that the client has connected to.
+struct OwnAddress(IpAddr);
+
+pub(super) fn is_from_own_host(request: &HttpRequest) -> bool {
+    let (own, peer) = (request.conn_data::<OwnAddress>(), request.peer_addr().map(|peer| peer.ip().to_canonical()));
+    peer.is_some_and(|peer| peer.is_loopback() || own.is_some_and(|own| own.0.to_canonical() == peer))
 }
 
 /// Stops counting the request's connection as unauthenticated.

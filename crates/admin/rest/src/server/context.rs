@@ -7,7 +7,7 @@ use flotilla_client::LocalToken;
 use flotilla_credentials::{LeakyBuckets, Passwords, Rate};
 use flotilla_edge::Edges;
 use flotilla_ldap::Directories;
-use flotilla_model::{ApprovalRefusal, Command, EncodedCommand, NodeId, Origin, Outcome};
+use flotilla_model::{ApprovalRefusal, Command, EncodedCommand, NodeId, Origin, Outcome, State};
 use flotilla_oidc::SignOns;
 use flotilla_pki::{CredentialsHandle, SecretHandle};
 use flotilla_replicated_log::{Committed, ProposalError, ReplicatedLog, View};
@@ -21,6 +21,7 @@ use crate::changes::STREAMS_MAX;
 use crate::error::ApiError;
 use crate::login_guard::LoginGuard;
 use crate::ports::{ContentSource, NodeFacts, RouteTester};
+use crate::problems::Code;
 use crate::statuses::Statuses;
 use flotilla_api::nodes::{NodeAnswer, NodeOperations, NodeRequest};
 
@@ -164,16 +165,42 @@ impl Admin {
         Ok(self.propose(caller, command).await?)
     }
 
+    /// For handlers that prepare the nodes before they propose `command`. If it needs an approval, this requests one and fails.
+    pub(crate) async fn require_approval(
+        &self,
+        caller: &Caller,
+        state: &State,
+        command: Command,
+    ) -> Result<(), ApiError> {
+        if state.approvals.policy().is_none() {
+            return Ok(());
+        }
+        match state.clone().apply(&attributed(caller, &command))? {
+            Outcome::AwaitsApproval { .. } => {
+                self.change(caller, command).await?;
+                let detail = "the approval arrived while this request was running, and the change was made unprepared";
+                Err(ApiError::new(Code::OutcomeUnknown, detail).remedy("check the result with 'flotilla status'"))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// Like [`Admin::change`], for callers that map the errors themselves.
     pub(crate) async fn propose(&self, caller: &Caller, command: Command) -> Result<Committed, ProposalError> {
-        let origin = Origin { who: caller.name.clone(), remote: caller.remote.clone() };
-        let (credential, command) = (caller.credential.to_string(), EncodedCommand::new(&command));
-        let attributed = Command::Attributed { origin, credential, command, now_ms: now_ms() };
-        let committed = self.shared.parts.log.propose(attributed).await?;
+        if caller.is_in_emergency() {
+            tracing::warn!(credential = %caller.credential, "EMERGENCY: a change is being made without approval");
+        }
+        let committed = self.shared.parts.log.propose(attributed(caller, &command)).await?;
         if let Outcome::AwaitsApproval { request, needs_repeat } = committed.outcome {
             // As an error, a held change stops its handler and cannot be mistaken for success.
             return Err(ProposalError::Rejected(ApprovalRefusal::Waits { request, needs_repeat }.into()));
         }
         Ok(committed)
     }
+}
+
+fn attributed(caller: &Caller, command: &Command) -> Command {
+    let origin = Origin { who: caller.name.clone(), remote: caller.remote.clone() };
+    let (credential, command) = (caller.credential.to_string(), EncodedCommand::new(command));
+    Command::Attributed { origin, credential, command, now_ms: now_ms() }
 }

@@ -98,7 +98,7 @@ async fn the_served_operations_match_the_described_ones() {
 }
 
 /// The operations that admit delegates, for their accounts or for their own resources.
-const FOR_DELEGATES: [&str; 55] = [
+const FOR_DELEGATES: [&str; 58] = [
     "addAdministratorCertificate",
     "addSshKeys",
     "cancelAccountUpload",
@@ -119,6 +119,7 @@ const FOR_DELEGATES: [&str; 55] = [
     "exportMonthlyReport",
     "getAccount",
     "getAdministrator",
+    "getApproval",
     "getCurrentSession",
     "getEvent",
     "getMonthlyReport",
@@ -131,6 +132,7 @@ const FOR_DELEGATES: [&str; 55] = [
     "listAccounts",
     "listActivity",
     "listAdministratorCertificates",
+    "listApprovals",
     "listCauses",
     "listDeadlines",
     "listEventIds",
@@ -154,6 +156,7 @@ const FOR_DELEGATES: [&str; 55] = [
     "retryEvents",
     "revokeApiToken",
     "testRoute",
+    "withdrawRequest",
 ];
 
 #[actix_web::test]

@@ -10,6 +10,7 @@
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
 //! | `configuration`, `configuration_pitfalls`, `configuration_services` | the configuration as one file |
 //! | `expectations` | expected files and their deadlines |
+//! | `approvals` | four eyes |
 //! | `route_tests` | tests of routes on a copy |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
@@ -19,6 +20,7 @@ mod account_import;
 mod account_settings;
 mod accounts;
 mod api_tokens;
+mod approvals;
 mod audit;
 mod certificates;
 mod changes;

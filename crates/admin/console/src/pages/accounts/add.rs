@@ -74,7 +74,12 @@ pub(super) async fn add(Form { visitor, fields }: Form<Addition>) -> Answer {
     };
     let (admin, administer) = (visitor.admin.clone(), visitor.administer_of()?);
     let made = accounts::change(admin, administer, web::Path::from(name.clone()), ONLY_NEW, Body(change)).await;
-    made.map_err(name_taken)?;
+    made.map_err(|error| match (error.approval, &drawn) {
+        (Some(_), Some(password)) => error.remedy(format!(
+            "another administrator must approve it. Keep the partner's password {password} for then: it will not be shown again"
+        )),
+        _ => name_taken(error),
+    })?;
     let addresses = Addresses::of(&visitor);
     let frame = visitor.frame(format!("{name} was added"), Section::Accounts);
     Ok(page(&AddedPage { frame, name, password: drawn, is_keys_only, addresses }))

@@ -3,7 +3,8 @@
 use std::fmt;
 
 use flotilla_model::{
-    AccountName, Administrator, AdministratorRole, FactorProof, LoginSessionId, NodeId, Sha256, State,
+    AccountName, Administrator, AdministratorRole, EMERGENCY_CREDENTIAL, FactorProof, LOCAL_CREDENTIAL, LoginSessionId,
+    NodeId, Sha256, State,
 };
 
 use super::{certificate, obligations};
@@ -36,6 +37,8 @@ pub struct FolderReader {
     pub(crate) node: Option<NodeId>,
     /// The operating system user, as reported by the command line.
     pub(crate) user: Option<String>,
+    /// The reason for making changes without approval.
+    pub(crate) emergency: Option<String>,
 }
 
 impl FolderReader {
@@ -46,7 +49,7 @@ impl FolderReader {
     pub(super) fn new(node: Option<NodeId>, user: Option<&str>) -> Self {
         let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-' | b'@' | b'+');
         let is_name = |user: &&str| (1..=Self::USER_LENGTH_MAX).contains(&user.len()) && user.bytes().all(is_plain);
-        Self { node, user: user.filter(is_name).map(str::to_owned) }
+        Self { node, user: user.filter(is_name).map(str::to_owned), emergency: None }
     }
 }
 
@@ -58,8 +61,9 @@ impl fmt::Display for Credential {
             Self::PasswordAndCode => formatter.write_str("password and code"),
             Self::PasswordAndRecoveryCode => formatter.write_str("password and recovery code"),
             Self::SignOn => formatter.write_str("sign-on"),
-            Self::LocalToken(FolderReader { node, user }) => {
-                formatter.write_str("local token")?;
+            Self::LocalToken(FolderReader { node, user, emergency }) => {
+                emergency.iter().try_for_each(|reason| write!(formatter, "{EMERGENCY_CREDENTIAL} ({reason}), "))?;
+                formatter.write_str(LOCAL_CREDENTIAL)?;
                 node.iter().try_for_each(|node| write!(formatter, " of node {node}"))?;
                 user.iter().try_for_each(|user| write!(formatter, ", user {user}"))
             }
@@ -166,6 +170,11 @@ impl Caller {
     /// Whether the caller authenticated only through access to a node's folder.
     pub(crate) fn is_local(&self) -> bool {
         matches!(self.credential, Credential::LocalToken(_))
+    }
+
+    /// Whether the caller's changes skip the approval.
+    pub(crate) fn is_in_emergency(&self) -> bool {
+        matches!(&self.credential, Credential::LocalToken(reader) if reader.emergency.is_some())
     }
 
     /// Whether the caller's credential is still valid and has not been revoked.

@@ -91,7 +91,7 @@ fn describe_guard(operation: &mut Operation, access: Access) {
         operation.refuses(&[Code::Forbidden]);
     }
     if operation.changes() {
-        operation.refuses(&[Code::CsrfTokenWrong]);
+        operation.refuses(&[Code::CsrfTokenWrong, Code::ApprovalRequired]);
     }
 }
 

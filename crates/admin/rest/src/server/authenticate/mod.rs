@@ -5,11 +5,13 @@
 //! | `caller` | the identity of the caller |
 //! | `password`, `session`, `certificate` | the authentication methods |
 //! | `obligations` | what an administrator must do first: set a new password, or set up a second factor |
+//! | `emergency` | changes without approval |
 //! | `refused_change` | the record of changes that a caller was not allowed to make |
 //! | `extract`, `scope` | guards of handlers, and the accounts that a caller may see |
 
 mod caller;
 mod certificate;
+mod emergency;
 mod extract;
 mod obligations;
 mod password;
@@ -59,7 +61,7 @@ pub async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> Result<C
     refuse_other_sites(request)?;
     let admin =
         request.app_data::<web::Data<Admin>>().ok_or_else(|| ApiError::internal("the server has no context"))?;
-    let caller = match request.headers().get(header::AUTHORIZATION) {
+    let mut caller = match request.headers().get(header::AUTHORIZATION) {
         Some(value) => by_header(admin, value, request).await?,
         None => match session::by_cookie(admin, request, csrf_token).await {
             Some(caller) => caller?,
@@ -68,6 +70,7 @@ pub async fn identify_with(request: &HttpRequest, csrf_token: &[u8]) -> Result<C
     };
     note_login(request);
     refused_change::note_caller(request, &caller);
+    emergency::declare(request, &mut caller)?;
     obligations::enforce(&admin.view().state, request, caller)
 }
 

@@ -1,0 +1,129 @@
+//! *Approvals*: the changes that wait for a second administrator, and the settings of four eyes.
+
+use std::collections::BTreeMap;
+
+use actix_web::web;
+use askama::Template;
+use flotilla_api::{
+    ApprovalDetail, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView, HeldChangeView,
+};
+use flotilla_config::parse_seconds;
+use flotilla_model::{ApprovalPolicy, ApprovalStatus, ChangeKind};
+use serde::Deserialize;
+
+use crate::error::ApiError;
+use crate::resources::approvals;
+use crate::server::Body;
+use crate::{Answer, Form, Frame, Section, Visitor, filters, page, see_other};
+
+const PATH: &str = "/console/approvals";
+/// A configuration file can have 60,000 changes, which no browser shows well.
+const CHANGES_SHOWN_MAX: usize = 1000;
+
+pub(super) fn configure(config: &mut web::ServiceConfig) {
+    config
+        .service(web::resource("/approvals").get(list).post(set_policy))
+        .service(web::resource("/approvals/{id}").get(show).post(decide));
+}
+
+#[derive(Template)]
+#[template(path = "approvals.html")]
+struct ListPage {
+    frame: Frame,
+    /// `None` for delegates.
+    policy: Option<FourEyesView>,
+    /// Each kind that can be chosen, and whether it is.
+    kinds: Vec<(ChangeKind, bool)>,
+    always: &'static str,
+    lifetime: String,
+    requests: Vec<ApprovalView>,
+}
+
+async fn list(visitor: Visitor) -> Answer {
+    let query = web::Query(ApprovalsQuery { all: true });
+    let mut requests = approvals::list(visitor.admin.clone(), visitor.anybody()?, query).await.into_inner().items;
+    requests.sort_by_key(|row| !row.status.is_open());
+    let policy = match visitor.read() {
+        Ok(read) => Some(approvals::policy(visitor.admin.clone(), read).await.into_inner()),
+        Err(_) => None,
+    };
+    let is_chosen = |kind| policy.as_ref().is_none_or(|policy| !policy.enabled || policy.kinds.contains(&kind));
+    let kinds = ChangeKind::ALL.into_iter().filter(|kind| *kind != ChangeKind::Access);
+    let kinds = kinds.map(|kind| (kind, is_chosen(kind))).collect();
+    let lifetime =
+        match policy.as_ref().and_then(|policy| policy.lifetime_s).unwrap_or(ApprovalPolicy::LIFETIME_S_DEFAULT) {
+            seconds if seconds.is_multiple_of(3600) => format!("{}h", seconds / 3600),
+            seconds => format!("{seconds}s"),
+        };
+    let (frame, always) = (visitor.frame("Approvals", Section::Approvals), ChangeKind::Access.description());
+    Ok(page(&ListPage { frame, policy, kinds, always, lifetime, requests }))
+}
+
+/// The form has one checkbox for each kind. The form that switches four eyes off has no lifetime.
+async fn set_policy(Form { visitor, fields }: Form<BTreeMap<String, String>>) -> Answer {
+    let change = match fields.get("lifetime_s") {
+        Some(text) => {
+            let wrong =
+                || ApiError::invalid("lifetime_s", "this is not a duration").remedy("enter one such as 8h or 3d");
+            let lifetime_s = parse_seconds(text.trim()).ok().ok_or_else(wrong)?;
+            let kinds = ChangeKind::ALL.into_iter().filter(|kind| fields.contains_key(kind.name())).collect();
+            FourEyesChange { enabled: true, kinds: Some(kinds), lifetime_s: Some(lifetime_s) }
+        }
+        None => FourEyesChange { enabled: false, kinds: None, lifetime_s: None },
+    };
+    approvals::set_policy(visitor.admin.clone(), visitor.administer()?, Body(change)).await?;
+    Ok(see_other(&format!("{PATH}?done=four-eyes-saved")))
+}
+
+#[derive(Template)]
+#[template(path = "approval.html")]
+struct RequestPage {
+    frame: Frame,
+    request: ApprovalView,
+    changes: Vec<HeldChangeView>,
+    /// The number of changes that the page leaves out.
+    omitted: usize,
+    obstacle: Option<String>,
+    is_own: bool,
+    may_approve: bool,
+}
+
+async fn show(visitor: Visitor, id: web::Path<u64>) -> Answer {
+    let ApprovalDetail { request, mut changes, obstacle } =
+        approvals::show(visitor.admin.clone(), visitor.anybody()?, id).await?.into_inner();
+    let frame = visitor.frame(format!("Request {}", request.id), Section::Approvals);
+    let omitted = changes.len().saturating_sub(CHANGES_SHOWN_MAX);
+    changes.truncate(CHANGES_SHOWN_MAX);
+    let is_own = request.requested_by == frame.who;
+    let is_other = frame.may_administer && !is_own && !request.approved_by.contains(&frame.who);
+    let may_approve = is_other && request.status == ApprovalStatus::Waiting && obstacle.is_none() && omitted == 0;
+    Ok(page(&RequestPage { frame, request, changes, omitted, obstacle, is_own, may_approve }))
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Verdict {
+    Approve,
+    Reject,
+    Withdraw,
+}
+
+#[derive(Deserialize)]
+struct Decision {
+    verdict: Verdict,
+    #[serde(default)]
+    reason: String,
+}
+
+async fn decide(id: web::Path<u64>, Form { visitor, fields }: Form<Decision>) -> Answer {
+    let admin = visitor.admin.clone();
+    let row = match fields.verdict {
+        Verdict::Approve => approvals::approve(admin, visitor.administer()?, id).await?,
+        Verdict::Reject => {
+            approvals::reject(admin, visitor.administer()?, id, Body(ApprovalRejection { reason: fields.reason }))
+                .await?
+        }
+        Verdict::Withdraw => approvals::withdraw(admin, visitor.anybody()?, id).await?,
+    };
+    Ok(see_other(&format!("{PATH}/{}?done=approval-{}", row.id, row.status.name())))
+}

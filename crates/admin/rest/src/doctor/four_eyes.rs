@@ -1,0 +1,32 @@
+//! Findings about four eyes: recent emergency changes, and too few approvers.
+
+use flotilla_api::{Finding, from_ms};
+use flotilla_model::{NodeId, State};
+
+use super::{fine, warning};
+
+const CHECK: &str = "four-eyes";
+/// Long enough for a weekly review to see the warning. Nobody can dismiss it.
+const EMERGENCY_SHOWN_MS: u64 = 7 * 86_400_000;
+
+pub(crate) fn four_eyes(state: &State, node: NodeId) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    let last = state.approvals.last_emergency();
+    if let Some(last) = last.filter(|last| state.clock_ms() < last.at_ms.saturating_add(EMERGENCY_SHOWN_MS)) {
+        let detail =
+            format!("{} was made without approval at {:.0}: {}", last.change, from_ms(last.at_ms), last.credential);
+        let remedy =
+            "review the rows four-eyes.emergency in the audit log; this warning ends a week after the last one";
+        findings.push(warning(node, CHECK, detail, Some(remedy)));
+    }
+    if state.approvals.policy().is_some() {
+        findings.push(match state.approvers().count() {
+            0 | 1 => {
+                let remedy = "add an administrator on a node's host: flotilla admin add NAME --emergency REASON";
+                warning(node, CHECK, "fewer than two administrators can approve changes".to_owned(), Some(remedy))
+            }
+            count => fine(node, CHECK, format!("on; approvers: {count}, waiting: {}", state.approvals.waiting())),
+        });
+    }
+    findings
+}

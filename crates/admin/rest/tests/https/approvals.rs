@@ -1,0 +1,150 @@
+//! Four eyes over REST: what a held change looks like, which credentials approve, and the emergency header.
+
+use flotilla_api::{ApiTokenRequest, ApprovalsQuery, AuditQuery, BASE_PATH, EMERGENCY_HEADER, FourEyesChange};
+use flotilla_client::{Client, ClientError, Login};
+use flotilla_model::{AdministratorRole, ApprovalStatus, NodeId};
+use serde_json::json;
+
+use crate::configuration::{GOLDEN, with_secrets};
+use crate::harness::{Harness, PASSWORD, code};
+use crate::partner_settings::document;
+use crate::scenes::upgraded;
+
+/// Adds the administrator bob, and returns the clients of root and bob.
+async fn two_administrators() -> (Harness, Client, Client) {
+    let harness = upgraded().await;
+    let bob = document(json!({"password": PASSWORD, "role": "administrator"}));
+    harness.local().put_administrator("bob", &bob).await.unwrap();
+    let (root, bob) = (harness.with_password("root", PASSWORD), harness.with_password("bob", PASSWORD));
+    (harness, root, bob)
+}
+
+async fn switch_on(client: &Client) {
+    assert!(
+        client.put_four_eyes(&FourEyesChange { enabled: true, kinds: None, lifetime_s: None }).await.unwrap().enabled
+    );
+}
+
+#[track_caller]
+fn held<T>(result: Result<T, ClientError>) -> u64 {
+    let error = result.err().expect("the change was made without approval");
+    let problem = error.problem().unwrap();
+    assert_eq!((problem.status, problem.code.as_str()), (428, "approval-required"), "{error}");
+    let request = problem.approval.unwrap();
+    assert!(problem.detail.contains(&format!("request {request}")), "{error}");
+    request
+}
+
+fn token(name: &str, owner: &str, role: AdministratorRole) -> ApiTokenRequest {
+    ApiTokenRequest {
+        name: name.to_owned(),
+        role,
+        lifetime_s: Some(600),
+        description: None,
+        owner: Some(owner.to_owned()),
+    }
+}
+
+#[actix_web::test]
+async fn a_token_counts_as_its_owner_and_approves_only_if_its_owner_made_it() {
+    use AdministratorRole::{Administrator, Auditor};
+    let (harness, root, bob) = two_administrators().await;
+    let made = async |by: &Client, request: ApiTokenRequest| {
+        harness.client(Login::Token(by.create_api_token(&request).await.unwrap().token.into()))
+    };
+    let of_root = made(&root, token("ci", "root", Administrator)).await;
+    let planted = made(&harness.local(), token("planted", "bob", Administrator)).await;
+    let reading = made(&bob, token("reads", "bob", Auditor)).await;
+    let of_bob = made(&bob, token("own", "bob", Administrator)).await;
+    switch_on(&root).await;
+
+    let request = held(of_root.set_parameter("Files.replicas", Some("1"), None).await);
+    for client in [&root, &of_root, &planted, &reading, &harness.local(), &harness.with_password("operator", PASSWORD)]
+    {
+        assert_eq!(code(client.approve(request).await), "forbidden");
+    }
+    let replicas = || harness.log.state().parameter("Files.replicas", None).map(|row| row.value.clone());
+    assert_ne!(replicas().as_deref(), Some("1"));
+    assert_eq!(of_bob.approve(request).await.unwrap().status, ApprovalStatus::Applied);
+    assert_eq!(replicas().as_deref(), Some("1"));
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_configuration_file_waits_as_a_whole_and_shows_no_secret() {
+    let (harness, root, bob) = two_administrators().await;
+    switch_on(&root).await;
+    let empty = root.export_configuration().await.unwrap().text;
+    let request = held(root.apply_configuration(&with_secrets(GOLDEN, PASSWORD)).await);
+    assert_eq!(root.export_configuration().await.unwrap().text, empty);
+    let shown = bob.approval(request).await.unwrap();
+    let text = json!(shown).to_string();
+    assert!(shown.changes.len() > 5 && shown.changes.iter().all(|change| !change.values.is_empty()), "{text}");
+    assert!(text.contains("hidden") && !text.contains(PASSWORD) && !text.contains("$argon2"), "{text}");
+    assert!(root.metrics().await.unwrap().contains("flotilla_approvals_waiting 1"));
+    bob.approve(request).await.unwrap();
+    assert_eq!(root.export_configuration().await.unwrap().text, GOLDEN);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn secrets_leave_the_cluster_only_after_an_approval() {
+    let (harness, root, bob) = two_administrators().await;
+    switch_on(&root).await;
+    let (wanted, join) = (token("ci", "root", AdministratorRole::Auditor), document(json!({})));
+    let requests = [
+        held(root.export_secret().await),
+        held(root.begin_backup().await),
+        held(root.create_api_token(&wanted).await),
+        held(root.create_join_token(&join).await),
+    ];
+    held(root.remove_server(NodeId(1)).await);
+    held(root.rotate_secret(None).await);
+    assert!(harness.log.state().leaving.is_empty());
+    let chosen = flotilla_pki::ClusterSecret::generate().unwrap().to_text().to_string();
+    assert_eq!(code(root.rotate_secret(Some(chosen)).await), "wrong-state");
+    for request in requests {
+        assert_eq!(bob.approve(request).await.unwrap().status, ApprovalStatus::Granted);
+    }
+    root.export_secret().await.unwrap();
+    root.begin_backup().await.unwrap();
+    root.create_join_token(&join).await.unwrap();
+    let made = root.create_api_token(&wanted).await.unwrap();
+    harness.client(Login::Token(made.token.into())).cluster().await.unwrap();
+    held(root.export_secret().await);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_delegate_sees_and_withdraws_only_their_own_requests() {
+    let (harness, root, _) = two_administrators().await;
+    crate::queue::add_account(&harness.log, "ann");
+    let dora = document(json!({"password": PASSWORD, "role": "delegate", "accounts": ["ann"]}));
+    root.put_administrator("dora", &dora).await.unwrap();
+    switch_on(&root).await;
+    let (dora, change) =
+        (harness.with_password("dora", PASSWORD), document(json!({"password": "another long password"})));
+    let (own, other) = (held(dora.put_account("ann", &change, None).await), held(root.export_secret().await));
+    let listed = dora.approvals(&ApprovalsQuery { all: true }).await.unwrap().items;
+    assert_eq!(listed.iter().map(|row| row.id).collect::<Vec<_>>(), [own]);
+    assert_eq!([code(dora.approval(other).await), code(dora.withdraw(other).await)], ["not-found", "not-found"]);
+    assert_eq!(dora.withdraw(own).await.unwrap().status, ApprovalStatus::Withdrawn);
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn only_the_local_token_can_declare_an_emergency() {
+    let (harness, root, _) = two_administrators().await;
+    switch_on(&root).await;
+    let export = || {
+        let url = format!("{}{BASE_PATH}/cluster/secret/export", harness.url());
+        harness.raw().post(url).header(EMERGENCY_HEADER, "INC%207")
+    };
+    assert_eq!(export().basic_auth("root", Some(PASSWORD)).send().await.unwrap().status(), 403);
+    held(harness.local().export_secret().await);
+    assert_eq!(export().bearer_auth(harness.token.expose()).send().await.unwrap().status(), 200);
+    let row = root.audit_log(&AuditQuery::default()).await.unwrap().items.remove(0);
+    assert_eq!(row.operation, "four-eyes.emergency");
+    assert_eq!(row.credential.as_deref(), Some("EMERGENCY (INC 7), local token"));
+    harness.stop().await;
+}

@@ -1,0 +1,200 @@
+//! `flotilla approvals`
+
+use anyhow::Result;
+use clap::Subcommand;
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use flotilla_api::{
+    ApprovalDetail, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView, HeldChangeView,
+};
+use flotilla_model::{ApprovalStatus, ChangeKind};
+
+use super::call;
+use crate::cli::{ConnectionArguments, units};
+use crate::connection::connect;
+use crate::output::{Format, answer, remark, table};
+use crate::standard_input::confirm;
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum ApprovalsCommand {
+    /// Show whether four eyes is on, and for which kinds of change.
+    Status {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+    },
+    /// Switch four eyes on, or change its settings. Removing a kind or extending the lifetime needs an approval.
+    Enable {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// The kinds of change that wait, separated by commas. `access` always waits. [default: the current ones, or all]
+        #[arg(long, value_delimiter = ',', value_parser = kind_parser())]
+        kinds: Option<Vec<ChangeKind>>,
+        /// How long a request waits before it expires, such as 8h. [default: the current time, or 3 days]
+        #[arg(long, value_parser = units::seconds::<60, 2_592_000>)]
+        lifetime: Option<u64>,
+    },
+    /// Switch four eyes off. This needs an approval.
+    Disable {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+    },
+    /// Show the open requests, newest first.
+    List {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// Also show the last 200 requests that have ended.
+        #[arg(long)]
+        all: bool,
+    },
+    /// Show a request, with the old and new values.
+    Show {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// Number of the request.
+        id: u64,
+    },
+    /// Show another administrator's request, and approve it.
+    Approve {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// Number of the request.
+        id: u64,
+        /// Do not show the request or ask for confirmation.
+        #[arg(long)]
+        yes: bool,
+    },
+    /// Reject a request.
+    Reject {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// Number of the request.
+        id: u64,
+        /// The reason, for the requester and the audit log.
+        #[arg(long)]
+        reason: Option<String>,
+    },
+    /// Withdraw your own request.
+    Withdraw {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// Number of the request.
+        id: u64,
+    },
+}
+
+fn kind_parser() -> impl TypedValueParser<Value = ChangeKind> {
+    let values = ChangeKind::ALL.map(|kind| PossibleValue::new(kind.name()).help(kind.description()));
+    PossibleValuesParser::new(values).try_map(|text| ChangeKind::parse(&text).ok_or("this is not a kind of change"))
+}
+
+pub(super) async fn run(command: ApprovalsCommand, format: Format) -> Result<()> {
+    match command {
+        ApprovalsCommand::Status { connection } => {
+            answer(format, &call(connect(&connection)?.four_eyes().await)?, policy)
+        }
+        ApprovalsCommand::Enable { connection, kinds, lifetime } => {
+            let change = FourEyesChange { enabled: true, kinds, lifetime_s: lifetime };
+            answer(format, &call(connect(&connection)?.put_four_eyes(&change).await)?, policy)
+        }
+        ApprovalsCommand::Disable { connection } => {
+            let change = FourEyesChange { enabled: false, kinds: None, lifetime_s: None };
+            answer(format, &call(connect(&connection)?.put_four_eyes(&change).await)?, policy)
+        }
+        ApprovalsCommand::List { connection, all } => {
+            let rows = call(connect(&connection)?.approvals(&ApprovalsQuery { all }).await)?.items;
+            answer(format, &rows, |rows| list(rows))
+        }
+        ApprovalsCommand::Show { connection, id } => {
+            answer(format, &call(connect(&connection)?.approval(id).await)?, detail)
+        }
+        ApprovalsCommand::Approve { connection, id, yes } => {
+            let client = connect(&connection)?;
+            if !yes {
+                let shown = call(client.approval(id).await)?;
+                // Otherwise the node's refusal says what is wrong.
+                if shown.request.status == ApprovalStatus::Waiting && shown.obstacle.is_none() {
+                    remark(&detail(&shown));
+                    confirm(&format!("Approve request {id}?"))?;
+                }
+            }
+            answer(format, &call(client.approve(id).await)?, outcome)
+        }
+        ApprovalsCommand::Reject { connection, id, reason } => {
+            let rejection = ApprovalRejection { reason: reason.unwrap_or_default() };
+            answer(format, &call(connect(&connection)?.reject(id, &rejection).await)?, outcome)
+        }
+        ApprovalsCommand::Withdraw { connection, id } => {
+            answer(format, &call(connect(&connection)?.withdraw(id).await)?, outcome)
+        }
+    }
+}
+
+fn policy(view: &FourEyesView) -> String {
+    let Some(lifetime_s) = view.lifetime_s else { return "four eyes is off".to_owned() };
+    let kinds: Vec<&str> = view.kinds.iter().map(|kind| kind.name()).collect();
+    let lifetime = jiff::SignedDuration::from_secs(lifetime_s as i64);
+    format!(
+        "four eyes is on\nkinds:        {}\nlifetime:     {lifetime:#}\napprovers:    {}\nwaiting:      {}\nemergencies:  {}",
+        kinds.join(", "),
+        view.approvers.join(", "),
+        view.waiting,
+        view.emergencies
+    )
+}
+
+fn list(rows: &[ApprovalView]) -> String {
+    let line = |row: &ApprovalView| {
+        let (status, at) = (row.status.name().to_owned(), format!("{:.0}", row.requested_at));
+        [row.id.to_string(), status, row.requested_by.clone(), at, title(&row.operation, &row.subject)]
+    };
+    table(["request", "status", "by", "requested", "change"], rows.iter().map(line))
+}
+
+/// A requester's text must not be able to imitate further lines of the difference.
+fn one_line(text: &str) -> String {
+    text.replace('\n', "\\n")
+}
+
+fn title(operation: &str, subject: &str) -> String {
+    one_line(format!("{operation} {subject}").trim_end())
+}
+
+fn outcome(row: &ApprovalView) -> String {
+    let (id, approvers) = (row.id, row.approved_by.join(" and "));
+    match row.status {
+        ApprovalStatus::Waiting => {
+            let (given, needed) = (row.approved_by.len(), row.approvals_needed);
+            format!("request {id} waits until {:.0}, and has {given} of {needed} approvals", row.expires_at)
+        }
+        ApprovalStatus::Granted => format!(
+            "request {id} is approved by {approvers}: {} can now repeat the operation, once, until {:.0}",
+            row.requested_by, row.expires_at
+        ),
+        ApprovalStatus::Applied => format!("request {id} is approved by {approvers}, and the change was made"),
+        status => {
+            let note = row.note.as_ref().map(|note| format!(" ({note})")).unwrap_or_default();
+            format!("request {id} is {}{note}", status.name())
+        }
+    }
+}
+
+fn detail(view: &ApprovalDetail) -> String {
+    let row = &view.request;
+    let mut lines = vec![
+        outcome(row),
+        format!("change:     {}", title(&row.operation, &row.subject)),
+        format!("requested:  {:.0} by {} from {} ({})", row.requested_at, row.requested_by, row.remote, row.credential),
+    ];
+    lines.extend(view.obstacle.clone());
+    lines.extend(view.changes.iter().map(difference));
+    lines.join("\n")
+}
+
+fn difference(change: &HeldChangeView) -> String {
+    let mut text = format!("\n{}", title(&change.operation, &change.subject));
+    for value in &change.values {
+        for (sign, side) in [('-', &value.before), ('+', &value.after)] {
+            text.extend(side.iter().map(|side| format!("\n  {sign} {}: {}", one_line(&value.name), one_line(side))));
+        }
+    }
+    text
+}
