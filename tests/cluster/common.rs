@@ -63,7 +63,22 @@ impl Scene {
     }
 
     async fn start_at(network: NodeNetwork, nodes: u16, environment: &[(String, String)]) -> Result<Self> {
+        Self::start_inside(tempfile::tempdir()?, network, nodes, environment).await
+    }
+
+    /// Starts a cluster in which each node has a key file as its root key.
+    pub(crate) async fn start_with_root_keys(nodes: u16) -> Result<Self> {
         let dir = tempfile::tempdir()?;
+        flotilla_local_cluster::Layout::use_root_keys(dir.path())?;
+        Self::start_inside(dir, NodeNetwork::Loopback, nodes, &[]).await
+    }
+
+    async fn start_inside(
+        dir: TempDir,
+        network: NodeNetwork,
+        nodes: u16,
+        environment: &[(String, String)],
+    ) -> Result<Self> {
         let base_port = free_base_port(nodes)?;
         let is_apart = matches!(network, NodeNetwork::Namespaces(_));
         let cluster =

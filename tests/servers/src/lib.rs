@@ -8,6 +8,7 @@
 //! | `clamav` | ClamAV, with c-icap in front |
 //! | `smtp` | a mail server |
 //! | `postgres`, `rsyslog` | readers of the tracking feed |
+//! | `vault` | a key service |
 //! | `process` | ports, certificates, process startup |
 
 pub mod clamav;
@@ -20,4 +21,5 @@ pub mod rsyslog;
 pub mod smtp;
 pub mod sshd;
 pub mod tinyproxy;
+pub mod vault;
 pub mod vsftpd;

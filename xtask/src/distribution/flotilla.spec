@@ -34,6 +34,9 @@ getent passwd flotilla >/dev/null ||
 %post
 # Not among the files of the package, so that it stays when that is removed.
 [ -d /var/lib/flotilla ] || install -d -m 700 -o flotilla -g flotilla /var/lib/flotilla
+# 'flotilla init' and 'flotilla join' create the root key here. The empty folder changes nothing for an existing node.
+[ -d /etc/flotilla ] || install -d -m 755 /etc/flotilla
+[ -d /etc/flotilla/keys ] || install -d -m 700 -o flotilla -g flotilla /etc/flotilla/keys
 if [ -d /run/systemd/system ]; then
     systemctl daemon-reload || :
     [ "$1" -ne 1 ] || systemctl preset flotilla.service || :

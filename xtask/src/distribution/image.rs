@@ -15,6 +15,8 @@ use crate::step::{output_of, run};
 /// The container's user id, chosen not to exist on any host.
 const USER: u32 = 10_001;
 const DATA: &str = "var/lib/flotilla";
+/// The mount point of a volume for the root key. `init` does not use it by default, because without a volume the key would be lost.
+const KEYS: &str = "keys";
 /// For webhooks and public CAs.
 const AUTHORITIES: &str = "/etc/ssl/certs/ca-certificates.crt";
 /// The Debian packages that the libraries and the CAs are copied from.
@@ -69,7 +71,7 @@ fn fill(program: &Path, root: &Path, is_root: bool) -> Result<()> {
     let users = format!("root:x:0:0::/:/\nflotilla:x:{USER}:{USER}::/{DATA}:/\n");
     put(&root.join("etc/passwd"), users.as_bytes(), 0o644)?;
     put(&root.join("etc/group"), format!("root:x:0:\nflotilla:x:{USER}:\n").as_bytes(), 0o644)?;
-    for (folder, mode, owner) in [("tmp", 0o1777, 0), (DATA, 0o700, USER)] {
+    for (folder, mode, owner) in [("tmp", 0o1777, 0), (DATA, 0o700, USER), (KEYS, 0o700, USER)] {
         let folder = root.join(folder);
         fs::create_dir_all(&folder)?;
         if is_root {

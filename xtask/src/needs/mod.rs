@@ -6,7 +6,7 @@
 //! | `table` | every need, and its tests |
 //! | `filter` | a selection of tests, as a nextest filterset |
 //! | `debian` | Debian's packages: probes and apt |
-//! | `tools` | packages from PyPI and npm, in `target/tools` |
+//! | `tools` | packages from PyPI, npm and conda-forge, in `target/tools` |
 //! | `rights` | namespaces, FUSE and root access |
 
 mod debian;
@@ -115,7 +115,7 @@ pub(crate) fn packagers() -> Result<()> {
 
 /// Python with `venv`, which Debian packages separately.
 pub(crate) fn python() -> Result<()> {
-    require(&Need { name: "Python", source: Source::Debian(&[Installer::Pip.package()]), tests: &[] })
+    require(&Need { name: "Python", source: Source::Debian(Installer::Pip.package().as_slice()), tests: &[] })
 }
 
 /// The protobuf compiler, which the etcd client needs to build.
@@ -168,7 +168,7 @@ impl<'a> Need<'a> {
     fn missing_packages(&self) -> Vec<Package<'a>> {
         let packages = match &self.source {
             Source::Debian(packages) => packages.to_vec(),
-            Source::Tools(tools) if !tools.are_installed() => vec![tools.installer.package()],
+            Source::Tools(tools) if !tools.are_installed() => Vec::from_iter(tools.installer.package()),
             Source::Tools(_) | Source::Right(_) => Vec::new(),
         };
         packages.into_iter().filter(|package| !package.probe.succeeds()).collect()

@@ -207,6 +207,11 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ],
     },
     Need {
+        name: "Vault",
+        source: conda("target/tools/vault", &["vault=1.21.4"]),
+        tests: &[cluster(&["root_key::vault::"])],
+    },
+    Need {
         name: "GnuPG",
         source: Source::Debian(&[program("gpg", "gnupg"), program("gpg-agent", "gnupg")]),
         tests: &[
@@ -595,6 +600,10 @@ const fn file(path: &'static str, package: &'static str) -> Package<'static> {
 
 const fn pip(folder: &'static str, wanted: &'static [&'static str]) -> Source<'static> {
     Source::Tools(Tools { installer: Installer::Pip, folder, wanted })
+}
+
+const fn conda(folder: &'static str, wanted: &'static [&'static str]) -> Source<'static> {
+    Source::Tools(Tools { installer: Installer::Micromamba, folder, wanted })
 }
 
 const fn npm(folder: &'static str, wanted: &'static [&'static str]) -> Source<'static> {

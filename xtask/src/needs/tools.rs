@@ -1,4 +1,4 @@
-//! Packages from PyPI and npm. Any user can install them into `target/tools`, and they are never shipped.
+//! Packages from PyPI, npm and conda-forge. Any user can install them into `target/tools`, and they are never shipped.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,13 +14,17 @@ use crate::step::run_quietly;
 pub(super) enum Installer {
     Pip,
     Npm,
+    /// For programs that Debian does not package. They land in the subfolder `conda`.
+    Micromamba,
 }
 
 impl Installer {
-    pub(super) fn package(self) -> Package<'static> {
+    /// Debian does not package micromamba.
+    pub(super) fn package(self) -> Option<Package<'static>> {
         match self {
-            Self::Pip => Package { name: "python3-venv", probe: Probe::PythonVenv },
-            Self::Npm => Package { name: "npm", probe: Probe::Program("npm") },
+            Self::Pip => Some(Package { name: "python3-venv", probe: Probe::PythonVenv }),
+            Self::Npm => Some(Package { name: "npm", probe: Probe::Program("npm") }),
+            Self::Micromamba => None,
         }
     }
 }
@@ -39,6 +43,7 @@ impl Tools<'_> {
         let contents = match self.installer {
             Installer::Pip => "bin/python",
             Installer::Npm => "node_modules",
+            Installer::Micromamba => "conda/bin",
         };
         Path::new(self.folder).join(contents).exists()
             && fs::read_to_string(self.marker()).is_ok_and(|installed| installed == self.wanted.join(" "))
@@ -89,6 +94,20 @@ impl Tools<'_> {
                 npm.args(["install", "--loglevel=error", "--no-audit", "--no-fund", "--prefix", self.folder]);
                 npm.args(self.wanted);
                 vec![(install, npm)]
+            }
+            Installer::Micromamba => {
+                let mut micromamba = Command::new("micromamba");
+                micromamba.args([
+                    "create",
+                    "--yes",
+                    "--quiet",
+                    "--override-channels",
+                    "--channel",
+                    "conda-forge",
+                    "--prefix",
+                ]);
+                micromamba.arg(Path::new(".").join(self.folder).join("conda")).args(self.wanted);
+                vec![(install, micromamba)]
             }
         }
     }

@@ -33,7 +33,7 @@ pub struct RootKeyReport {
     pub source: Option<String>,
     /// The key that wraps the cluster secret; `None` while the secret lies in clear text.
     pub key: Option<String>,
-    /// What the operator has to know or do.
+    /// Consequences for the operator, and the steps that remain.
     pub notes: Vec<String>,
 }
 

@@ -125,3 +125,49 @@ fn complaint(answer: &Value) -> String {
     let words: Vec<&str> = errors.flat_map(str::split_whitespace).collect();
     if words.is_empty() { "no reason is given".to_owned() } else { words.join(" ").chars().take(300).collect() }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::io::{Read, Write};
+    use std::net::TcpListener;
+
+    use super::*;
+
+    /// Returns the request that a server on loopback received, and the error that its response caused.
+    fn exchange(head: &str, body: &str) -> (String, String) {
+        let (folder, listener) = (tempfile::tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+        let token_file = folder.path().join("token");
+        flotilla_pki::write_private(&token_file, b"hvs.secret\n").unwrap();
+        let url = format!("http://{}", listener.local_addr().unwrap());
+        let (key, mount, namespace) = ("k".to_owned(), "transit".to_owned(), Some("bank/cards".to_owned()));
+        let settings = VaultTransit { url, key, token_file, ca_file: None, mount, namespace };
+        let response = format!("HTTP/1.1 {head}\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+        let server = std::thread::spawn(move || {
+            let (mut stream, mut request, mut byte) = (listener.accept().unwrap().0, String::new(), [0]);
+            while !request.ends_with('}') {
+                stream.read_exact(&mut byte).unwrap();
+                request.push(byte[0].into());
+            }
+            // The client closes the connection in the middle of a response that is too long.
+            let _ = stream.write_all(response.as_bytes());
+            request
+        });
+        let error = Transit::new(&settings, NodeUser::THIS).unwrap().open("vault:v1:AAAA").unwrap_err();
+        (server.join().unwrap(), error.to_string())
+    }
+
+    /// Namespaces exist only in Vault's commercial edition.
+    #[test]
+    fn the_namespace_is_sent_and_strange_responses_are_refused() {
+        for (head, body, expected) in [
+            ("307 Elsewhere\r\nlocation: /elsewhere", "", "it redirects the request"),
+            ("200 OK", "<html>", "its response has no plaintext"),
+            ("200 OK", &"x".repeat(RESPONSE_BYTES_MAX + 1), "more than 65536 bytes"),
+        ] {
+            let (request, error) = exchange(head, body);
+            assert!(request.starts_with("POST /v1/transit/decrypt/k "), "{request}");
+            assert!(request.contains("x-vault-namespace: bank/cards\r\n"), "{request}");
+            assert!(error.contains(expected) && !error.contains("hvs.secret"), "{error}");
+        }
+    }
+}

@@ -14,6 +14,12 @@
 //! admin-port.pem             the certificate that the admin port presents
 //! ```
 //! Every write is atomic and synced. Private keys are sealed with the cluster secret if there is one.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `authorities`, `revocations` | CAs, and revoked certificates |
+//! | `locals`, `requests`, `admin_port`, `pair` | the node's certificates and their keys |
+//! | `wrapping` | the secrets under a root key |
 
 mod admin_port;
 mod authorities;

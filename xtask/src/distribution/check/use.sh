@@ -16,7 +16,7 @@ rpm) rpm --install --nodeps /packages/flotilla-*.rpm ;;
 tar)
     tar -C /usr/local --strip-components=1 --no-same-owner -xzf /packages/flotilla-*.tar.gz
     useradd --system --user-group --home-dir $data --no-create-home --shell /usr/sbin/nologin flotilla
-    install -d -m 700 -o flotilla -g flotilla $data
+    install -d -m 700 -o flotilla -g flotilla $data /etc/flotilla/keys
     ;;
 image)
     mkdir -p /image/layout
@@ -68,7 +68,14 @@ else
     systemd-analyze security --offline=true --threshold=25 --no-pager "$unit" >/dev/null
 fi
 
-(service "$1" init --dir $data --name 127.0.0.1 --transfer-port $port) >/dev/null
+if [ "$1" = image ]; then
+    key=/keys/root.key
+    (service "$1" init --dir $data --name 127.0.0.1 --transfer-port $port --root-key-file $key) >/dev/null
+else
+    key=/etc/flotilla/keys/root.key
+    (service "$1" init --dir $data --name 127.0.0.1 --transfer-port $port) >/dev/null
+fi
+grep -q '^flotilla-cluster-secret v2$' $pki/taeh || fail "the cluster secret is not wrapped"
 service "$1" run --config $config 2>/tmp/node.log &
 node=$!
 flotilla status --wait 60 >/dev/null || fail "the node does not serve: $(cat /tmp/node.log)"
@@ -82,6 +89,10 @@ send_and_fetch() {
     cmp /tmp/sent /tmp/fetched
 }
 send_and_fetch first
+
+# The service can still read a key that root has replaced.
+flotilla root-key rotate >/dev/null
+(service "$1" root-key show) | grep -q "the file $key" || fail "the service cannot use the root key $key"
 
 # An upgrade leaves a running node alone.
 case $1 in
@@ -104,3 +115,4 @@ rpm) rpm --erase flotilla ;;
 esac
 [ ! -e /usr/bin/flotilla ] || fail "the program is still there"
 [ -f $config ] && [ -d $data/blobs ] || fail "the data are gone"
+[ -s $key ] || fail "the root key is gone"

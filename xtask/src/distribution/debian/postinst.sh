@@ -13,6 +13,11 @@ fi
 if [ ! -d /var/lib/flotilla ]; then
     install -d -m 700 -o flotilla -g flotilla /var/lib/flotilla
 fi
+# 'flotilla init' and 'flotilla join' create the root key here. The empty folder changes nothing for an existing node.
+if [ ! -d /etc/flotilla/keys ]; then
+    [ -d /etc/flotilla ] || install -d -m 755 /etc/flotilla
+    install -d -m 700 -o flotilla -g flotilla /etc/flotilla/keys
+fi
 
 # Enabled once: an administrator who disables the unit has the last word.
 if [ -x /usr/bin/deb-systemd-helper ]; then

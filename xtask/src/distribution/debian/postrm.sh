@@ -12,4 +12,9 @@ if [ "$1" = purge ]; then
     if [ -e /var/lib/flotilla ]; then
         echo "flotilla: the node's data are still in /var/lib/flotilla, and belong to the user flotilla."
     fi
+    # The data are unreadable without their root key, so only an empty folder goes.
+    rmdir /etc/flotilla/keys /etc/flotilla 2>/dev/null || true
+    if [ -e /etc/flotilla/keys ]; then
+        echo "flotilla: the node's root key is still in /etc/flotilla/keys."
+    fi
 fi
