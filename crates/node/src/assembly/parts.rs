@@ -248,7 +248,7 @@ fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore,
     let store = BlobStore::open(store_config, Handle::current())?;
     let consensus = core.consensus.clone();
     let config = FilesConfig {
-        keyring: Keyring::new(ground.secrets.clone(), move || consensus.view().state),
+        keyring: Keyring::new(ground.secrets.clone(), move || Arc::clone(&consensus.view().state)),
         background_bytes_per_second: repair_rate(core.consensus.clone(), node),
         carried: carried(core.consensus.clone()),
         objects: Some(Arc::new(ObjectReader { log: Arc::clone(&core.log), services: Arc::clone(&core.services) })),

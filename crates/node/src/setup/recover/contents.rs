@@ -10,7 +10,7 @@ use bytes::Bytes;
 use flotilla_backup::{ContentName, ContentSink, Meter};
 use flotilla_consensus::Replayed;
 use flotilla_files::{BlobDigest, FoundCopy, ReadOnlyStore, StoreError, StoredCopy, VerifyingReader};
-use flotilla_model::{BlobId, BlobRecord, Command, State};
+use flotilla_model::{BlobId, BlobRecord, State};
 use ring::digest::{SHA256, digest};
 use serde::Serialize;
 use tokio::runtime::Handle;
