@@ -7,6 +7,7 @@
 //! | `log`, `disk`, `entry_codec` | the log on disk |
 //! | `machine`, `state_machine`, `payloads` | applying entries, and where their data is stored |
 //! | `snapshot`, `compaction`, `from_backup`, `replace` | snapshots, and states from a backup or from another node |
+//! | `erase` | removing old entries and snapshots from the disk |
 //! | `replay` | the state in the directory of a stopped node, read without changing it |
 //! | `election`, `heartbeat`, `membership`, `restored` | leadership and voting rights |
 //! | `transport`, `network`, `wire`, `pieces` | messages between nodes |
@@ -21,6 +22,7 @@ mod consensus;
 pub mod disk;
 mod election;
 mod entry_codec;
+mod erase;
 mod from_backup;
 mod heartbeat;
 mod log;
@@ -53,6 +55,7 @@ pub use flotilla_replicated_log::View;
 pub use batch::BatchError;
 pub use config::Config;
 pub use consensus::Consensus;
+pub use erase::EraseError;
 pub use from_backup::{BeginError, begin_with_state};
 pub use log::{LogError, fuzzing};
 pub use machine::{CHECKPOINT_INTERVAL, Checkpoint};

@@ -25,6 +25,10 @@ pub(super) enum Operation {
     },
     TruncateAfter(Option<LogId>),
     Purge(LogId),
+    /// Continues the log in a file of zeros. The earlier segments become *stale*: they are deleted, not reused, once they are purged.
+    Renew {
+        done: oneshot::Sender<io::Result<()>>,
+    },
     /// The final operation. Once it completes, everything before it is durable, including the commit position.
     Close {
         done: oneshot::Sender<io::Result<()>>,

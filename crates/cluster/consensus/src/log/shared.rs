@@ -11,11 +11,17 @@ pub(super) struct Shared {
     index: Mutex<Index>,
     failure: Mutex<Option<(io::ErrorKind, String)>>,
     syncs: AtomicU64,
+    last_stale_index: Mutex<Option<u64>>,
 }
 
 impl Shared {
     pub(super) fn new(index: Index) -> Self {
-        Self { index: Mutex::new(index), failure: Mutex::new(None), syncs: AtomicU64::new(0) }
+        Self {
+            index: Mutex::new(index),
+            failure: Mutex::new(None),
+            syncs: AtomicU64::new(0),
+            last_stale_index: Mutex::new(None),
+        }
     }
 
     /// Locks the index. Hold the lock only briefly, and never across I/O.
@@ -37,6 +43,14 @@ impl Shared {
             Some((kind, message)) => Err(io::Error::new(*kind, message.clone())),
             None => Ok(()),
         }
+    }
+
+    pub(super) fn set_last_stale_index(&self, index: Option<u64>) {
+        *self.last_stale_index.lock() = index;
+    }
+
+    pub(super) fn last_stale_index(&self) -> Option<u64> {
+        *self.last_stale_index.lock()
     }
 
     pub(super) fn count_sync(&self) {

@@ -16,7 +16,7 @@ use std::time::Duration;
 use parking_lot::{Condvar, Mutex};
 
 use super::sectors::Sectors;
-use super::segment::SPARE_NAME;
+use super::segment::{SPARE_NAME, is_used};
 use crate::disk::{Aligned, BLOCK_BYTES, Disk, DiskFile, ExecutionMode};
 
 /// The maximum number of old segments kept for reuse: as many as one snapshot frees under load.
@@ -155,13 +155,7 @@ impl Spare {
 
     /// Durably renames the spare to `name` and returns it, with room for `needed` bytes. Creates the spare now if it is not ready.
     pub(super) fn take(&mut self, name: &str, needed: u64) -> io::Result<Prepared> {
-        self.haste.set(true);
-        let ready = match std::mem::replace(&mut self.progress, SpareState::Nothing) {
-            SpareState::Nothing => None,
-            SpareState::Ready(prepared) => Some(prepared),
-            SpareState::Filling(thread) => thread.join().ok().and_then(Result::ok),
-        };
-        let mut prepared = match ready {
+        let mut prepared = match self.take_ready() {
             Some(prepared) => prepared,
             None => {
                 let length = self.segment_bytes.min(HURRIED_BYTES);
@@ -174,6 +168,23 @@ impl Spare {
         self.disk.rename(&prepared.name, name)?;
         self.disk.sync_directory()?;
         Ok(prepared)
+    }
+
+    /// Deletes the old segments that are kept for reuse, including one that has been prepared as the spare.
+    pub(super) fn discard_used(&mut self) -> io::Result<()> {
+        let zeroed = self.take_ready().filter(|prepared| prepared.before.is_none());
+        self.progress = zeroed.map_or(SpareState::Nothing, SpareState::Ready);
+        self.used.clear();
+        self.disk.list()?.iter().filter(|name| is_used(name)).try_for_each(|name| self.disk.remove(name))
+    }
+
+    fn take_ready(&mut self) -> Option<Prepared> {
+        self.haste.set(true);
+        match std::mem::replace(&mut self.progress, SpareState::Nothing) {
+            SpareState::Nothing => None,
+            SpareState::Ready(prepared) => Some(prepared),
+            SpareState::Filling(thread) => thread.join().ok().and_then(Result::ok),
+        }
     }
 
     /// Waits for the thread, so that the disk is free when the log is closed.

@@ -67,6 +67,16 @@ impl LogStore {
         self.shared.index().purged.map(|id| id.index)
     }
 
+    /// See [`Operation::Renew`].
+    pub(crate) async fn renew(&self) -> io::Result<()> {
+        self.ask(|done| Operation::Renew { done }).await
+    }
+
+    /// The index up to which the log must be purged so that all stale segments are deleted; `None` if there are none.
+    pub(crate) fn last_stale_index(&self) -> Option<u64> {
+        self.shared.last_stale_index()
+    }
+
     /// Makes everything durable and waits for the writer to exit. Nothing can be written afterwards.
     pub(crate) async fn close(&self) -> io::Result<()> {
         let Some(pump) = self.pump.lock().take() else { return Ok(()) };

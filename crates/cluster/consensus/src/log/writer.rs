@@ -37,6 +37,8 @@ pub(super) struct Written {
     waiters: Vec<Waiter>,
     locations: Vec<(LogId, Location)>,
     purged: Option<LogId>,
+    /// The callers that wait for a new segment after this frame.
+    renewals: Vec<Waiter>,
 }
 
 pub(super) struct Writer {
@@ -46,6 +48,8 @@ pub(super) struct Writer {
     open: Option<OpenSegment>,
     closed: Vec<ClosedSegment>,
     next_segment: u64,
+    /// Segments with a lower number are stale; see [`Operation::Renew`].
+    fresh_from: u64,
     next_frame: u64,
     manifest: Option<Manifest>,
     /// The state as of the last write. Every segment starts with a copy of it.
@@ -75,6 +79,7 @@ impl Writer {
             open: recovered.open,
             closed: recovered.closed,
             next_segment: recovered.next_segment,
+            fresh_from: 0,
             next_frame: recovered.next_frame,
             manifest: recovered.manifest,
             vote,
@@ -91,7 +96,7 @@ impl Writer {
 
     /// Writes all `requests` as one frame. Returns `None` on failure.
     pub(super) fn write(&mut self, requests: Vec<Request>) -> Option<Written> {
-        let mut waiters = Vec::new();
+        let (mut waiters, mut renewals) = (Vec::new(), Vec::new());
         let mut records = Vec::new();
         let mut purged = None;
         let mut newly_committed = self.committed;
@@ -116,6 +121,7 @@ impl Writer {
                     purged = Some(upto);
                     records.push(Record::Purged(upto));
                 }
+                Operation::Renew { done } => renewals.push(Waiter::Done(done)),
                 Operation::Close { done } => {
                     self.is_closing = true;
                     waiters.push(Waiter::Done(done));
@@ -131,7 +137,7 @@ impl Writer {
                 if flotilla_model::PlantedBug::AcknowledgeBeforeSync.is_planted() {
                     waiters.drain(..).for_each(|waiter| waiter.complete(Ok(())));
                 }
-                Some(Written { waiters, locations, purged })
+                Some(Written { waiters, locations, purged, renewals })
             }
             Err(error) => {
                 self.fail(&error);
@@ -159,6 +165,29 @@ impl Writer {
         {
             self.fail(&error);
         }
+        if !written.renewals.is_empty()
+            && let Err(error) = self.renew()
+        {
+            self.fail(&error);
+        }
+        written.renewals.into_iter().for_each(|waiter| waiter.complete(self.check()));
+    }
+
+    fn renew(&mut self) -> io::Result<()> {
+        self.check()?;
+        self.spare.discard_used()?;
+        self.seal()?;
+        self.fresh_from = self.next_segment;
+        // A segment starts with its first frame.
+        self.write_frame(vec![Record::Committed(self.committed)])?;
+        self.make_durable()?;
+        self.publish_stale();
+        self.purged.map_or(Ok(()), |upto| self.remove_segments(upto))
+    }
+
+    fn publish_stale(&self) {
+        let stale = self.closed.iter().filter(|segment| segment.number < self.fresh_from);
+        self.shared.set_last_stale_index(stale.map(|segment| segment.entries_end.saturating_sub(1)).max());
     }
 
     fn make_durable(&mut self) -> io::Result<()> {
@@ -299,7 +328,10 @@ impl Writer {
         let mut used = Vec::new();
         for segment in self.closed.drain(..count) {
             let name = segment_name(segment.number);
-            if segment.file.strong_count() == 0 && self.spare.wants_used(used.len()) {
+            if segment.number >= self.fresh_from
+                && segment.file.strong_count() == 0
+                && self.spare.wants_used(used.len())
+            {
                 let new_name = used_name(segment.number);
                 self.disk.rename(&name, &new_name)?;
                 used.push(RecycledSegment { name: new_name, sectors: segment.sectors });
@@ -310,6 +342,7 @@ impl Writer {
         // Sync before any of them is overwritten: a crash must not bring back an old name with new contents.
         self.disk.sync_directory()?;
         self.spare.keep_used(used);
+        self.publish_stale();
         Ok(())
     }
 

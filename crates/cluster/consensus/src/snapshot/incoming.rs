@@ -38,6 +38,15 @@ pub(crate) enum Received {
 }
 
 impl Incoming {
+    /// Deletes what an interrupted transfer has left. A transfer that is still running starts again. This call blocks.
+    pub(crate) fn discard(&mut self, disk: &dyn Disk) -> io::Result<()> {
+        self.transfer = None;
+        match disk.remove(INCOMING_NAME) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => disk.sync_directory(),
+        }
+    }
+
     /// Stores a piece. `id` identifies the snapshot, and `length` is its total length. This call blocks.
     pub(crate) fn take(
         &mut self,

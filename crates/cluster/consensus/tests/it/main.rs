@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `harness`, `forged` | test clusters and hand-built messages |
-//! | `durability`, `real_disk`, `group_commit`, `snapshots`, `long_queue` | the log |
+//! | `durability`, `real_disk`, `group_commit`, `snapshots`, `long_queue`, `erase` | the log |
 //! | `failover`, `membership`, `restored`, `replace` | nodes that die, join, or return with different data |
 //! | `reads` | linearizable reads |
 //! | `hostile`, `unreadable` | bad messages and commands |
@@ -11,6 +11,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod durability;
+mod erase;
 mod failover;
 mod forged;
 mod group_commit;

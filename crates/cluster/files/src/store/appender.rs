@@ -146,14 +146,14 @@ impl Appender {
     /// Runs until all senders have been dropped.
     fn run(&mut self, waiting: &Mutex<mpsc::Receiver<Append>>, open: &OpenSegment) {
         // If the previous run panicked, it left a segment whose contents are unknown.
-        seal(open.lock().take(), &self.shared);
+        seal_after_failure(open.lock().take(), &self.shared);
         while let Some(batch) = next_batch(waiting) {
             let mut segment = open.lock();
             let stored = self.store(&mut segment, &batch);
             if let Err(error) = &stored {
                 tracing::warn!(%error, blobs = batch.len(), "could not append small blobs");
                 // After a failed write or sync the segment's contents are unknown: stop appending to it.
-                seal(segment.take(), &self.shared);
+                seal_after_failure(segment.take(), &self.shared);
             }
             for (position, append) in batch.into_iter().enumerate() {
                 let result = match &stored {
@@ -205,10 +205,14 @@ impl Appender {
         let entry =
             IndexEntry { length: header.length.into(), created_ms: header.created_ms, location: location.clone() };
         let entered = match &append.entering {
-            IndexInsertion::New => self.shared.enter_new(header.blob, entry, &header.digest())?,
-            IndexInsertion::Replacing => self.shared.enter_replacing(header.blob, entry),
-            IndexInsertion::Moved(from) => self.shared.index.relocate(header.blob, from, location),
+            IndexInsertion::New => self.shared.enter_new(header.blob, entry, &header.digest()),
+            IndexInsertion::Replacing => Ok(self.shared.enter_replacing(header.blob, entry)),
+            IndexInsertion::Moved(from) => Ok(self.shared.index.relocate(header.blob, from, location)),
         };
+        if !matches!(entered, Ok(true)) {
+            self.shared.index.set_remains(segment.number(), true);
+        }
+        let entered = entered?;
         if entered {
             segment.record(header, offset);
         }
@@ -222,6 +226,13 @@ impl Appender {
 
 fn seal(segment: Option<ActiveSegment>, shared: &Shared) {
     if let Some(segment) = segment {
+        segment.seal(shared);
+    }
+}
+
+fn seal_after_failure(segment: Option<ActiveSegment>, shared: &Shared) {
+    if let Some(segment) = segment {
+        shared.index.set_remains(segment.number(), true);
         segment.seal(shared);
     }
 }

@@ -17,6 +17,7 @@ use super::{
     open,
     reader::BlobReader,
     shared::Shared,
+    wipe,
     writer::BlobWriter,
 };
 use crate::{
@@ -232,6 +233,21 @@ impl BlobStore {
     /// Frees the space of deleted small blobs, rewriting at most `limit` segments.
     pub async fn compact(&self, limit: usize) -> Result<CompactionReport, StoreError> {
         compaction::compact(&self.parts, limit).await
+    }
+
+    /// Durably removes the last bytes of all blobs that have been deleted so far.
+    pub async fn wipe(&self) -> Result<(), StoreError> {
+        wipe::wipe(&self.parts).await
+    }
+
+    /// Whether a blob is here and is known not to belong to an upload in progress.
+    pub fn is_confirmed(&self, blob: BlobId) -> bool {
+        self.parts.shared.index.is_confirmed(blob)
+    }
+
+    /// Records which of the new blobs have been committed, and so are [confirmed](Self::is_confirmed).
+    pub fn confirm(&self, is_committed: impl Fn(BlobId) -> bool) {
+        self.parts.shared.index.confirm(is_committed);
     }
 
     /// Free bytes on the disk, including the reserve.

@@ -1,7 +1,7 @@
 //! The in-memory index of blob locations, rebuilt at startup from file names and segment indexes. To keep it small, the checksums of small
 //! blobs stay on disk with their records.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use flotilla_model::{BlobId, Sha256};
 use parking_lot::RwLock;
@@ -34,6 +34,8 @@ pub(crate) struct SegmentUse {
     pub(crate) dead_bytes: u64,
     /// The portion of the dead bytes that punching holes can free.
     pub(crate) punchable_bytes: u64,
+    /// Whether the segment may hold bytes that belong to no live record.
+    pub(crate) has_remains: bool,
 }
 
 #[derive(Default)]
@@ -42,6 +44,8 @@ struct Tables {
     /// The total size of all blobs.
     bytes: u64,
     segments: BTreeMap<u32, SegmentUse>,
+    /// New blobs that may belong to uploads in progress.
+    unconfirmed: BTreeSet<BlobId>,
 }
 
 impl Tables {
@@ -61,6 +65,7 @@ impl Tables {
                 segment.live_bytes -= span;
                 segment.live_blobs -= 1;
                 segment.dead_bytes += span;
+                segment.has_remains = true;
                 let blocks = content_blocks(offset, entry.length);
                 segment.punchable_bytes += blocks.end - blocks.start;
             }
@@ -124,6 +129,7 @@ impl Index {
             Some(present) => Err(present.clone()),
             None => {
                 tables.put(blob, entry);
+                tables.unconfirmed.insert(blob);
                 Ok(())
             }
         }
@@ -149,6 +155,7 @@ impl Index {
         }
         let removed = tables.blobs.remove(&blob)?;
         tables.count(&removed, false);
+        tables.unconfirmed.remove(&blob);
         Some(removed)
     }
 
@@ -157,6 +164,34 @@ impl Index {
         let segment = tables.segments.entry(number).or_default();
         segment.written_bytes = written_bytes;
         segment.sealed = sealed;
+    }
+
+    /// Marks what an earlier process may have left: remains in any segment, and uploads among the blobs created since `since_ms`.
+    pub(crate) fn note_restart(&self, since_ms: u64) {
+        let mut tables = self.tables.write();
+        let young = tables.blobs.iter().filter(|(_, entry)| entry.created_ms >= since_ms);
+        tables.unconfirmed = young.map(|(blob, _)| *blob).collect();
+        tables.segments.values_mut().for_each(|segment| segment.has_remains = true);
+    }
+
+    pub(crate) fn is_confirmed(&self, blob: BlobId) -> bool {
+        let tables = self.tables.read();
+        tables.blobs.contains_key(&blob) && !tables.unconfirmed.contains(&blob)
+    }
+
+    pub(crate) fn confirm(&self, is_committed: impl Fn(BlobId) -> bool) {
+        // The search runs without the lock, which uploads need.
+        let mut blobs: Vec<BlobId> = self.tables.read().unconfirmed.iter().copied().collect();
+        blobs.retain(|blob| is_committed(*blob));
+        for blob in blobs {
+            self.tables.write().unconfirmed.remove(&blob);
+        }
+    }
+
+    pub(crate) fn set_remains(&self, number: u32, has_remains: bool) {
+        if let Some(segment) = self.tables.write().segments.get_mut(&number) {
+            segment.has_remains = has_remains;
+        }
     }
 
     pub(crate) fn segment_removed(&self, number: u32) {

@@ -5,7 +5,7 @@
 //! | `blob_store`, `shared`, `open`, `layout`, `index` | the handle, startup, and blob locations |
 //! | `writer`, `reader`, `blocking_worker` | writing and reading one blob |
 //! | `appender`, `batch`, `active_segment`, `segment`, `record` | small blobs in segments |
-//! | `compaction`, `holes` | reclaiming the space of deleted small blobs |
+//! | `compaction`, `holes`, `wipe` | reclaiming the space of deleted small blobs, and erasing their last bytes |
 //! | `large_file`, `large_reader`, `checksums`, `recent_reads`, `partial_copy` | large blobs in separate files |
 //! | `damaged`, `tombstones` | blobs that must not be read or stored |
 //! | `read_only` | the blobs of a stopped node, read without changing its directory |
@@ -36,6 +36,7 @@ mod record;
 mod segment;
 mod shared;
 mod tombstones;
+mod wipe;
 mod writer;
 
 pub use blob_store::{BlobStat, BlobStore};

@@ -25,6 +25,8 @@ use crate::{BlobStoreConfig, BufferPool, Counters, OpenError};
 
 /// Offsets in a segment are 32 bits.
 const SEGMENT_BYTES_MAX: u64 = 1 << 30;
+/// A small blob that is older than this at startup belongs to no upload in progress: the sweep would delete it too.
+const UNCONFIRMED_MS: u64 = 3_600_000;
 
 /// Returns the shared state and the next generation number for replacement records.
 pub(crate) fn open(mut config: BlobStoreConfig) -> Result<(Shared, u32), OpenError> {
@@ -40,6 +42,7 @@ pub(crate) fn open(mut config: BlobStoreConfig) -> Result<(Shared, u32), OpenErr
     let index = Index::default();
     load_large(&layout, &index).map_err(failed("list large blobs"))?;
     let segments = load_segments(&layout, &index).map_err(failed("read segments"))?;
+    index.note_restart(now_ms().saturating_sub(UNCONFIRMED_MS));
     tracing::info!(blobs = index.len(), "blob store is open");
     let space = FreeSpace::new(config.directory.clone(), config.reserve_bytes, Arc::clone(&config.gate));
     let shared = Shared {
@@ -52,6 +55,7 @@ pub(crate) fn open(mut config: BlobStoreConfig) -> Result<(Shared, u32), OpenErr
         index,
         removed: Removed::default(),
         damaged: Damaged::default(),
+        unremoved: parking_lot::Mutex::default(),
         read_lately: RecentReads::default(),
         space,
         _lock: lock,

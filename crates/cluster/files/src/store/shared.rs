@@ -1,9 +1,11 @@
 //! State shared by all parts of the store: configuration, index, buffers, counters, and the rules for adding a finished blob.
 
 use std::{
+    collections::BTreeMap,
     fs::File,
     io,
     os::unix::fs::FileExt,
+    path::PathBuf,
     sync::{
         Arc,
         atomic::{AtomicU32, AtomicU64},
@@ -11,6 +13,7 @@ use std::{
 };
 
 use flotilla_model::BlobId;
+use parking_lot::Mutex;
 
 use super::{
     damaged::Damaged,
@@ -30,6 +33,8 @@ pub(crate) struct Shared {
     pub(crate) index: Index,
     pub(crate) removed: Removed,
     pub(crate) damaged: Damaged,
+    /// The files of deleted large blobs whose removal has failed.
+    pub(crate) unremoved: Mutex<BTreeMap<BlobId, PathBuf>>,
     pub(crate) read_lately: RecentReads,
     pub(crate) space: Arc<FreeSpace>,
     pub(crate) pool: Arc<BufferPool>,
@@ -99,6 +104,7 @@ impl Shared {
             match std::fs::remove_file(&path) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => {
                     tracing::warn!(%error, %blob, "could not remove a blob");
+                    self.unremoved.lock().insert(blob, path);
                 }
                 _ => {}
             }

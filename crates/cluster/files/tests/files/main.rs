@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `support` | stores, and replicators that can fail |
-//! | `store`, `model`, `space`, `deleted` | one disk |
+//! | `store`, `model`, `space`, `deleted`, `wipe` | one disk |
 //! | `missing` | files in the state whose contents are missing |
 //! | `durability`, `crash`, `damage`, `maintenance` | syncs, crashes, damage and repair |
 //! | `read_only` | the directory of a stopped node |
@@ -26,3 +26,4 @@ mod space;
 mod store;
 mod support;
 mod upload;
+mod wipe;
