@@ -29,6 +29,7 @@ use crate::commands::configuration::{ApplyArguments, ExportArguments};
 use crate::commands::doctor::DoctorArguments;
 use crate::commands::edge::EdgeCommand;
 use crate::commands::encryption::EncryptionCommand;
+use crate::commands::erase::EraseArguments;
 use crate::commands::expect::ExpectCommand;
 use crate::commands::files::FilesCommand;
 use crate::commands::group::GroupCommand;
@@ -170,6 +171,9 @@ pub(crate) enum Command {
     /// The files stored in accounts.
     #[command(subcommand)]
     Files(FilesCommand),
+    /// Erase the remains of deleted files and event data from all nodes and object stores now, and wait for the result.
+    #[command(after_help = exit_codes::ERASE)]
+    Erase(EraseArguments),
     /// The transfer log.
     #[command(subcommand)]
     Transfers(TransfersCommand),

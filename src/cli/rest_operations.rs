@@ -25,6 +25,8 @@ const COMMANDS: &[(&str, &str)] = &[
     ("POST /cluster/backup/contents", "backup"),
     ("GET /cluster/primary", "primary show"),
     ("POST /cluster/primary/handover", "primary handover"),
+    ("GET /cluster/erasure", "erase"),
+    ("POST /cluster/erasure", "erase"),
     ("GET /cluster/upgrade", "upgrade show"),
     ("POST /cluster/upgrade/finish", "upgrade finish"),
     ("GET /servers", "servers list"),

@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `node`, `token`, `servers`, `primary`, `upgrade`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run` |
-//! | `account`, `account_import`, `account_activity`, `account_settings`, `group`, `ssh_keys`, `files`, `quarantine` | partners and their files |
+//! | `account`, `account_import`, `account_activity`, `account_settings`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
 //! | `route`, `schedule`, `expect`, `integration`, `service`, `pgp` | file processing |
 //! | `queue`, `transaction_manager` | events; `transaction_manager` is `tm` |
 //! | `transfers`, `activity`, `audit`, `audit_chain`, `tracking`, `log` | logs |
@@ -38,6 +38,7 @@ mod differences;
 pub(crate) mod doctor;
 pub(crate) mod edge;
 pub(crate) mod encryption;
+pub(crate) mod erase;
 pub(crate) mod expect;
 pub(crate) mod files;
 pub(crate) mod group;
@@ -133,6 +134,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Quarantine(command) => quarantine::run(command, format).await,
         Command::Tracking(command) => tracking::run(command, format).await,
         Command::Files(command) => files::run(command, format).await,
+        Command::Erase(arguments) => erase::run(&arguments, format).await,
         Command::Transfers(command) => transfers::run(command, format).await,
         Command::Statistics(arguments) => statistics::run(arguments, format).await,
         Command::Report(arguments) => report::run(arguments, format).await,

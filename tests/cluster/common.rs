@@ -57,6 +57,19 @@ impl Scene {
         Self::start_at(NodeNetwork::namespaces(nodes)?, nodes, environment).await
     }
 
+    /// Starts a cluster that stores contents and event data in clear.
+    pub(crate) async fn start_unencrypted(nodes: u16) -> Result<Self> {
+        let (dir, base_port) = (tempfile::tempdir()?, free_base_port(nodes)?);
+        LocalCluster::set_up_with(binary(), dir.path(), base_port, &["--no-encryption"]).await?;
+        let mut cluster = LocalCluster::start(binary(), dir.path(), 1, base_port, &[], |_| {}).await?;
+        for _ in 1..nodes {
+            cluster.add_node().await?;
+        }
+        let scene = Self { cluster, is_apart: false, _dir: dir };
+        scene.settled().await?;
+        Ok(scene)
+    }
+
     /// Starts a cluster on a network that the caller has created.
     pub(crate) async fn start_in(network: &Arc<Namespaces>, nodes: u16) -> Result<Self> {
         Self::start_at(NodeNetwork::Namespaces(Arc::clone(network)), nodes, &[]).await

@@ -5,7 +5,7 @@
 //! | `common`, `load`, `browser`, `terminal`, `receiver`, `collector`, `slow_client` | clusters, clients and receivers that scenarios share |
 //! | `setup`, `procedure`, `manual_join`, `demo`, `servers`, `witness`, `service`, `shutdown_log`, `upgrade` | creating, changing and running a cluster |
 //! | `failover`, `primary`, `cable`, `clocks`, `synchronisation`, `repair`, `restore`, `backup`, `restored_copy`, `recover` | faults, and recovery from them |
-//! | `files`, `small_files`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | partner transfers |
+//! | `files`, `small_files`, `erasure`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | partner transfers |
 //! | `events`, `queue`, `ordering`, `publishing`, `transaction_manager`, `commands`, `webhooks`, `automation` | events and steps |
 //! | `certificates`, `port_certificates`, `acme`, `secret`, `root_key` | keys and trust |
 //! | `access`, `client_certificates`, `delegates`, `four_eyes`, `directory`, `import`, `rules` | logins, rights and accounts |
@@ -35,6 +35,7 @@ mod differences;
 mod directory;
 mod doctor;
 mod edge;
+mod erasure;
 mod events;
 mod failover;
 mod files;

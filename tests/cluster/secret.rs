@@ -9,6 +9,7 @@ use flotilla_api::SecretView;
 use flotilla_local_cluster::wait_until;
 
 use crate::common::{DEADLINE, Scene, flotilla};
+use crate::erasure::files_with;
 use crate::load::SteadyLoad;
 
 async fn secret_of(scene: &Scene, index: usize) -> Result<SecretView> {
@@ -66,6 +67,29 @@ async fn a_node_that_was_down_gets_the_new_secret_when_it_returns() -> Result<()
     assert_ne!(after.fingerprint, before);
     assert_eq!(changed(&scene, 0).await?.fingerprint, after.fingerprint);
     scene.settled().await?;
+    Ok(())
+}
+
+/// Node 3 has never received the new secret, and the node that made it does not return.
+#[tokio::test]
+async fn the_new_secret_is_not_in_the_log_and_survives_the_node_that_made_it() -> Result<()> {
+    let mut scene = Scene::start(3).await?;
+    let before = secret_of(&scene, 0).await?.fingerprint;
+    scene.cluster.nodes[2].kill()?;
+    scene.cluster.command(0, &["taeh", "rotate", "--no-wait"]).await?;
+    scene.cluster.nodes[0].kill()?;
+    scene.cluster.nodes[1].kill()?;
+    for index in [1, 2] {
+        scene.cluster.start_node(index)?;
+    }
+    let new = wait_until("both nodes have the new secret", DEADLINE, async || {
+        let view = secret_of(&scene, 2).await?;
+        Ok(view.rotation.is_some_and(|row| row.missing.iter().all(|node| node.0 == 1)).then_some(view.fingerprint))
+    })
+    .await?;
+    // The log's entry has the two fingerprints, followed by a sealed secret of length 0.
+    let entry = format!("{new}\x10{before}\0");
+    assert!(new != before && !files_with(&scene.cluster.nodes[1].dir.join("raft"), &entry).is_empty());
     Ok(())
 }
 

@@ -86,7 +86,7 @@ impl LocalCluster {
             Some(layout) => layout,
             None => {
                 progress(Step::Initialise { node: 1 });
-                Self::initialise(&network, binary, &dir, nodes, base_port).await?
+                Self::initialise(&network, binary, &dir, nodes, base_port, &[]).await?
             }
         };
         let node =
@@ -109,12 +109,18 @@ impl LocalCluster {
         Ok(cluster)
     }
 
+    /// For tests: sets up one node on the loopback interface with these options of `init`. [`Self::start`] then runs it.
+    pub async fn set_up_with(binary: &Path, dir: &Path, base_port: u16, options: &[&str]) -> Result<()> {
+        Self::initialise(&NodeNetwork::Loopback, binary, dir, 1, base_port, options).await?.save(dir)
+    }
+
     async fn initialise(
         network: &NodeNetwork,
         binary: &Path,
         dir: &Path,
         nodes: u16,
         base_port: u16,
+        options: &[&str],
     ) -> Result<Layout> {
         let mut layout =
             Layout { nodes, base_port, administrator: String::new(), administrator_password: String::new() };
@@ -130,6 +136,7 @@ impl LocalCluster {
         let mut arguments = strings(&["init"]);
         arguments.extend(location_arguments(network, &node_dir, &layout, 1));
         arguments.extend(strings(&["--cluster-name", "local"]));
+        arguments.extend(strings(options));
         let answer: InitAnswer = serde_json::from_value(run_command(network.command(1, binary), arguments).await?)?;
         layout.administrator = answer.administrator;
         layout.administrator_password = answer.password;

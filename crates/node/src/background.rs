@@ -29,7 +29,7 @@ pub(crate) struct Background {
 
 type Run = fn(Arc<Background>) -> BoxFuture<'static, ()>;
 
-const LOOPS: [(&str, Run); 7] = [
+const LOOPS: [(&str, Run); 9] = [
     ("replica-repair", |of| async move { of.replication.keep_copies().await }.boxed()),
     // A separate loop, so that disk space is freed even while copying takes hours.
     ("contents-sweep", |of| async move { of.replication.keep_house().await }.boxed()),
@@ -37,6 +37,8 @@ const LOOPS: [(&str, Run); 7] = [
     ("contents-check", |of| async move { of.replication.keep_reading().await }.boxed()),
     // A separate loop, because snapshots are smaller when the state carries less file data.
     ("carried-contents", |of| async move { of.replication.keep_writing().await }.boxed()),
+    ("contents-confirm", |of| async move { of.replication.keep_confirming().await }.boxed()),
+    ("erasure", |of| async move { of.replication.keep_erasing(&of.dir.diverged_raft()).await }.boxed()),
     ("disk-probe", |of| async move { of.health.probe(&of.disk).await }.boxed()),
     ("history", |of| async move { of.history.keep(&of.facts).await }.boxed()),
     ("peer-addresses", |of| async move { of.keep_addresses().await }.boxed()),

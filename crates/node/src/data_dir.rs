@@ -87,9 +87,13 @@ impl DataDir {
         self.root.join("raft")
     }
 
+    pub fn diverged_raft(&self) -> PathBuf {
+        self.root.join("raft.diverged")
+    }
+
     /// Moves the log and snapshots aside, replacing any that were moved aside before, so that the next start finds none.
     pub fn set_log_aside(&self) -> Result<PathBuf, DataDirError> {
-        let aside = self.root.join("raft.diverged");
+        let aside = self.diverged_raft();
         let moved = match fs::remove_dir_all(&aside) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
             _ => fs::rename(self.raft(), &aside).and_then(|()| File::open(&self.root)?.sync_all()),

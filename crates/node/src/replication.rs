@@ -10,6 +10,7 @@
 //! A damaged copy stays on disk until there are enough good ones. It may be the last reachable copy, and an operator may still salvage part
 //! of it.
 
+mod erasure;
 mod round_robin;
 pub(crate) mod small_files;
 #[cfg(test)]
@@ -57,6 +58,9 @@ pub(crate) struct ReplicationCounters {
     unusable: AtomicU64,
     pub(crate) repaired: AtomicU64,
     pub(crate) failed: AtomicU64,
+    /// Held while a blob is copied, or small files are written, so that an erasure can wait for the work in progress.
+    copying: tokio::sync::Mutex<()>,
+    writing: tokio::sync::Mutex<()>,
 }
 
 impl ReplicationCounters {
@@ -266,6 +270,7 @@ impl Replication {
     /// Copies a blob if that is still necessary. Earlier copies may have taken a long time, during which a node may have returned or the
     /// file may have been deleted.
     async fn copy_if_needed(&self, blob: BlobId) -> bool {
+        let _copying = self.counters.copying.lock().await;
         let view = self.consensus.view();
         let present = present(&view.state, now_ms());
         let keepers = keepers(&view.state, &present);

@@ -74,3 +74,24 @@ async fn large_files_move_to_the_store_and_local_copies_are_served_if_it_fails()
     assert!(scene.refusal(elsewhere).await?.contains("only copy"));
     Ok(())
 }
+
+#[tokio::test]
+async fn an_erasure_deletes_objects_without_delay_even_after_their_store_was_removed() -> Result<()> {
+    let (scene, moto) = tokio::try_join!(Scene::automated(1, &[]), Moto::start())?;
+    scene.add_bucket(&moto).await?;
+    for path in ["first", "second", "kept"] {
+        scene.process(path, path).await?;
+    }
+    scene.run("integration set store cold site=s3 keep_local=1h").await?;
+    scene.shows("integration show cold", "store: 3, only there: 0").await?;
+    for (path, left) in [("first", 2), ("second", 1)] {
+        let delete = scene.cluster.client().delete(scene.file_url(0, path));
+        delete.basic_auth("alice", Some(PASSWORD)).send().await?.error_for_status()?;
+        if path == "second" {
+            scene.run("integration remove cold").await?;
+        }
+        scene.run("erase --wait 60s").await?;
+        assert_eq!(object_keys(&scene, &moto).await?.len(), left);
+    }
+    Ok(())
+}

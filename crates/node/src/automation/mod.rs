@@ -3,6 +3,7 @@
 
 mod deadlines;
 mod encryption;
+mod erased_objects;
 mod feed;
 mod object_store;
 mod scheduler;

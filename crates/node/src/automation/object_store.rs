@@ -20,6 +20,7 @@ use flotilla_sites::{CommitError, Delivery, Session};
 use futures::TryStreamExt;
 use ring::digest;
 
+use super::erased_objects::is_urgent;
 use super::{Automation, LOOK_EVERY};
 use flotilla_steps::ContentReader;
 
@@ -123,13 +124,13 @@ fn tasks(
     let copies = blobs.filter(is_new).map(|blob| (Task::Copy, blob));
     // A conversion brings the contents of a whole bucket back to the nodes, which have no room to keep them.
     let keep_ms_of = |blob: BlobId| if state.blobs.contents_of(blob) == blob { keep_ms } else { 0 };
+    let delay_ms = if is_urgent(state) { 0 } else { DELETION_DELAY_MS.min(keep_ms) };
     orphans.retain(|blob, _| state.objects.contains(blob));
     let objects = state.objects.iter().filter(|(_, object)| object.site.as_str() == rule.site);
     let others = objects.filter_map(|(blob, object)| match state.blobs.get(blob) {
         Some(row) => (!row.holders.is_empty() && object.since_ms.saturating_add(keep_ms_of(*blob)) <= now_ms)
             .then_some((Task::Evict, *blob)),
-        None => (*orphans.entry(*blob).or_insert(now_ms) + DELETION_DELAY_MS.min(keep_ms) <= now_ms)
-            .then_some((Task::Delete, *blob)),
+        None => (*orphans.entry(*blob).or_insert(now_ms) + delay_ms <= now_ms).then_some((Task::Delete, *blob)),
     });
     let failed = failed.entry(name.clone()).or_default();
     let is_due = |(_, blob): &(Task, BlobId)| !failed.contains(blob);
@@ -144,8 +145,16 @@ fn tasks(
 impl Automation {
     pub(super) async fn move_contents(self) {
         let (mut rounds, mut pause) = (Rounds::default(), LOOK_EVERY);
+        let mut awaited = None;
         loop {
             tokio::time::sleep(std::mem::replace(&mut pause, LOOK_EVERY)).await;
+            self.report_erased_objects(&mut awaited).await;
+            if let Some((_, orphans)) = &awaited
+                && let Err(error) = self.delete_without_rule(orphans).await
+            {
+                tracing::warn!(%error, "objects of a removed store could not be deleted");
+                pause += FAILURE_PAUSE;
+            }
             for (name, rule) in self.store_rules() {
                 let (state, own, started) = (self.log.view().state, (name.clone(), rule.clone()), Instant::now());
                 let planning =
@@ -166,6 +175,22 @@ impl Automation {
                 }
             }
         }
+    }
+
+    /// Deletes the objects in buckets whose store has been removed, which no round visits.
+    async fn delete_without_rule(&self, orphans: &BTreeSet<BlobId>) -> Result<()> {
+        let (state, rules) = (self.log.view().state, self.store_rules());
+        let mut by_site: BTreeMap<IntegrationName, BTreeSet<(Task, BlobId)>> = BTreeMap::new();
+        for blob in orphans {
+            let has_no_rule = |site: &&IntegrationName| rules.iter().all(|(_, rule)| rule.site != site.as_str());
+            if let Some(site) = state.objects.get(blob).map(|object| &object.site).filter(has_no_rule) {
+                by_site.entry(site.clone()).or_default().insert((Task::Delete, *blob));
+            }
+        }
+        for (site, planned) in by_site {
+            self.carry_out(site.as_str(), planned, &mut BTreeSet::new()).await?;
+        }
+        Ok(())
     }
 
     fn store_rules(&self) -> Vec<(IntegrationName, StoreSettings)> {

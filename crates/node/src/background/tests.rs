@@ -14,9 +14,10 @@ use crate::shutdown;
 use crate::testing::wait_until;
 
 /// The loops of a node without peers. `memory` belongs to the process; traces and links are tested in their own crates.
-const KNOWN: [&str; 26] = [
+const KNOWN: [&str; 28] = [
     "carried-contents",
     "contents-check",
+    "contents-confirm",
     "contents-sweep",
     "data-keys",
     "dead-letters",
@@ -27,6 +28,7 @@ const KNOWN: [&str; 26] = [
     "edges",
     "elections",
     "encryption",
+    "erasure",
     "event-encryption",
     "gateway-observer",
     "heartbeats",

@@ -59,6 +59,7 @@ impl Replication {
 
     /// Returns false after any failure.
     pub(super) async fn write_carried(&self) -> bool {
+        let _writing = self.counters.writing.lock().await;
         let view = self.consensus.view();
         let state = &view.state;
         if state.blobs.carried().is_empty() {

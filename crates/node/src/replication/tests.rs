@@ -374,3 +374,25 @@ fn copy_work_is_spread_across_nodes() {
     let chosen: BTreeSet<NodeId> = (0..8).flat_map(|blob| helpers(BlobId(blob), &record, &present, 1)).collect();
     assert_eq!(chosen, present);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_erasure_waits_for_an_upload_that_is_not_committed() {
+    let scene = Scene::start().await;
+    let store = scene.replication.files.store();
+    let [deleted, seen, uploading] = [1, 2, 3].map(BlobId);
+    let digest = put(store, b"contents", deleted).await;
+    put(store, b"contents", seen).await;
+    put(store, b"contents", uploading).await;
+    // A part of an upload has no transfer, but this node has seen it in the state.
+    store.confirm(|blob| blob == seen);
+    let (account, path) = (AccountName::parse("ann").unwrap(), FilePath::parse(&deleted.to_string()).unwrap());
+    scene.propose(&[stored(deleted, digest), Command::RemoveFile { account, path, expected: None }]).await;
+
+    let mut doubtful = None;
+    let obstacle = scene.replication.erase_blobs(&mut doubtful).await.unwrap_err();
+    assert!(obstacle.contains("uploads in progress: 1"), "{obstacle}");
+    assert_eq!([deleted, seen, uploading].map(|blob| store.contains(blob)), [false, false, true]);
+    scene.propose(&[stored(uploading, digest)]).await;
+    scene.replication.erase_blobs(&mut doubtful).await.unwrap();
+    assert_eq!(store.verify(uploading).await.unwrap(), digest);
+}

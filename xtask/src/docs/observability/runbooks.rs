@@ -7,7 +7,7 @@ use super::rules::Alert;
 
 pub(super) const FOLDER: &str = "docs/runbooks/";
 /// Procedures that other runbooks link to, and that have no alert of their own.
-const WITHOUT_ALERT: [&str; 1] = ["recover.md"];
+const WITHOUT_ALERT: [&str; 2] = ["recover.md", "leaked-secret.md"];
 const SECTIONS: [&str; 5] = ["## Meaning", "## Impact", "## Diagnosis", "## Remedy", "## Solved when"];
 
 /// `pages` is keyed by file name. `index` is the page that must link to each of them.

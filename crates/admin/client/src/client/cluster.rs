@@ -5,10 +5,10 @@ use reqwest::Method;
 
 use super::{Client, ClientError};
 use flotilla_api::{
-    Diagnosis, DoctorQuery, Done, HandOverAnswer, HandOverRequest, History, HistoryQuery, ManagerOperation,
-    ManagerView, Page, PrimaryView, RepairRequest, Repaired, RotationFinish, RotationRequest, SecretExport, SecretView,
-    ServerInvitation, ServerInvited, ServerLog, ServerLogQuery, ServerMove, ServersImport, ServersPlan, Statistics,
-    StatisticsQuery, SyncStatus, UpgradeView, Verification,
+    Diagnosis, DoctorQuery, Done, ErasureRequest, ErasureView, HandOverAnswer, HandOverRequest, History, HistoryQuery,
+    ManagerOperation, ManagerView, Page, PrimaryView, RepairRequest, Repaired, RotationFinish, RotationRequest,
+    SecretExport, SecretView, ServerInvitation, ServerInvited, ServerLog, ServerLogQuery, ServerMove, ServersImport,
+    ServersPlan, Statistics, StatisticsQuery, SyncStatus, UpgradeView, Verification,
 };
 
 impl Client {
@@ -75,6 +75,15 @@ impl Client {
 }
 
 impl Client {
+    pub async fn erasure(&self) -> Result<ErasureView, ClientError> {
+        self.get("cluster/erasure").await
+    }
+
+    /// Starts erasing deleted contents, and returns without waiting for the nodes.
+    pub async fn erase(&self, request: ErasureRequest) -> Result<ErasureView, ClientError> {
+        self.send(Method::POST, "cluster/erasure", &request, None).await
+    }
+
     pub async fn secret(&self) -> Result<SecretView, ClientError> {
         self.get("cluster/secret").await
     }

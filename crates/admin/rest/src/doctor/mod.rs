@@ -14,6 +14,7 @@
 //! | `schedules` | stored cron lines that are ambiguous |
 //! | `deadlines` | expected files that are missing or came late |
 //! | `logins` | passwords that expire, and missing second factors |
+//! | `erasure` | deleted contents that are not erased in time |
 //! | `sites` | sites whose last use has failed |
 
 mod agreement;
@@ -22,6 +23,7 @@ mod copies;
 mod deadlines;
 mod encryption;
 mod four_eyes;
+mod erasure;
 mod logins;
 mod node_health;
 mod public_certificates;
@@ -40,6 +42,7 @@ pub(crate) use copies::{edge_problems, isolation};
 pub(crate) use deadlines::missed_deadlines;
 pub(crate) use encryption::encryption_progress;
 pub(crate) use four_eyes::four_eyes;
+pub(crate) use erasure::overdue_erasure;
 pub(crate) use logins::login_problems;
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;

@@ -9,7 +9,7 @@ use futures::future::join_all;
 
 use crate::doctor::{
     NodeExamination, ambiguous_schedules, diagnose, edge_problems, encryption_progress, four_eyes, isolation,
-    login_problems, misread_rules, missed_deadlines, public_certificates, site_problems,
+    login_problems, misread_rules, missed_deadlines, overdue_erasure, public_certificates, site_problems,
 };
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -42,6 +42,7 @@ pub async fn examine(
     let own = admin.parts().facts.status().node;
     if query.node.is_none_or(|only| only == own) {
         items.extend(public_certificates(&state, own, now_ms()));
+        items.extend(overdue_erasure(&state, own, now_ms()));
         items.extend(misread_rules(&state, own));
         items.extend(login_problems(&state, own, now_ms()));
         items.extend(ambiguous_schedules(&state, own));

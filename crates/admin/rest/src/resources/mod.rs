@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `accounts`, `account_import`, `groups`, `ssh_keys`, `partner_factor`, `new_password`, `login_state` | partners and their logins |
-//! | `files`, `account_sessions`, `account_uploads`, `quarantine` | their files, sessions and unfinished uploads |
+//! | `files`, `account_sessions`, `account_uploads`, `quarantine`, `erasure` | their files, sessions and unfinished uploads |
 //! | `routes`, `steps`, `dry_run`, `schedules`, `integrations`, `integration_changes`, `integration_search`, `site_checks`, `site_probe`, `pgp_keys`, `mappings` | file processing |
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `route_drafts`, `route_failures` | the checks, the preview and the failed events behind the console's route editor |
@@ -44,6 +44,7 @@ pub mod doctor;
 pub mod dry_run;
 mod edge_take_over;
 pub mod encryption;
+mod erasure;
 mod event_filter;
 pub mod event_operations;
 mod event_view;
@@ -119,6 +120,7 @@ pub(crate) fn add(routes: &mut Routes) {
     cluster::add(routes);
     primary::add(routes);
     upgrade::add(routes);
+    erasure::add(routes);
     status::add(routes);
     sync::add(routes);
     doctor::add(routes);

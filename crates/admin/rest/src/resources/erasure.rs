@@ -1,0 +1,69 @@
+//! `cluster/erasure`: erases deleted contents from all disks now, and shows the progress.
+
+use actix_web::web;
+use flotilla_api::{ErasureRequest, ErasureView, KeptContents, NodeErasureView, from_ms};
+use flotilla_config::parameters::Parameters;
+use flotilla_model::{Command, ErasureChange, Member, State};
+
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::server::{Administer, Body, Read, now_ms};
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Cluster);
+    routes.get("/cluster/erasure", show).named("getErasure", "The progress of the erasure of deleted contents");
+    routes.post("/cluster/erasure", start).named("startErasure", "Starts erasing deleted contents from all nodes");
+}
+
+async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<ErasureView> {
+    web::Json(describe(&admin.view().state))
+}
+
+async fn start(
+    admin: web::Data<Admin>,
+    Administer(caller): Administer,
+    Body(request): Body<ErasureRequest>,
+) -> Result<web::Json<ErasureView>, ApiError> {
+    let change = |change| Command::ChangeErasure { change, now_ms: now_ms() };
+    if request.event_history
+        && let Some(until) = admin.fresh_view().await?.state.journal.newest()
+    {
+        while admin.fresh_view().await?.state.has_history_until(until) {
+            admin.change(&caller, change(ErasureChange::DropHistory { until })).await?;
+        }
+    }
+    admin.change(&caller, change(ErasureChange::Request { is_urgent: true })).await?;
+    Ok(web::Json(describe(&admin.fresh_view().await?.state)))
+}
+
+fn describe(state: &State) -> ErasureView {
+    let erasure = state.erasure();
+    let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
+    let delay_ms = parameters.files_erasure_delay().as_millis() as u64;
+    let node = |member: &Member| NodeErasureView {
+        node: member.id,
+        name: member.name.clone(),
+        is_up: member.is_up(),
+        finished: erasure.finished_by(member.id),
+        obstacle: erasure.nodes.get(&member.id).and_then(|row| row.obstacle.clone()),
+    };
+    let dead_letters = state.queue_statistics().dead;
+    ErasureView {
+        number: erasure.number,
+        requested_at: (erasure.number > 0).then(|| from_ms(erasure.requested_ms)),
+        finished: erasure.finished,
+        finished_at: (erasure.finished > 0).then(|| from_ms(erasure.finished_ms)),
+        next_at: erasure.deleted_ms.map(|at| from_ms(at.saturating_add(delay_ms))),
+        nodes: state.members.values().map(node).collect(),
+        objects_finished: erasure.objects,
+        objects_left: state.objects.iter().filter(|(blob, _)| !state.blobs.contains(blob)).count() as u64,
+        kept: KeptContents {
+            unfinished_events: (state.events.len() as u64).saturating_sub(dead_letters),
+            dead_letters,
+            quarantined_files: state.quarantine.len() as u64,
+            unfinished_uploads: state.uploads.len() as u64,
+            history_events: state.journal.len() as u64,
+        },
+    }
+}
