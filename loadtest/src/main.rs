@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `run`, `scenario`, `report`, `chaos` | scenarios with faults, their reports, and random rounds |
 //! | `histories` | the model-based test of puts, appends and resumes |
-//! | `figures`, `events`, `growth`, `partners`, `flames`, `compare` | measurements |
+//! | `figures`, `events`, `encryption`, `growth`, `partners`, `flames`, `compare` | measurements |
 //! | `testbed`, `partner`, `publisher`, `sink` | the cluster under test, and its clients |
 //! | `arguments`, `collector`, `meter`, `statistics`, `terminal` | flags, figures and their output |
 
@@ -12,6 +12,7 @@ mod arguments;
 mod chaos;
 mod collector;
 mod compare;
+mod encryption;
 mod events;
 mod figures;
 mod flames;
@@ -65,6 +66,8 @@ enum Command {
     Figures(figures::FiguresArguments),
     /// Measure the event queue of a fresh cluster of three local nodes, using the event stream API.
     Events(events::EventsArguments),
+    /// Measure the cost of encryption, alternating between two local three-node clusters with and without it.
+    Encryption(encryption::EncryptionArguments),
     /// Compare two local three-node clusters, one with many files and accounts and one with few, by measuring them alternately.
     Growth(growth::GrowthArguments),
     /// Measure uploads, `apply` and console pages with many partners in one shared route, each with an expected file.
@@ -112,6 +115,7 @@ fn carry_out(cli: Cli) -> Result<()> {
         Command::Scenarios { name } => run::list(name.as_deref()),
         Command::Figures(arguments) => runtime.block_on(unless_ended(figures::run(&arguments))),
         Command::Events(arguments) => runtime.block_on(unless_ended(events::run(&arguments))),
+        Command::Encryption(arguments) => runtime.block_on(unless_ended(encryption::run(&arguments))),
         Command::Growth(arguments) => runtime.block_on(unless_ended(growth::run(&arguments))),
         Command::Partners(arguments) => runtime.block_on(unless_ended(partners::run(&arguments))),
         Command::Flames(arguments) => runtime.block_on(unless_ended(flames::run(&arguments))),

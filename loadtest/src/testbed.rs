@@ -34,7 +34,21 @@ impl Testbed {
 
     /// The nodes use some of the hundred ports from `base_port`.
     pub(crate) async fn start_on(network: NodeNetwork, binary: &Path, dir: &Path, base_port: u16) -> Result<Self> {
-        let cluster = LocalCluster::start_at(network, binary, dir, 3, base_port, &[], |_| {}).await?;
+        Self::with_accounts(LocalCluster::start_at(network, binary, dir, 3, base_port, &[], |_| {}).await?).await
+    }
+
+    pub(crate) async fn start_unencrypted(binary: &Path, dir: &Path) -> Result<Self> {
+        let base_port = free_base_port(3)?;
+        std::fs::create_dir_all(dir)?;
+        LocalCluster::set_up_with(binary, &dir.canonicalize()?, base_port, &["--no-encryption"]).await?;
+        let mut cluster = LocalCluster::start(binary, dir, 1, base_port, &[], |_| {}).await?;
+        for _ in 1..3 {
+            cluster.add_node().await?;
+        }
+        Self::with_accounts(cluster).await
+    }
+
+    async fn with_accounts(cluster: LocalCluster) -> Result<Self> {
         let testbed = Self { cluster };
         testbed.settled().await?;
         let password = format!("{PASSWORD}\n");
@@ -117,10 +131,26 @@ impl Testbed {
     }
 
     pub(crate) fn resident_mib(&self, index: usize) -> Result<f64> {
+        self.memory_mib(index, "VmRSS:")
+    }
+
+    /// The most resident memory that a node has had since its start or [`Self::reset_peak_mib`].
+    pub(crate) fn peak_mib(&self, index: usize) -> Result<f64> {
+        self.memory_mib(index, "VmHWM:")
+    }
+
+    /// Sets a node's peak to its resident memory, and returns it.
+    pub(crate) fn reset_peak_mib(&self, index: usize) -> Result<f64> {
+        let id = self.node(index).process_id().context("the node is not running")?;
+        std::fs::write(format!("/proc/{id}/clear_refs"), "5").context("cannot reset the peak of a node's memory")?;
+        self.peak_mib(index)
+    }
+
+    fn memory_mib(&self, index: usize, field: &str) -> Result<f64> {
         let id = self.node(index).process_id().context("the node is not running")?;
         let status = std::fs::read_to_string(format!("/proc/{id}/status"))?;
-        let line = status.lines().find(|line| line.starts_with("VmRSS:")).context("no VmRSS")?;
-        let kib: f64 = line.split_whitespace().nth(1).context("no VmRSS")?.parse()?;
+        let line = status.lines().find(|line| line.starts_with(field)).with_context(|| format!("no {field}"))?;
+        let kib: f64 = line.split_whitespace().nth(1).with_context(|| format!("no {field}"))?.parse()?;
         Ok(kib / 1024.0)
     }
 }

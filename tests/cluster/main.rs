@@ -7,7 +7,7 @@
 //! | `failover`, `primary`, `cable`, `clocks`, `synchronisation`, `repair`, `restore`, `backup`, `restored_copy`, `recover` | faults, and recovery from them |
 //! | `files`, `small_files`, `erasure`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | partner transfers |
 //! | `events`, `queue`, `ordering`, `publishing`, `transaction_manager`, `commands`, `webhooks`, `automation` | events and steps |
-//! | `certificates`, `port_certificates`, `acme`, `secret`, `root_key` | keys and trust |
+//! | `certificates`, `port_certificates`, `acme`, `secret`, `root_key`, `encryption` | keys and trust |
 //! | `access`, `client_certificates`, `delegates`, `four_eyes`, `directory`, `import`, `rules` | logins, rights and accounts |
 //! | `administration`, `parameters`, `configuration_file`, `command_line`, `profiles`, `rest`, `console` | the interfaces for administrators |
 //! | `doctor`, `storage_reports`, `server_log`, `statistics`, `report`, `traces`, `top`, `watch_option` | monitoring |
@@ -36,6 +36,7 @@ mod directory;
 mod doctor;
 mod edge;
 mod erasure;
+mod encryption;
 mod events;
 mod failover;
 mod files;

@@ -12,6 +12,7 @@ use reqwest::StatusCode;
 use serde_json::{Value, json};
 
 use crate::common::{DEADLINE, Scene, flotilla};
+use crate::encryption::stored_length;
 use crate::receiver::{Behaviour, Receiver};
 use crate::terminal::Terminal;
 use crate::uploads;
@@ -97,7 +98,9 @@ fn body(length: usize) -> Vec<u8> {
 /// The path of a large blob in a node's folder.
 fn stored(node: &Path, length: usize) -> Result<PathBuf> {
     let mut paths = fs::read_dir(node.join("blobs/large"))?.flatten().map(|item| item.path());
-    paths.find(|path| text(path).contains(&format!("-{length}-"))).context("the node has no such content")
+    paths
+        .find(|path| text(path).contains(&format!("-{}-", stored_length(length))))
+        .context("the node has no such content")
 }
 
 const SOUND: [(&str, usize); 4] = [("empty", 0), ("in/tiny", 100), ("in/small", 50_000), ("large", 700_000)];
@@ -139,7 +142,7 @@ async fn the_last_surviving_node_of_three_becomes_a_new_cluster() -> Result<()> 
     assert!(format!("{refused:?}").contains("flotilla recover"), "{refused:?}");
     scene.cluster.nodes[0].kill()?;
     fs::remove_file(stored(&attempt.old, ABSENT_BYTES)?)?;
-    fs::write(stored(&attempt.old, DAMAGED_BYTES)?, vec![7; DAMAGED_BYTES])?;
+    fs::write(stored(&attempt.old, DAMAGED_BYTES)?, vec![7; stored_length(DAMAGED_BYTES)])?;
     let before = everything(&attempt.old)?;
 
     let others = [1, 2].map(|index| scene.cluster.nodes[index].dir.clone());

@@ -9,6 +9,7 @@ use flotilla_local_cluster::wait_until;
 use reqwest::StatusCode;
 
 use crate::common::{DEADLINE, Scene};
+use crate::encryption::stored_length;
 use crate::uploads::{begin, part};
 
 #[tokio::test]
@@ -63,6 +64,13 @@ fn large_files(node_dir: &Path) -> Result<Vec<PathBuf>> {
     fs::read_dir(node_dir.join("blobs/large"))?.map(|entry| Ok(entry?.path())).collect()
 }
 
+/// A blob's name contains the checksum of its stored bytes.
+fn matches_its_name(path: &Path, length: usize) -> bool {
+    let bytes = fs::read(path).unwrap_or_default();
+    let digest = ring::digest::digest(&ring::digest::SHA256, bytes.get(..length).unwrap_or_default());
+    path.to_string_lossy().contains(&digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect::<String>())
+}
+
 #[tokio::test]
 async fn damaged_bytes_are_neither_served_nor_replicated() -> Result<()> {
     let scene = Scene::start(3).await?;
@@ -78,7 +86,8 @@ async fn damaged_bytes_are_neither_served_nor_replicated() -> Result<()> {
     let damaged = large_files(&scene.cluster.nodes[0].dir)?;
     assert_eq!(damaged.len(), 2);
     for path in damaged {
-        File::options().write(true).open(path)?.write_all_at(&[!body[2_000_000]], 2_000_000)?;
+        let flipped = !fs::read(&path)?[2_000_000];
+        File::options().write(true).open(path)?.write_all_at(&[flipped], 2_000_000)?;
     }
     let answer = part(&scene, 0, &at, first.len()).body(second.to_vec()).send().await?;
     ensure!(answer.status() == StatusCode::NO_CONTENT, "{}", answer.text().await?);
@@ -88,13 +97,14 @@ async fn damaged_bytes_are_neither_served_nor_replicated() -> Result<()> {
             ensure!(status == StatusCode::OK && bytes == body, "node {index} gives other bytes of {path}");
         }
     }
+    let length = stored_length(body.len());
     wait_until("there are two good copies of each file and no other", DEADLINE, async || {
         let mut copies = Vec::new();
         for node in &scene.cluster.nodes {
             copies.extend(large_files(&node.dir)?);
         }
-        copies.retain(|path| path.to_string_lossy().contains(&format!("-{}-", body.len())));
-        let are_good = copies.iter().all(|path| fs::read(path).is_ok_and(|bytes| bytes.starts_with(&body)));
+        copies.retain(|path| path.to_string_lossy().contains(&format!("-{length}-")));
+        let are_good = copies.iter().all(|path| matches_its_name(path, length));
         Ok((copies.len() == 4 && are_good).then_some(()))
     })
     .await

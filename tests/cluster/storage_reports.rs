@@ -42,7 +42,7 @@ async fn a_failed_snapshot_is_reported_and_the_node_keeps_working() -> Result<()
 }
 
 /// Replaces the only node with one that is restored from `archive`, and returns the report. The node is not started.
-async fn restore(scene: &mut Scene, archive: &str) -> Result<String> {
+pub(crate) async fn restore(scene: &mut Scene, archive: &str) -> Result<String> {
     scene.cluster.stop().await?;
     scene.cluster.place_node()?;
     scene.cluster.nodes.remove(0);
@@ -57,7 +57,7 @@ async fn restore(scene: &mut Scene, archive: &str) -> Result<String> {
     Ok(String::from_utf8(made.stdout)?)
 }
 
-async fn start(scene: &mut Scene) -> Result<()> {
+pub(crate) async fn start(scene: &mut Scene) -> Result<()> {
     scene.cluster.start_node(0)?;
     scene.cluster.wait_ready(0).await
 }

@@ -109,8 +109,7 @@ impl DataDir {
     /// The folder for the output files of programs, cleared of anything that a killed process left behind.
     pub(crate) fn fresh_scratch(&self) -> PathBuf {
         let folder = self.root().join("scratch");
-        // The folder usually does not exist, and leftovers only take up space.
-        let _ = std::fs::remove_dir_all(&folder);
+        flotilla_steps::remove_scratch(&folder);
         folder
     }
 

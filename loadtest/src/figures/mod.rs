@@ -20,7 +20,7 @@ use anyhow::Result;
 
 pub(crate) use failover::kill_primaries;
 pub(crate) use parameters::write_parameters;
-pub(crate) use uploads::upload_small_files;
+pub(crate) use uploads::{download_large, remove_large, upload_files_of, upload_large, upload_small_files};
 
 use crate::arguments::{ClusterArguments, RunArguments, StreamArguments};
 use crate::collector::{Collector, progress};

@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use futures::stream;
 use hdrhistogram::Histogram;
+use reqwest::{Method, RequestBuilder};
 
 use super::FiguresArguments;
 use crate::collector::Collector;
@@ -54,7 +55,17 @@ pub(crate) async fn upload_small_files(
     clients: usize,
     duration: Duration,
 ) -> Result<(f64, Histogram<u64>)> {
-    let body = Bytes::from((0..SMALL_BYTES).map(|at| (at * 31 % 251) as u8).collect::<Vec<u8>>());
+    upload_files_of(testbed, SMALL_BYTES, clients, duration).await
+}
+
+/// Like [`upload_small_files`], with files of this size.
+pub(crate) async fn upload_files_of(
+    testbed: &Testbed,
+    bytes: usize,
+    clients: usize,
+    duration: Duration,
+) -> Result<(f64, Histogram<u64>)> {
+    let body = Bytes::from((0..bytes).map(|at| (at * 31 % 251) as u8).collect::<Vec<u8>>());
     let mut tasks = Vec::new();
     let start = Arc::new(tokio::sync::Barrier::new(clients + 1));
     for index in 0..clients {
@@ -90,38 +101,50 @@ pub(super) async fn large_file(
     arguments: &FiguresArguments,
     collector: &mut Collector,
 ) -> Result<()> {
-    let total = arguments.large_mib << 20;
-    let chunk = Bytes::from((0..CHUNK_BYTES).map(|at| (at * 131 % 241) as u8).collect::<Vec<u8>>());
     let (mut up, mut down) = (Vec::new(), Vec::new());
     for run in 0..arguments.run.runs {
-        let client = testbed.client()?;
-        let url = format!("{}/files/large-{run}.bin", testbed.node(1).transfer_url());
-        let chunks = arguments.large_mib;
-        let body = stream::iter((0..chunks).map({
-            let chunk = chunk.clone();
-            move |_| Ok::<_, std::io::Error>(chunk.clone())
-        }));
-        let begun = Instant::now();
-        let request = client.put(&url).basic_auth(PLAIN_ACCOUNT, Some(PASSWORD)).header("content-length", total);
-        let answer = request.body(reqwest::Body::wrap_stream(body)).send().await?;
-        let status = answer.status();
-        ensure!(status.is_success(), "the upload was refused: {status} {}", answer.text().await?);
-        up.push(total as f64 / 1e6 / begun.elapsed().as_secs_f64());
-
-        let url = format!("{}/files/large-{run}.bin", testbed.node(2).transfer_url());
-        let begun = Instant::now();
-        let mut answer = client.get(&url).basic_auth(PLAIN_ACCOUNT, Some(PASSWORD)).send().await?.error_for_status()?;
-        let mut length = 0;
-        while let Some(bytes) = answer.chunk().await? {
-            length += bytes.len() as u64;
-        }
-        ensure!(length == total, "downloaded {length} of {total} bytes");
-        down.push(total as f64 / 1e6 / begun.elapsed().as_secs_f64());
-        let answer = client.delete(&url).basic_auth(PLAIN_ACCOUNT, Some(PASSWORD)).send().await?;
-        answer.error_for_status().context("the file could not be removed")?;
+        let name = format!("large-{run}.bin");
+        up.push(upload_large(testbed, 1, &name, arguments.large_mib).await?);
+        down.push(download_large(testbed, 2, &name, arguments.large_mib).await?);
+        remove_large(testbed, 2, &name).await?;
     }
     let name = format!("large upload of {} MiB, 2 replicas", arguments.large_mib);
     collector.add(Figure::of(name, "MB/s", up));
     collector.add(Figure::of("large download", "MB/s", down));
     Ok(())
+}
+
+fn request(testbed: &Testbed, node: usize, method: Method, name: &str) -> Result<RequestBuilder> {
+    let url = format!("{}/files/{name}", testbed.node(node).transfer_url());
+    Ok(testbed.client()?.request(method, url).basic_auth(PLAIN_ACCOUNT, Some(PASSWORD)))
+}
+
+/// Returns the rate in MB/s.
+pub(crate) async fn upload_large(testbed: &Testbed, node: usize, name: &str, mib: u64) -> Result<f64> {
+    let chunk = Bytes::from((0..CHUNK_BYTES).map(|at| (at * 131 % 241) as u8).collect::<Vec<u8>>());
+    let body = stream::iter((0..mib).map(move |_| Ok::<_, std::io::Error>(chunk.clone())));
+    let request = request(testbed, node, Method::PUT, name)?.header("content-length", mib << 20);
+    let begun = Instant::now();
+    let answer = request.body(reqwest::Body::wrap_stream(body)).send().await?;
+    let status = answer.status();
+    ensure!(status.is_success(), "the upload was refused: {status} {}", answer.text().await?);
+    Ok((mib << 20) as f64 / 1e6 / begun.elapsed().as_secs_f64())
+}
+
+/// Returns the rate in MB/s.
+pub(crate) async fn download_large(testbed: &Testbed, node: usize, name: &str, mib: u64) -> Result<f64> {
+    let (request, total) = (request(testbed, node, Method::GET, name)?, mib << 20);
+    let begun = Instant::now();
+    let mut answer = request.send().await?.error_for_status()?;
+    let mut length = 0;
+    while let Some(bytes) = answer.chunk().await? {
+        length += bytes.len() as u64;
+    }
+    ensure!(length == total, "downloaded {length} of {total} bytes");
+    Ok(total as f64 / 1e6 / begun.elapsed().as_secs_f64())
+}
+
+pub(crate) async fn remove_large(testbed: &Testbed, node: usize, name: &str) -> Result<()> {
+    let answer = request(testbed, node, Method::DELETE, name)?.send().await?;
+    answer.error_for_status().map(drop).context("the file could not be removed")
 }

@@ -87,7 +87,7 @@ impl Scene {
         Ok(self.ended(0, transfer).await?.failure.unwrap_or_default())
     }
 
-    async fn paths(&self, account: &str) -> Result<Vec<String>> {
+    pub(crate) async fn paths(&self, account: &str) -> Result<Vec<String>> {
         let page = self.run(&format!("files list --account {account} --limit 1000")).await?;
         let rows = page["items"].as_array().context("no items")?;
         let mut paths: Vec<_> = rows.iter().filter_map(|row| row["path"].as_str()).map(str::to_owned).collect();
@@ -95,7 +95,7 @@ impl Scene {
         Ok(paths)
     }
 
-    async fn add_bucket(&self, moto: &Moto) -> Result<Value> {
+    pub(crate) async fn add_bucket(&self, moto: &Moto) -> Result<Value> {
         let line = format!(
             "integration set site s3 --server s3://files user=key endpoint=http://127.0.0.1:{} --secret-stdin",
             moto.port
@@ -103,14 +103,14 @@ impl Scene {
         self.run_with_secret(&line, Moto::SECRET).await
     }
 
-    async fn crash(&mut self, index: usize) -> Result<()> {
+    pub(crate) async fn crash(&mut self, index: usize) -> Result<()> {
         self.cluster.nodes[index].kill()?;
         self.cluster.start_node(index)?;
         self.cluster.wait_ready(index).await
     }
 }
 
-async fn object_keys(scene: &Scene, moto: &Moto) -> Result<Vec<String>> {
+pub(crate) async fn object_keys(scene: &Scene, moto: &Moto) -> Result<Vec<String>> {
     let listing = scene
         .cluster
         .client()
@@ -122,7 +122,7 @@ async fn object_keys(scene: &Scene, moto: &Moto) -> Result<Vec<String>> {
     Ok(listing.split("<Key>").skip(1).filter_map(|rest| Some(rest.split_once('<')?.0.to_owned())).collect())
 }
 
-async fn shell(folder: &Path, script: &str) -> Result<Vec<u8>> {
+pub(crate) async fn shell(folder: &Path, script: &str) -> Result<Vec<u8>> {
     let mut command = tokio::process::Command::new("bash");
     let output =
         command.args(["-eo", "pipefail", "-c", script]).current_dir(folder).env("GNUPGHOME", folder).output().await?;

@@ -6,6 +6,7 @@ use serde_json::json;
 
 use super::object_keys;
 use crate::common::Scene;
+use crate::encryption::stored_length;
 use crate::recover::{Attempt, missing};
 
 #[tokio::test]
@@ -22,7 +23,7 @@ async fn recovery_downloads_objects_or_lists_the_affected_files() -> Result<()> 
     // Ids increase over time, so the smallest key belongs to the first file.
     let key = object_keys(&scene, &moto).await?.into_iter().min().context("no object")?;
     scene.run(&format!("route set alice --step 'send site=s3 name={key} replaces' --step delete")).await?;
-    assert_eq!(scene.process("junk", vec![7; body.len()]).await?, "");
+    assert_eq!(scene.process("junk", vec![7; stored_length(body.len())]).await?, "");
     scene.cluster.nodes[0].kill()?;
     // The sweep would remove the local copies after ten minutes.
     std::fs::remove_dir_all(scene.cluster.nodes[0].dir.join("blobs/large"))?;

@@ -19,6 +19,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[
             cluster(&[
                 "edge::",
+                "encryption::marker::",
                 "ftps::",
                 "automation::contents::memory_does_not_grow_with_the_file",
                 "automation::scanning::",
@@ -398,6 +399,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "automation::restored::the_previous_clusters_objects_are_kept",
                 "automation::routes::a_route_waits_for_its_trigger_and_reports_a_failure_by_mail",
                 "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",
+                "encryption::marker::",
             ]),
             Tests::of(
                 "flotilla-mail",

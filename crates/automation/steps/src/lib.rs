@@ -6,6 +6,7 @@
 //! | `actions` | steps that select, change and move files |
 //! | `subject`, `failure`, `restored`, `plain_text`, `echoes` | what a step works on, and how it ends |
 //! | `route_test` | the test of a route on a copy |
+//! | `scratch` | the folders in which programs leave their results |
 //! | `content_source` | stored contents as a stream |
 //! | `clients`, `cpu`, `instrumentation`, `metrics` | HTTP clients, compute threads, spans and metrics |
 
@@ -24,6 +25,7 @@ mod plain_text;
 mod publish;
 mod restored;
 mod route_test;
+mod scratch;
 mod subject;
 mod webhook;
 
@@ -52,6 +54,7 @@ pub use instrumentation::Watch;
 use instrumentation::{RunWatch, StepWatch};
 pub use metrics::WorkMetrics;
 pub use route_test::{RouteTests, TestError, TestStore};
+pub use scratch::remove_scratch;
 pub use webhook::quoted_from;
 
 /// How long a step without its own timeout may run without progress.

@@ -14,6 +14,7 @@ use flotilla_routes::Naming;
 use super::results::{BlockingResult, InputFile, Results};
 use super::{Report, StepFailure, StepRun, listed};
 use crate::command::Order;
+use crate::scratch::ScratchFolder;
 
 const UNPACKED_BYTES_MAX: u64 = 10_000_000_000;
 const RATIO_MAX: u32 = 1000;
@@ -255,10 +256,7 @@ impl StepRun<'_> {
     pub(super) async fn command_with_files(&self, program: &str, arguments: &[String], timeout_ms: u64) -> Report {
         for index in 0..self.files.len().max(1) {
             let event = self.files.get(index).map(|one| self.event_about(one));
-            let scratch = &self.steps.scratch_dir;
-            let output = std::fs::create_dir_all(scratch)
-                .and_then(|()| tempfile::tempdir_in(scratch))
-                .map_err(StepFailure::internal)?;
+            let output = ScratchFolder::within(&self.steps.scratch_dir).map_err(StepFailure::internal)?;
             let order = Order {
                 program,
                 arguments,

@@ -90,7 +90,7 @@ impl Automation {
             after = self.convert_batch(batch, &mut failures).await;
         }
         let Some((blob, error)) = failures.first else {
-            self.conversion_failure.set(None);
+            *self.conversion_failure.contents.lock() = None;
             return pause;
         };
         let (count, error) = (failures.count, format!("{error:#}"));
@@ -108,7 +108,8 @@ impl Automation {
             match result {
                 Ok(converted) => done.extend(converted),
                 Err(error) => {
-                    self.conversion_failure.set(Some(format!("contents could not be encrypted: {error:#}")));
+                    *self.conversion_failure.contents.lock() =
+                        Some(format!("the contents {blob} could not be encrypted: {error:#}"));
                     failures.count += 1;
                     failures.first.get_or_insert((blob, error));
                 }

@@ -88,6 +88,9 @@ impl Automation {
             self.files.background_rate().acquire(bytes as u64).await;
             after = last;
         }
+        *self.conversion_failure.events.lock() = first_failure
+            .as_ref()
+            .map(|(event, error)| format!("the data of event {event} could not be encrypted: {error}"));
         let Some((first, error)) = first_failure else { return LOOK_EVERY };
         tracing::warn!(count, %first, %error, "event data could not be encrypted under the current key and will be retried");
         FAILURE_PAUSE

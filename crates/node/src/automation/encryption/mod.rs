@@ -14,17 +14,16 @@ use parking_lot::Mutex;
 
 use super::{Automation, LOOK_EVERY};
 
-/// The cause of a failing conversion, for the node's status. It is cleared by a pass without failures.
+/// The causes of failing conversions, for the node's status. A pass without failures clears its cause.
 #[derive(Clone, Default)]
-pub(crate) struct ConversionFailure(Arc<Mutex<Option<String>>>);
+pub(crate) struct ConversionFailure {
+    contents: Arc<Mutex<Option<String>>>,
+    events: Arc<Mutex<Option<String>>>,
+}
 
 impl ConversionFailure {
     pub(crate) fn get(&self) -> Option<String> {
-        self.0.lock().clone()
-    }
-
-    fn set(&self, cause: Option<String>) {
-        *self.0.lock() = cause;
+        self.contents.lock().clone().or_else(|| self.events.lock().clone())
     }
 }
 

@@ -1,0 +1,145 @@
+//! Switching encryption on, and rotating and retiring keys.
+
+use std::io::Error;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result};
+use flotilla_api::{Diagnosis, FindingLevel, NodeId};
+use flotilla_local_cluster::wait_until;
+use futures::{StreamExt, stream};
+use reqwest::Body;
+use tokio::sync::oneshot;
+
+use super::{LENGTHS, marked};
+use crate::common::{DEADLINE, PASSWORD, Scene};
+
+/// More than the buffers of a connection hold, so that a transfer stays in progress.
+pub(super) const LONG_BYTES: usize = 16 << 20;
+
+#[tokio::test]
+async fn a_conversion_survives_a_killed_node_and_leaves_no_clear_copy() -> Result<()> {
+    let mut scene = Scene::start_unencrypted(3).await?;
+    scene.partner("alice", &[]).await?;
+    let files = || (0..6).flat_map(|round| LENGTHS.map(|length| (round % 3, format!("file{round}"), length)));
+    for (index, way, length) in files() {
+        scene.upload_marked(index, &way, length).await?;
+    }
+    scene.upload_marked(0, "deleted", 100).await?;
+    let delete = scene.cluster.client().delete(scene.file_url(0, "deleted-100"));
+    delete.basic_auth("alice", Some(PASSWORD)).send().await?.error_for_status()?;
+    scene.publish_marked().await?;
+    assert!(!scene.files_with_marker().is_empty());
+
+    scene.run("param set Files.repairRate 100000").await?;
+    let refusal = scene.refusal("encryption enable --wait --timeout 1").await?;
+    assert!(refusal.contains("not finished after 1 s: left to convert: "), "{refusal}");
+    let left = wait_until("the conversion has begun", DEADLINE, async || {
+        let status = scene.encryption("status").await?;
+        Ok((status.keys[0].stored.contents > 0).then_some(status.left_to_convert.contents))
+    })
+    .await?;
+    scene.cluster.nodes[1].kill()?;
+    assert!(left > 0, "the conversion was over before the node was killed");
+    scene.shows("param set Files.repairRate 50000000", "").await?;
+
+    // The other nodes convert everything, but the dead node still has its old copies.
+    let obstacle = "node 2 is down: it erases its old copies when it returns";
+    wait_until("only the erasure is left", DEADLINE, async || {
+        let status = scene.encryption("status").await?;
+        Ok((status.clear.is_empty() && status.obstacles == [obstacle] && !status.is_finished).then_some(()))
+    })
+    .await?;
+    scene.cluster.start_node(1)?;
+    assert!(scene.encryption("status --wait --timeout 90").await?.clear.is_empty());
+    assert_eq!(scene.files_with_marker(), Vec::<PathBuf>::new());
+    scene.cluster.wait_ready(1).await?;
+    for (index, way, length) in files() {
+        scene.expect_marked((index + 1) % 3, &way, length).await?;
+    }
+    scene.converged().await
+}
+
+#[tokio::test]
+async fn a_conversion_that_cannot_read_a_file_names_the_cause() -> Result<()> {
+    let mut scene = Scene::start_unencrypted(1).await?;
+    scene.partner("alice", &[]).await?;
+    scene.upload_marked(0, "lost", LENGTHS[2]).await?;
+    scene.cluster.nodes[0].kill()?;
+    std::fs::remove_dir_all(scene.cluster.nodes[0].dir.join("blobs/large"))?;
+    scene.cluster.start_node(0)?;
+    scene.cluster.wait_ready(0).await?;
+    scene.encryption("enable").await?;
+    scene.shows("encryption status", "node 1: the contents ").await?;
+    assert!(scene.metrics(0).await?.contains("flotilla_encryption_conversion_failing 1"));
+    let findings = encryption_findings(&scene).await?;
+    assert!(findings.iter().any(|(level, _)| *level == FindingLevel::Warning), "{findings:?}");
+
+    let delete = scene.cluster.client().delete(scene.file_url(0, &format!("lost-{}", LENGTHS[2])));
+    delete.basic_auth("alice", Some(PASSWORD)).send().await?.error_for_status()?;
+    assert_eq!(scene.encryption("status --wait --timeout 60").await?.obstacles, Vec::<String>::new());
+    Ok(())
+}
+
+/// The command's exit code depends on other checks too, so this reads only its output.
+async fn encryption_findings(scene: &Scene) -> Result<Vec<(FindingLevel, String)>> {
+    let config = scene.cluster.nodes[0].config_file().display().to_string();
+    let output = crate::common::flotilla(&["doctor", "--json", "--config", &config])?;
+    let findings = serde_json::from_slice::<Diagnosis>(&output.stdout)?.items.into_iter();
+    Ok(findings.filter(|one| one.check == "encryption").map(|one| (one.level, one.detail)).collect())
+}
+
+#[tokio::test]
+async fn keys_rotate_and_retire_during_transfers_in_a_cluster_with_a_witness() -> Result<()> {
+    let mut scene = Scene::start(2).await?;
+    scene.cluster.add_witness().await?;
+    scene.partner("alice", &[]).await?;
+    scene.upload_marked(0, "small", LENGTHS[0]).await?;
+    let stored = scene.upload_marked(0, "stored", LONG_BYTES).await?;
+    scene.publish_marked().await?;
+    let client = scene.cluster.client().clone();
+    let download = client.get(scene.file_url(1, &stored)).basic_auth("alice", Some(PASSWORD)).send().await?;
+
+    let name = format!("running-{}", LENGTHS[2]);
+    let mut first = marked(&name, LENGTHS[2]);
+    let (rest, (resume, resumed)) = (first.split_off(LENGTHS[2] - 100), oneshot::channel());
+    let rest = stream::once(async move { resumed.await.map(|()| rest).map_err(Error::other) });
+    let body = Body::wrap_stream(stream::iter([Ok(first)]).chain(Box::pin(rest)));
+    let upload =
+        tokio::spawn(client.put(scene.file_url(0, &name)).basic_auth("alice", Some(PASSWORD)).body(body).send());
+    let is_running = async || Ok((scene.node_status(0).await?.gateway.uploads == 1).then_some(()));
+    wait_until("the upload has begun", DEADLINE, is_running).await?;
+
+    scene.encryption("rotate").await?;
+    scene.encryption("retire 1").await?;
+    let status = wait_until("the stored data is converted", DEADLINE, async || {
+        Ok(Some(scene.encryption("status").await?).filter(|status| status.left_to_convert.is_empty()))
+    })
+    .await?;
+    assert!(status.keys[0].unreleased_by.contains(&NodeId(1)), "{status:?}");
+    resume.send(()).ok().context("the upload has ended early")?;
+    upload.await??.error_for_status()?;
+    assert!(download.bytes().await? == marked(&stored, LONG_BYTES));
+    let keys = scene.encryption("status --wait --timeout 90").await?.keys;
+    assert_eq!(
+        keys.iter().map(|key| (key.number, key.stored.contents, key.stored.events)).collect::<Vec<_>>(),
+        [(2, 3, 1)]
+    );
+
+    // After two rotations, no node has the secret that sealed the key at first.
+    for _ in 0..2 {
+        scene.run("taeh rotate").await?;
+    }
+    scene.cluster.nodes.iter_mut().try_for_each(|node| node.kill())?;
+    (0..3).try_for_each(|index| scene.cluster.start_node(index))?;
+    for index in 0..2 {
+        scene.cluster.wait_ready(index).await?;
+        for (way, length) in [("small", LENGTHS[0]), ("stored", LONG_BYTES), ("running", LENGTHS[2])] {
+            scene.expect_marked(index, way, length).await?;
+        }
+    }
+    scene.converged().await?;
+    let findings = encryption_findings(&scene).await?;
+    assert!(matches!(&findings[..], [(FindingLevel::Ok, _)]), "{findings:?}");
+    assert_eq!(scene.files_with_marker(), Vec::<PathBuf>::new());
+    Ok(())
+}
