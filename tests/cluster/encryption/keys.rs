@@ -40,7 +40,8 @@ async fn a_conversion_survives_a_killed_node_and_leaves_no_clear_copy() -> Resul
     .await?;
     scene.cluster.nodes[1].kill()?;
     assert!(left > 0, "the conversion was over before the node was killed");
-    scene.shows("param set Files.repairRate 50000000", "").await?;
+    let raise = async || scene.run("param set Files.repairRate 50000000").await.map(Some);
+    wait_until("the rate is raised", DEADLINE, raise).await?;
 
     // The other nodes convert everything, but the dead node still has its old copies.
     let obstacle = "node 2 is down: it erases its old copies when it returns";

@@ -104,7 +104,7 @@ async fn copy_objects(scene: &Scene, moto: &Moto, folder: &Path) -> Result<()> {
 async fn the_marker_is_in_no_folder_archive_or_bucket() -> Result<()> {
     let (mut scene, moto) = tokio::try_join!(Scene::start(3), Moto::start())?;
     let found = store_marker(&mut scene, &moto).await?;
-    assert_eq!(files_with(found.path(), MARKER.as_bytes()), Vec::<PathBuf>::new());
+    assert_eq!(files_with(found.path(), MARKER), Vec::<PathBuf>::new());
     assert_eq!(scene.files_with_marker(), Vec::<PathBuf>::new());
     let status = scene.encryption("status").await?;
     assert!(status.clear.is_empty() && status.keys[0].stored.events == 1, "{status:?}");
@@ -116,13 +116,15 @@ async fn the_marker_is_in_no_folder_archive_or_bucket() -> Result<()> {
 async fn without_encryption_the_marker_is_found_everywhere() -> Result<()> {
     let (mut scene, moto) = tokio::try_join!(Scene::start_unencrypted(1), Moto::start())?;
     let found = store_marker(&mut scene, &moto).await?;
-    let archive = std::fs::read(found.path().join("backup.tar"))?;
-    let has = |folder: &Path, name: &str| !files_with(folder, format!("{MARKER}:{name}:").as_bytes()).is_empty();
+    let archive = found.path().join("backup.tar");
+    let has = |folder: &Path, name: &str| !files_with(folder, &format!("{MARKER}:{name}:")).is_empty();
     let names = WAYS.iter().flat_map(|way| LENGTHS.map(|length| format!("{way}-{length}")));
     for name in names.chain(["event", "unfinished"].map(str::to_owned)) {
         assert!(has(&scene.cluster.dir, &name), "{name} is not in the folder");
-        let text = format!("{MARKER}:{name}:");
-        assert!(memchr::memmem::find(&archive, text.as_bytes()).is_some(), "{name} is not in the archive");
+        assert!(
+            files_with(found.path(), &format!("{MARKER}:{name}:")).contains(&archive),
+            "{name} is not in the archive"
+        );
     }
     for way in WAYS {
         assert!(has(&found.path().join("bucket"), &format!("{way}-{}", LENGTHS[2])), "{way} is not in the bucket");

@@ -47,7 +47,7 @@ impl Scene {
 
     /// The files of all nodes that contain the marker, including their server logs.
     fn files_with_marker(&self) -> Vec<PathBuf> {
-        files_with(&self.cluster.dir, MARKER.as_bytes())
+        files_with(&self.cluster.dir, MARKER)
     }
 
     /// Uploads a marked file as alice, and returns its name.
