@@ -29,6 +29,8 @@ impl Drop for ScratchFolder {
 pub fn remove_scratch(folder: &Path) {
     if let Err(error) = fs::remove_dir_all(folder).or_else(|_| unlock(folder).and_then(|()| fs::remove_dir_all(folder)))
         && error.kind() != io::ErrorKind::NotFound
+        // A mount point can only be emptied.
+        && !fs::read_dir(folder).is_ok_and(|mut entries| entries.next().is_none())
     {
         tracing::warn!(folder = %folder.display(), %error, "a program's unencrypted files could not be removed");
     }
