@@ -6,7 +6,7 @@
 //! | `setup`, `procedure`, `manual_join`, `demo`, `servers`, `witness`, `service`, `shutdown_log`, `upgrade` | creating, changing and running a cluster |
 //! | `failover`, `primary`, `cable`, `clocks`, `synchronisation`, `repair`, `restore`, `backup`, `restored_copy`, `recover` | faults, and recovery from them |
 //! | `files`, `small_files`, `erasure`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | partner transfers |
-//! | `events`, `queue`, `ordering`, `publishing`, `transaction_manager`, `commands`, `webhooks`, `automation` | events and steps |
+//! | `events`, `event_encryption`, `queue`, `ordering`, `publishing`, `transaction_manager`, `commands`, `webhooks`, `automation` | events and steps |
 //! | `certificates`, `port_certificates`, `acme`, `secret`, `root_key`, `encryption` | keys and trust |
 //! | `access`, `client_certificates`, `delegates`, `four_eyes`, `directory`, `import`, `rules` | logins, rights and accounts |
 //! | `administration`, `parameters`, `configuration_file`, `command_line`, `profiles`, `rest`, `console` | the interfaces for administrators |
@@ -37,6 +37,7 @@ mod doctor;
 mod edge;
 mod encryption;
 mod erasure;
+mod event_encryption;
 mod events;
 mod failover;
 mod files;
