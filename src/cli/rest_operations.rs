@@ -161,6 +161,8 @@ const COMMANDS: &[(&str, &str)] = &[
     ("GET /logs/activity/export", "activity export"),
     ("GET /logs/audit", "audit list"),
     ("GET /logs/audit/export", "audit export"),
+    ("GET /logs/audit/status", "audit status"),
+    ("POST /logs/audit/key", "audit replace-key"),
     ("GET /logs/audit/{id}", "audit show"),
     ("GET /serverLog", "log"),
     ("GET /reports/monthly", "report"),

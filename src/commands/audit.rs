@@ -7,10 +7,12 @@ use clap::Subcommand;
 use flotilla_api::{AuditQuery, AuditView, Page};
 use jiff::Timestamp;
 
-use super::audit_chain::{Verified, export, verify_cluster, verify_file};
-use super::call;
+use super::audit_chain::{export, verify_cluster, verify_file};
+use super::audit_check::{AuditExpectations, Verified};
+use super::{audit_status, call};
 use crate::cli::{ConnectionArguments, WatchArguments, exit_codes};
 use crate::connection::connect;
+use crate::exit::{CHECK_FAILED, coded};
 use crate::output::{Format, answer, or_dash, table};
 use crate::watch;
 
@@ -55,16 +57,28 @@ pub(crate) enum AuditCommand {
         #[arg(long)]
         out: Option<PathBuf>,
     },
-    /// Check that no row was changed, inserted or removed, and report the first bad row.
+    /// Check the rows and their signature, and report how the log was shortened. A file is checked without the cluster.
     #[command(after_help = exit_codes::AUDIT_VERIFY)]
     Verify {
         #[command(flatten)]
         connection: ConnectionArguments,
         /// File written by `export`; `-` reads standard input. [default: the cluster's log]
         file: Option<PathBuf>,
-        /// The expected hash of the newest row, from an earlier check or export. This also detects rows removed from the end.
+        #[command(flatten)]
+        expected: AuditExpectations,
+    },
+    /// Show the signing key's fingerprint, how far the log is signed, and how it was shortened.
+    Status {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+    },
+    /// Replace the key that signs the log, after a suspected leak.
+    ReplaceKey {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// Do not ask for confirmation.
         #[arg(long)]
-        newest: Option<String>,
+        yes: bool,
     },
     /// Show one row in full.
     Show {
@@ -82,13 +96,17 @@ pub(super) async fn run(command: AuditCommand, format: Format) -> Result<()> {
             watch::show(&watch, format, &client, async || call(client.audit_log(&query).await), rows).await
         }
         AuditCommand::Export { connection, after, out } => export(&connect(&connection)?, after, out.as_deref()).await,
-        AuditCommand::Verify { connection, file, newest } => {
+        AuditCommand::Verify { connection, file, expected } => {
             let verified = match file {
-                Some(file) => verify_file(&file)?,
-                None => verify_cluster(&connect(&connection)?).await?,
+                Some(file) => verify_file(&file, &expected)?,
+                None => verify_cluster(&connect(&connection)?, &expected).await?,
             };
-            verified.require_newest(newest.as_deref())?;
-            answer(format, &verified, Verified::text)
+            answer(format, &verified, Verified::text)?;
+            verified.failure.map_or(Ok(()), |failure| Err(coded(CHECK_FAILED, failure)))
+        }
+        AuditCommand::Status { connection } => audit_status::status(&connect(&connection)?, format).await,
+        AuditCommand::ReplaceKey { connection, yes } => {
+            audit_status::replace_key(&connect(&connection)?, yes, format).await
         }
         AuditCommand::Show { connection, id } => {
             let row = call(connect(&connection)?.audit_row(id).await)?;

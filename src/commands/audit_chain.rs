@@ -2,15 +2,15 @@
 
 use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
-use flotilla_api::AuditView;
+use flotilla_api::{AuditStatus, AuditView};
 use flotilla_client::Client;
-use flotilla_model::ChainCheck;
-use serde::Serialize;
+use jiff::Timestamp;
 
+use super::audit_check::{AuditCheck, AuditExpectations, Verified};
 use super::call;
-use crate::exit::{CHECK_FAILED, coded};
 use crate::output::bytes;
 use crate::progress::Progress;
 use crate::signals::Signals;
@@ -18,52 +18,25 @@ use crate::whole_file::WholeFile;
 
 /// Far longer than any valid row.
 const LINE_BYTES_MAX: u64 = 1 << 20;
+/// The primary looks for work once a second.
+const SIGNATURE_WAIT: Duration = Duration::from_secs(5);
+const SIGNATURE_POLL: Duration = Duration::from_millis(100);
 
-/// The result of a check that found nothing wrong.
-#[derive(Serialize)]
-pub(super) struct Verified {
-    rows: u64,
-    /// Always 0, and kept for programs that read it. A row that does not reference its predecessor fails the check.
-    unlinked: u64,
-    /// The number of partner rows within the checked range that `Audit.maxRecords` has removed.
-    removed_partner_rows: u64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    newest_row: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    newest_hash: Option<String>,
-}
-
-impl Verified {
-    fn of(check: &ChainCheck) -> Result<Self> {
-        check.finish().map_err(|error| coded(CHECK_FAILED, error))?;
-        let newest = check.last();
-        Ok(Self {
-            rows: check.rows(),
-            unlinked: 0,
-            removed_partner_rows: check.removed_rows(),
-            newest_row: newest.map(|(id, _)| id.0),
-            newest_hash: newest.map(|(_, hash)| hash.to_string()),
-        })
-    }
-
-    pub(super) fn require_newest(&self, wanted: Option<&str>) -> Result<()> {
-        let Some(wanted) = wanted else { return Ok(()) };
-        if self.newest_hash.as_deref() == Some(wanted) {
-            return Ok(());
-        }
-        let found = self.newest_hash.as_deref().unwrap_or("none");
-        let text = format!("the newest row has the hash {found}, not {wanted}: rows were removed or added at the end");
-        Err(coded(CHECK_FAILED, text))
-    }
-
-    pub(super) fn text(&self) -> String {
-        let rows = self.rows;
-        let (row, hash) = (self.newest_row.unwrap_or_default(), self.newest_hash.as_deref().unwrap_or("-"));
-        let removed = match self.removed_partner_rows {
-            0 => String::new(),
-            count => format!("{count} old partner rows were removed by Audit.maxRecords and cannot be checked\n"),
+/// Waits briefly for the signature that follows a removal or a new key. Returns `None` if the cluster does not sign its log.
+async fn settled_status(client: &Client) -> Result<Option<AuditStatus>> {
+    let deadline = Instant::now() + SIGNATURE_WAIT;
+    loop {
+        let status = match client.audit_status().await {
+            // The previous release reads `status` as a row's number.
+            Err(error) if error.problem().is_some_and(|problem| matches!(problem.status, 400 | 404)) => {
+                return Ok(None);
+            }
+            status => call(status)?,
         };
-        format!("{removed}{rows} rows are intact; the newest, {row}, has the hash\n{hash}")
+        if !status.is_active || !status.is_signature_outdated || Instant::now() >= deadline {
+            return Ok(status.is_active.then_some(status));
+        }
+        tokio::time::sleep(SIGNATURE_POLL).await;
     }
 }
 
@@ -87,7 +60,13 @@ async fn rows_of(
     }
 }
 
+#[expect(clippy::print_stderr, reason = "standard output may be the export")]
 pub(super) async fn export(client: &Client, after: Option<u64>, out: Option<&Path>) -> Result<()> {
+    if settled_status(client).await?.is_some_and(|status| status.is_signature_outdated) {
+        eprintln!(
+            "warning: the audit log has no current signature, so the export may not verify: run 'flotilla doctor'"
+        );
+    }
     let Some(name) = out else {
         // Rows that scroll past on a terminal already show the progress.
         let progress = (!io::stdout().is_terminal()).then(Progress::on_terminal);
@@ -127,28 +106,31 @@ async fn write_rows(
     Ok(writer.flush()?)
 }
 
-pub(super) async fn verify_cluster(client: &Client) -> Result<Verified> {
-    let mut check = ChainCheck::default();
+pub(super) async fn verify_cluster(client: &Client, expected: &AuditExpectations) -> Result<Verified> {
+    let is_active = settled_status(client).await?.is_some();
+    let mut check = AuditCheck::default();
     let progress = Progress::on_terminal();
     rows_of(client, None, |_, rows| {
-        rows.iter().try_for_each(|row| follow(row, &mut check))?;
+        rows.iter().try_for_each(|row| check.follow(row))?;
         progress.say(&format!("{} rows verified so far", check.rows()));
         Ok(())
     })
     .await?;
-    Verified::of(&check)
+    // Read after the rows, so that the record includes every removal that they show.
+    let live = if is_active { Some((call(client.audit_status().await)?.shortening, Timestamp::now())) } else { None };
+    check.finish(expected, live)
 }
 
-pub(super) fn verify_file(file: &Path) -> Result<Verified> {
+pub(super) fn verify_file(file: &Path, expected: &AuditExpectations) -> Result<Verified> {
     if file == Path::new("-") {
-        return verify(io::stdin().lock());
+        return follow_lines(io::stdin().lock())?.finish(expected, None);
     }
     let opened = std::fs::File::open(file).with_context(|| format!("cannot read {}", file.display()))?;
-    verify(BufReader::new(opened))
+    follow_lines(BufReader::new(opened))?.finish(expected, None)
 }
 
-fn verify(mut reader: impl BufRead) -> Result<Verified> {
-    let mut check = ChainCheck::default();
+pub(super) fn follow_lines(mut reader: impl BufRead) -> Result<AuditCheck> {
+    let mut check = AuditCheck::default();
     for number in 1_u64.. {
         let mut line = Vec::new();
         let length = reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)?;
@@ -160,48 +142,7 @@ fn verify(mut reader: impl BufRead) -> Result<Verified> {
         }
         let row: AuditView =
             serde_json::from_slice(&line).with_context(|| format!("line {number} is not from an audit log"))?;
-        follow(&row, &mut check)?;
+        check.follow(&row)?;
     }
-    Verified::of(&check)
-}
-
-fn follow(row: &AuditView, check: &mut ChainCheck) -> Result<()> {
-    row.follow(check).map_err(|error| coded(CHECK_FAILED, error))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Three rows whose hashes were computed independently, following the reference page.
-    const EXPORT: &str = include_str!("audit_export.jsonl");
-
-    fn refused(text: &str) -> String {
-        verify(text.as_bytes()).err().unwrap().to_string()
-    }
-
-    #[test]
-    fn verifying_an_export_reports_the_newest_row() {
-        let verified = verify(EXPORT.as_bytes()).unwrap();
-        assert_eq!((verified.rows, verified.unlinked), (3, 0));
-        let hash = verified.newest_hash.clone().unwrap();
-        verified.require_newest(Some(&hash)).unwrap();
-        assert!(verified.require_newest(Some("0")).is_err());
-        let cut: String = EXPORT.lines().take(2).map(|line| format!("{line}\n")).collect();
-        assert!(verify(cut.as_bytes()).unwrap().require_newest(Some(&hash)).is_err(), "a row is missing at the end");
-    }
-
-    #[test]
-    fn the_first_bad_row_is_reported() {
-        let lines: Vec<&str> = EXPORT.lines().collect();
-        let joined = |lines: &[&str]| lines.join("\n");
-        let first = lines[0].replace("\"who\":\"", "\"who\":\"x");
-        assert!(refused(&joined(&[&first, lines[1], lines[2]])).starts_with("row 1 "));
-        let last = lines[2].replace("\"who\":\"", "\"who\":\"x");
-        assert!(refused(&joined(&[lines[0], lines[1], &last])).starts_with("row 3 "));
-        assert!(refused(&joined(&[lines[0], lines[2]])).contains("row 1 is followed by row 3"));
-        assert!(refused(&joined(&[lines[0], "{}"])).contains("line 2 is not from"));
-        assert!(refused(&"x".repeat(2 << 20)).contains("longer than any row"));
-        assert_eq!(verify(&b""[..]).unwrap().rows, 0);
-    }
+    Ok(check)
 }

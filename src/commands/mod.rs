@@ -6,7 +6,7 @@
 //! | `account`, `account_import`, `account_activity`, `account_settings`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
 //! | `route`, `schedule`, `expect`, `integration`, `service`, `pgp` | file processing |
 //! | `queue`, `transaction_manager` | events; `transaction_manager` is `tm` |
-//! | `transfers`, `activity`, `audit`, `audit_chain`, `tracking`, `log` | logs |
+//! | `transfers`, `activity`, `audit`, `audit_chain`, `audit_check`, `audit_status`, `tracking`, `log` | logs |
 //! | `administrator`, `administrator_certificate`, `second_factor`, `api_token`, `approvals`, `session`, `profile` | administrators |
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
 //! | `root_key` | the key that protects a node's cluster secret |
@@ -29,6 +29,8 @@ pub(crate) mod api_token;
 pub(crate) mod approvals;
 pub(crate) mod audit;
 mod audit_chain;
+mod audit_check;
+mod audit_status;
 pub(crate) mod authority;
 pub(crate) mod backup;
 pub(crate) mod certificate;

@@ -237,36 +237,6 @@ async fn a_second_factor_code_is_accepted_only_once_in_the_cluster() -> Result<(
     Ok(())
 }
 
-#[tokio::test]
-async fn the_audit_log_is_exported_and_verified() -> Result<()> {
-    let scene = Scene::start(1).await?;
-    for value in ["1", "2", "3"] {
-        scene.cluster.command(0, &["param", "set", "EventQueue.maxRetryCount", value]).await?;
-    }
-    let dir = tempfile::tempdir()?;
-    let file = dir.path().join("audit.jsonl").display().to_string();
-    let config = scene.cluster.nodes[0].config_file().display().to_string();
-    let exported = flotilla(&["audit", "export", "--config", &config, "--out", &file])?;
-    ensure!(exported.status.success(), "{}", String::from_utf8_lossy(&exported.stderr));
-    let of_cluster = scene.cluster.command(0, &["audit", "verify"]).await?;
-    let of_file: Value = serde_json::from_slice(&flotilla(&["--json", "audit", "verify", &file])?.stdout)?;
-    assert_eq!(of_cluster, of_file);
-    let newest = of_file["newest_hash"].as_str().context("no hash")?.to_owned();
-    assert!(flotilla(&["audit", "verify", &file, "--newest", &newest])?.status.success());
-    let text = std::fs::read_to_string(&file)?;
-    let altered = text.replacen("\"local\"", "\"nobody\"", 1);
-    ensure!(altered != text, "no row is of local: {text}");
-    std::fs::write(&file, altered)?;
-    let refused = flotilla(&["audit", "verify", &file])?;
-    assert_eq!(refused.status.code(), Some(1));
-    assert!(String::from_utf8_lossy(&refused.stderr).contains("row 1 "), "{refused:?}");
-    assert!(!flotilla(&["audit", "export", "--config", &config, "--out", &file])?.status.success(), "it is there");
-    let script = format!("set -o pipefail; '{}' audit export --config '{config}' | true", binary().display());
-    let unread = Command::new("bash").args(["-c", &script]).output()?;
-    assert!(unread.status.success() && unread.stderr.is_empty(), "{unread:?}");
-    Ok(())
-}
-
 /// Runs a command over the network. Both files hold a password on their first line.
 fn as_person(scene: &Scene, name: &str, password: &Path, arguments: &[&str], input: &Path) -> Result<Output> {
     let (url, ca) = (scene.cluster.nodes[0].admin_url(), scene.cluster.nodes[0].authority_file());

@@ -10,11 +10,12 @@
 //! | `certificates`, `port_certificates`, `acme`, `secret`, `root_key`, `encryption` | keys and trust |
 //! | `access`, `client_certificates`, `delegates`, `four_eyes`, `directory`, `import`, `rules` | logins, rights and accounts |
 //! | `administration`, `parameters`, `configuration_file`, `command_line`, `profiles`, `rest`, `console` | the interfaces for administrators |
-//! | `doctor`, `storage_reports`, `server_log`, `statistics`, `report`, `traces`, `top`, `watch_option` | monitoring |
+//! | `audit`, `doctor`, `storage_reports`, `server_log`, `statistics`, `report`, `traces`, `top`, `watch_option` | monitoring |
 
 mod access;
 mod acme;
 mod administration;
+mod audit;
 mod automation;
 mod backup;
 mod balancers;

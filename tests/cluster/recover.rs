@@ -131,6 +131,7 @@ async fn the_last_surviving_node_of_three_becomes_a_new_cluster() -> Result<()> 
     let upload = uploads::begin(&scene, 0, 2 * PART_BYTES).await?;
     uploads::part(&scene, 0, &upload, 0).body(body(PART_BYTES)).send().await?.error_for_status()?;
     let host_keys = scene.shows("host-key list", "ssh-ed25519").await?;
+    let audit_key = crate::audit::signed_by(&scene, 0).await?;
     scene.run("tm stop --all").await?;
     let order = scene.upload(0, "bob", "order", b"an order".to_vec()).await?;
     let attempt = Attempt::prepare(&mut scene)?;
@@ -173,6 +174,7 @@ async fn the_last_surviving_node_of_three_becomes_a_new_cluster() -> Result<()> 
     .await?;
     assert!(receiver.requests().is_empty());
     scene.shows("audit list", "cluster.recover").await?;
+    assert_eq!(crate::audit::signed_by(&scene, 0).await?, audit_key);
     scene.converged().await
 }
 

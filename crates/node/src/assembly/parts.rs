@@ -158,9 +158,10 @@ impl Parts {
         };
         let mut tasks = background.start(loops);
         let (consensus, log, services) = (core.consensus.clone(), Arc::clone(&core.log), Arc::clone(&core.services));
-        let conversion_failure = facts.conversion_failure.clone();
+        let (conversion_failure, secrets) = (facts.conversion_failure.clone(), self.ground.secrets.clone());
         tasks.extend(
-            Automation { node, consensus, log, conversion_failure, files: files.clone(), services }.start(loops),
+            Automation { node, consensus, log, conversion_failure, files: files.clone(), services, secrets }
+                .start(loops),
         );
         let (asked, providers) = (Arc::clone(&self.logins.directories), Arc::clone(&self.logins.sign_ons));
         let consensus = core.consensus.clone();

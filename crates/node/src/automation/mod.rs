@@ -1,6 +1,7 @@
 //! Work that the cluster starts on its own. Most of it runs on the primary, and each command is safe even if two nodes briefly both act as the
 //! primary.
 
+mod audit_log;
 mod deadlines;
 mod encryption;
 mod erased_objects;
@@ -17,6 +18,7 @@ use flotilla_consensus::Consensus;
 use flotilla_files::Files;
 use flotilla_integrations::Services;
 use flotilla_model::NodeId;
+use flotilla_pki::SecretHandle;
 use flotilla_supervised_tasks::Loops;
 pub(crate) use object_store::{ObjectReader, object_path};
 use tokio::task::JoinHandle;
@@ -30,16 +32,19 @@ pub(crate) struct Automation {
     pub(crate) log: Arc<dyn ReplicatedLog>,
     pub(crate) files: Files,
     pub(crate) services: Arc<Services>,
+    pub(crate) secrets: SecretHandle,
     pub(crate) conversion_failure: ConversionFailure,
 }
 
 impl Automation {
     /// The loops run until the node stops.
-    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 8] {
+    pub(crate) fn start(self, loops: &Loops) -> [JoinHandle<()>; 9] {
         let (schedules, feed, objects) = (self.clone(), self.clone(), self.clone());
         let (deadlines, keys, conversion) = (self.clone(), self.clone(), self.clone());
         let events = self.clone();
+        let audit_log = self.clone();
         [
+            tokio::spawn(loops.keep("audit-log", move || audit_log.clone().keep_audit_log())),
             tokio::spawn(loops.keep("schedules", move || schedules.clone().fire_schedules())),
             tokio::spawn(loops.keep("deadlines", move || deadlines.clone().judge_deadlines())),
             tokio::spawn(loops.keep("tracking", move || feed.clone().send_feed())),

@@ -2,12 +2,12 @@
 
 use async_trait::async_trait;
 use flotilla_actors::ports::SecretStore;
-use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
+use flotilla_api::{AUDIT_KEY_CONTEXT, WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
 use flotilla_integration_core::secret_context;
 use flotilla_model::{
-    AcmeChange, Command, DataKeyRow, EncryptionChange, EventKind, KindPattern, Route, Sealed, SecretRotation,
-    SharedRouteChange, SshAccessChange, SshHostKeyChange, State, Step, Webhook,
+    AcmeChange, AuditChange, Command, DataKeyRow, EncryptionChange, EventKind, KindPattern, Route, Sealed,
+    SecretRotation, SharedRouteChange, SshAccessChange, SshHostKeyChange, State, Step, Webhook,
 };
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
 use flotilla_ssh_keys::{host_key_context, partner_factor_context};
@@ -84,6 +84,7 @@ impl SecretStore for Secrets {
         commands.extend(acme_anew(state, &set)?);
         commands.extend(ssh_anew(state, &set)?);
         commands.extend(integrations_anew(state, &set)?);
+        commands.extend(audit_key_anew(state, &set)?);
         Ok(commands)
     }
 }
@@ -201,6 +202,15 @@ fn integrations_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, Str
         }
     }
     Ok(commands)
+}
+
+/// Reseals the key that signs the audit log.
+fn audit_key_anew(state: &State, set: &SecretSet) -> Result<Option<Command>, String> {
+    let Some(key) = state.audit_key() else { return Ok(None) };
+    Ok(sealed_anew(AUDIT_KEY_CONTEXT, &key.private, set)?.map(|secret| {
+        let change = AuditChange::SealKey { former: key.private.clone(), secret };
+        Command::ChangeAuditLog { change, now_ms: now_ms() }
+    }))
 }
 
 /// The value resealed with the current secret; `None` if it already uses that secret or cannot be decrypted.

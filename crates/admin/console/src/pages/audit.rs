@@ -2,13 +2,13 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{AuditQuery, AuditView};
+use flotilla_api::{AuditQuery, AuditStatus, AuditView};
 use serde::Deserialize;
 
 use super::time;
 use crate::form::filled;
 use crate::pagination::{ListRequest, Pager, table};
-use crate::resources::audit;
+use crate::resources::{audit, audit_evidence};
 use crate::{Answer, Frame, Section, Visitor, audit_text, filters, page};
 
 pub(super) fn configure(config: &mut web::ServiceConfig) {
@@ -31,6 +31,7 @@ struct AuditPage {
     frame: Frame,
     filter: Filter,
     rows: Vec<AuditView>,
+    status: AuditStatus,
     pager: Pager,
 }
 
@@ -67,6 +68,7 @@ async fn list(visitor: Visitor, list: ListRequest, filter: web::Query<Filter>) -
         pager: list.pager("/console/audit", "-time", found.total),
         filter,
         rows: found.items,
+        status: audit_evidence::status(visitor.admin.clone(), visitor.read()?).await.into_inner(),
     }))
 }
 

@@ -15,15 +15,17 @@
 //! | `deadlines` | expected files that are missing or came late |
 //! | `logins` | passwords that expire, and missing second factors |
 //! | `erasure` | deleted contents that are not erased in time |
+//! | `audit_log` | the audit log's signature and retention |
 //! | `sites` | sites whose last use has failed |
 
 mod agreement;
+mod audit_log;
 mod chains;
 mod copies;
 mod deadlines;
 mod encryption;
-mod four_eyes;
 mod erasure;
+mod four_eyes;
 mod logins;
 mod node_health;
 mod public_certificates;
@@ -38,11 +40,12 @@ mod targets;
 use flotilla_api::{Finding, FindingLevel};
 use flotilla_model::NodeId;
 
+pub(crate) use audit_log::audit_log;
 pub(crate) use copies::{edge_problems, isolation};
 pub(crate) use deadlines::missed_deadlines;
 pub(crate) use encryption::encryption_progress;
-pub(crate) use four_eyes::four_eyes;
 pub(crate) use erasure::overdue_erasure;
+pub(crate) use four_eyes::four_eyes;
 pub(crate) use logins::login_problems;
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;

@@ -19,6 +19,8 @@ pub(super) fn add(routes: &mut Routes) {
         .get("/logs/audit/export", export)
         .named("exportAuditLog", "The audit log, oldest first, as one JSON document per line")
         .answers_as(StatusCode::OK, "application/jsonl", "Rows, one a line");
+    // Before `{id}`, which would match these paths too.
+    super::audit_evidence::add(routes);
     routes.get("/logs/audit/{id}", show).named("getAuditRow", "One row of the audit log");
 }
 

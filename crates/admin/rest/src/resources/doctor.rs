@@ -8,8 +8,8 @@ use flotilla_model::NodeId;
 use futures::future::join_all;
 
 use crate::doctor::{
-    NodeExamination, ambiguous_schedules, diagnose, edge_problems, encryption_progress, four_eyes, isolation,
-    login_problems, misread_rules, missed_deadlines, overdue_erasure, public_certificates, site_problems,
+    NodeExamination, ambiguous_schedules, audit_log, diagnose, edge_problems, encryption_progress, four_eyes,
+    isolation, login_problems, misread_rules, missed_deadlines, overdue_erasure, public_certificates, site_problems,
 };
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -48,6 +48,7 @@ pub async fn examine(
         items.extend(ambiguous_schedules(&state, own));
     }
     items.extend(missed_deadlines(&state, query.node.unwrap_or(own)));
+    items.extend(audit_log(&state, query.node.unwrap_or(own)));
     items.extend(encryption_progress(&super::encryption::describe(&state), query.node.unwrap_or(own)));
     items.extend(four_eyes(&state, query.node.unwrap_or(own)));
     items.extend(isolation(&state, query.node.unwrap_or(own)));

@@ -43,6 +43,7 @@ async fn metrics(admin: web::Data<Admin>, _: Read) -> Result<HttpResponse, ApiEr
     lane_metrics::queue(&mut registry, &view.state);
     lane_metrics::lanes(&mut registry, &view.state);
     super::deadlines::metrics(&mut registry, &view.state);
+    super::audit_evidence::metrics(&mut registry, &view.state);
     super::encryption::metrics(&mut registry, &view.state, &status);
     links(&mut registry, &facts.peers());
     facts.register(&mut registry);

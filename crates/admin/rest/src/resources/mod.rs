@@ -10,7 +10,7 @@
 //! | `route_test` | the test of a route on a copy |
 //! | `expectations`, `deadlines` | expected files |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
-//! | `transfers`, `transfer_filter`, `activity`, `audit`, `tracking`, `server_log`, `changes` | logs and feeds |
+//! | `transfers`, `transfer_filter`, `activity`, `audit`, `audit_evidence`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
 //! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
 //! | `certificates`, `certificate_details`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
@@ -30,6 +30,7 @@ pub mod administrators;
 pub mod api_tokens;
 pub mod approvals;
 pub mod audit;
+pub mod audit_evidence;
 pub(crate) mod backup;
 pub mod causes;
 pub mod certificate_authorities;

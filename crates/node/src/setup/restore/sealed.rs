@@ -1,6 +1,6 @@
 //! Checks whether an archive's secrets decrypt the sealed values in its state.
 
-use flotilla_api::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
+use flotilla_api::{AUDIT_KEY_CONTEXT, WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_integration_core::secret_context;
 use flotilla_model::{DataKeyRow, Route, Sealed, State};
 use flotilla_pki::{ClusterSecret, Key, Purpose};
@@ -36,6 +36,9 @@ pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Ve
         if row.secret.as_ref().is_some_and(|secret| !opens(&secret_context(name), secret)) {
             found.push(format!("the password of the integration {name}"));
         }
+    }
+    if state.audit_key().is_some_and(|key| !opens(AUDIT_KEY_CONTEXT, &key.private)) {
+        found.push("the key that signs the audit log".to_owned());
     }
     found
 }

@@ -1,0 +1,52 @@
+//! Keeps the audit log signed and within its retention. The state decides what is due, so an unchanged log causes no commands.
+
+use flotilla_api::{AuditSigningError, new_audit_key, sign_audit_log};
+use flotilla_clock::now_ms;
+use flotilla_model::{AuditChange, Command, Feature, State};
+use flotilla_pki::SecretSet;
+
+use super::{Automation, LOOK_EVERY};
+
+impl Automation {
+    pub(super) async fn keep_audit_log(self) {
+        let (mut has_failed, mut is_signature_next) = (false, false);
+        loop {
+            if !std::mem::take(&mut is_signature_next) {
+                tokio::time::sleep(LOOK_EVERY).await;
+            }
+            if !self.is_primary() {
+                continue;
+            }
+            let next = next_change(&self.log.view().state, &self.secrets.current(), now_ms());
+            let had_failed = std::mem::replace(&mut has_failed, next.is_err());
+            let change = match next {
+                Ok(Some(change)) => change,
+                Err(error) if !had_failed => {
+                    tracing::error!(%error, "the audit log cannot be signed");
+                    continue;
+                }
+                Ok(None) | Err(_) => continue,
+            };
+            let is_signature = matches!(change, AuditChange::Sign { .. });
+            match self.log.propose_as_primary(&[Command::ChangeAuditLog { change, now_ms: now_ms() }]).await {
+                // Until the next signature, an export would look as if its start were cut.
+                Ok(_) => is_signature_next = !is_signature && self.log.view().state.is_audit_signature_outdated(),
+                Err(error) => tracing::debug!(%error, "a change of the audit log will be retried"),
+            }
+        }
+    }
+}
+
+fn next_change(state: &State, secrets: &SecretSet, now_ms: u64) -> Result<Option<AuditChange>, AuditSigningError> {
+    if !state.formats().has(Feature::AuditEvidence) {
+        Ok(None)
+    } else if state.audit_key().is_none() {
+        Ok(Some(AuditChange::CreateKey(new_audit_key(secrets, now_ms)?)))
+    } else if state.is_audit_shortening_due() {
+        Ok(Some(AuditChange::Shorten))
+    } else if state.is_audit_signature_due(now_ms) {
+        sign_audit_log(state, secrets, now_ms)
+    } else {
+        Ok(None)
+    }
+}
