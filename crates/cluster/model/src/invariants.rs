@@ -106,67 +106,14 @@ impl State {
                 })?;
             )*};
         }
-        table!(
-            members,
-            authorities,
-            join_tokens,
-            parameters,
-            accounts,
-            administrators,
-            routes,
-            blobs,
-            data_keys,
-            events,
-            transfers,
-            lanes,
-            kind_routes,
-            shared_routes,
-            route_versions,
-            idempotency_keys,
-            journal,
-            audit,
-            parameter_history,
-            certificates,
-            revocations,
-            stopped_tms,
-            secret_rotations,
-            leaving,
-            api_tokens,
-            login_sessions,
-            login_failures,
-            second_factors,
-            requests,
-            administrator_certificates,
-            delegations,
-            uploads,
-            partner_sessions,
-            acme_certificates,
-            activity,
-            locks,
-            recounts,
-            ssh_keys,
-            partner_factors,
-            ssh_host_keys,
-            partner_groups,
-            integrations,
-            directory_refusals,
-            runs,
-            run_files,
-            run_results,
-            counters,
-            fetched,
-            schedules,
-            quarantine,
-            feed,
-            feed_readers,
-            report_rows,
-            report_start,
-            objects,
-            erasure,
-            jobs,
-            site_states,
-            downloads
-        );
+        table!(members, authorities, join_tokens, parameters, accounts, administrators, routes, blobs, data_keys);
+        table!(events, transfers, lanes, kind_routes, shared_routes, route_versions, idempotency_keys, journal);
+        table!(audit, parameter_history, certificates, revocations, stopped_tms, secret_rotations, leaving);
+        table!(api_tokens, login_sessions, login_failures, second_factors, requests, administrator_certificates);
+        table!(delegations, uploads, partner_sessions, acme_certificates, activity, locks, recounts, ssh_keys);
+        table!(partner_factors, ssh_host_keys, partner_groups, integrations, directory_refusals, runs, run_files);
+        table!(run_results, counters, fetched, schedules, quarantine, feed, feed_readers, report_rows, report_start);
+        table!(objects, erasure, jobs, site_states, downloads);
         table!(run_placements, file_expiries, expiry_sweep);
         table!(audit_keys, audit_signatures, audit_shortenings);
         self.check_derived_digests()

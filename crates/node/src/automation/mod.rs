@@ -1,5 +1,13 @@
 //! Work that the cluster starts on its own. Most of it runs on the primary, and each command is safe even if two nodes briefly both act as the
 //! primary.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `scheduler`, `deadlines` | schedules and expected files |
+//! | `feed` | the tracking feed |
+//! | `object_store`, `erased_objects` | contents in object stores |
+//! | `encryption` | data keys, and the conversion of stored contents |
+//! | `audit_log` | the audit log's signature and retention |
 
 mod audit_log;
 mod deadlines;

@@ -127,6 +127,10 @@ impl Reader<'_, '_> {
             state.deadline_results.counts = self.table()?;
             state.deadline_results.known_since = self.table()?;
         }
+        self.tables_of_version_21(state)
+    }
+
+    fn tables_of_version_21(&mut self, state: &mut State) -> Result<(), SnapshotError> {
         if self.version >= 21 {
             state.erasure = self.table()?;
             state.data_keys = self.table()?;

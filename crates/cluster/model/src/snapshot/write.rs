@@ -117,6 +117,10 @@ impl Writer<'_, '_> {
             self.table(&state.deadline_results.counts)?;
             self.table(&state.deadline_results.known_since)?;
         }
+        self.tables_of_version_21(state)
+    }
+
+    fn tables_of_version_21(&mut self, state: &State) -> Result<(), SnapshotError> {
         if self.version >= 21 {
             self.table(&state.erasure)?;
             self.table(&state.data_keys)?;
