@@ -435,6 +435,15 @@ groups:
           description: Too many logins under their names have failed, theirs or somebody else's.
           runbook_url: docs/runbooks/administrator-locked.md
 
+      # The loss cannot be undone, so the alert lasts long enough to be seen in the morning.
+      - alert: FlotillaAuditRowsLost
+        expr: max by (job) (increase(flotilla_audit_early_removed_rows_total[1d])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The audit log of {{ $labels.job }} has removed rows before their time
+          description: The log is full, or somebody has lowered one of its limits.
+          runbook_url: docs/runbooks/audit-rows-lost.md
+
       # Twice Access.maxLoginFailures within Access.lockoutWindow: more than one name, or names that nobody has, which no lock counts.
       - alert: FlotillaAdminLoginsRefused
         expr: |
