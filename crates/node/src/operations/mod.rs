@@ -1,4 +1,11 @@
 //! Operations that this node runs for itself or for another node. There is one file per subject.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `pki`, `approval` | keys and certificates, and whether a port may present one |
+//! | `next_secret` | the new secret of a rotation |
+//! | `hand_over`, `rebuild` | handing over the primary role; repairing the state |
+//! | `doctor`, `log_lines` | examining the node; its recent log |
 
 mod approval;
 mod doctor;

@@ -21,7 +21,7 @@ const CONFIRM_PAUSE: Duration = Duration::from_millis(20);
 const CONFIRM_PAUSE_FACTOR: u32 = 50;
 const PAGE_BLOBS: usize = 512;
 
-/// What this process has done for a request.
+/// The work that this process has done for a request.
 #[derive(Default)]
 struct Progress {
     number: u64,
@@ -60,10 +60,10 @@ impl Replication {
                 self.tell_log(Command::erase(now_ms())).await;
             }
             let erasure = self.consensus.view().state.erasure();
-            if erasure.finished_by(self.node) >= erasure.number {
+            let (number, own) = (erasure.number, erasure.nodes.get(&self.node).cloned().unwrap_or_default());
+            if own.finished >= number || self.consensus.view().state.is_erased(number) {
                 continue;
             }
-            let number = erasure.number;
             if progress.number != number {
                 // A view that is replaying the log shows old requests. Until the backlog is done, deleted folders still hold contents.
                 let view = self.consensus.linearizable_view().await;
@@ -74,7 +74,7 @@ impl Replication {
             }
             let obstacle = self.erase(&mut progress, old_log).await.err();
             let is_blocked = obstacle.is_some();
-            if !is_blocked || erasure.nodes.get(&self.node).is_none_or(|own| own.obstacle != obstacle) {
+            if !is_blocked || own.obstacle != obstacle {
                 match &obstacle {
                     Some(reason) => tracing::warn!(number, reason, "the erasure of deleted contents is not finished"),
                     None => tracing::info!(number, "erased deleted contents"),
