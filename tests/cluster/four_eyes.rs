@@ -14,7 +14,7 @@ fn text(output: &Output) -> String {
 
 #[track_caller]
 fn ends_with(code: i32, wanted: &str, output: Result<Output>) {
-    let output = output.unwrap();
+    let output = output.expect("the program starts");
     assert!(
         output.status.code() == Some(code) && text(&output).contains(wanted),
         "{}: {}",

@@ -10,6 +10,10 @@ use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::server::{Administer, Body, Read, now_ms};
 
+/// An approval applies one command, and not the rest of the handler.
+const AFTER_APPROVAL: &str = "have another administrator approve it, which drops the oldest 65,536 entries; repeat this for a longer \
+    history, then start an erasure without the history";
+
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
     routes.get("/cluster/erasure", show).named("getErasure", "The progress of the erasure of deleted contents");
@@ -30,7 +34,8 @@ async fn start(
         && let Some(until) = admin.fresh_view().await?.state.journal.newest()
     {
         while admin.fresh_view().await?.state.has_history_until(until) {
-            admin.change(&caller, change(ErasureChange::DropHistory { until })).await?;
+            let dropped = admin.change(&caller, change(ErasureChange::DropHistory { until })).await;
+            dropped.map_err(|error| if error.approval.is_some() { error.remedy(AFTER_APPROVAL) } else { error })?;
         }
     }
     admin.change(&caller, change(ErasureChange::Request { is_urgent: true })).await?;
