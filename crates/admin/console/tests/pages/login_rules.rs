@@ -26,10 +26,10 @@ fn set(harness: &Harness, parameter: &str, value: &str, days_ago: u64) {
 async fn without_the_required_factor_every_page_leads_to_its_set_up() {
     let (harness, console) = start().await;
     set(&harness, REQUIRE_SECOND_FACTOR, "true", 0);
-    assert_eq!(console.open("/console/accounts").await.headers()["location"], "/console/password");
+    assert_eq!(console.open("/console/accounts").await.url().path(), "/console/password");
     let page = console.read("/console/password").await;
     assert!(page.contains("This cluster requires a second factor") && !page.contains("Change password"), "{page}");
-    assert_eq!(console.send("/console/password", &NEW_PASSWORD).await.headers()["location"], "/console/password");
+    assert_eq!(console.send("/console/password", &NEW_PASSWORD).await.url().path(), "/console/password");
     let enrolment = console.send("/console/second-factor", &[]).await.text().await.unwrap();
     assert!(enrolment.contains("Then log in again"), "{enrolment}");
     harness.stop().await;
@@ -44,9 +44,9 @@ async fn pages_warn_before_the_password_expires_and_then_lead_to_its_change() {
     set(&harness, ADMINISTRATOR_PASSWORD_AGE, "3456000", 0);
     assert!(console.read("/console/accounts").await.contains("Your password expires on 20"));
     set(&harness, ADMINISTRATOR_PASSWORD_AGE, "86400", 0);
-    assert_eq!(console.open("/console/accounts").await.headers()["location"], "/console/password");
+    assert_eq!(console.open("/console/accounts").await.url().path(), "/console/password");
     assert!(console.read("/console/password").await.contains("Your password has expired"));
-    assert_eq!(console.send("/console/password", &NEW_PASSWORD).await.headers()["location"], "/console/login");
+    assert_eq!(console.send("/console/password", &NEW_PASSWORD).await.url().path(), "/console/login");
     harness.with_password("root", "another password").cluster().await.unwrap();
     harness.stop().await;
 }

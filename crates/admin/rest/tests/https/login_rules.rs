@@ -1,6 +1,6 @@
 //! The mandatory second factor, and the expiry and the history of passwords.
 
-use flotilla_api::{ApiTokenRequest, BASE_PATH, CurrentSession, Done, SecondFactorEnrolment};
+use flotilla_api::{ApiTokenRequest, BASE_PATH, CurrentSession, Done, MERGE_PATCH, SecondFactorEnrolment};
 use flotilla_client::{Client, ClientError, Login};
 use flotilla_clock::now_ms;
 use flotilla_model::parameter_names::*;
@@ -207,8 +207,10 @@ async fn no_way_of_setting_a_partners_password_accepts_a_recent_one_or_shows_its
     let hash = harness.log.state().accounts.get(&ann).unwrap().password.hash().unwrap().to_owned();
     local.put_account("ann", &document(json!({"password": "second password"})), None).await.unwrap();
     for (key, value) in [("password", "first password"), ("password_hash", hash.as_str())] {
-        for method in [Method::PUT, Method::PATCH] {
-            let refusal = body(browser.change(method, "accounts/ann", &json!({key: value})).await).await;
+        for (method, kind) in [(Method::PUT, "application/json"), (Method::PATCH, MERGE_PATCH)] {
+            let request = browser.request(method, "accounts/ann").header("x-csrf-token", &browser.csrf);
+            let request = request.header("content-type", kind).body(json!({key: value}).to_string());
+            let refusal = body(request.send().await.unwrap()).await;
             assert!(refusal["detail"].as_str().unwrap().contains("used recently"), "{refusal}");
         }
         let file = with_secrets(&format!("version = 1\n[accounts.ann]\n{key} = '${{secret:P}}'"), value);
