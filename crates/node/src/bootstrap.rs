@@ -1,4 +1,4 @@
-//! The initial commands of a new cluster. `init` saves them, and the first node commits them as one entry when it starts.
+//! The initial commands of a new cluster. `init` saves them, and the first node commits them when it starts.
 
 use anyhow::{Context, Result, bail};
 use flotilla_consensus::{Consensus, PeerAddress};
@@ -61,11 +61,18 @@ pub(crate) async fn make_cluster(
         consensus.initialize(address).await.context("the cluster cannot be created")?;
     }
     let view = consensus.linearizable_view().await.context("the new cluster has no primary")?;
-    if view.state.cluster().id == 0 {
+    // The data key needs the cluster's formats, so it follows in an entry of its own.
+    let (key, first): (Vec<_>, Vec<_>) =
+        commands.into_iter().partition(|command| matches!(command, Command::ChangeEncryption { .. }));
+    for (commands, is_due) in [(first, view.state.cluster().id == 0), (key, view.state.data_keys.is_empty())] {
+        if !is_due || commands.is_empty() {
+            continue;
+        }
         let applied = consensus.propose_many(&commands).await.context("the cluster cannot be created")?;
         if let Some(rejection) = applied.into_iter().find_map(|one| one.outcome.err()) {
             bail!("the cluster cannot be created: {rejection}");
         }
+        consensus.linearizable_view().await.context("the new cluster has no primary")?;
     }
     // The commands are committed, so the file, which contains the hash of the initial password, is no longer needed.
     Ok(dir.remove(&dir.bootstrap_file())?)
