@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt};
 
 use flotilla_config::NodeFile;
 use flotilla_pki::{ClusterSecret, RootKey, write_private};
@@ -152,4 +152,13 @@ fn a_key_in_the_data_folder_is_found_behind_a_link_or_a_command() {
         let facts = root_key_facts(Some(&source), host.dir.root());
         assert_eq!(matches!(facts, RootKeyFacts::InDataFolder { .. }), is_inside, "{source:?}");
     }
+}
+
+#[test]
+fn root_reads_no_file_on_behalf_of_a_user_who_may_not_read_it() {
+    let host = Host::new(Some("key"));
+    let owner = fs::metadata(host.path("key")).map(|file| (file.uid(), file.gid())).unwrap();
+    let read = |user| key_file::read_private(&host.path("key"), NodeUser(Some(user)));
+    assert!(read(owner).is_ok());
+    assert!(read((owner.0 + 1, owner.1)).unwrap_err().contains("the node's user may not read it"));
 }
