@@ -72,6 +72,7 @@ async fn the_command_erases_now_and_a_node_that_was_down_erases_when_it_returns(
 async fn deleted_files_are_erased_in_time_and_event_data_leaves_a_witness() -> Result<()> {
     let mut scene = Scene::start_unencrypted(2).await?;
     let witness = scene.cluster.add_witness().await?;
+    scene.cluster.trust_all()?;
     scene.run("param set Files.eraseWithin 10").await?;
     upload(&scene).await?;
     let idle = scene.run("erase --status").await?;
