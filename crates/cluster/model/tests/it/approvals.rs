@@ -49,6 +49,15 @@ fn policy(kinds: &[ChangeKind], lifetime_s: u64) -> Command {
 
 const OFF: Command = Command::ChangeApprovals(ApprovalChange::SetPolicy(None));
 
+/// Adds a waiting request, for the sample of a snapshot.
+pub(crate) fn fill(state: &mut State) {
+    for who in ["bob", "cy"] {
+        state.apply(&administrator(who, Admin)).unwrap();
+    }
+    made(state, "bob", &policy(&[ChangeKind::Parameters], 3600));
+    held(state, "bob", &set("Files.replicas", 1));
+}
+
 /// The administrators ada, bob and cy, and the operator olga.
 fn guarded(kinds: &[ChangeKind]) -> State {
     let mut state = three_nodes();

@@ -34,6 +34,12 @@ fn signing(state: &State, key: &AuditKey) -> Command {
     change(AuditChange::Sign { key: key.fingerprint(), signature })
 }
 
+/// Adds a key and a signature, for the sample of a snapshot.
+pub(crate) fn fill(state: &mut State) {
+    state.apply(&change(AuditChange::CreateKey(key(1)))).unwrap();
+    state.apply(&signing(state, &key(1))).unwrap();
+}
+
 /// Lets days pass, with the commands that the primary would propose.
 fn pass_days(state: &mut State, days: u64) {
     for _ in 0..days {

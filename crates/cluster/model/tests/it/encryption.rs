@@ -66,6 +66,21 @@ pub(crate) fn any_command_of_encryption() -> impl Strategy<Value = Command> {
     ]
 }
 
+/// Adds rows to the tables of encryption and erasure, for the sample of a snapshot.
+pub(crate) fn fill(state: &mut State) {
+    let (file, erase) = (encrypted(1, &stored("b", "encrypted", 4000, 1)), Command::erase(CREATED_MS));
+    let convert = Command::ChangeEncryption {
+        change: EncryptionChange::Convert(vec![Conversion {
+            holders: vec![NodeId(1), NodeId(2)],
+            ..conversion(1001, 4001, 2)
+        }]),
+        now_ms: state.clock_ms(),
+    };
+    for command in [add_key(1), file, add_key(2), retire(1), release(1, 2), convert, erase] {
+        state.apply(&command).unwrap();
+    }
+}
+
 struct Scene(State);
 
 impl Scene {

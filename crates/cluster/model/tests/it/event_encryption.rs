@@ -45,6 +45,11 @@ fn with_keys(count: u32) -> State {
     state
 }
 
+/// Adds encrypted data to the journal, for the sample of a snapshot.
+pub(crate) fn fill(state: &mut State) {
+    state.apply(&publish("a", 1, vec![event("unrouted", encrypted(2, CARD))])).unwrap();
+}
+
 /// Publishes four events that become a dead letter, a completed event, a ready event, and an entry that is only in the journal.
 fn in_every_place(state: &mut State, data: &Payload) -> Vec<EventId> {
     let kinds = ["order.a", "order.a", "order.a", "unrouted"];

@@ -213,6 +213,18 @@ fn has_rows_of_version_20(state: &State) -> [bool; 6] {
     ]
 }
 
+fn has_rows_of_version_21(state: &State) -> [bool; 7] {
+    [
+        state.data_keys.len() == 2,
+        state.blobs.blob_of(BlobId(1001)) == BlobId(4001),
+        state.erasure().number == 1,
+        state.approvals.waiting() == 1,
+        state.audit_key().is_some(),
+        state.audit_signature().is_some(),
+        state.key_usage(Some(2)).events == 1,
+    ]
+}
+
 /// Each new version needs its own sample; `UPDATE_GOLDEN=1` writes the missing one. Existing samples must never change.
 #[test]
 fn snapshots_since_version_9_load_into_a_complete_working_state() {
@@ -222,6 +234,10 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
     crate::shared_routes::fill(&mut newest);
     crate::work_areas::fill(&mut newest);
     crate::expectations::fill(&mut newest);
+    crate::encryption::fill(&mut newest);
+    crate::event_encryption::fill(&mut newest);
+    crate::approvals::fill(&mut newest);
+    crate::audit_evidence::fill(&mut newest);
     crate::backlog::fill(&mut newest);
     let newest = encoded(&newest);
     let current = version_of(&newest);
@@ -254,6 +270,7 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         ];
         assert_eq!(since_16, [usize::from(version >= 16); 6], "version {version}");
         assert_eq!(has_rows_of_version_20(&state), [version >= 20; 6], "version {version}");
+        assert_eq!(has_rows_of_version_21(&state), [version >= 21; 7], "version {version}");
         let since_18 = [state.site_states.len(), state.downloads.len()];
         assert_eq!(since_18, [usize::from(version >= 18); 2], "version {version}");
         assert_eq!(State::check_snapshot(&mut sample.as_slice()).ok(), Some(state.digest()), "version {version}");
@@ -268,9 +285,9 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
         );
         assert_eq!(state.entry(&name("b"), "ours").is_some(), version >= 15, "version {version}");
         // During an upgrade, a node writes the previous release's format, which that release must be able to read. No release writes
-        // versions 17 to 19.
+        // versions 17 to 20.
         assert!(
-            matches!(version, 17..=19) || encoded(&state) == sample,
+            matches!(version, 17..=20) || encoded(&state) == sample,
             "version {version} is written in another form than its release wrote it"
         );
         let states: Vec<_> = state.events.values().map(|event| event.state.name()).collect();
