@@ -8,6 +8,7 @@ use flotilla_model::{Command, ErasureChange, Member, State};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
+use crate::problems::Code;
 use crate::server::{Administer, Body, Read, now_ms};
 
 /// An approval applies one command, and not the rest of the handler.
@@ -17,7 +18,10 @@ const AFTER_APPROVAL: &str = "have another administrator approve it, which drops
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
     routes.get("/cluster/erasure", show).named("getErasure", "The progress of the erasure of deleted contents");
-    routes.post("/cluster/erasure", start).named("startErasure", "Starts erasing deleted contents from all nodes");
+    routes
+        .post("/cluster/erasure", start)
+        .named("startErasure", "Starts erasing deleted contents from all nodes")
+        .refuses(&[Code::WrongState]);
 }
 
 async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<ErasureView> {
