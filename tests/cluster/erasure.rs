@@ -14,7 +14,11 @@ const LENGTHS: [usize; 3] = [32, 40_000, 400_000];
 
 /// The files below a folder that contain the text.
 pub(crate) fn files_with(folder: &Path, text: &str) -> Vec<PathBuf> {
-    let holds = |file: Vec<u8>| String::from_utf8_lossy(&file).contains(text);
+    let holds = |file: Vec<u8>| {
+        // Most of a log consists of zeros, which take long to search.
+        let blocks: Vec<&[u8]> = file.chunks(4096).filter(|block| **block != [0; 4096]).collect();
+        String::from_utf8_lossy(&blocks.concat()).contains(text)
+    };
     let paths = std::fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     let search = |path: PathBuf| match path.is_dir() {
         true => files_with(&path, text),

@@ -80,9 +80,9 @@ async fn an_erasure_deletes_objects_without_delay_even_after_their_store_was_rem
     let (scene, moto) = tokio::try_join!(Scene::automated(1, &[]), Moto::start())?;
     scene.add_bucket(&moto).await?;
     for path in ["first", "second", "kept"] {
-        scene.process(path, path).await?;
+        scene.process(path, path.repeat(1000)).await?;
     }
-    scene.run("integration set store cold site=s3 keep_local=1h").await?;
+    scene.run("integration set store cold site=s3 larger_than=1kB keep_local=1h").await?;
     scene.shows("integration show cold", "store: 3, only there: 0").await?;
     for (path, left) in [("first", 2), ("second", 1)] {
         let delete = scene.cluster.client().delete(scene.file_url(0, path));
