@@ -108,7 +108,11 @@ async fn finished(client: &Client, mut view: EncryptionView, patience: Duration)
 }
 
 fn amount(StoredAmount { contents, bytes: size, events }: StoredAmount) -> String {
-    format!("{contents} contents ({}) and {events} events", bytes(size))
+    format!(
+        "{contents} contents ({}) and the data of {events} event{}",
+        bytes(size),
+        if events == 1 { "" } else { "s" }
+    )
 }
 
 /// The unfinished work, and its obstacles.

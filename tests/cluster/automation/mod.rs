@@ -87,7 +87,7 @@ impl Scene {
         Ok(self.ended(0, transfer).await?.failure.unwrap_or_default())
     }
 
-    pub(crate) async fn paths(&self, account: &str) -> Result<Vec<String>> {
+    async fn paths(&self, account: &str) -> Result<Vec<String>> {
         let page = self.run(&format!("files list --account {account} --limit 1000")).await?;
         let rows = page["items"].as_array().context("no items")?;
         let mut paths: Vec<_> = rows.iter().filter_map(|row| row["path"].as_str()).map(str::to_owned).collect();
@@ -110,7 +110,7 @@ impl Scene {
     }
 }
 
-pub(crate) async fn object_keys(scene: &Scene, moto: &Moto) -> Result<Vec<String>> {
+async fn object_keys(scene: &Scene, moto: &Moto) -> Result<Vec<String>> {
     let listing = scene
         .cluster
         .client()

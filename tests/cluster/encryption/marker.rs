@@ -5,14 +5,13 @@ use std::path::{Path, PathBuf};
 use anyhow::{Result, ensure};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use flotilla_local_cluster::wait_until;
 use flotilla_test_servers::moto::Moto;
 use reqwest::Method;
 use tempfile::TempDir;
 
 use super::{LENGTHS, MARKER, marked};
-use crate::automation::{object_keys, shell};
-use crate::common::{DEADLINE, PASSWORD, Scene};
+use crate::automation::shell;
+use crate::common::{PASSWORD, Scene};
 use crate::erasure::files_with;
 use crate::uploads::{ask, part};
 
@@ -79,25 +78,10 @@ async fn store_marker(scene: &mut Scene, moto: &Moto) -> Result<TempDir> {
     for (way, length) in WAYS.into_iter().flat_map(|way| LENGTHS.map(|length| (way, length))) {
         scene.expect_marked(scene.cluster.nodes.len() - 1, way, length).await?;
     }
-    copy_objects(scene, moto, &found.path().join("bucket")).await?;
+    let bucket = found.path().join("bucket");
+    moto.download_objects(&bucket).await?;
+    ensure!(std::fs::read_dir(bucket)?.count() == WAYS.len(), "the bucket does not have one object for each way");
     Ok(found)
-}
-
-/// Reads the objects as an ordinary site's files, which returns their bytes as the bucket has them.
-async fn copy_objects(scene: &Scene, moto: &Moto, folder: &Path) -> Result<()> {
-    ensure!(object_keys(scene, moto).await?.len() == WAYS.len(), "the bucket has other objects");
-    scene.run("integration remove cold").await?;
-    scene.partner("reader", &[]).await?;
-    scene.run("schedule set reader job --every 1h --paused --step 'fetch site=s3 recursive stable_for=0s'").await?;
-    scene.run("schedule run reader job").await?;
-    let fetched = async || Ok(Some(scene.paths("reader").await?).filter(|paths| paths.len() == WAYS.len()));
-    std::fs::create_dir(folder)?;
-    for (number, path) in wait_until("the objects are fetched", DEADLINE, fetched).await?.iter().enumerate() {
-        let bytes = scene.get(0, "reader", path).await?.1;
-        ensure!(bytes.len() >= LENGTHS[2], "{path} is too short");
-        std::fs::write(folder.join(number.to_string()), bytes)?;
-    }
-    Ok(())
 }
 
 #[tokio::test]

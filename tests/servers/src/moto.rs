@@ -2,8 +2,9 @@
 //! own.
 
 use std::net::UdpSocket;
+use std::path::Path;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use tempfile::TempDir;
 
 use crate::process::{Daemon, python, reserve_port};
@@ -47,6 +48,15 @@ def checked(request):
 run_simple("127.0.0.1", int(sys.argv[1]), checked, threaded=True)
 "#;
 
+const DOWNLOAD: &str = r#"
+import boto3, sys
+port, bucket, secret = sys.argv[1:]
+s3 = boto3.client("s3", "us-east-1", endpoint_url=f"http://127.0.0.1:{port}", aws_access_key_id="key", aws_secret_access_key=secret)
+for number, row in enumerate(s3.list_objects_v2(Bucket=bucket)["Contents"]):
+    with open(str(number), "wb") as file:
+        file.write(s3.get_object(Bucket=bucket, Key=row["Key"])["Body"].read())
+"#;
+
 pub struct Moto {
     pub port: u16,
     _process: Daemon,
@@ -66,5 +76,16 @@ impl Moto {
         command.env_clear().env("AWS_EC2_METADATA_DISABLED", "true").env("HOME", folder.path());
         let _process = Daemon::on_port(&mut command, port, &folder.path().join("log")).await?;
         Ok(Self { port, _process, _folder: folder, _reservation })
+    }
+
+    /// Writes each object to a numbered file in a new folder.
+    pub async fn download_objects(&self, folder: &Path) -> Result<()> {
+        std::fs::create_dir(folder)?;
+        let mut command = python();
+        command.args(["-c", DOWNLOAD, &self.port.to_string(), Self::BUCKET, Self::SECRET]).current_dir(folder);
+        command.env_clear().env("AWS_EC2_METADATA_DISABLED", "true").env("HOME", folder);
+        let output = tokio::task::spawn_blocking(move || command.output()).await??;
+        ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        Ok(())
     }
 }
