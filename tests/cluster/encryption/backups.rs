@@ -39,6 +39,7 @@ async fn a_backup_folder_spans_conversions_and_converted_contents_are_recovered(
     let backup = format!("backup --out {}", folder.path().display());
     let mut archives = vec![scene.run(&backup).await?];
     scene.encryption("enable --wait --timeout 60").await?;
+    assert_eq!(scene.files_with_marker(), Vec::<std::path::PathBuf>::new());
     archives.push(scene.run(&backup).await?);
     scene.encryption("rotate").await?;
     scene.encryption("retire 1 --wait --timeout 60").await?;
@@ -82,6 +83,10 @@ async fn a_backup_survives_a_retirement_and_a_new_cluster_secret() -> Result<()>
     for way in ["first", "second"] {
         scene.upload_marked(0, way, LONG_BYTES).await?;
     }
+    // The node opens eight files ahead. The others are converted and erased before their turn, so the backup needs a second round.
+    for number in 0..10 {
+        scene.upload_marked(0, &format!("later{number}"), LENGTHS[1]).await?;
+    }
     let mut command = tokio::process::Command::new(binary());
     command.args(["backup", "--out", "-", "--config"]).arg(scene.cluster.nodes[0].config_file());
     let mut backup = command.stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
@@ -102,5 +107,5 @@ async fn a_backup_survives_a_retirement_and_a_new_cluster_secret() -> Result<()>
     start(&mut scene).await?;
     assert_eq!(scene.encryption("status").await?.keys[0].number, 2, "the archive has the later state");
     scene.expect_marked(0, "first", LONG_BYTES).await?;
-    scene.expect_marked(0, "second", LONG_BYTES).await
+    scene.expect_marked(0, "later9", LENGTHS[1]).await
 }

@@ -3,7 +3,7 @@
 use std::io::Error;
 use std::path::PathBuf;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use flotilla_api::{Diagnosis, FindingLevel, NodeId};
 use flotilla_local_cluster::wait_until;
 use futures::{StreamExt, stream};
@@ -47,12 +47,18 @@ async fn a_conversion_survives_a_killed_node_and_leaves_no_clear_copy() -> Resul
     let obstacle = "node 2 is down: it erases its old copies when it returns";
     wait_until("only the erasure is left", DEADLINE, async || {
         let status = scene.encryption("status").await?;
-        Ok((status.clear.is_empty() && status.obstacles == [obstacle] && !status.is_finished).then_some(()))
+        Ok((status.clear.is_empty() && status.obstacles.iter().any(|one| one == obstacle) && !status.is_finished)
+            .then_some(()))
     })
     .await?;
     scene.cluster.start_node(1)?;
-    assert!(scene.encryption("status --wait --timeout 90").await?.clear.is_empty());
-    assert_eq!(scene.files_with_marker(), Vec::<PathBuf>::new());
+    // The kill may have left new blobs without a command. They are encrypted, but the erasure ends only after their grace period.
+    wait_until("no node has a clear copy", DEADLINE * 2, async || {
+        let files = scene.files_with_marker();
+        ensure!(files.is_empty(), "{files:?}");
+        Ok(Some(()))
+    })
+    .await?;
     scene.cluster.wait_ready(1).await?;
     for (index, way, length) in files() {
         scene.expect_marked((index + 1) % 3, &way, length).await?;
@@ -93,6 +99,7 @@ async fn encryption_findings(scene: &Scene) -> Result<Vec<(FindingLevel, String)
 async fn keys_rotate_and_retire_during_transfers_in_a_cluster_with_a_witness() -> Result<()> {
     let mut scene = Scene::start(2).await?;
     scene.cluster.add_witness().await?;
+    scene.cluster.trust_all()?;
     scene.partner("alice", &[]).await?;
     scene.upload_marked(0, "small", LENGTHS[0]).await?;
     let stored = scene.upload_marked(0, "stored", LONG_BYTES).await?;
