@@ -151,3 +151,29 @@ async fn keys_rotate_and_retire_during_transfers_in_a_cluster_with_a_witness() -
     assert_eq!(scene.files_with_marker(), Vec::<PathBuf>::new());
     Ok(())
 }
+
+#[tokio::test]
+async fn switching_on_is_not_finished_while_a_clear_upload_runs() -> Result<()> {
+    let scene = Scene::start_unencrypted(1).await?;
+    scene.partner("alice", &[]).await?;
+    scene.upload_marked(0, "small", LENGTHS[0]).await?;
+    let name = format!("running-{LONG_BYTES}");
+    let mut first = marked(&name, LONG_BYTES);
+    let (rest, (resume, resumed)) = (first.split_off(LONG_BYTES - 100), oneshot::channel());
+    let rest = stream::once(async move { resumed.await.map(|()| rest).map_err(Error::other) });
+    let body = Body::wrap_stream(stream::iter([Ok(first)]).chain(Box::pin(rest)));
+    let request = scene.cluster.client().put(scene.file_url(0, &name)).basic_auth("alice", Some(PASSWORD));
+    let upload = tokio::spawn(request.body(body).send());
+    let incoming = scene.cluster.nodes[0].dir.join("blobs/incoming");
+    let is_on_disk = async || Ok(std::fs::read_dir(&incoming)?.next().map(drop));
+    wait_until("the upload has reached the disk", DEADLINE, is_on_disk).await?;
+
+    scene.encryption("enable").await?;
+    scene.shows("encryption status", "before encryption was switched on are still running: 1").await?;
+    assert!(!scene.encryption("status").await?.is_finished);
+    resume.send(()).ok().context("the upload has ended early")?;
+    upload.await??.error_for_status()?;
+    scene.encryption("status --wait --timeout 90").await?;
+    assert_eq!(scene.files_with_marker(), Vec::<PathBuf>::new());
+    scene.expect_marked(0, "running", LONG_BYTES).await
+}

@@ -73,7 +73,10 @@ pub(crate) async fn upload(
 ) -> Result<StoredBlob, UploadError> {
     request.check_limit(request.length.unwrap_or(0))?;
     let source = std::pin::pin!(source);
-    let Some(key) = files.config.keyring.current()? else { return store(files, &request, source).await };
+    let Some(key) = files.config.keyring.current()? else {
+        let _counted = files.config.keyring.count_clear_upload();
+        return store(files, &request, source).await;
+    };
     let mut sealer = Sealer::new(files, &request, &key)?;
     // Boxed, so that the future of an upload is not twice as large.
     let stored = Box::pin(store(files, &request.encrypted(), sealer.seal(source))).await?;

@@ -106,6 +106,10 @@ impl Replication {
         if old_log.exists() {
             return Err(format!("{} holds an old log; delete it when you no longer need it", old_log.display()));
         }
+        let count = self.files.keyring().clear_uploads();
+        if count > 0 && self.consensus.view().state.current_data_key().is_some() {
+            return Err(format!("uploads that began before encryption was switched on are still running: {count}"));
+        }
         Ok(())
     }
 

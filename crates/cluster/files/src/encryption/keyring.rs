@@ -36,12 +36,19 @@ struct Keys {
     state: Box<dyn Fn() -> Arc<State> + Send + Sync>,
     secrets: SecretHandle,
     opened: Mutex<BTreeMap<u32, Arc<DataKey>>>,
+    /// Each unencrypted upload holds a clone.
+    clear_uploads: Arc<()>,
 }
 
 impl Keyring {
     /// `state` returns the node's latest state.
     pub fn new(secrets: SecretHandle, state: impl Fn() -> Arc<State> + Send + Sync + 'static) -> Self {
-        Self(Some(Arc::new(Keys { state: Box::new(state), secrets, opened: Mutex::default() })))
+        Self(Some(Arc::new(Keys {
+            state: Box::new(state),
+            secrets,
+            opened: Mutex::default(),
+            clear_uploads: Arc::default(),
+        })))
     }
 
     /// The key for new data; `None` while encryption is off. Keep it until the data is committed: the key is not retired meanwhile.
@@ -61,6 +68,16 @@ impl Keyring {
     /// Whether anybody on this node holds the key.
     pub fn is_in_use(&self, number: u32) -> bool {
         self.0.iter().any(|keys| keys.opened.lock().get(&number).is_some_and(|key| Arc::strong_count(key) > 1))
+    }
+
+    /// The number of running uploads on this node that began while encryption was off.
+    pub fn clear_uploads(&self) -> usize {
+        self.0.as_ref().map_or(0, |keys| Arc::strong_count(&keys.clear_uploads) - 1)
+    }
+
+    /// The upload counts until the result is dropped.
+    pub(crate) fn count_clear_upload(&self) -> Option<Arc<()>> {
+        self.0.as_ref().map(|keys| Arc::clone(&keys.clear_uploads))
     }
 
     /// Wipes the keys that the cluster has forgotten.
