@@ -177,3 +177,20 @@ async fn switching_on_is_not_finished_while_a_clear_upload_runs() -> Result<()> 
     assert_eq!(scene.files_with_marker(), Vec::<PathBuf>::new());
     scene.expect_marked(0, "running", LONG_BYTES).await
 }
+
+#[tokio::test]
+async fn a_file_that_is_deleted_during_its_conversion_leaves_no_blob() -> Result<()> {
+    let scene = Scene::start_unencrypted(1).await?;
+    scene.partner("alice", &[]).await?;
+    let name = scene.upload_marked(0, "deleted", LONG_BYTES).await?;
+    scene.run("param set Files.repairRate 2000000").await?;
+    scene.encryption("enable").await?;
+    let blobs = scene.cluster.nodes[0].dir.join("blobs");
+    let is_empty = |folder: &str| Ok::<_, Error>(std::fs::read_dir(blobs.join(folder))?.next().is_none());
+    wait_until("the conversion has begun", DEADLINE, async || Ok((!is_empty("incoming")?).then_some(()))).await?;
+    let delete = scene.cluster.client().delete(scene.file_url(0, &name));
+    delete.basic_auth("alice", Some(PASSWORD)).send().await?.error_for_status()?;
+    scene.run("param set Files.repairRate 50000000").await?;
+    let is_clean = async || Ok((is_empty("incoming")? && is_empty("large")?).then_some(()));
+    wait_until("both blobs are gone", DEADLINE, is_clean).await
+}

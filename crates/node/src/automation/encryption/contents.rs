@@ -122,7 +122,21 @@ impl Automation {
                 tracing::debug!(%error, "converted contents are not recorded yet");
             }
         }
+        for Converted { conversion, .. } in &done {
+            self.remove_if_needless(conversion).await;
+        }
         last
+    }
+
+    /// Removes a new blob whose contents were deleted, or converted by another node. It would delay erasures until the sweep removes it.
+    async fn remove_if_needless(&self, Conversion { from, to, holders, .. }: &Conversion) {
+        let state = self.log.view().state;
+        // Without the old blob, the command has no effect even if it is applied later.
+        let is_needless = !state.blobs.contains(from) && !state.blobs.contains(to);
+        drop(state);
+        if is_needless && let Err(error) = self.files.remove(*to, holders).await {
+            tracing::debug!(blob = %to, %error, "leaving an unreferenced blob to the sweep");
+        }
     }
 
     /// Returns `None` if the blob no longer exists.
