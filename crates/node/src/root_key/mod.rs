@@ -96,7 +96,8 @@ impl Protection {
 pub(crate) fn open_at_start(dir: &DataDir, source: Option<&RootKeySource>) -> Result<Store, RootKeyError> {
     let store = Store::open(dir.pki())?;
     let _turn = source.map(|_| wait_for_turn(dir)).transpose()?;
-    let wrapper = source.map(|source| Wrapper::fetch(source, NodeUser::THIS)).transpose()?;
+    let fetch = if store.has_wrapped_secrets() { Wrapper::fetch } else { Wrapper::fetch_new };
+    let wrapper = source.map(|source| fetch(source, NodeUser::THIS)).transpose()?;
     let protection = Protection::prepare(store, wrapper.as_ref(), dir)?;
     protection.store.load_secrets()?;
     protection.apply()

@@ -137,6 +137,22 @@ fn a_key_that_has_moved_to_a_command_needs_no_former_source() {
 }
 
 #[test]
+fn a_command_that_prints_a_new_key_each_time_wraps_nothing() {
+    let arguments = ["-An", "-v", "-N32", "-tx1", "/dev/urandom"].map(str::to_owned).into();
+    let source = RootKeySource::Command { program: "/usr/bin/od".into(), arguments };
+    let host = Host::new(None);
+    let before = host.files();
+    for error in [
+        host.change(&RootKeyChange::Set(source.clone())).err(),
+        open_at_start(&host.dir, Some(&source)).err(),
+        Protection::of_new_node(&host.dir, Some(&source)).err(),
+    ] {
+        assert!(error.unwrap().to_string().contains("the same key every time"));
+    }
+    assert_eq!(host.files(), before);
+}
+
+#[test]
 fn a_key_in_the_data_folder_is_found_behind_a_link_or_a_command() {
     let host = Host::new(Some("node/key"));
     std::os::unix::fs::symlink(host.path("node/key"), host.path("link")).unwrap();

@@ -41,7 +41,20 @@ impl Wrapper {
         Ok(Self { source: source.clone(), key: WrappingKey::Fetched(key) })
     }
 
-    /// Like [`Self::fetch`], but generates a key for a file that does not exist. The caller writes that file.
+    /// For a key that is about to wrap a secret. Runs a command twice, because one that generates keys would lock the node out.
+    pub(super) fn fetch_new(source: &RootKeySource, user: NodeUser) -> Result<Self, RootKeyError> {
+        let first = Self::fetch(source, user)?;
+        if let (RootKeySource::Command { program, .. }, WrappingKey::Fetched(key)) = (source, &first.key)
+            && let WrappingKey::Fetched(again) = Self::fetch(source, user)?.key
+            && again.fingerprint() != key.fingerprint()
+        {
+            let reason = "printed another key when it ran again; it must print the same key every time".to_owned();
+            return Err(RootKeyError::Command { program: program.clone(), reason });
+        }
+        Ok(first)
+    }
+
+    /// Like [`Self::fetch_new`], but generates a key for a file that does not exist. The caller writes that file.
     pub(super) fn fetch_or_generate(
         source: &RootKeySource,
         user: NodeUser,
@@ -52,7 +65,7 @@ impl Wrapper {
                 let file = PlannedFile::private(path, key.to_text(), user);
                 Ok((Self { source: source.clone(), key: WrappingKey::Fetched(key) }, Some(file)))
             }
-            _ => Ok((Self::fetch(source, user)?, None)),
+            _ => Ok((Self::fetch_new(source, user)?, None)),
         }
     }
 
