@@ -212,6 +212,11 @@ impl From<Rejection> for ApiError {
                 let remedy = format!("have another administrator approve it in the console, or with 'flotilla approvals approve {request}'{then}");
                 Self { approval: Some(request), ..error }.remedy(remedy)
             }
+            R::RotationUnderWay { started_ms } => {
+                let since = flotilla_api::from_ms(started_ms);
+                Self { detail: format!("a change of the cluster secret has been in progress since {since:.0}"), ..error }
+                    .remedy("wait until it has finished: see 'flotilla taeh show-fingerprint'")
+            }
             R::PasswordMissing => error.at("password"),
             R::RequestKeyReused => error.at("Idempotency-Key"),
             R::TooManySteps { .. } => error.at("steps"),
