@@ -435,6 +435,24 @@ groups:
           description: Too many logins under their names have failed, theirs or somebody else's.
           runbook_url: docs/runbooks/administrator-locked.md
 
+      - alert: FlotillaConversionFailing
+        expr: flotilla_encryption_conversion_failing == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} of {{ $labels.job }} cannot convert stored data to the current key"
+          description: The data stays unencrypted, or under a key that is being retired.
+          runbook_url: docs/runbooks/conversion-failing.md
+
+      - alert: FlotillaErasureOverdue
+        expr: max by (job) (flotilla_erasure_overdue) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has not erased deleted data in time"
+          description: A node or an object store may still hold the bytes of deleted files.
+          runbook_url: docs/runbooks/erasure-overdue.md
+
       # The loss cannot be undone, so the alert lasts long enough to be seen in the morning.
       - alert: FlotillaAuditRowsLost
         expr: max by (job) (increase(flotilla_audit_early_removed_rows_total[1d])) > 0

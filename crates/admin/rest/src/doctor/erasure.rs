@@ -6,10 +6,18 @@ use flotilla_model::{NodeId, State};
 
 use super::warning;
 
-pub(crate) fn overdue_erasure(state: &State, node: NodeId, now_ms: u64) -> Option<Finding> {
+fn overdue_since_ms(state: &State, now_ms: u64) -> Option<u64> {
     let parameters = Parameters(|name: &str| state.parameter(name, None).map(|row| row.value.clone()));
     let allowed_ms = parameters.files_erasure_delay().as_millis() as u64;
-    let since_ms = state.erasure().waiting_since_ms.filter(|since| since.saturating_add(allowed_ms) < now_ms)?;
+    state.erasure().waiting_since_ms.filter(|since| since.saturating_add(allowed_ms) < now_ms)
+}
+
+pub(crate) fn is_erasure_overdue(state: &State, now_ms: u64) -> bool {
+    overdue_since_ms(state, now_ms).is_some()
+}
+
+pub(crate) fn overdue_erasure(state: &State, node: NodeId, now_ms: u64) -> Option<Finding> {
+    let since_ms = overdue_since_ms(state, now_ms)?;
     let detail = format!("contents that were deleted before {:.0} are not erased everywhere yet", from_ms(since_ms));
     Some(warning(node, "erasure", detail, Some("'flotilla erase --status' names the node or the object store")))
 }

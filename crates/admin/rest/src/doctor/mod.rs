@@ -44,7 +44,7 @@ pub(crate) use audit_log::audit_log;
 pub(crate) use copies::{edge_problems, isolation};
 pub(crate) use deadlines::missed_deadlines;
 pub(crate) use encryption::encryption_progress;
-pub(crate) use erasure::overdue_erasure;
+pub(crate) use erasure::{is_erasure_overdue, overdue_erasure};
 pub(crate) use four_eyes::four_eyes;
 pub(crate) use logins::login_problems;
 pub(crate) use public_certificates::public_certificates;

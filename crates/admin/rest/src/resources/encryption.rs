@@ -178,4 +178,11 @@ pub(super) fn metrics(registry: &mut Registry, state: &State, status: &NodeStatu
     gauge(registry, "encryption_left_events", "Events whose data is left to convert", left.events);
     let is_failing = status.files.conversion_failure.is_some();
     gauge(registry, "encryption_conversion_failing", "1 while a conversion fails on this node", u64::from(is_failing));
+    let is_overdue = crate::doctor::is_erasure_overdue(state, now_ms());
+    gauge(
+        registry,
+        "erasure_overdue",
+        "1 while an erasure is later than Files.eraseWithin allows",
+        u64::from(is_overdue),
+    );
 }
