@@ -50,7 +50,7 @@ struct State {
     ended: bool,
 }
 
-/// Who verifies the bytes that come from other nodes.
+/// The verification of bytes that come from other nodes.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Checks {
     /// A whole blob is compared with its checksum.

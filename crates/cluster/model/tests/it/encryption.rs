@@ -119,6 +119,25 @@ fn remove(file: &str) -> Command {
 }
 
 #[test]
+fn changes_of_encryption_keep_their_encoding() {
+    let converted = [&[5_u8, 1, 7, 8, 2, 90][..], &[0xcc; 32], &[2, 2, 3]].concat();
+    for (change, bytes) in [
+        (EncryptionChange::AddKey { number: 1, sealed: Sealed(vec![7]) }, vec![0, 1, 1, 7]),
+        (EncryptionChange::RetireKey { number: 2 }, vec![1, 2]),
+        (
+            EncryptionChange::SealKey { number: 1, former: Sealed(vec![7]), sealed: Sealed(vec![8]) },
+            vec![2, 1, 1, 7, 1, 8],
+        ),
+        (EncryptionChange::ReleaseKey { number: 1, node: NodeId(3) }, vec![3, 1, 3]),
+        (EncryptionChange::ForgetKey { number: 1 }, vec![4, 1]),
+        (EncryptionChange::Convert(vec![conversion(7, 8, 2)]), converted),
+        (EncryptionChange::RequestErasure, vec![6]),
+    ] {
+        assert_eq!(postcard::to_stdvec(&change).unwrap(), bytes);
+    }
+}
+
+#[test]
 fn a_file_has_its_clear_length_and_checksum_and_its_blob_has_the_stored_ones() {
     let scene = Scene::new(&[add_key(1), encrypted(1, &stored("b", "x", 7, 1))]);
     let file = scene.0.file(&name("b"), &path("x")).unwrap();

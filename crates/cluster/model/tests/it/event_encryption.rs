@@ -45,7 +45,7 @@ fn with_keys(count: u32) -> State {
     state
 }
 
-/// Adds encrypted data to the journal, for the sample of a snapshot.
+/// Adds an event with encrypted data, for the sample of a snapshot.
 pub(crate) fn fill(state: &mut State) {
     state.apply(&publish("a", 1, vec![event("unrouted", encrypted(2, CARD))])).unwrap();
 }

@@ -225,21 +225,25 @@ fn has_rows_of_version_21(state: &State) -> [bool; 7] {
     ]
 }
 
+fn filled_completely() -> State {
+    let mut state = filled_with_folders();
+    crate::automation::fill(&mut state);
+    crate::sites::fill(&mut state);
+    crate::shared_routes::fill(&mut state);
+    crate::work_areas::fill(&mut state);
+    crate::expectations::fill(&mut state);
+    crate::encryption::fill(&mut state);
+    crate::event_encryption::fill(&mut state);
+    crate::approvals::fill(&mut state);
+    crate::audit_evidence::fill(&mut state);
+    crate::backlog::fill(&mut state);
+    state
+}
+
 /// Each new version needs its own sample; `UPDATE_GOLDEN=1` writes the missing one. Existing samples must never change.
 #[test]
 fn snapshots_since_version_9_load_into_a_complete_working_state() {
-    let mut newest = filled_with_folders();
-    crate::automation::fill(&mut newest);
-    crate::sites::fill(&mut newest);
-    crate::shared_routes::fill(&mut newest);
-    crate::work_areas::fill(&mut newest);
-    crate::expectations::fill(&mut newest);
-    crate::encryption::fill(&mut newest);
-    crate::event_encryption::fill(&mut newest);
-    crate::approvals::fill(&mut newest);
-    crate::audit_evidence::fill(&mut newest);
-    crate::backlog::fill(&mut newest);
-    let newest = encoded(&newest);
+    let newest = encoded(&filled_completely());
     let current = version_of(&newest);
     if std::env::var_os("UPDATE_GOLDEN").is_some() && !sample_file(current).exists() {
         std::fs::write(sample_file(current), newest).unwrap();
@@ -291,7 +295,8 @@ fn snapshots_since_version_9_load_into_a_complete_working_state() {
             "version {version} is written in another form than its release wrote it"
         );
         let states: Vec<_> = state.events.values().map(|event| event.state.name()).collect();
-        assert_eq!(states, ["dead", "leased", "ready", "ready", "blocked"], "version {version}");
+        assert_eq!(states[..5], ["dead", "leased", "ready", "ready", "blocked"], "version {version}");
+        assert_eq!(states.len(), if version >= 21 { 6 } else { 5 }, "version {version}");
         assert_eq!(&*state.events.get(&EventId(4)).unwrap().data().unwrap().read().unwrap(), b"7");
         ended(&mut state, EventId(2), WorkEnd::Done);
         state.apply(&stored("b", "new", 60, 1)).unwrap();
