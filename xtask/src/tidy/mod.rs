@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `claims` | claims about security whose test does not exist |
 //! | `comments` | comments that do not begin with their subject |
 //! | `folders` | large folders without a table of their files |
 //! | `functions` | long functions, and public ones that only tests use |
@@ -9,6 +10,7 @@
 //! | `profiles` | exceptions in Cargo's profiles |
 //! | `source` | the tokens of a Rust file |
 
+mod claims;
 mod comments;
 mod folders;
 mod functions;
@@ -63,6 +65,7 @@ pub(crate) fn check() -> Result<()> {
     let mut files: Vec<SourceFile<'_>> = code.iter().map(|(path, source)| SourceFile::new(path, source)).collect();
     mark_test_modules(&mut files);
     let findings = [
+        claims::without_test(&std::fs::read_to_string(claims::PAGE)?, &files),
         comments::without_noun(&files),
         folders::without_table(&files),
         functions::too_long(&files),
