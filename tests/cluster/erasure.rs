@@ -89,9 +89,19 @@ async fn deleted_files_are_erased_in_time_and_event_data_leaves_a_witness() -> R
     let publish = scene.cluster.client().post(format!("{}/events", scene.cluster.nodes[0].transfer_url()));
     let event = json!({"kind": "order.created", "data": {"card": MARKER}});
     publish.basic_auth("gdpr", Some(PASSWORD)).json(&event).send().await?.error_for_status()?;
+    // The first upload is finished. It stays known, but holds nothing.
+    for length in [3, 4] {
+        let begin = scene.cluster.client().post(format!("{}/uploads", scene.cluster.nodes[0].transfer_url()));
+        let begin = begin.header("Tus-Resumable", "1.0.0").header("Upload-Length", length.to_string());
+        let begin =
+            begin.header("Upload-Metadata", "path dHVz").header("Content-Type", "application/offset+octet-stream");
+        begin.basic_auth("alice", Some(PASSWORD)).body("abc").send().await?.error_for_status()?;
+    }
+    scene.drained(0).await?;
     let config = scene.cluster.nodes[0].config_file().display().to_string();
     let said = String::from_utf8(flotilla(&["erase", "--wait", "60s", "--config", &config])?.stdout)?;
     assert!(said.contains("is finished:") && said.contains("events in the history still hold contents: 1"), "{said}");
+    assert!(said.contains("unfinished uploads still hold contents: 1 "), "{said}");
     assert!(!marked(&scene, witness).is_empty());
     scene.run("erase --wait 60s --event-history").await?;
     assert!((0..3).all(|index| marked(&scene, index).is_empty()));
