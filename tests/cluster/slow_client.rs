@@ -12,8 +12,8 @@ use tokio::sync::oneshot;
 
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
-/// 10 kB/s, for about five seconds. Encrypted bytes travel in whole chunks of 16 KiB.
-const PIECE: usize = 1_000;
+/// 20 kB/s, for about five seconds. The bytes are encrypted, and so sent on, in batches of at least 64 KiB.
+const PIECE: usize = 2_000;
 const PAUSE: Duration = Duration::from_millis(100);
 const TOTAL: usize = 48 * PIECE;
 
