@@ -5,10 +5,12 @@ use flotilla_api::{
     ApprovalDetail, ApprovalRejection, ApprovalView, ApprovalsQuery, FourEyesChange, FourEyesView, HeldChangeView,
     HeldValueView, Page, from_ms,
 };
+use flotilla_config::PgpKeySettings;
 use flotilla_model::{
     AdministratorRole, ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ChangeKind, ChangedValue,
-    Command, Difference, Rejection, State,
+    Command, Difference, Integration, Rejection, State,
 };
+use flotilla_openpgp::PublicKey;
 
 use crate::Admin;
 use crate::error::ApiError;
@@ -118,9 +120,12 @@ pub async fn show(
     let (id, state) = (*id, admin.latest_view().await.state);
     let request = describe(id, find(&state, &caller, id)?);
     let is_open = request.status.is_open();
-    let comparing = web::block(move || if is_open { state.difference_of(id) } else { Ok(Vec::new()) });
+    let comparing = web::block(move || {
+        let differences = if is_open { state.difference_of(id) } else { Ok(Vec::new()) };
+        differences.map(|differences| differences.into_iter().map(change_view).collect::<Vec<_>>())
+    });
     let (changes, obstacle) = match comparing.await.map_err(|error| ApiError::internal(error.to_string()))? {
-        Ok(differences) => (differences.into_iter().map(change_view).collect(), None),
+        Ok(changes) => (changes, None),
         Err(rejection) => (Vec::new(), Some(rejection.to_string())),
     };
     Ok(web::Json(ApprovalDetail { request, changes, obstacle }))
@@ -131,7 +136,9 @@ pub async fn approve(
     Administer(caller): Administer,
     id: web::Path<u64>,
 ) -> Result<web::Json<ApprovalView>, ApiError> {
-    require_own_credential(&admin.view().state, &caller)?;
+    let state = admin.fresh_view().await?.state;
+    require_own_credential(&state, &caller)?;
+    require_other_keyholder(&state, &caller, *id)?;
     decide(&admin, &caller, *id, ApprovalChange::Approve { request: *id }).await
 }
 
@@ -149,6 +156,26 @@ fn require_own_credential(state: &State, caller: &Caller) -> Result<(), ApiError
     }
     let detail = format!("the {} was not created by {}, so it cannot approve", caller.credential, caller.name);
     Err(ApiError::new(Code::Forbidden, detail).remedy("log in with a name and password"))
+}
+
+/// Whoever registered a certificate for another administrator may hold its key, and so may have made the request under that name.
+fn require_other_keyholder(state: &State, caller: &Caller, id: u64) -> Result<(), ApiError> {
+    let row = find(state, caller, id)?;
+    let Some(prefix) = row.credential.strip_prefix("certificate ").filter(|_| row.status.is_open()) else {
+        return Ok(());
+    };
+    let certificate = state.administrator_certificates.iter().find(|(key, _)| key.to_string().starts_with(prefix));
+    match certificate {
+        Some((_, certificate)) if certificate.created_by != caller.name => Ok(()),
+        Some(_) => {
+            let detail = format!("request {id} was made with a certificate that you registered");
+            Err(ApiError::new(Code::Forbidden, detail).remedy("another administrator must approve it"))
+        }
+        None => {
+            let detail = format!("request {id} was made with a certificate that has been removed");
+            Err(ApiError::new(Code::WrongState, detail).remedy("reject the request, and have the change made again"))
+        }
+    }
 }
 
 pub async fn reject(
@@ -196,7 +223,7 @@ fn describe(id: u64, row: &ApprovalRequest) -> ApprovalView {
         status: row.status,
         kind: row.kind,
         operation: row.operation.clone(),
-        subject: row.subject.clone(),
+        subject: visible(&row.subject),
         requested_by: row.origin.who.clone(),
         credential: row.credential.clone(),
         remote: row.origin.remote.clone(),
@@ -209,7 +236,43 @@ fn describe(id: u64, row: &ApprovalRequest) -> ApprovalView {
     }
 }
 
+/// Blocks, because it parses OpenPGP keys.
 fn change_view(Difference { operation, subject, values }: Difference) -> HeldChangeView {
-    let value = |ChangedValue { name, before, after }| HeldValueView { name, before, after };
-    HeldChangeView { operation, subject, values: values.into_iter().map(value).collect() }
+    let key = values.iter().find(|value| value.name == Integration::PGP_KEY).map(|value| ChangedValue {
+        name: "fingerprint".to_owned(),
+        before: value.before.as_deref().and_then(key_in_words),
+        after: value.after.as_deref().and_then(key_in_words),
+    });
+    let view = |ChangedValue { name, before, after }| HeldValueView {
+        name: visible(&name),
+        before: before.as_deref().map(visible),
+        after: after.as_deref().map(visible),
+    };
+    HeldChangeView { operation, subject: visible(&subject), values: key.into_iter().chain(values).map(view).collect() }
+}
+
+/// Nobody can compare an armoured key with the fingerprint that a partner has announced.
+fn key_in_words(settings: &str) -> Option<String> {
+    let settings: PgpKeySettings = serde_json::from_str(settings).ok()?;
+    let key = PublicKey::parse(settings.public_key.as_bytes()).ok()?;
+    Some(format!("{} of {}", key.fingerprint(), key.user()))
+}
+
+/// Escapes the characters that have no width or reorder the text around them, so that the approver reads what will be stored.
+fn visible(text: &str) -> String {
+    let mut shown = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character {
+            '\u{ad}'
+            | '\u{61c}'
+            | '\u{200b}'..='\u{200f}'
+            | '\u{2028}'..='\u{202e}'
+            | '\u{2060}'..='\u{2069}'
+            | '\u{feff}' => {
+                shown.extend(character.escape_unicode());
+            }
+            _ => shown.push(character),
+        }
+    }
+    shown
 }

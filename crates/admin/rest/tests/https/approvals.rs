@@ -1,10 +1,18 @@
 //! Four eyes over REST: what a held change looks like, which credentials approve, and the emergency header.
 
-use flotilla_api::{ApiTokenRequest, ApprovalsQuery, AuditQuery, BASE_PATH, EMERGENCY_HEADER, FourEyesChange};
+use std::time::Duration;
+
+use flotilla_api::{
+    AdministratorCertificateRequest, ApiTokenRequest, ApprovalsQuery, AuditQuery, BASE_PATH, EMERGENCY_HEADER,
+    FourEyesChange,
+};
 use flotilla_client::{Client, ClientError, Login};
 use flotilla_model::{AdministratorRole, ApprovalStatus, NodeId};
+use flotilla_openpgp::PublicKey;
+use flotilla_rest::resources::pgp_keys;
 use serde_json::json;
 
+use crate::client_certificates::{certificate, client};
 use crate::configuration::{GOLDEN, with_secrets};
 use crate::harness::{Harness, PASSWORD, code};
 use crate::partner_settings::document;
@@ -146,5 +154,47 @@ async fn only_the_local_token_can_declare_an_emergency() {
     let row = root.audit_log(&AuditQuery::default()).await.unwrap().items.remove(0);
     assert_eq!(row.operation, "four-eyes.emergency");
     assert_eq!(row.credential.as_deref(), Some("EMERGENCY (INC 7), local token"));
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn whoever_registered_a_certificate_cannot_approve_its_requests() {
+    let (harness, root, bob) = two_administrators().await;
+    let cy = document(json!({"password": PASSWORD, "role": "administrator"}));
+    root.put_administrator("cy", &cy).await.unwrap();
+    let shown = certificate("planted", Duration::from_secs(3600));
+    let registration = AdministratorCertificateRequest { certificate_pem: shown.chain_pem(), description: None };
+    let registered = root.add_administrator_certificate("cy", &registration).await.unwrap();
+    switch_on(&root).await;
+    let as_cy = client(&harness, &shown);
+    let first = held(as_cy.set_parameter("Files.replicas", Some("1"), None).await);
+    let second = held(as_cy.set_parameter("EventQueue.maxRetryCount", Some("7"), None).await);
+    assert_eq!(code(root.approve(first).await), "forbidden");
+    assert_eq!(bob.approve(first).await.unwrap().status, ApprovalStatus::Applied);
+    // The removal needs no approval, and must not erase the trace.
+    root.remove_administrator_certificate("cy", &registered.fingerprint).await.unwrap();
+    assert_eq!(code(root.approve(second).await), "wrong-state");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn the_difference_shows_fingerprints_and_invisible_characters() {
+    let (harness, root, bob) = two_administrators().await;
+    let [old, new] = ["old <a@example.org>", "new <a@example.org>"].map(|user| pgp_keys::generated(user).unwrap());
+    root.put_integration("partner", &old).await.unwrap();
+    switch_on(&root).await;
+    let request = held(root.put_integration("partner", &new).await);
+    let first = bob.approval(request).await.unwrap().changes.remove(0).values.remove(0);
+    assert_eq!(first.name, "fingerprint");
+    for (shown, key) in [(first.before, old), (first.after, new)] {
+        let Some(flotilla_api::Service::PgpKey(settings)) = key.service else { panic!("not a key") };
+        let fingerprint = PublicKey::parse(settings.public_key.as_bytes()).unwrap().fingerprint();
+        assert!(shown.unwrap().starts_with(&fingerprint));
+    }
+
+    let account = document(json!({"password": PASSWORD, "notes": "a\u{202e}b\u{200b}ä"}));
+    let request = held(root.put_account("ann", &account, None).await);
+    let values = bob.approval(request).await.unwrap().changes.remove(0).values;
+    assert!(values.iter().any(|value| value.after.as_deref() == Some(r"a\u{202e}b\u{200b}ä")), "{values:?}");
     harness.stop().await;
 }
