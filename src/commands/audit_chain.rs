@@ -1,5 +1,6 @@
 //! `flotilla audit export | verify`
 
+use std::collections::BTreeMap;
 use std::io::{self, BufRead, BufReader, IsTerminal, Read, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -8,6 +9,7 @@ use anyhow::{Context, Result, bail};
 use flotilla_api::{AuditStatus, AuditView};
 use flotilla_client::Client;
 use jiff::Timestamp;
+use serde::de::IgnoredAny;
 
 use super::audit_check::{AuditCheck, AuditExpectations, Verified};
 use super::call;
@@ -18,6 +20,21 @@ use crate::whole_file::WholeFile;
 
 /// Far longer than any valid row.
 const LINE_BYTES_MAX: u64 = 1 << 20;
+/// The fields of a row that the check covers. Any other field could tell a reader something untrue.
+const CHECKED_FIELDS: [&str; 12] = [
+    "id",
+    "at",
+    "who",
+    "remote",
+    "operation",
+    "subject",
+    "before",
+    "after",
+    "credential",
+    "previous",
+    "hash",
+    "signature",
+];
 /// The primary looks for work once a second.
 const SIGNATURE_WAIT: Duration = Duration::from_secs(5);
 const SIGNATURE_POLL: Duration = Duration::from_millis(100);
@@ -123,10 +140,10 @@ pub(super) async fn verify_cluster(client: &Client, expected: &AuditExpectations
 
 pub(super) fn verify_file(file: &Path, expected: &AuditExpectations) -> Result<Verified> {
     if file == Path::new("-") {
-        return follow_lines(io::stdin().lock())?.finish(expected, None);
+        return follow_lines(io::stdin().lock())?.finish_file(expected);
     }
     let opened = std::fs::File::open(file).with_context(|| format!("cannot read {}", file.display()))?;
-    follow_lines(BufReader::new(opened))?.finish(expected, None)
+    follow_lines(BufReader::new(opened))?.finish_file(expected)
 }
 
 pub(super) fn follow_lines(mut reader: impl BufRead) -> Result<AuditCheck> {
@@ -140,8 +157,17 @@ pub(super) fn follow_lines(mut reader: impl BufRead) -> Result<AuditCheck> {
         if length as u64 == LINE_BYTES_MAX {
             bail!("line {number} is longer than any row");
         }
-        let row: AuditView =
-            serde_json::from_slice(&line).with_context(|| format!("line {number} is not from an audit log"))?;
+        // Editors on Windows put a byte order mark in front.
+        let line = line.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&line);
+        let foreign = || format!("line {number} is not from an audit log");
+        let row: AuditView = serde_json::from_slice(line).with_context(foreign)?;
+        let fields: BTreeMap<String, IgnoredAny> = serde_json::from_slice(line).with_context(foreign)?;
+        if let Some(field) = fields.keys().find(|field| !CHECKED_FIELDS.contains(&field.as_str())) {
+            bail!(
+                "row {} has the field {field:?}, which no hash covers: it was added, or is from a later release",
+                row.id
+            );
+        }
         check.follow(&row)?;
     }
     Ok(check)

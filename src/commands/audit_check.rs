@@ -107,6 +107,14 @@ impl AuditCheck {
         Ok(())
     }
 
+    /// Judges a file. It is empty if it was emptied or its export failed; only a continuation may have no rows.
+    pub(super) fn finish_file(self, expected: &AuditExpectations) -> Result<Verified> {
+        if self.rows() == 0 && expected.after.is_none() {
+            return failed("the file has no rows, so nothing was verified");
+        }
+        self.finish(expected, None)
+    }
+
     /// Judges the whole log. `live` is a running cluster's record of removals and the current time, which are later than its signature.
     pub(super) fn finish(
         self,

@@ -68,7 +68,7 @@ fn verified(rows: &[AuditView], expected: &AuditExpectations) -> Result<Verified
 }
 
 fn verified_text(text: &str, expected: &AuditExpectations) -> Result<Verified> {
-    follow_lines(text.as_bytes())?.finish(expected, None)
+    follow_lines(text.as_bytes())?.finish_file(expected)
 }
 
 #[track_caller]
@@ -104,7 +104,15 @@ fn the_first_bad_line_is_reported() {
     fails(check(&[lines[0], lines[1], &altered(lines[2])]), "row 3 does not match");
     fails(check(&[lines[0], "{}"]), "line 2 is not from");
     fails(check(&[&"x".repeat(2 << 20)]), "longer than any row");
-    assert_eq!(check(&[]).unwrap().rows, 0);
+    let added = lines[1].replacen('{', r#"{"approved_by":"bob","#, 1);
+    fails(check(&[lines[0], &added]), r#"row 2 has the field "approved_by""#);
+    passes(verified_text(&format!("\u{feff}{}", lines.join("\r\n")), &AuditExpectations::default()));
+}
+
+#[test]
+fn an_empty_file_passes_only_as_a_continuation() {
+    fails(verified_text("", &AuditExpectations::default()), "has no rows");
+    passes(verified_text("", &AuditExpectations { after: Some(3), ..AuditExpectations::default() }));
 }
 
 #[test]
