@@ -17,6 +17,14 @@ pub(super) struct Added {
     password: Option<String>,
 }
 
+/// Differs from the document that reports success.
+#[derive(Serialize)]
+struct Held<'a> {
+    #[serde(flatten)]
+    added: &'a Added,
+    awaits_approval: bool,
+}
+
 impl Added {
     /// A result with no password to show.
     pub(super) fn new(name: &str) -> Self {
@@ -45,7 +53,8 @@ impl Added {
     /// Shows a generated password even if the change waits for an approval, because the approved change will use it.
     pub(super) fn show_if_held<T>(&self, what: &str, format: Format, result: Result<T>) -> Result<T> {
         if self.password.is_some() && result.as_ref().is_err_and(|error| code_of(error) == AWAITS_APPROVAL) {
-            answer(format, self, |added| format!("after the approval: {}", added.text(what)))?;
+            let held = Held { added: self, awaits_approval: true };
+            answer(format, &held, |held| format!("after the approval: {}", held.added.text(what)))?;
         }
         result
     }

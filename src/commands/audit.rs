@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 use clap::Subcommand;
 use flotilla_api::{AuditQuery, AuditView, Page};
+use flotilla_model::{EMERGENCY_CREDENTIAL, LOCAL_CREDENTIAL};
 use jiff::Timestamp;
 
 use super::audit_chain::{export, verify_cluster, verify_file};
@@ -134,11 +135,16 @@ fn rows(page: &Page<AuditView>) -> String {
     text
 }
 
-/// Adds the operating-system user if the row records only "local".
+/// Adds what a reviewer must not miss in the credential: an emergency, the operating-system user behind "local", and the approvers.
 fn who(row: &AuditView) -> String {
-    let user =
-        row.credential.as_deref().and_then(|credential| credential.strip_prefix("local token")?.split_once(", user "));
-    user.map_or_else(|| row.who.clone(), |(_, user)| format!("{} ({user})", row.who))
+    let credential = row.credential.as_deref().unwrap_or_default();
+    let remark = if credential.starts_with(EMERGENCY_CREDENTIAL) {
+        Some(credential)
+    } else {
+        let user = credential.strip_prefix(LOCAL_CREDENTIAL).and_then(|rest| rest.split_once(", user "));
+        user.map(|(_, user)| user).or_else(|| credential.find("request ").and_then(|start| credential.get(start..)))
+    };
+    remark.map_or_else(|| row.who.clone(), |remark| format!("{} ({remark})", row.who))
 }
 
 fn one(row: &AuditView) -> String {

@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::call;
 use crate::cli::ConnectionArguments;
 use crate::connection::connect;
+use crate::exit::{AWAITS_APPROVAL, coded};
 use crate::output::{Format, answer, bytes, list, table};
 use crate::standard_input::confirm;
 
@@ -126,13 +127,26 @@ async fn found(client: &Client, filter: &FileFilterArguments, yes: bool) -> Resu
     Ok(files.into_iter().map(name).collect())
 }
 
+/// With four eyes, each file becomes a request of its own.
 async fn delete(client: &Client, files: &[FileName]) -> Result<()> {
-    for (count, file) in files.iter().enumerate() {
-        let deleted = call(client.delete_file(file).await);
-        deleted
-            .with_context(|| format!("{} of {} files were deleted; cannot delete {}", count, files.len(), file.path))?;
+    let mut requests = Vec::new();
+    let progress = |done: usize, requests: &[u64]| {
+        let deleted = format!("{} of {} files were deleted", done - requests.len(), files.len());
+        if requests.is_empty() {
+            deleted
+        } else {
+            format!("{deleted}; these requests wait for approval: {}", list(requests))
+        }
+    };
+    for (done, file) in files.iter().enumerate() {
+        let deleted = client.delete_file(file).await;
+        if let Some(request) = deleted.as_ref().err().and_then(|error| error.problem()?.approval) {
+            requests.push(request);
+        } else {
+            call(deleted).with_context(|| format!("{}; cannot delete {}", progress(done, &requests), file.path))?;
+        }
     }
-    Ok(())
+    if requests.is_empty() { Ok(()) } else { Err(coded(AWAITS_APPROVAL, progress(files.len(), &requests))) }
 }
 
 fn rows(files: &FileList) -> String {

@@ -70,11 +70,14 @@ async fn the_command_line_waits_for_approvals_except_in_an_emergency() -> Result
     ends_with(1, "", on_host(&["account", "show", "alice"]));
     ends_with(0, "the change was made", run("bob", 2, &["approvals", "approve", "2", "--yes"]));
     ends_with(0, "alice", run("bob", 2, &["account", "show", "alice"]));
+    ends_with(0, "ada (request 2 approved by bob)", on_host(&["audit", "list", "--wide"]));
 
     ends_with(4, "request 3", on_host(&["approvals", "disable"]));
+    ends_with(4, r#""awaits_approval": true"#, on_host(&["account", "add", "bea", "--json"]));
     ends_with(2, "--emergency", run(ADA, 1, &["approvals", "disable", "--emergency", "INC 7"]));
     ends_with(0, "four eyes is off", on_host(&["approvals", "disable", "--emergency", "INC 7"]));
     ends_with(0, "four-eyes.emergency", on_host(&["audit", "list", "--json"]));
+    ends_with(0, "local (EMERGENCY (INC 7)", on_host(&["audit", "list", "--wide"]));
     ensure!(text(&on_host(&["doctor", "--node", "2", "--json"])?).contains("EMERGENCY (INC 7)"));
     wait_until("the server log names the emergency", DEADLINE, async || {
         Ok(std::fs::read_to_string(scene.cluster.nodes[1].log_file())?.contains("EMERGENCY (INC 7)").then_some(()))
