@@ -158,7 +158,7 @@ fn require_own_credential(state: &State, caller: &Caller) -> Result<(), ApiError
     Err(ApiError::new(Code::Forbidden, detail).remedy("log in with a name and password"))
 }
 
-/// Whoever registered a certificate for another administrator may hold its key, and so may have made the request under that name.
+/// The administrator who registered a certificate for somebody else may hold its key, and so may have made the request.
 fn require_other_keyholder(state: &State, caller: &Caller, id: u64) -> Result<(), ApiError> {
     let row = find(state, caller, id)?;
     let Some(prefix) = row.credential.strip_prefix("certificate ").filter(|_| row.status.is_open()) else {
