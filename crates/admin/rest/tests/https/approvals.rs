@@ -180,7 +180,8 @@ async fn whoever_registered_a_certificate_cannot_approve_its_requests() {
 #[actix_web::test]
 async fn the_difference_shows_fingerprints_and_invisible_characters() {
     let (harness, root, bob) = two_administrators().await;
-    let [old, new] = ["old <a@example.org>", "new <a@example.org>"].map(|user| pgp_keys::generated(user).unwrap());
+    let public_key = |user| flotilla_api::IntegrationRequest { password: None, ..pgp_keys::generated(user).unwrap() };
+    let [old, new] = ["old <a@example.org>", "new <a@example.org>"].map(public_key);
     root.put_integration("partner", &old).await.unwrap();
     switch_on(&root).await;
     let request = held(root.put_integration("partner", &new).await);
