@@ -156,7 +156,6 @@ async fn keys_rotate_and_retire_during_transfers_in_a_cluster_with_a_witness() -
 async fn switching_on_is_not_finished_while_a_clear_upload_runs() -> Result<()> {
     let scene = Scene::start_unencrypted(1).await?;
     scene.partner("alice", &[]).await?;
-    scene.upload_marked(0, "small", LENGTHS[0]).await?;
     let name = format!("running-{LONG_BYTES}");
     let mut first = marked(&name, LONG_BYTES);
     let (rest, (resume, resumed)) = (first.split_off(LONG_BYTES - 100), oneshot::channel());

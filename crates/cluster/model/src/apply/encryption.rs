@@ -115,8 +115,8 @@ impl State {
         if self.data_keys.len() >= DATA_KEYS_MAX {
             return Err(Rejection::TooManyDataKeys { limit: DATA_KEYS_MAX as u64 });
         }
-        // Data that was deleted before encryption was switched on may still be in the log.
-        let has_stored_data = self.header.last_transfer > 0 || self.header.last_event > 0 || !self.uploads.is_empty();
+        // Data that was deleted before encryption was switched on may still be in the log, and any account may have a clear upload running.
+        let has_stored_data = self.header.last_transfer > 0 || self.header.last_event > 0 || !self.accounts.is_empty();
         let needs_erasure = self.data_keys.values().next_back().map_or(has_stored_data, |row| row.needs_erasure);
         self.set_needs_erasure(false);
         self.advance_clock(now_ms);

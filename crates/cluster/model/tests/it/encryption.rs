@@ -232,7 +232,9 @@ fn only_one_of_two_simultaneous_new_keys_is_added() {
 #[test]
 fn the_end_of_a_conversion_requests_one_erasure() {
     let request = change(EncryptionChange::RequestErasure);
-    assert!(!Scene::new(&[add_key(1)]).0.is_erasure_of_converted_due(), "a new cluster has nothing to erase");
+    let [a, b] = ["a", "b"].map(|account| Command::RemoveAccount { name: name(account) });
+    assert!(!Scene::new(&[a, b, add_key(1)]).0.is_erasure_of_converted_due(), "a new cluster has nothing to erase");
+    assert!(Scene::new(&[add_key(1)]).0.is_erasure_of_converted_due(), "an account's first upload may be running");
     let mut scene = Scene::new(&[stored("b", "x", 7, 1), add_key(1), add_key(2)]);
     assert_eq!(scene.refusal(&request), Rejection::ConditionFailed, "the file is still clear");
     scene.apply_all(&[convert(7, 100, 2), request.clone()]);
