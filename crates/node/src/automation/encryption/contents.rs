@@ -7,6 +7,7 @@ use std::ops::Bound;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use flotilla_actors::ports::ProposalError;
 use flotilla_clock::now_ms;
 use flotilla_file_space::admission::ReplicaPlan;
 use flotilla_file_space::new_id;
@@ -107,25 +108,33 @@ impl Automation {
             last = Some(blob);
             match result {
                 Ok(converted) => done.extend(converted),
-                Err(error) => {
-                    *self.conversion_failure.contents.lock() =
-                        Some(format!("the contents {blob} could not be encrypted: {error:#}"));
-                    failures.count += 1;
-                    failures.first.get_or_insert((blob, error));
-                }
+                Err(error) => self.note_failure(failures, blob, error),
             }
         }
         if let Some(stored_ms) = done.iter().map(|one| one.stored_ms).min() {
             let change = EncryptionChange::Convert(done.iter().map(|one| one.conversion.clone()).collect());
             // The next pass finds whatever this command does not convert.
-            if let Err(error) = self.change_encryption(change, stored_ms).await {
-                tracing::debug!(%error, "converted contents are not recorded yet");
+            match self.change_encryption(change, stored_ms).await {
+                Ok(()) => {}
+                Err(ProposalError::Rejected(rejection)) => {
+                    let error = anyhow::Error::from(rejection)
+                        .context("the cluster refused the new blob: compare the nodes' clocks");
+                    self.note_failure(failures, done[0].conversion.from, error);
+                }
+                Err(error) => tracing::debug!(%error, "converted contents are not recorded yet"),
             }
         }
         for Converted { conversion, .. } in &done {
             self.remove_if_needless(conversion).await;
         }
         last
+    }
+
+    fn note_failure(&self, failures: &mut Failures, blob: BlobId, error: anyhow::Error) {
+        *self.conversion_failure.contents.lock() =
+            Some(format!("the contents {blob} could not be encrypted: {error:#}"));
+        failures.count += 1;
+        failures.first.get_or_insert((blob, error));
     }
 
     /// Removes a new blob whose contents were deleted, or converted by another node. It would delay erasures until the sweep removes it.
