@@ -38,7 +38,7 @@ impl RootKey {
         random_key().map(Self)
     }
 
-    /// Accepts 32 bytes as they are, in hexadecimal or in base64. Other text is refused, because a password is too weak as a key.
+    /// Accepts 32 bytes as they are, in hexadecimal or in base64. Other text is refused, because a password is too weak as a key. So are zeros, which are a placeholder.
     pub fn parse(bytes: &[u8]) -> Option<Self> {
         let is_text = bytes.iter().all(|byte| byte.is_ascii_graphic() || byte.is_ascii_whitespace());
         let decoded = if is_text {
@@ -48,7 +48,8 @@ impl RootKey {
         } else {
             bytes.to_vec()
         };
-        Some(Self(Zeroizing::new(decoded))).filter(|key| key.0.len() == KEY_BYTES)
+        Some(Self(Zeroizing::new(decoded)))
+            .filter(|key| key.0.len() == KEY_BYTES && key.0.iter().any(|byte| *byte != 0))
     }
 
     /// The contents of a key file.
@@ -185,7 +186,9 @@ mod tests {
         for form in [key.0.as_slice(), hex.as_bytes(), upper.as_bytes(), base64.as_bytes()] {
             assert_eq!(RootKey::parse(form).unwrap().fingerprint(), key.fingerprint());
         }
-        for bad in ["", "\n", "correct horse battery staple 32b", &hex[..62], &hex[..32]] {
+        for bad in
+            ["", "\n", "correct horse battery staple 32b", &hex[..62], &hex[..32], &"0".repeat(64), &"\0".repeat(32)]
+        {
             assert!(RootKey::parse(bad.as_bytes()).is_none(), "{bad:?}");
         }
         assert!(!format!("{key:?}").contains(hex.trim()));
