@@ -12,10 +12,9 @@ use tokio::sync::oneshot;
 
 use crate::common::{DEADLINE, PASSWORD, Scene};
 
-/// 20 kB/s, for about five seconds. The bytes are encrypted, and so sent on, in batches of at least 64 KiB.
-const PIECE: usize = 2_000;
+/// An upload takes about five seconds.
 const PAUSE: Duration = Duration::from_millis(100);
-const TOTAL: usize = 48 * PIECE;
+const PIECES: usize = 48;
 
 /// Bytes of file contents that a node has sent to other nodes.
 async fn sent(scene: &Scene, index: usize) -> Result<usize> {
@@ -27,12 +26,22 @@ async fn sent(scene: &Scene, index: usize) -> Result<usize> {
 /// The other node receives the bytes as they arrive, so it does not mistake a slow client for a dead connection.
 #[tokio::test]
 async fn a_slow_upload_is_replicated_while_it_is_in_progress() -> Result<()> {
-    let scene = Scene::start(3).await?;
+    upload_slowly(Scene::start_unencrypted(3).await?, 300).await
+}
+
+/// Encrypted bytes are sent on in batches of at least 64 KiB, so the file must be larger.
+#[tokio::test]
+async fn a_slow_encrypted_upload_is_replicated_while_it_is_in_progress() -> Result<()> {
+    upload_slowly(Scene::start(3).await?, 2_000).await
+}
+
+async fn upload_slowly(scene: Scene, piece_bytes: usize) -> Result<()> {
+    let total_bytes = PIECES * piece_bytes;
     scene.partner("alice", &["checksum"]).await?;
     scene.converged().await?;
     let secondary = (scene.primary_as_seen_by(0).await? + 1) % 3;
-    let contents: Vec<u8> = (0..TOTAL).map(|at| (at / 7 + at % 251) as u8).collect();
-    let mut pieces: Vec<Vec<u8>> = contents.chunks(PIECE).map(<[u8]>::to_vec).collect();
+    let contents: Vec<u8> = (0..total_bytes).map(|at| (at / 7 + at % 251) as u8).collect();
+    let mut pieces: Vec<Vec<u8>> = contents.chunks(piece_bytes).map(<[u8]>::to_vec).collect();
     let last = pieces.pop().context("there is a last piece")?;
     let paced = stream::iter(pieces).then(|piece| async move {
         // This sleep simulates the slow client. It does not wait for a condition.
@@ -46,7 +55,7 @@ async fn a_slow_upload_is_replicated_while_it_is_in_progress() -> Result<()> {
     let request = scene.cluster.client().put(scene.file_url(secondary, "slow.bin")).basic_auth("alice", Some(PASSWORD));
     let sending = tokio::spawn(request.body(Body::wrap_stream(paced.chain(Box::pin(last)))).send());
     wait_until("half of the file is sent to the other node", DEADLINE, async || {
-        Ok((sent(&scene, secondary).await? > before + TOTAL / 2).then_some(()))
+        Ok((sent(&scene, secondary).await? > before + total_bytes / 2).then_some(()))
     })
     .await?;
     ensure!(go_on.send(()).is_ok(), "the upload has ended before its last piece");
