@@ -13,7 +13,7 @@ use serde::de::IgnoredAny;
 
 use super::audit_check::{AuditCheck, AuditExpectations, Verified};
 use super::call;
-use crate::output::bytes;
+use crate::output::{bytes, remark};
 use crate::progress::Progress;
 use crate::signals::Signals;
 use crate::whole_file::WholeFile;
@@ -77,12 +77,9 @@ async fn rows_of(
     }
 }
 
-#[expect(clippy::print_stderr, reason = "standard output may be the export")]
 pub(super) async fn export(client: &Client, after: Option<u64>, out: Option<&Path>) -> Result<()> {
     if settled_status(client).await?.is_some_and(|status| status.is_signature_outdated) {
-        eprintln!(
-            "warning: the audit log has no current signature, so the export may not verify: run 'flotilla doctor'"
-        );
+        remark("warning: the audit log has no current signature, so the export may not verify: run 'flotilla doctor'");
     }
     let Some(name) = out else {
         // Rows that scroll past on a terminal already show the progress.

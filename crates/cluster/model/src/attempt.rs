@@ -9,7 +9,8 @@ use crate::folder::Entry;
 use crate::formats::Feature;
 use crate::ids::BlobId;
 use crate::names::{AccountName, FilePath};
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 use crate::upload::{LENGTH_UNKNOWN, PartialUpload, UploadId};
 
 impl PartialUpload {

@@ -8,8 +8,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::audit::{AuditId, Origin};
 use crate::ids::Sha256;
+use crate::parameter_names;
 use crate::sealed::Sealed;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 
 pub(crate) const DAY_MS: u64 = 86_400_000;
 /// The defaults of the parameters, as in the catalogue. The retention leaves a month between two yearly audits.

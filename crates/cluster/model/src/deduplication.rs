@@ -9,7 +9,8 @@ use serde::{Deserialize, Serialize};
 use crate::apply::{CLOCK_TOLERANCE_MS, Job};
 use crate::ids::EventId;
 use crate::names::{AccountName, EventKey};
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 
 /// The maximum number of keys that one command removes. If the limit is lowered, the table shrinks over several commands.
 const FORGOTTEN_MAX: usize = 4096;

@@ -19,9 +19,10 @@ use crate::legacy::CommandForm;
 use crate::login_policy::is_of_login_policy;
 use crate::member::Member;
 use crate::outcome::Rejection;
+use crate::parameter_names;
 use crate::route::Step;
 use crate::route_run::RunChange;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 use crate::upload::LENGTH_UNKNOWN;
 use crate::work::WorkEnd;
 

@@ -10,8 +10,9 @@ use crate::action::ActionKind;
 use crate::event::EventRecord;
 use crate::ids::EventId;
 use crate::parameter::Parameter;
+use crate::parameter_names;
 use crate::route::Step;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 use crate::work::StepReport;
 
 /// A cluster that was the source of a backup.

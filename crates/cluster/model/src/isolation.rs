@@ -4,7 +4,8 @@
 //! so it survives restarts and reaches nodes that join. Code that creates a client for another system calls [`State::check_contact`] first.
 
 use crate::command::Command;
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 
 /// The error returned instead of contacting another system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

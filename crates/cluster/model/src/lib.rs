@@ -9,7 +9,7 @@
 //! | `state`, `table`, `ordered_map`, `interned`, `added`, `named`, `legacy`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
 //! | `member`, `trust`, `acme` | members and their certificates |
 //! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |
-//! | `account`, `account_settings`, `folder_rights`, `partner_group`, `administrator`, `password`, `route`, `parameter`, `sealed`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
+//! | `account`, `account_settings`, `folder_rights`, `partner_group`, `administrator`, `password`, `route`, `parameter`, `parameter_names`, `sealed`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `login`, `access`, `request` | administrators' logins and requests |
 //! | `login_policy` | expiry and history of passwords; the mandatory second factor |
@@ -72,6 +72,7 @@ mod new_event;
 mod ordered_map;
 mod outcome;
 mod parameter;
+pub mod parameter_names;
 mod partner_group;
 mod partner_session;
 mod password;
@@ -195,7 +196,7 @@ pub use shared_route::{SHARED_ROUTE_NAMES_MAX, SHARED_ROUTES_MAX, SharedRoute, S
 pub use site_state::{SiteFailure, SiteNews, SiteState};
 pub use snapshot::{PlacePayload, SnapshotError};
 pub use ssh::{PartnerFactor, SshAccessChange, SshHostKey, SshHostKeyChange, SshKey};
-pub use state::{State, parameter_names};
+pub use state::State;
 pub use table::Table;
 pub use temporary_names::TemporaryNames;
 pub use transfer::{Protocol, Transfer, TransferState};

@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 use crate::account::Account;
 use crate::administrator::Administrator;
 use crate::formats::Feature;
-use crate::password::Password;
-use crate::state::State;
-use crate::state::parameter_names::{
+use crate::parameter_names::{
     ADMINISTRATOR_PASSWORD_AGE, ADMINISTRATOR_PASSWORDS_EXPIRE_SINCE, PARTNER_PASSWORD_AGE,
     PARTNER_PASSWORDS_EXPIRE_SINCE, PASSWORD_HISTORY, REQUIRE_SECOND_FACTOR,
 };
+use crate::password::Password;
+use crate::state::State;
 
 /// Bounds the size of a row, and the number of hashes that are computed for one new password.
 const HISTORY_MAX: u64 = 24;

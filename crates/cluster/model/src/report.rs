@@ -15,7 +15,8 @@ use crate::former_cluster::FormerCluster;
 use crate::ids::TransferId;
 use crate::invariants::Violation;
 use crate::names::AccountName;
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 
 /// A calendar month in UTC, stored as the number of months since January 1970.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]

@@ -7,7 +7,8 @@ use std::fmt;
 
 use crate::audit::AuditId;
 use crate::ids::TransferId;
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 
 /// The positions of a cluster's newest records in the backup that was restored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

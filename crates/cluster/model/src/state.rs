@@ -25,6 +25,7 @@ use crate::member::{Authority, Cluster, JoinToken, Leaving, Member};
 use crate::names::{AccountName, EventKey, GroupName, IntegrationName, KindPattern, LaneName};
 use crate::ordered_map::{OrderedMap, OrderedSet};
 use crate::parameter::{Parameter, ParameterVersion};
+use crate::parameter_names;
 use crate::partner_group::PartnerGroup;
 use crate::partner_session::PartnerSessions;
 use crate::queue::Queue;
@@ -37,82 +38,6 @@ use crate::table::{Table, row_digest};
 use crate::transfer::Transfer;
 use crate::trust::{CertificateRecord, Revocation, SecretRotation, StoppedTm};
 use crate::upload::{PartialUpload, UploadId};
-
-/// The names of the parameters that `apply` itself reads. The catalogue with types and ranges is in `flotilla-config`; `CreateCluster`
-/// copies its defaults into the state.
-pub mod parameter_names {
-    pub const MAX_RETRY_COUNT: &str = "EventQueue.maxRetryCount";
-    /// In seconds.
-    pub const RETRY_DELAY: &str = "EventQueue.retryDelayInterval";
-    /// In seconds.
-    pub const INTERNAL_RETRY_DELAY: &str = "EventQueue.internalRetryDelayInterval";
-    pub const RETRY_BACKOFF: &str = "EventQueue.retryBackoffFactor";
-    /// In seconds.
-    pub const MAX_RETRY_DELAY: &str = "EventQueue.maxRetryDelayInterval";
-    pub const POISON_LIMIT: &str = "EventQueue.poisonLimit";
-    pub const MAX_EVENTS: &str = "EventQueue.maxEvents";
-    /// Bytes of application event data.
-    pub const MAX_BYTES: &str = "EventQueue.maxBytes";
-    /// Bytes of application event data that each node keeps in memory.
-    pub const MEMORY_BYTES: &str = "EventQueue.memoryBytes";
-    /// The number of events kept in the journal.
-    pub const MAX_HISTORY: &str = "EventQueue.maxHistory";
-    /// In seconds.
-    pub const DEDUPLICATION_WINDOW: &str = "EventQueue.deduplicationWindow";
-    pub const MAX_DEDUPLICATION_KEYS: &str = "EventQueue.maxDeduplicationKeys";
-    /// In seconds.
-    pub const LEASE_TIMEOUT: &str = "EventQueue.leaseTimeout";
-    pub const MAX_OPEN_UPLOADS: &str = "Files.maxOpenUploads";
-    /// The file limit for an account without a file quota.
-    pub const MAX_FILES: &str = "Files.maxPerAccount";
-    pub const REPLICAS: &str = "Files.replicas";
-    /// The names under which clients upload files before renaming them.
-    pub const TEMPORARY_NAMES: &str = "Files.temporaryNames";
-    pub const MAX_TRANSFERS: &str = "TransferLog.maxRecords";
-    /// The id of the first event whose webhooks send their idempotency key in quotes. Earlier versions sent the bare key, and all attempts
-    /// for one event must send the same form. Set by the cluster itself; not in the catalogue.
-    pub const QUOTED_KEYS_FROM: &str = "Webhooks.quotedKeysFrom";
-    /// The clusters that this one was restored from. Not in the catalogue.
-    pub const FORMER_CLUSTERS: &str = "Cluster.formerClusters";
-    /// See [`crate::RestorePoint`]. Not in the catalogue.
-    pub const RESTORE_POINTS: &str = "Cluster.restorePoints";
-    /// Exists while the cluster is [isolated](crate::Isolated). Not in the catalogue.
-    pub const ISOLATED: &str = "Cluster.isolated";
-    /// The release whose formats the cluster uses, such as `0.2`; see [`crate::Release`]. Set when an upgrade is finished. Not in the
-    /// catalogue.
-    pub const FORMATS: &str = "Cluster.formats";
-    /// `disabled` limits the cluster to a single member.
-    pub const CLUSTER_MODE: &str = "Cluster.mode";
-    pub const MAX_ACTIVITY: &str = "Activity.maxRecords";
-    pub const MAX_REPORT_ROWS: &str = "Reports.maxRecords";
-    /// In seconds.
-    pub const ACTIVITY_RETENTION: &str = "Activity.retention";
-    pub const FEED_KEPT: &str = "Tracking.keptEntries";
-    pub const FEED_MAX: &str = "Tracking.maxEntries";
-    /// In seconds.
-    pub const QUARANTINE_RETENTION: &str = "Quarantine.retention";
-    pub const MAX_AUDIT_RECORDS: &str = "Audit.maxRecords";
-    /// In seconds.
-    pub const AUDIT_RETENTION: &str = "Audit.retention";
-    /// In seconds.
-    pub const AUDIT_SIGNING_INTERVAL: &str = "Audit.signingInterval";
-    /// 0 disables lockouts.
-    pub const MAX_LOGIN_FAILURES: &str = "Access.maxLoginFailures";
-    /// In seconds.
-    pub const LOCKOUT_WINDOW: &str = "Access.lockoutWindow";
-    /// In seconds.
-    pub const LOCKOUT_DURATION: &str = "Access.lockoutDuration";
-    pub const REQUIRE_SECOND_FACTOR: &str = "Access.requireSecondFactor";
-    /// In seconds; 0 if passwords do not expire.
-    pub const ADMINISTRATOR_PASSWORD_AGE: &str = "Passwords.administratorMaxAge";
-    /// In seconds; 0 if passwords do not expire.
-    pub const PARTNER_PASSWORD_AGE: &str = "Passwords.partnerMaxAge";
-    pub const PASSWORD_HISTORY: &str = "Passwords.history";
-    /// The time at which [`ADMINISTRATOR_PASSWORD_AGE`] was last changed from 0. Not in the catalogue.
-    pub const ADMINISTRATOR_PASSWORDS_EXPIRE_SINCE: &str = "Passwords.administratorExpirySince";
-    /// The time at which [`PARTNER_PASSWORD_AGE`] was last changed from 0. Not in the catalogue.
-    pub const PARTNER_PASSWORDS_EXPIRE_SINCE: &str = "Passwords.partnerExpirySince";
-}
 
 /// The state's scalar fields.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -1,6 +1,7 @@
 //! Names under which clients upload files before renaming them.
 
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 
 /// Space-separated, case-insensitive patterns, each with at most one `*`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -7,7 +7,8 @@ use crate::activity::{Activity, ActivityKind};
 use crate::folder::Entry;
 use crate::formats::Feature;
 use crate::outcome::{Outcome, Rejection};
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 
 impl State {
     pub(super) fn record_activity(&mut self, rows: &[Activity], now_ms: u64) -> Result<Outcome, Rejection> {

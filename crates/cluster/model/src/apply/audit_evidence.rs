@@ -10,8 +10,8 @@ use crate::command::Command;
 use crate::formats::Feature;
 use crate::ids::Sha256;
 use crate::outcome::{Outcome, Rejection};
+use crate::parameter_names::{AUDIT_RETENTION, MAX_AUDIT_RECORDS};
 use crate::state::State;
-use crate::state::parameter_names::{AUDIT_RETENTION, MAX_AUDIT_RECORDS};
 
 const SHORTEN_OPERATION: &str = "audit.shorten";
 /// The maximum number of rows that one command removes by age.

@@ -5,8 +5,9 @@ use crate::file::TIME_MAX_MS;
 use crate::folder::{Entry, Extent, Folder};
 use crate::names::{AccountName, FilePath};
 use crate::outcome::Rejection;
+use crate::parameter_names;
 use crate::shared_folder::OwnedPath;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 
 /// The default of [`parameter_names::MAX_FILES`].
 const FILES_MAX: u64 = 1_000_000;

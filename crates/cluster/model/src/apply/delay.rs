@@ -2,7 +2,8 @@
 
 use crate::ids::EventId;
 use crate::mix::mixed;
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 
 /// Retry delays vary by up to this much in either direction, so that events that failed together are not retried together.
 const JITTER_PER_MILLE: u64 = 100;

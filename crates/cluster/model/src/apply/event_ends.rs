@@ -4,7 +4,8 @@ use crate::event::{EventKind, EventRecord, EventState, Run, Subject};
 use crate::feed::TransferChange;
 use crate::ids::{EventId, LaneId, NodeId};
 use crate::journal::EventEnd;
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 use crate::transfer::TransferState;
 
 use super::delay::Cause;

@@ -13,9 +13,10 @@ use crate::interned::Shared;
 use crate::journal::EventEnd;
 use crate::names::{AccountName, FilePath, IntegrationName, LaneName};
 use crate::outcome::{Outcome, Rejection};
+use crate::parameter_names;
 use crate::selector::Arrival;
 use crate::shared_folder::OwnedPath;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 use crate::transfer::{Transfer, TransferState};
 
 use super::budget::Footprint;

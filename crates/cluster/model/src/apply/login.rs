@@ -11,8 +11,9 @@ use crate::login::{
 };
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
+use crate::parameter_names;
 use crate::sealed::Sealed;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 
 /// The actor recorded in the audit log for changes that no user requested.
 const SYSTEM: &str = "system";

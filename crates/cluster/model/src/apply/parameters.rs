@@ -5,7 +5,8 @@ use crate::ids::NodeId;
 use crate::login_policy::start_parameter_of;
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter::{Parameter, ParameterVersion};
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 
 use super::accounts::check_version;
 

@@ -5,7 +5,8 @@ use crate::command::{AppendToUpload, Command, FileStored, JoinUploads, OpenUploa
 use crate::file::BlobRecord;
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 use crate::upload::{FINISHED_UPLOADS_MAX, LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart};
 
 /// The maximum number of uploads that one command expires. Any others are expired by later ticks.

@@ -9,9 +9,10 @@ use crate::journal::{EventEnd, JournalEntry, JournalHeader};
 use crate::names::{AccountName, KindName, KindPattern, LaneName};
 use crate::new_event::NewEvent;
 use crate::outcome::{Outcome, Publication, Rejection};
+use crate::parameter_names;
 use crate::queue::{Arrivals, QueueBounds};
 use crate::route::Route;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 
 /// The journal's size limit, regardless of the number of events.
 const JOURNAL_BYTES_MAX: u64 = 64 << 20;

@@ -14,9 +14,10 @@ use crate::file_names::NameBound;
 use crate::ids::{BlobId, EventId};
 use crate::journal::EventEnd;
 use crate::outcome::{Outcome, Rejection};
+use crate::parameter_names;
 use crate::route::Step;
 use crate::route_run::WorkFile;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 use crate::transfer::TransferState;
 
 use super::route_runs::Naming;

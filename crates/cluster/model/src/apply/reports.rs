@@ -7,9 +7,10 @@ use crate::event::EventRecord;
 use crate::file::FileRecord;
 use crate::ids::TransferId;
 use crate::names::AccountName;
+use crate::parameter_names;
 use crate::report::{Month, MonthlyFigures, ReportRow, Volume};
 use crate::route::Step;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 use crate::transfer::{Protocol, Transfer};
 
 use super::files::EMPTY_FILE_DELAY_MS;

@@ -7,7 +7,8 @@ use crate::feed::{FeedEntry, FeedFact, TransferChange};
 use crate::formats::Feature;
 use crate::ids::TransferId;
 use crate::outcome::{Outcome, Rejection};
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 
 /// The feed is only trimmed after this many new entries, so that most uploads avoid the cost of looking up parameters and readers.
 const TRIM_EVERY: u64 = 64;

@@ -10,8 +10,9 @@ use crate::ids::{EventId, NodeId, SessionId, TransferId, WorkerId};
 use crate::journal::EventEnd;
 use crate::names::{AccountName, FilePath};
 use crate::outcome::{Outcome, Rejection};
+use crate::parameter_names;
 use crate::route::Step;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 use crate::transfer::TransferState;
 use crate::work::{StepReport, StepResult, WorkEnd, WorkResult};
 

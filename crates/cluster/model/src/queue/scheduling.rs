@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use crate::event::{EventRecord, EventState, Run};
 use crate::ids::{EventId, LaneId, NodeId};
 use crate::mix::mixed;
+use crate::parameter_names;
 use crate::queue::ReadyKey;
-use crate::state::{State, parameter_names};
+use crate::state::State;
 
 /// The events chosen for a claim, and the resulting changes to the lanes' turns.
 #[derive(Debug, Default)]

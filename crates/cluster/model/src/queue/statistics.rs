@@ -7,7 +7,8 @@ use crate::ids::{EventId, LaneId, NodeId};
 use crate::lane::{Lane, LaneCounts};
 use crate::names::{AccountName, LaneName};
 use crate::outcome::Rejection;
-use crate::state::{State, parameter_names};
+use crate::parameter_names;
+use crate::state::State;
 
 /// The maximum number of (lane, node) pairs that are examined to find the oldest event overall.
 const LOOKED_AT_MAX: usize = 1024;
