@@ -45,7 +45,7 @@ async fn a_backup_folder_spans_conversions_and_converted_contents_are_recovered(
     scene.encryption("retire 1 --wait --timeout 60").await?;
     archives.push(scene.run(&backup).await?);
 
-    // A missing blob is reported under the id that it has on disk.
+    // A missing blob is reported by its id on disk.
     scene.cluster.nodes[0].kill()?;
     let (large, attempt) = (scene.cluster.nodes[0].dir.join("blobs/large"), Attempt::prepare(&mut scene)?);
     let blob = std::fs::read_dir(large)?.next().context("no large blob")??.path();
