@@ -162,6 +162,24 @@ async fn dropping_the_reader_stops_the_sender() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_receiver_waits_for_a_sender_that_only_keeps_the_stream_alive() {
+    let cluster = Cluster::in_memory();
+    let (first, _second) = cluster.pair().await;
+    for keeps_alive in [true, false] {
+        let mut stream = first.mesh.upload(PEER, "trailer").await.unwrap();
+        stream.flush().await.unwrap();
+        for _ in 0..4 {
+            // The clock is paused, so this passes simulated time.
+            tokio::time::sleep(cluster.limits.bulk_stall_timeout / 2).await;
+            if keeps_alive {
+                stream.keep_alive().await.unwrap();
+            }
+        }
+        assert_eq!(stream.finish("end".into()).await.is_ok(), keeps_alive);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_stalled_receiver_blocks_the_sender_until_the_timeout() {
     let cluster = Cluster::in_memory();
     let (first, _second) = cluster.pair().await;
