@@ -164,6 +164,10 @@ impl Values {
                     lifetime_s.map_or_else(|| "unlimited".to_owned(), |seconds| format!("{seconds} s")),
                 );
             }
+            // In minutes, because the expiry also contains the difference between the log's time and the node's.
+            Command::CreateJoinToken { expires_ms, now_ms, .. } => {
+                self.add("lifetime", format!("{} min", expires_ms.saturating_sub(*now_ms) / 60_000));
+            }
             Command::TrustAuthority { authority } | Command::ReplaceAuthority { authority, .. } => {
                 self.add("certificate", &authority.certificate_pem);
             }

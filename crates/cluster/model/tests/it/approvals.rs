@@ -316,3 +316,20 @@ fn a_request_without_a_name_needs_two_approvers_and_an_emergency_is_recorded() {
     assert_eq!(operations(&state, 1), ["local four-eyes.emergency"]);
     assert_eq!(state.approvals.last_emergency().unwrap().credential, credential);
 }
+
+#[test]
+fn the_grant_of_a_join_token_is_bound_to_its_lifetime() {
+    let mut state = guarded(&[]);
+    let token = |secret, lifetime_ms| Command::CreateJoinToken {
+        secret_hash: Sha256([secret; 32]),
+        expires_ms: CREATED_MS + lifetime_ms,
+        created_by: "ada".to_owned(),
+        now_ms: CREATED_MS,
+    };
+    let request = held(&mut state, "ada", &token(71, 600_000));
+    let values = state.difference_of(request).unwrap().remove(0).values;
+    assert!(values.iter().any(|value| value.name == "lifetime" && value.after.as_deref() == Some("10 min")));
+    approve(&mut state, "bob", request).unwrap();
+    assert_ne!(held(&mut state, "ada", &token(72, 604_800_000)), request);
+    made(&mut state, "ada", &token(73, 601_500));
+}
