@@ -107,6 +107,10 @@ pub enum Feature {
     FourEyes,
     /// [`Command::ChangeAuditLog`], the record of removed audit rows, and their tables.
     AuditEvidence,
+    /// [`Command::SetMemberZone`], [`Command::AdmitMemberInZone`], and their table.
+    Zones,
+    /// Members of a reserve site, and the switch to it.
+    Reserve,
 }
 
 /// Each feature, the release that introduced it, and its user-facing name.
@@ -154,6 +158,8 @@ const FEATURES: &[(Feature, Release, &str)] = &[
     (Feature::Encryption, Release::new(0, 9), "encryption of stored contents"),
     (Feature::FourEyes, Release::new(0, 9), "approvals by a second administrator"),
     (Feature::AuditEvidence, Release::new(0, 9), "signatures and retention of the audit log"),
+    (Feature::Zones, Release::new(0, 9), "zones"),
+    (Feature::Reserve, Release::new(0, 9), "reserve sites"),
 ];
 
 /// The snapshot version used from each release onwards.
@@ -166,7 +172,7 @@ const SNAPSHOTS: &[(Release, u32)] = &[
     (Release::new(0, 6), 14),
     (Release::new(0, 7), 15),
     (Release::new(0, 8), 16),
-    (Release::new(0, 9), 21),
+    (Release::new(0, 9), 22),
 ];
 
 impl Release {
@@ -319,6 +325,7 @@ impl Command {
             Self::NoteSite { .. } | Self::ChangeRun(ChangeRun { change: RunChange::Downloading { .. }, .. }) => {
                 Some(Feature::SiteStates)
             }
+            Self::SetMemberZone { .. } | Self::AdmitMemberInZone { .. } => Some(Feature::Zones),
             Self::ChangeErasure { .. } => Some(Feature::Erasure),
             Self::RotateSecret { sealed, .. } if sealed.0.is_empty() => Some(Feature::SecretOverMesh),
             Self::ChangeEncryption { .. } | Self::WithEncryptedContents { .. } => Some(Feature::Encryption),

@@ -116,6 +116,7 @@ impl State {
         table!(objects, erasure, jobs, site_states, downloads);
         table!(run_placements, file_expiries, expiry_sweep);
         table!(audit_keys, audit_signatures, audit_shortenings);
+        table!(member_zones);
         self.check_derived_digests()
     }
 
@@ -146,6 +147,7 @@ impl State {
         ensure(self.stopped_tms.iter().all(|(node, _)| of_members(node)), || {
             "the TM is marked as stopped on a non-member".to_owned()
         })?;
+        ensure(self.member_zones.iter().all(|(node, _)| of_members(node)), || "a non-member has a zone".to_owned())?;
         ensure(self.leaving.iter().all(|(node, _)| of_members(node)), || {
             "a non-member is marked as leaving".to_owned()
         })?;

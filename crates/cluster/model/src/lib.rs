@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `command`, `outcome`, `apply` | commands, their results, and their effects |
 //! | `state`, `table`, `ordered_map`, `interned`, `added`, `named`, `legacy`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
-//! | `member`, `trust`, `acme` | members and their certificates |
+//! | `member`, `zone`, `trust`, `acme` | members, their zones and their certificates |
 //! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |
 //! | `account`, `account_settings`, `folder_rights`, `partner_group`, `administrator`, `password`, `route`, `parameter`, `parameter_names`, `sealed`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
@@ -103,6 +103,7 @@ mod trust;
 mod upload;
 mod work;
 mod work_area;
+mod zone;
 
 pub use access::AdministratorCertificate;
 pub use access::ApiToken;
@@ -205,3 +206,4 @@ pub use trust::{CertificateRecord, Revocation, SecretRotation, StoppedTm};
 pub use upload::{LENGTH_UNKNOWN, PartialUpload, UPLOAD_PARTS_MAX, UploadId, UploadPart};
 pub use work::{StepReport, StepResult, WorkEnd, WorkItem, WorkResult};
 pub use work_area::{Conclusion, Original, OriginalFate};
+pub use zone::{ZoneName, ZoneNameError};

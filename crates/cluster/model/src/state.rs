@@ -134,6 +134,8 @@ pub struct State {
     pub secret_rotations: Table<String, SecretRotation>,
     /// Members that are about to be removed.
     pub leaving: Table<NodeId, Leaving>,
+    /// The zone of each member that has one.
+    pub member_zones: Table<NodeId, crate::ZoneName>,
     /// Keyed by the hash of the token's secret.
     pub api_tokens: Table<Sha256, ApiToken>,
     pub login_sessions: Table<LoginSessionId, LoginSession>,
@@ -364,6 +366,7 @@ impl State {
             self.audit_keys.digest(),
             self.audit_signatures.digest(),
             self.audit_shortenings.digest(),
+            self.member_zones.digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);
@@ -387,8 +390,8 @@ impl State {
             self.kind_routes.digest(),
             self.integrations.digest(),
         ];
-        // Without shared routes, the digest is that of the previous release.
-        row_digest(&(), &digests).wrapping_add(self.shared_routes.digest())
+        // Without shared routes and zones, the digest is that of the previous release.
+        row_digest(&(), &digests).wrapping_add(self.shared_routes.digest()).wrapping_add(self.member_zones.digest())
     }
 
     fn table_digests(&self) -> [u64; 32] {

@@ -356,6 +356,10 @@ impl State {
                 let key = self.ssh_keys.get(&(account.clone(), fingerprint.clone()));
                 values.add_fields(key, &["public", "added_by", "added_ms", "used_ms"]);
             }
+            C::SetMemberZone { node, .. } => {
+                values.add("zone", self.zone_of(*node));
+                values.add("zone rules", if self.spans_zones() { "on" } else { "off" });
+            }
             C::ChangeAuditLog { .. } => values.add("key", self.audit_key().map(|key| key.fingerprint().to_string())),
             C::ChangeSshHostKeys { change: SshHostKeyChange::Put(_) | SshHostKeyChange::Remove { .. }, .. } => {
                 self.ssh_host_keys.values().for_each(|key| values.add(&key.algorithm, &key.fingerprint));

@@ -189,6 +189,8 @@ impl State {
                     format!("stopped: {}", stopped.join(", "))
                 })
             }
+            C::AdmitMemberInZone { .. } => Some(self.servers_in_words()),
+            C::SetMemberZone { node, .. } => self.zone_of(*node).map(ToString::to_string),
             C::SetMemberLeaving { node, .. } => {
                 let is_leaving = self.leaving.contains(node);
                 self.members.contains(node).then(|| if is_leaving { "leaves" } else { "stays" }.to_owned())
@@ -344,6 +346,10 @@ pub(super) fn described(command: &Command) -> Option<AuditAction> {
         }
         C::CreateJoinToken { .. } => audit_action("join-token.create", ""),
         C::AdmitMember(AdmitMember { name, .. }) => audit_action("member.admit", name),
+        C::AdmitMemberInZone { member, zone } => {
+            audit_action("member.admit", format!("{} in zone {zone}", member.name))
+        }
+        C::SetMemberZone { node, .. } => audit_action("member.set-zone", format!("node {node}")),
         C::RemoveMember { node, .. } => audit_action("member.remove", format!("node {node}")),
         C::MoveMember { node, .. } => audit_action("member.move", format!("node {node}")),
         C::SetParameter { name, node, .. } => audit_action("parameter.set", of_node(name, *node)),

@@ -9,6 +9,7 @@ use crate::member::{Authority, Cluster, JoinToken, Leaving, Member};
 use crate::outcome::{Outcome, Rejection};
 use crate::parameter::Parameter;
 use crate::state::State;
+use crate::zone::ZoneName;
 
 use super::backlog::Job;
 
@@ -108,6 +109,32 @@ impl State {
         Ok(Outcome::MemberAdmitted { node, again: false })
     }
 
+    /// A repeated join keeps the member's zone, because a used token gives no right to change it.
+    pub(super) fn admit_member_in_zone(&mut self, member: &AdmitMember, zone: &ZoneName) -> Result<Outcome, Rejection> {
+        let outcome = self.admit_member(member)?;
+        if let Outcome::MemberAdmitted { node, again: false } = outcome {
+            self.set_member_zone(node, Some(zone), member.now_ms)?;
+        }
+        Ok(outcome)
+    }
+
+    pub(super) fn set_member_zone(
+        &mut self,
+        node: NodeId,
+        zone: Option<&ZoneName>,
+        now_ms: u64,
+    ) -> Result<Outcome, Rejection> {
+        if !self.is_member(node) {
+            return Err(Rejection::NoSuchMember { node });
+        }
+        self.advance_clock(now_ms);
+        match zone {
+            Some(zone) => self.member_zones.insert(node, zone.clone()),
+            None => drop(self.member_zones.remove(&node)),
+        }
+        Ok(Outcome::Done)
+    }
+
     pub(super) fn remove_member(&mut self, node: NodeId, now_ms: u64) -> Result<Outcome, Rejection> {
         let member = self.members.get(&node).cloned().ok_or(Rejection::NoSuchMember { node })?;
         self.check_others_serve(node)?;
@@ -123,6 +150,7 @@ impl State {
         self.forget_trust_of(&member);
         self.stopped_tms.remove(&node);
         self.leaving.remove(&node);
+        self.member_zones.remove(&node);
         self.forget_parameters_of(node);
         if self.has_limits() {
             self.queue_job(Job::DropHolders { after: None });

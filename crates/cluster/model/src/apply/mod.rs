@@ -136,6 +136,8 @@ impl State {
                 | C::ChangeErasure { .. }
                 | C::DirectoryAnswered { .. }
                 | C::NoteSite { .. }
+                | C::SetMemberZone { .. }
+                | C::AdmitMemberInZone { .. }
         ) || matches!(command, C::PutAccount(put) if !put.settings.is_empty())
             || command.needs_transfer_notes();
         if command.needs_folders() || command.needs_automation() || command.needs_attempts() || makes_new_rows {
@@ -148,6 +150,8 @@ impl State {
                 self.create_join_token(*secret_hash, *expires_ms, created_by, *now_ms)
             }
             C::AdmitMember(command) => self.admit_member(command),
+            C::AdmitMemberInZone { member, zone } => self.admit_member_in_zone(member, zone),
+            C::SetMemberZone { node, zone, now_ms } => self.set_member_zone(*node, zone.as_ref(), *now_ms),
             C::RemoveMember { node, now_ms } => self.remove_member(*node, *now_ms),
             C::MoveMember { node, position } => self.move_member(*node, *position),
             C::NodeStarted(command) => self.node_started(command),

@@ -71,7 +71,7 @@ impl ChangeKind {
             Self::Accounts => ("accounts", "partners' accounts, groups, SSH keys and second factors"),
             Self::Tokens => ("tokens", "an administrator's own API tokens and client certificates"),
             Self::Parameters => ("parameters", "all other parameters"),
-            Self::Cluster => ("cluster", "removing and reordering members; certificates and CAs"),
+            Self::Cluster => ("cluster", "removing and reordering members, and their zones; certificates and CAs"),
             Self::Backups => ("backups", "backups, and exports of certificates with their keys"),
             Self::Files => ("files", "deleting partners' files or the history of events, and ending a quarantine"),
         }
@@ -173,6 +173,7 @@ impl State {
             | C::RemoveSecondFactor { .. }
             | C::CreateJoinToken { .. }
             | C::AdmitMember(_)
+            | C::AdmitMemberInZone { .. }
             | C::RotateSecret { .. } => Some(K::Access),
 
             C::ChangeSshAccess { change: SshAccessChange::SpendCode { .. }, .. } => None,
@@ -193,6 +194,7 @@ impl State {
             C::ChangeAcmeCertificate { change: AcmeChange::Renew, .. } => None,
             C::RemoveMember { .. }
             | C::MoveMember { .. }
+            | C::SetMemberZone { .. }
             | C::TrustAuthority { .. }
             | C::ReplaceAuthority { .. }
             | C::DistrustAuthority { .. }

@@ -648,6 +648,17 @@ pub enum Command {
         change: crate::AuditChange,
         now_ms: u64,
     },
+    /// Sets or removes a member's zone.
+    SetMemberZone {
+        node: NodeId,
+        zone: Option<crate::ZoneName>,
+        now_ms: u64,
+    },
+    /// Like `AdmitMember`, but the member is never without its zone.
+    AdmitMemberInZone {
+        member: AdmitMember,
+        zone: crate::ZoneName,
+    },
 }
 
 /// The kinds of existing entry that a file or folder may replace.

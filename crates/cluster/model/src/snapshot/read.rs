@@ -127,7 +127,8 @@ impl Reader<'_, '_> {
             state.deadline_results.counts = self.table()?;
             state.deadline_results.known_since = self.table()?;
         }
-        self.tables_of_version_21(state)
+        self.tables_of_version_21(state)?;
+        self.tables_of_version_22(state)
     }
 
     fn tables_of_version_21(&mut self, state: &mut State) -> Result<(), SnapshotError> {
@@ -141,6 +142,14 @@ impl Reader<'_, '_> {
             state.audit_keys = self.table()?;
             state.audit_signatures = self.table()?;
             state.audit_shortenings = self.table()?;
+        }
+        Ok(())
+    }
+
+    fn tables_of_version_22(&mut self, state: &mut State) -> Result<(), SnapshotError> {
+        if self.version >= 22 {
+            // In the order of `write`.
+            state.member_zones = self.whole_table()?;
         }
         Ok(())
     }

@@ -117,7 +117,8 @@ impl Writer<'_, '_> {
             self.table(&state.deadline_results.counts)?;
             self.table(&state.deadline_results.known_since)?;
         }
-        self.tables_of_version_21(state)
+        self.tables_of_version_21(state)?;
+        self.tables_of_version_22(state)
     }
 
     fn tables_of_version_21(&mut self, state: &State) -> Result<(), SnapshotError> {
@@ -131,6 +132,14 @@ impl Writer<'_, '_> {
             self.table(&state.audit_keys)?;
             self.table(&state.audit_signatures)?;
             self.table(&state.audit_shortenings)?;
+        }
+        Ok(())
+    }
+
+    fn tables_of_version_22(&mut self, state: &State) -> Result<(), SnapshotError> {
+        if self.version >= 22 {
+            // In the order of `read`.
+            self.table(&state.member_zones)?;
         }
         Ok(())
     }

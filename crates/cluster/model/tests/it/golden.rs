@@ -127,6 +127,7 @@ fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::audit_evidence::samples());
     samples.extend(crate::approvals::samples());
     samples.extend(crate::sites::samples());
+    samples.extend(crate::zones::samples());
     samples.extend(crate::expectations::samples());
     samples.extend(crate::shared_routes::samples());
     let mut runner = TestRunner::deterministic();

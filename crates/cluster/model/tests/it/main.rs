@@ -79,3 +79,4 @@ mod times;
 mod transfer_status;
 mod uploads;
 mod work_areas;
+mod zones;

@@ -1,0 +1,103 @@
+//! Zones: the places, usually data centres, whose members can all be lost at the same time.
+//!
+//! The zone rules for votes and copies apply only while the cluster [spans zones](State::spans_zones). A witness needs no zone; without
+//! one it counts as a place of its own.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::str::FromStr;
+use std::sync::Arc;
+
+use serde::{Deserialize, Deserializer, Serialize, de};
+
+use crate::ids::NodeId;
+use crate::member::Member;
+use crate::state::State;
+
+/// The name of a zone: 1 to 32 lower-case ASCII letters, digits or `-`, with no `-` at either end.
+///
+/// Upper case is rejected, because `DC1` and `dc1` would be two zones, and both copies of a file could end up in one building.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[serde(transparent)]
+pub struct ZoneName(Arc<str>);
+
+/// The text is not a [`ZoneName`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error(
+    "the name of a zone has 1 to {} lower-case letters, digits or '-', and no '-' at either end; for example 'frankfurt-1'",
+    ZoneName::MAX_LENGTH
+)]
+pub struct ZoneNameError;
+
+impl ZoneName {
+    /// The maximum length in bytes.
+    pub const MAX_LENGTH: usize = 32;
+
+    /// Validates `text` as the name of a zone.
+    pub fn parse(text: &str) -> Result<Self, ZoneNameError> {
+        let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';
+        let is_valid = (1..=Self::MAX_LENGTH).contains(&text.len())
+            && text.bytes().all(is_allowed)
+            && !text.starts_with('-')
+            && !text.ends_with('-');
+        if is_valid { Ok(Self(text.into())) } else { Err(ZoneNameError) }
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+}
+
+impl FromStr for ZoneName {
+    type Err = ZoneNameError;
+
+    fn from_str(text: &str) -> Result<Self, ZoneNameError> {
+        Self::parse(text)
+    }
+}
+
+impl fmt::Display for ZoneName {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Display::fmt(&self.0, formatter)
+    }
+}
+
+impl fmt::Debug for ZoneName {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        fmt::Debug::fmt(&self.0, formatter)
+    }
+}
+
+impl<'de> Deserialize<'de> for ZoneName {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        Self::parse(&String::deserialize(deserializer)?).map_err(de::Error::custom)
+    }
+}
+
+impl State {
+    pub fn zone_of(&self, node: NodeId) -> Option<&ZoneName> {
+        self.member_zones.get(&node)
+    }
+
+    /// The zones of the full members that are not leaving, whether or not they are running.
+    pub fn data_zones(&self) -> BTreeSet<&ZoneName> {
+        self.staying_full_members().filter_map(|member| self.zone_of(member.id)).collect()
+    }
+
+    /// The full members that are not leaving and have no zone. A single one switches the zone rules off.
+    pub fn members_without_zone(&self) -> impl Iterator<Item = &Member> {
+        self.staying_full_members().filter(|member| !self.member_zones.contains(&member.id))
+    }
+
+    /// Whether the zone rules apply: every full member that is not leaving has a zone, and these members are in at least two zones.
+    pub fn spans_zones(&self) -> bool {
+        // This runs for every upload, so it does not allocate.
+        let mut zones = self.staying_full_members().map(|member| self.zone_of(member.id));
+        let Some(Some(first)) = zones.next() else { return false };
+        zones.try_fold(false, |differs, zone| Some(differs || zone? != first)).unwrap_or(false)
+    }
+
+    fn staying_full_members(&self) -> impl Iterator<Item = &Member> {
+        self.members.values().filter(|member| member.is_full() && !self.leaving.contains(&member.id))
+    }
+}
