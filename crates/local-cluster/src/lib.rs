@@ -8,10 +8,13 @@
 //! | `cluster`, `node`, `layout` | processes, their folders and ports |
 //! | `program`, `client`, `wait` | commands, HTTPS clients, waiting for conditions |
 //! | `node_network`, `namespaces`, `packet_loss`, `name_server`, `network_turn` | a private network for the nodes, and its faults |
+//! | `links`, `delay_line` | cuts and delays between groups of nodes |
 
 mod client;
 mod cluster;
+mod delay_line;
 mod layout;
+mod links;
 mod name_server;
 mod namespaces;
 mod network_turn;

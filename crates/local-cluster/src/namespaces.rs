@@ -12,6 +12,7 @@ use std::sync::{Mutex, PoisonError};
 
 use anyhow::{Context, Result, bail};
 
+use crate::links::Links;
 use crate::name_server::NameServer;
 use crate::network_turn::NetworkTurn;
 use crate::packet_loss::{Packets, Rules};
@@ -47,6 +48,7 @@ pub struct Namespaces {
     nodes: Mutex<BTreeSet<u16>>,
     /// Whether any cable ever had nftables rules. The rules outlive the cable.
     has_rules: AtomicBool,
+    pub(crate) links: Mutex<Links>,
     names: Option<NameServer>,
     _turn: NetworkTurn,
 }
@@ -63,9 +65,9 @@ impl Namespaces {
             let name = format!("flotilla{block}");
             match ip(&["link", "add", &name, "type", "bridge"]) {
                 Ok(()) => {
-                    let has_rules = AtomicBool::new(false);
+                    let (nodes_made, has_rules, links) = (Mutex::default(), AtomicBool::new(false), Mutex::default());
                     let mut network =
-                        Self { name, block, nodes: Mutex::default(), has_rules, names: None, _turn: turn };
+                        Self { name, block, nodes: nodes_made, has_rules, links, names: None, _turn: turn };
                     network.build(named)?;
                     (1..=nodes).try_for_each(|number| network.add(number))?;
                     return Ok(network);
@@ -125,8 +127,13 @@ impl Namespaces {
         format!("{}-{number}", self.name)
     }
 
+    /// The numbers of the nodes that have a namespace.
+    pub(crate) fn numbers(&self) -> BTreeSet<u16> {
+        self.nodes.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
     /// The bridge's end of the node's cable.
-    fn port(&self, number: u16) -> String {
+    pub(crate) fn port(&self, number: u16) -> String {
         format!("{}p{number}", self.name)
     }
 
@@ -203,6 +210,7 @@ fn address(block: u32, number: u32) -> Ipv4Addr {
 
 impl Drop for Namespaces {
     fn drop(&mut self) {
+        self.remove_links();
         let nodes = std::mem::take(self.nodes.get_mut().unwrap_or_else(PoisonError::into_inner));
         // Errors are ignored: a missing item needs no removal. Cables are deleted by name because a namespace, and its end of the cable,
         // remains until its last connection has timed out.
@@ -218,7 +226,7 @@ impl Drop for Namespaces {
     }
 }
 
-fn ip(arguments: &[&str]) -> Result<()> {
+pub(crate) fn ip(arguments: &[&str]) -> Result<()> {
     let output = Command::new("ip").args(arguments).output().context("cannot run ip (install iproute2)")?;
     if !output.status.success() {
         bail!("'ip {}' failed: {}", arguments.join(" "), String::from_utf8_lossy(&output.stderr).trim());

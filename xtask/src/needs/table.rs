@@ -502,11 +502,11 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ])],
     },
     // Faults.
-    Need { name: "iproute2", source: Source::Debian(&[program("ip", "iproute2")]), tests: &[CABLES, CHAOS] },
+    Need { name: "iproute2", source: Source::Debian(&[program("ip", "iproute2")]), tests: &[CABLES, CHAOS, LINKS] },
     Need {
         name: "nftables",
         source: Source::Debian(&[file("/usr/sbin/nft", "nftables")]),
-        tests: &[cluster(&["edge::firewall::"])],
+        tests: &[cluster(&["edge::firewall::"]), LINKS],
     },
     Need {
         name: "libfaketime",
@@ -514,7 +514,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[cluster(&["clocks::"])],
     },
     // Privileges.
-    Need { name: "network namespaces", source: Source::Right(Right::Networks), tests: &[CABLES, CHAOS] },
+    Need { name: "network namespaces", source: Source::Right(Right::Networks), tests: &[CABLES, CHAOS, LINKS] },
     Need {
         name: "a mount namespace for sshd",
         source: Source::Right(Right::Mounts),
@@ -583,6 +583,7 @@ const CABLES: Tests = cluster(&[
     "ordering::a_node_whose_cable_is_pulled_stops_before_other_nodes_take_over",
 ]);
 const CHAOS: Tests = Tests::of("flotilla-loadtest", &["chaos_rounds_with_cable_faults_pass"]);
+const LINKS: Tests = Tests::of("flotilla-local-cluster", &["links::tests::cables_between_groups_are_delayed_and_cut"]);
 const DIFFERENCES: Tests = cluster(&["differences::"]);
 const VSFTPD: Tests = cluster(&["differences::ftps_differs_from_vsftpd_only_as_documented"]);
 const SSHFS: Tests = cluster(&["sftp::programs::a_folder_can_be_mounted"]);
