@@ -175,6 +175,7 @@ fn code_of(rejection: &Rejection) -> Code {
         ) => Code::Forbidden,
         R::Approval(_) => Code::WrongState,
         R::TooManyAuditLowerings { .. } => Code::WrongState,
+        R::HandedOver { .. } | R::NotReserve { .. } | R::NoHandOver => Code::WrongState,
         R::RequestKeyReused => Code::IdempotencyKeyReused,
         R::LastMember | R::LastAdministrator => Code::LastOfItsKind,
         R::WrongEventState { .. }

@@ -17,7 +17,7 @@ use crate::command::{
 use crate::integration::Integration;
 use crate::legacy::CommandForm;
 use crate::login_policy::is_of_login_policy;
-use crate::member::Member;
+use crate::member::{Member, MemberRole};
 use crate::outcome::Rejection;
 use crate::parameter_names;
 use crate::route::Step;
@@ -325,6 +325,8 @@ impl Command {
             Self::NoteSite { .. } | Self::ChangeRun(ChangeRun { change: RunChange::Downloading { .. }, .. }) => {
                 Some(Feature::SiteStates)
             }
+            Self::ChangeReserve { .. } => Some(Feature::Reserve),
+            Self::AdmitMember(member) if member.role == MemberRole::Reserve => Some(Feature::Reserve),
             Self::SetMemberZone { .. } | Self::AdmitMemberInZone { .. } => Some(Feature::Zones),
             Self::ChangeErasure { .. } => Some(Feature::Erasure),
             Self::RotateSecret { sealed, .. } if sealed.0.is_empty() => Some(Feature::SecretOverMesh),

@@ -27,6 +27,7 @@ impl State {
     pub fn check_invariants(&self) -> Result<(), Violation> {
         self.check_digests()?;
         self.check_members()?;
+        self.reserve_violation().map_or(Ok(()), |text| Err(Violation(text)))?;
         self.check_contents()?;
         self.check_events()?;
         self.event_key_violation().map_or(Ok(()), |text| Err(Violation(text)))?;
@@ -116,7 +117,7 @@ impl State {
         table!(objects, erasure, jobs, site_states, downloads);
         table!(run_placements, file_expiries, expiry_sweep);
         table!(audit_keys, audit_signatures, audit_shortenings);
-        table!(member_zones);
+        table!(reserve_reports, hand_overs, member_zones);
         self.check_derived_digests()
     }
 

@@ -8,6 +8,7 @@
 //! | `command`, `outcome`, `apply` | commands, their results, and their effects |
 //! | `state`, `table`, `ordered_map`, `interned`, `added`, `named`, `legacy`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
 //! | `member`, `zone`, `trust`, `acme` | members, their zones and their certificates |
+//! | `reserve`, `hand_over` | reserve sites, and the planned switch to one |
 //! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |
 //! | `account`, `account_settings`, `folder_rights`, `partner_group`, `administrator`, `password`, `route`, `parameter`, `parameter_names`, `sealed`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
@@ -52,6 +53,7 @@ mod folder;
 mod folder_rights;
 mod formats;
 mod former_cluster;
+mod hand_over;
 mod ids;
 mod integration;
 mod interned;
@@ -83,6 +85,7 @@ mod queue;
 mod recount;
 mod report;
 mod request;
+mod reserve;
 mod restore_point;
 mod route;
 mod route_run;
@@ -158,6 +161,7 @@ pub use folder::{Entry, Folder, FolderRecord};
 pub use folder_rights::{FolderRights, Right};
 pub use formats::{Feature, Release};
 pub use former_cluster::FormerCluster;
+pub use hand_over::{HandOver, HandOverPhase, ReserveAnswer};
 pub use ids::{BlobId, EventId, LaneId, NodeId, SessionId, Sha256, TransferId, WorkerId};
 pub use integration::{DirectoryRefusals, Integration};
 pub use invariants::Violation;
@@ -186,6 +190,7 @@ pub use planted::PlantedBug;
 pub use queue::{QueueBounds, QueueStatistics, Room};
 pub use report::{Month, MonthlyFigures, ReportStart, Volume};
 pub use request::RememberedRequest;
+pub use reserve::{RESERVE_SILENCE_MS, ReserveChange, ReserveReport};
 pub use restore_point::RestorePoint;
 pub use route::{Route, Step, Webhook};
 pub use route_run::{FetchedFile, Inputs, RUN_FILES_MAX, RemoteFate, RunChange, RunFailure, StepProgress, WorkFile};

@@ -21,6 +21,8 @@ pub enum MemberRole {
     Full,
     /// Only votes.
     Witness,
+    /// Follows the log and keeps all contents in another place, to take over by hand. Never votes, serves partners or runs workers.
+    Reserve,
 }
 
 /// One node of the cluster.
@@ -59,6 +61,14 @@ impl Member {
     /// Whether the member holds files and runs workers.
     pub fn is_full(&self) -> bool {
         self.role == MemberRole::Full
+    }
+
+    pub fn is_witness(&self) -> bool {
+        self.role == MemberRole::Witness
+    }
+
+    pub fn is_reserve(&self) -> bool {
+        self.role == MemberRole::Reserve
     }
 }
 

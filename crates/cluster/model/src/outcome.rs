@@ -392,6 +392,12 @@ pub enum Rejection {
          keep the limit or raise it"
     )]
     TooManyAuditLowerings { limit: u64 },
+    #[error("this site is closed, because it is being handed over to the reserve, node {reserve}")]
+    HandedOver { reserve: NodeId },
+    #[error("node {node} is not a reserve: 'flotilla reserve status' lists the reserves")]
+    NotReserve { node: NodeId },
+    #[error("no hand-over is in progress")]
+    NoHandOver,
 }
 
 fn how_to_finish(older: &[String]) -> String {
@@ -406,7 +412,11 @@ impl Rejection {
     pub fn is_temporary(&self) -> bool {
         matches!(
             self,
-            Self::QueueFull { .. } | Self::QueueBytesFull { .. } | Self::TooFewReplicas { .. } | Self::BacklogFull
+            Self::QueueFull { .. }
+                | Self::QueueBytesFull { .. }
+                | Self::TooFewReplicas { .. }
+                | Self::BacklogFull
+                | Self::HandedOver { .. }
         )
     }
 }

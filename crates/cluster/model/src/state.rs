@@ -136,6 +136,10 @@ pub struct State {
     pub leaving: Table<NodeId, Leaving>,
     /// The zone of each member that has one.
     pub member_zones: Table<NodeId, crate::ZoneName>,
+    /// The last report of each reserve.
+    pub reserve_reports: Table<NodeId, crate::ReserveReport>,
+    /// At most one row.
+    pub(crate) hand_overs: Table<(), crate::HandOver>,
     /// Keyed by the hash of the token's secret.
     pub api_tokens: Table<Sha256, ApiToken>,
     pub login_sessions: Table<LoginSessionId, LoginSession>,
@@ -271,10 +275,11 @@ impl State {
         self.parameter(name, None).and_then(|row| row.value.parse().ok()).unwrap_or(fallback)
     }
 
-    /// The order in which nodes are promoted: the `servers` list, but with witnesses last, since they hold no files.
+    /// The order in which nodes are promoted: the `servers` list, but with witnesses last, since they hold no files, and without reserves.
     pub fn promotion_order(&self) -> Vec<NodeId> {
         let is_full = |node: &&NodeId| self.members.get(node).is_some_and(Member::is_full);
-        let (full, witnesses): (Vec<&NodeId>, Vec<&NodeId>) = self.header.servers.iter().partition(is_full);
+        let eligible = self.header.servers.iter().filter(|node| !self.is_reserve(**node));
+        let (full, witnesses): (Vec<&NodeId>, Vec<&NodeId>) = eligible.partition(is_full);
         full.into_iter().chain(witnesses).copied().collect()
     }
 
@@ -292,9 +297,9 @@ impl State {
         self.members.contains(&node)
     }
 
-    /// Whether copies on the node count as permanent.
+    /// Whether copies on the node count as permanent. The copies on a reserve never count.
     pub fn keeps_contents(&self, node: NodeId) -> bool {
-        self.members.contains(&node) && !self.leaving.contains(&node)
+        self.members.get(&node).is_some_and(|member| !member.is_reserve()) && !self.leaving.contains(&node)
     }
 
     /// How many synced copies a new file currently needs. These members do not count:
@@ -304,7 +309,7 @@ impl State {
     ///   when it returns.
     /// - A member that is about to be removed.
     pub fn needed_replicas(&self) -> usize {
-        let has_witness = self.members.values().any(|member| !member.is_full());
+        let has_witness = self.members.values().any(Member::is_witness);
         let counts = |member: &&Member| {
             let stays = member.is_up() || !has_witness;
             member.is_full() && member.has_run() && stays && self.keeps_contents(member.id)
@@ -367,6 +372,8 @@ impl State {
             self.audit_signatures.digest(),
             self.audit_shortenings.digest(),
             self.member_zones.digest(),
+            self.reserve_reports.digest(),
+            self.hand_overs.digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);

@@ -56,6 +56,7 @@ impl From<Rejection> for Problem {
             Rejection::QueueFull { .. } | Rejection::QueueBytesFull { .. } | Rejection::BacklogFull => {
                 &codes::QUEUE_FULL
             }
+            Rejection::HandedOver { .. } => &codes::STANDBY,
             Rejection::EventExpired => &codes::EVENT_EXPIRED,
             Rejection::NoSuchUpload { .. } => &codes::NO_SUCH_UPLOAD,
             Rejection::UploadOffset { .. } => &codes::UPLOAD_OFFSET,

@@ -81,6 +81,8 @@ impl State {
     }
 
     pub(super) fn carried_out(&mut self, by: Author<'_>, command: &Command, now_ms: u64) -> Result<Outcome, Rejection> {
+        // An approval carries out a command that was requested before the hand-over.
+        self.check_open(command)?;
         if let Command::ChangeApprovals(change) = command {
             self.check_formats(command)?;
             return self.change_approvals(by, change, now_ms);
@@ -191,6 +193,7 @@ impl State {
             }
             C::AdmitMemberInZone { .. } => Some(self.servers_in_words()),
             C::SetMemberZone { node, .. } => self.zone_of(*node).map(ToString::to_string),
+            C::ChangeReserve { .. } => self.hand_over().map(crate::HandOver::in_words),
             C::SetMemberLeaving { node, .. } => {
                 let is_leaving = self.leaving.contains(node);
                 self.members.contains(node).then(|| if is_leaving { "leaves" } else { "stays" }.to_owned())
@@ -404,6 +407,9 @@ pub(super) fn described(command: &Command) -> Option<AuditAction> {
         }
         C::SetMemberLeaving { node, is_leaving, .. } => {
             audit_action(if *is_leaving { "member.leave" } else { "member.keep" }, format!("node {node}"))
+        }
+        C::ChangeReserve { change, .. } => {
+            change.audited_as().and_then(|(operation, subject)| audit_action(operation, subject))
         }
         C::RotateSecret { fingerprint, .. } => audit_action("secret.rotate", fingerprint),
         C::ChangeErasure { change: crate::ErasureChange::Request { .. }, .. } => audit_action("erasure.request", ""),

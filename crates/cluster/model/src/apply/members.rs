@@ -152,6 +152,7 @@ impl State {
         self.leaving.remove(&node);
         self.member_zones.remove(&node);
         self.forget_parameters_of(node);
+        self.forget_reserve(node);
         if self.has_limits() {
             self.queue_job(Job::DropHolders { after: None });
         } else {
@@ -176,11 +177,12 @@ impl State {
         if self.members.values().any(serves) { Ok(()) } else { Err(Rejection::LastMember) }
     }
 
-    /// Checks that the quorum survives the member's removal. Removing a member that is already down cannot break the quorum.
+    /// Checks that the quorum survives the member's removal. Removing a member that is already down cannot break the quorum, and
+    /// reserves are no part of it.
     pub(super) fn check_quorum_without(&self, member: &Member) -> Result<(), Rejection> {
-        let members = self.members.len() - 1;
-        let up = self.members.values().filter(|other| other.id != member.id && other.is_up()).count();
-        if member.is_up() && up * 2 <= members {
+        let others = || self.members.values().filter(|other| other.id != member.id && !other.is_reserve());
+        let (members, up) = (others().count(), others().filter(|other| other.is_up()).count());
+        if member.is_up() && !member.is_reserve() && up * 2 <= members {
             return Err(Rejection::WouldLoseQuorum { node: member.id, up: up as u64, members: members as u64 });
         }
         Ok(())

@@ -81,6 +81,7 @@ mod work;
 mod work_areas;
 
 use crate::command::{Command, ParameterChange};
+use crate::member::MemberRole;
 use crate::names::KindPattern;
 use crate::outcome::{Outcome, Rejection};
 use crate::state::State;
@@ -99,7 +100,7 @@ pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
 impl State {
     /// Applies one command. Deterministic: the result and the new state depend only on the old state and the command.
     pub fn apply(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let answer = self.dispatch(command);
+        let answer = self.check_open(command).and_then(|()| self.dispatch(command));
         if answer.is_ok() {
             self.work_off_backlog(matches!(command, Command::Tick { .. }));
         }
@@ -138,7 +139,9 @@ impl State {
                 | C::NoteSite { .. }
                 | C::SetMemberZone { .. }
                 | C::AdmitMemberInZone { .. }
+                | C::ChangeReserve { .. }
         ) || matches!(command, C::PutAccount(put) if !put.settings.is_empty())
+            || matches!(command, C::AdmitMember(member) if member.role == MemberRole::Reserve)
             || command.needs_transfer_notes();
         if command.needs_folders() || command.needs_automation() || command.needs_attempts() || makes_new_rows {
             self.check_formats(command)?;
@@ -304,6 +307,7 @@ impl State {
                 self.advance_deadlines((account.clone(), key.clone()), plan.as_ref(), *node, *now_ms)
             }
             C::ChangeAuditLog { change, now_ms } => self.change_audit_log(change, *now_ms),
+            C::ChangeReserve { change, now_ms } => self.change_reserve(change, *now_ms),
             C::RetryEvent(withdrawn)
             | C::DiscardEvent(withdrawn)
             | C::ResolveEvent(withdrawn)

@@ -53,6 +53,7 @@ impl State {
             holds_steps: !home.runs_pending_steps,
         };
         self.note_restore_point(home.now_ms);
+        self.forget_reserves();
         let members: Vec<Member> = self.members.values().cloned().collect();
         for member in &members {
             self.leave_behind(member);

@@ -71,7 +71,10 @@ impl ChangeKind {
             Self::Accounts => ("accounts", "partners' accounts, groups, SSH keys and second factors"),
             Self::Tokens => ("tokens", "an administrator's own API tokens and client certificates"),
             Self::Parameters => ("parameters", "all other parameters"),
-            Self::Cluster => ("cluster", "removing and reordering members, and their zones; certificates and CAs"),
+            Self::Cluster => (
+                "cluster",
+                "removing and reordering members, and their zones; hand-overs to a reserve; certificates and CAs",
+            ),
             Self::Backups => ("backups", "backups, and exports of certificates with their keys"),
             Self::Files => ("files", "deleting partners' files or the history of events, and ending a quarantine"),
         }
@@ -191,6 +194,9 @@ impl State {
             | C::ChangeEvents { action: EventAction::Retry { steps: Some(_) }, .. } => Some(K::Routes),
             C::ChangeSshHostKeys { .. } | C::FinishRotation { .. } | C::ChangeEncryption { .. } => Some(K::Keys),
             C::ChangeAuditLog { .. } => Some(K::Keys),
+            // A cancellation only restores daily operation.
+            C::ChangeReserve { change: crate::ReserveChange::CancelHandOver, .. } => None,
+            C::ChangeReserve { .. } => Some(K::Cluster),
             C::ChangeAcmeCertificate { change: AcmeChange::Renew, .. } => None,
             C::RemoveMember { .. }
             | C::MoveMember { .. }

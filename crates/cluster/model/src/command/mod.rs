@@ -659,6 +659,11 @@ pub enum Command {
         member: AdmitMember,
         zone: crate::ZoneName,
     },
+    /// Begins or cancels a hand-over to a reserve, or records a reserve's report.
+    ChangeReserve {
+        change: crate::ReserveChange,
+        now_ms: u64,
+    },
 }
 
 /// The kinds of existing entry that a file or folder may replace.

@@ -150,6 +150,8 @@ impl Reader<'_, '_> {
         if self.version >= 22 {
             // In the order of `write`.
             state.member_zones = self.whole_table()?;
+            state.reserve_reports = self.whole_table()?;
+            state.hand_overs = self.whole_table()?;
         }
         Ok(())
     }

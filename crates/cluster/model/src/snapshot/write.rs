@@ -140,6 +140,8 @@ impl Writer<'_, '_> {
         if self.version >= 22 {
             // In the order of `read`.
             self.table(&state.member_zones)?;
+            self.table(&state.reserve_reports)?;
+            self.table(&state.hand_overs)?;
         }
         Ok(())
     }

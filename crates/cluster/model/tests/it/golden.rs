@@ -128,6 +128,7 @@ fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::approvals::samples());
     samples.extend(crate::sites::samples());
     samples.extend(crate::zones::samples());
+    samples.extend(crate::reserve::samples());
     samples.extend(crate::expectations::samples());
     samples.extend(crate::shared_routes::samples());
     let mut runner = TestRunner::deterministic();

@@ -17,6 +17,7 @@
 //! | `approvals` | four eyes |
 //! | `batches` | many changes of the configuration in one step |
 //! | `setup`, `acme` | members, parameters and certificates |
+//! | `reserve` | reserve sites, and the hand-over to one |
 //! | `expectations` | expected files and their deadlines |
 
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
@@ -67,6 +68,7 @@ mod properties;
 mod publishing;
 mod queue;
 mod reports;
+mod reserve;
 mod restored;
 mod resubmission;
 mod setup;

@@ -171,7 +171,7 @@ fn gathered_max(partners: &Partners) -> usize {
     let state = partners.state();
     // A witness must not store files, but its log would contain the carried ones.
     let may_be_carried = state.formats().has(Feature::CarriedContents)
-        && state.members.values().all(Member::is_full)
+        && !state.members.values().any(Member::is_witness)
         && state.blobs.carried_bytes() < CARRIED_BYTES_MAX;
     if may_be_carried { partners.config.carried_max_bytes } else { 0 }
 }

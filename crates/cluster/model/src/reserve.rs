@@ -1,0 +1,148 @@
+//! What the main site knows about its reserves, and how much would be lost if a reserve had to take over now.
+//!
+//! A reserve is no holder in the rows of blobs, because that would cost a command for each file. It reports one moment instead: it has
+//! everything that was acknowledged before. The age of that moment is the *possible loss*.
+
+use std::ops::Bound;
+
+use serde::{Deserialize, Serialize};
+
+use crate::audit::shortened;
+use crate::hand_over::ReserveAnswer;
+use crate::ids::{BlobId, NodeId};
+use crate::member::Member;
+use crate::outcome::{Outcome, Rejection};
+use crate::state::State;
+use crate::table::{Table, row_digest};
+
+/// A reserve that has had no contact with a primary for this long counts as out of contact. It reports three times as often.
+pub const RESERVE_SILENCE_MS: u64 = 15_000;
+
+/// See [`crate::Command::ChangeReserve`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ReserveChange {
+    /// Closes the main site, so that this reserve can take over without loss.
+    BeginHandOver {
+        reserve: NodeId,
+    },
+    /// Asks the reserve to confirm that it stays a reserve. The main site opens when it has.
+    CancelHandOver,
+    Report {
+        node: NodeId,
+        report: ReserveReport,
+        answer: Option<ReserveAnswer>,
+    },
+}
+
+/// The result of comparing a reserve's disk with a state that a primary has confirmed as current. Times are on the reserve's clock.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub struct ReserveReport {
+    /// When the reserve asked the primary.
+    pub contact_ms: u64,
+    /// The log index of the state.
+    pub applied_index: u64,
+    /// The reserve has everything that was acknowledged before this moment, including the contents.
+    pub complete_ms: u64,
+    /// The blobs of that state which the reserve lacks, and their size.
+    pub missing_files: u64,
+    pub missing_bytes: u64,
+    /// Why contents cannot be fetched, such as a full disk.
+    pub obstacle: Option<String>,
+    /// The [`State::data_digest`] of that state.
+    pub data_digest: u64,
+    /// The highest blob id of that state. The reserve has not seen blobs with higher ids.
+    pub newest_blob: Option<BlobId>,
+}
+
+impl ReserveReport {
+    pub fn is_in_contact(&self, now_ms: u64) -> bool {
+        now_ms.saturating_sub(self.contact_ms) <= RESERVE_SILENCE_MS
+    }
+
+    /// The period whose changes may be lost if the reserve takes over now. `state` is the latest known state. The result is 0 only while
+    /// the reserve is in contact, lacks nothing, and no data has changed since the report.
+    pub fn possible_loss_ms(&self, state: &State, now_ms: u64) -> u64 {
+        let has_everything = self.missing_files == 0 && self.data_digest == state.data_digest();
+        if has_everything && self.is_in_contact(now_ms) { 0 } else { now_ms.saturating_sub(self.complete_ms).max(1) }
+    }
+
+    /// The number and size of the blobs that the reserve lacks: the reported ones and those that are newer. Ids are assigned when an upload
+    /// begins, so an upload that was already running at the time of the report may be left out.
+    pub fn missing(&self, state: &State) -> (u64, u64) {
+        let after = self.newest_blob.map_or(Bound::Unbounded, Bound::Excluded);
+        let newer = state.blobs.range((after, Bound::Unbounded));
+        newer.fold((self.missing_files, self.missing_bytes), |(files, bytes), (_, row)| {
+            (files.saturating_add(1), bytes.saturating_add(row.length))
+        })
+    }
+}
+
+impl State {
+    pub fn reserves(&self) -> impl Iterator<Item = &Member> {
+        self.members.values().filter(|member| member.is_reserve())
+    }
+
+    pub fn is_reserve(&self, node: NodeId) -> bool {
+        self.members.get(&node).is_some_and(Member::is_reserve)
+    }
+
+    /// A digest that changes with everything that partners, administrators and steps do, but not with time or with the reserves' reports.
+    pub fn data_digest(&self) -> u64 {
+        let numbers = [self.header.last_event, self.header.last_transfer, self.header.last_version];
+        let tables = [
+            self.files.digest(),
+            self.blobs.digest(),
+            self.uploads.digest(),
+            self.events.digest(),
+            self.transfers.digest(),
+            self.runs.digest(),
+            self.schedules.digest(),
+            self.fetched.digest(),
+            self.activity.digest(),
+            self.audit.digest(),
+        ];
+        row_digest(&numbers, &tables)
+    }
+
+    pub(crate) fn change_reserve(&mut self, change: &ReserveChange, now_ms: u64) -> Result<Outcome, Rejection> {
+        match change {
+            ReserveChange::BeginHandOver { reserve } => self.begin_hand_over(*reserve, now_ms),
+            ReserveChange::CancelHandOver => self.cancel_hand_over(),
+            ReserveChange::Report { node, report, answer } => {
+                self.check_reserve(*node)?;
+                // A report whose proposal timed out can arrive after the next one.
+                if self.reserve_reports.get(node).is_some_and(|last| last.applied_index > report.applied_index) {
+                    return Err(Rejection::ConditionFailed);
+                }
+                let obstacle = report.obstacle.clone().map(shortened);
+                self.reserve_reports.insert(*node, ReserveReport { obstacle, ..report.clone() });
+                self.take_hand_over_answer(*node, *answer);
+                Ok(Outcome::Done)
+            }
+        }
+    }
+
+    pub(crate) fn check_reserve(&self, node: NodeId) -> Result<(), Rejection> {
+        self.check_member(node)?;
+        if self.is_reserve(node) { Ok(()) } else { Err(Rejection::NotReserve { node }) }
+    }
+
+    /// Removing a reserve also ends a hand-over to it.
+    pub(crate) fn forget_reserve(&mut self, node: NodeId) {
+        self.reserve_reports.remove(&node);
+        if self.hand_over().is_some_and(|row| row.reserve == node) {
+            self.hand_overs.remove(&());
+        }
+    }
+
+    /// A new cluster is open for changes and has no reserve.
+    pub(crate) fn forget_reserves(&mut self) {
+        (self.reserve_reports, self.hand_overs) = (Table::default(), Table::default());
+    }
+
+    pub(crate) fn reserve_violation(&self) -> Option<String> {
+        let named = self.reserve_reports.iter().map(|(node, _)| *node);
+        let mut named = named.chain(self.hand_over().map(|row| row.reserve));
+        named.find(|node| !self.is_reserve(*node)).map(|node| format!("node {node} is treated as a reserve"))
+    }
+}

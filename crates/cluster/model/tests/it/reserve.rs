@@ -1,0 +1,205 @@
+//! Reserves, their reports, and the hand-over to one.
+
+use flotilla_model::*;
+
+use crate::common::*;
+use crate::limits::reloaded;
+
+const RESERVE: NodeId = NodeId(4);
+const CLOSED: Result<Outcome, Rejection> = Err(Rejection::HandedOver { reserve: RESERVE });
+
+fn change(change: ReserveChange) -> Command {
+    Command::ChangeReserve { change, now_ms: CREATED_MS }
+}
+
+fn begin() -> Command {
+    change(ReserveChange::BeginHandOver { reserve: RESERVE })
+}
+
+fn cancel() -> Command {
+    attributed("password", &change(ReserveChange::CancelHandOver))
+}
+
+pub(crate) fn samples() -> Vec<Command> {
+    vec![begin()]
+}
+
+fn admit_reserve(state: &mut State, number: u64) -> Result<Outcome, Rejection> {
+    let (secret_hash, expires_ms) = (Sha256([number as u8; 32]), CREATED_MS + 60_000);
+    let token = Command::CreateJoinToken { secret_hash, expires_ms, created_by: String::new(), now_ms: CREATED_MS };
+    state.apply(&token).unwrap();
+    let Command::AdmitMember(member) = admit(number, Some(secret_hash)) else { unreachable!() };
+    state.apply(&Command::AdmitMember(AdmitMember { role: MemberRole::Reserve, ..member }))
+}
+
+fn with_reserve() -> State {
+    let mut state = three_nodes();
+    state.apply(&state.use_formats(Release::newest(), "", CREATED_MS)).unwrap();
+    admit_reserve(&mut state, 4).unwrap();
+    state.apply(&started(4, 4)).unwrap();
+    state
+}
+
+fn lose(state: &mut State, node: u64) {
+    let (node, session) = (NodeId(node), SessionId(node));
+    state.apply(&Command::NodeLost { node, session, reason: String::new(), now_ms: CREATED_MS }).unwrap();
+}
+
+fn answer(state: &mut State, node: NodeId, answer: Option<ReserveAnswer>) {
+    state.apply(&change(ReserveChange::Report { node, report: ReserveReport::default(), answer })).unwrap();
+    state.check_invariants().unwrap();
+}
+
+fn phase(state: &State) -> Option<HandOverPhase> {
+    state.hand_over().map(|row| row.phase)
+}
+
+fn remove(node: NodeId) -> Command {
+    attributed("password", &Command::RemoveMember { node, now_ms: CREATED_MS })
+}
+
+#[test]
+fn a_reserve_waits_for_the_end_of_an_upgrade() {
+    assert!(matches!(admit_reserve(&mut three_nodes(), 4), Err(Rejection::FeatureNotActive { .. })));
+}
+
+#[test]
+fn a_reserve_counts_for_no_copy_no_quorum_and_no_work() {
+    let mut state = with_reserve();
+    assert_eq!(state.promotion_order(), [NodeId(1), NodeId(2), NodeId(3)]);
+    let Command::FileStored(file) = stored("a", "f", 1, 1) else { unreachable!() };
+    let on_reserve = Command::FileStored(FileStored { holders: vec![NodeId(1), RESERVE], ..file });
+    assert_eq!(state.apply(&on_reserve), Err(Rejection::TooFewReplicas { copies: 1, needed: 2 }));
+    published(&mut state, "a", 4, vec![new_event("order.paid")]);
+    assert_eq!(claimed(&mut state, 4, 1), []);
+
+    lose(&mut state, 3);
+    let refused = Rejection::WouldLoseQuorum { node: NodeId(2), up: 1, members: 2 };
+    assert_eq!(state.apply(&remove(NodeId(2))), Err(refused));
+    lose(&mut state, 2);
+    assert_eq!(state.needed_replicas(), 2, "unlike a witness, a reserve does not lower the number of copies");
+    state.apply(&remove(RESERVE)).unwrap();
+}
+
+#[test]
+fn the_possible_loss_is_zero_only_while_the_reserve_is_in_contact_and_has_everything() {
+    let mut state = with_reserve();
+    state.apply(&stored("b", "f", 1, 1)).unwrap();
+    let (data_digest, newest_blob) = (state.data_digest(), Some(BlobId(1)));
+    let report = ReserveReport { contact_ms: 5000, complete_ms: 5000, data_digest, newest_blob, ..Default::default() };
+    answer(&mut state, RESERVE, None);
+    passes(&mut state, 1000);
+    assert_eq!((report.possible_loss_ms(&state, 7000), report.missing(&state)), (0, (0, 0)));
+    assert_eq!(report.possible_loss_ms(&state, 65_000), 60_000);
+    let behind = ReserveReport { missing_files: 1, complete_ms: 1000, ..report.clone() };
+    assert_eq!(behind.possible_loss_ms(&state, 7000), 6000);
+
+    state.apply(&stored("b", "g", 2, 1)).unwrap();
+    assert_eq!((report.possible_loss_ms(&state, 7000), report.missing(&state)), (2000, (1, 12)));
+}
+
+#[test]
+fn a_late_report_and_a_report_of_another_role_are_rejected() {
+    let mut state = with_reserve();
+    let report = |node, applied_index| {
+        let report = ReserveReport { applied_index, ..Default::default() };
+        change(ReserveChange::Report { node, report, answer: None })
+    };
+    state.apply(&report(RESERVE, 9)).unwrap();
+    assert_eq!(state.apply(&report(RESERVE, 8)), Err(Rejection::ConditionFailed));
+    assert_eq!(state.apply(&report(NodeId(1), 9)), Err(Rejection::NotReserve { node: NodeId(1) }));
+    assert_eq!(reloaded(&state).reserve_reports.get(&RESERVE).unwrap().applied_index, 9);
+}
+
+#[test]
+fn a_closed_site_rejects_changes_also_after_a_restart() {
+    let mut state = with_reserve();
+    state.apply(&stored("b", "f", 1, 1)).unwrap();
+    state.apply(&attributed("password", &begin())).unwrap();
+    assert_eq!(state.audit.values().next_back().unwrap().operation, "reserve.hand-over");
+    let mut state = reloaded(&state);
+    let digest = state.digest();
+    let contents = Payload::new(&[0; 12]);
+    for command in [
+        stored("b", "g", 2, 1),
+        Command::WithContents { contents, command: EncodedCommand::new(&stored("b", "g", 2, 1)) },
+        Command::RemoveFile { account: name("b"), path: path("f"), expected: None },
+        publish("a", 1, vec![new_event("order.paid")]),
+        attributed("password", &account("c")),
+        attributed("password", &set("Files.replicas", 1)),
+        remove(RESERVE),
+    ] {
+        assert_eq!(state.apply(&command), CLOSED, "{command:?}");
+    }
+    assert_eq!(state.digest(), digest);
+}
+
+#[test]
+fn the_reserve_is_ready_only_after_the_last_running_event() {
+    let mut state = with_reserve();
+    let events = published(&mut state, "a", 1, vec![new_event("order.created"), new_event("order.paid")]);
+    assert_eq!(claimed(&mut state, 1, 1), events[..1]);
+    state.apply(&begin()).unwrap();
+    let number = state.hand_over().unwrap().number;
+    assert_eq!((claimed(&mut state, 1, 1), state.is_closed_for(RESERVE)), (vec![], None));
+    answer(&mut state, RESERVE, Some(ReserveAnswer::HasEverything(number)));
+    assert_eq!(phase(&state), Some(HandOverPhase::Draining));
+
+    ended(&mut state, events[0], WorkEnd::Done);
+    assert_eq!(state.is_closed_for(RESERVE), Some(number));
+    answer(&mut state, RESERVE, Some(ReserveAnswer::HasEverything(number)));
+    assert_eq!(phase(&state), Some(HandOverPhase::Ready));
+
+    state.settle(&crate::restored::home(true)).unwrap();
+    state.check_invariants().unwrap();
+    assert_eq!((phase(&state), state_name(&state, events[1])), (None, "ready"));
+}
+
+#[test]
+fn a_cancellation_opens_the_site_only_when_that_reserve_confirms_it() {
+    let mut state = with_reserve();
+    admit_reserve(&mut state, 5).unwrap();
+    assert_eq!(state.apply(&cancel()), Err(Rejection::NoHandOver));
+    state.apply(&begin()).unwrap();
+    let first = state.hand_over().unwrap().number;
+    state.apply(&cancel()).unwrap();
+    assert_eq!(state.apply(&change(ReserveChange::BeginHandOver { reserve: NodeId(5) })), CLOSED);
+    state.apply(&begin()).unwrap();
+    state.apply(&cancel()).unwrap();
+    let second = state.hand_over().unwrap().number;
+
+    answer(&mut state, RESERVE, Some(ReserveAnswer::StaysReserve(first)));
+    answer(&mut state, RESERVE, Some(ReserveAnswer::HasEverything(second)));
+    answer(&mut state, NodeId(5), Some(ReserveAnswer::StaysReserve(second)));
+    assert_eq!((state.apply(&stored("b", "f", 1, 1)), state.is_closed_for(RESERVE)), (CLOSED, None));
+    answer(&mut state, RESERVE, Some(ReserveAnswer::StaysReserve(second)));
+    state.apply(&stored("b", "f", 1, 1)).unwrap();
+}
+
+#[test]
+fn removing_a_dead_reserve_after_a_cancellation_opens_the_site() {
+    let mut state = with_reserve();
+    state.apply(&begin()).unwrap();
+    answer(&mut state, RESERVE, None);
+    state.apply(&cancel()).unwrap();
+    assert_eq!(state.apply(&remove(NodeId(3))), CLOSED);
+    state.apply(&remove(RESERVE)).unwrap();
+    state.apply(&stored("b", "f", 1, 1)).unwrap();
+    state.check_invariants().unwrap();
+}
+
+#[test]
+fn reports_keep_their_encoding() {
+    let report = ReserveReport {
+        contact_ms: 1,
+        applied_index: 2,
+        complete_ms: 3,
+        missing_files: 4,
+        missing_bytes: 5,
+        obstacle: Some("x".to_owned()),
+        data_digest: 6,
+        newest_blob: Some(BlobId(7)),
+    };
+    let report = ReserveChange::Report { node: RESERVE, report, answer: Some(ReserveAnswer::StaysReserve(8)) };
+    assert_eq!(postcard::to_stdvec(&report).unwrap(), [2, 4, 1, 2, 3, 4, 5, 1, 1, b'x', 6, 1, 7, 1, 1, 8]);
+}
