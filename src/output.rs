@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use anyhow::Result;
 use serde::Serialize;
 
-pub(crate) use crate::table::table;
+pub(crate) use crate::table::{table, table_with_zones};
 
 /// The output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -21,26 +21,44 @@ pub(crate) fn table<const COLUMNS: usize>(
     header: [&str; COLUMNS],
     rows: impl IntoIterator<Item = [String; COLUMNS]>,
 ) -> String {
+    render(&header, rows.into_iter().map(Vec::from).collect())
+}
+
+/// Like [`table`], but leaves out the column `zone` if all its cells are `-`, so that a cluster without zones does not show it.
+pub(crate) fn table_with_zones<const COLUMNS: usize>(
+    header: [&str; COLUMNS],
+    rows: impl IntoIterator<Item = [String; COLUMNS]>,
+) -> String {
+    let (mut header, mut rows): (Vec<&str>, Vec<Vec<String>>) =
+        (header.into(), rows.into_iter().map(Vec::from).collect());
+    if let Some(column) = header.iter().position(|name| *name == "zone")
+        && rows.iter().all(|row| row[column] == "-")
+    {
+        header.remove(column);
+        rows.iter_mut().for_each(|row| drop(row.remove(column)));
+    }
+    render(&header, rows)
+}
+
+fn render(header: &[&str], mut rows: Vec<Vec<String>>) -> String {
     let mut table = Table::new();
     table.load_preset(presets::UTF8_HORIZONTAL_ONLY).set_content_arrangement(ContentArrangement::Disabled);
     // Lines between rows double the height and add no information.
     table.remove_style(TableComponent::HorizontalLines).remove_style(TableComponent::MiddleIntersections);
-    table.set_header(header);
-    let mut rows: Vec<[String; COLUMNS]> = rows.into_iter().collect();
+    table.set_header(header.to_vec());
     let terminal = table.width().map(usize::from).filter(|_| !IS_WIDE.load(Ordering::Relaxed));
-    let is_shortened = terminal.is_some_and(|width| fit(&header, &mut rows, width));
+    let is_shortened = terminal.is_some_and(|width| fit(header, &mut rows, width));
     table.add_rows(rows);
     let text = table.to_string();
     if is_shortened { text + "\n… shortened to fit: --wide shows everything" } else { text }
 }
 
 /// Shortens cells until the table fits `width`. Returns whether any cell was shortened.
-fn fit<const COLUMNS: usize>(header: &[&str; COLUMNS], rows: &mut [[String; COLUMNS]], width: usize) -> bool {
+fn fit(header: &[&str], rows: &mut [Vec<String>], width: usize) -> bool {
     let length = |text: &str| text.chars().count();
-    let mut widths: [usize; COLUMNS] = std::array::from_fn(|column| {
-        rows.iter().map(|row| length(&row[column])).chain([length(header[column])]).max().unwrap_or(0)
-    });
-    let available = width.saturating_sub(BESIDE_COLUMN * COLUMNS + 1);
+    let longest = |column: usize| rows.iter().map(|row| length(&row[column])).chain([length(header[column])]).max();
+    let mut widths: Vec<usize> = (0..header.len()).map(|column| longest(column).unwrap_or(0)).collect();
+    let available = width.saturating_sub(BESIDE_COLUMN * header.len() + 1);
     while widths.iter().sum::<usize>() > available {
         // The widest column has the most to spare.
         let Some(widest) = widths.iter_mut().max().filter(|widest| **widest > COLUMN_MIN) else { break };
@@ -48,7 +66,7 @@ fn fit<const COLUMNS: usize>(header: &[&str; COLUMNS], rows: &mut [[String; COLU
     }
     let mut is_shortened = false;
     for row in rows {
-        for (cell, width) in row.iter_mut().zip(widths) {
+        for (cell, width) in row.iter_mut().zip(widths.iter().copied()) {
             if length(cell) > width {
                 *cell = shortened(cell, width);
                 is_shortened = true;
@@ -73,17 +91,27 @@ mod tests {
     use super::*;
 
     #[test]
+    fn the_zone_column_is_shown_only_if_a_row_has_a_zone() {
+        let rows = |zone: &str| [["1", "-"], ["2", zone]].map(|row| row.map(str::to_owned));
+        assert_eq!(
+            table_with_zones(["node", "zone"], rows("-")),
+            table(["node"], [["1".to_owned()], ["2".to_owned()]])
+        );
+        assert_eq!(table_with_zones(["node", "zone"], rows("east")), table(["node", "zone"], rows("east")));
+    }
+
+    #[test]
     fn only_long_cells_are_shortened_to_fit_the_width() {
         let row =
             ["1", "ft1.example.org", "https://ft1.example.org:8444", "the disk of the receiver is full since noon"];
         let header = ["node", "name", "admin URL", "reason"];
         let fitted = |width| {
-            let mut rows = [row.map(str::to_owned)];
+            let mut rows = [row.map(str::to_owned).to_vec()];
             let is_shortened = fit(&header, &mut rows, width);
             let [cells] = rows;
             (is_shortened, cells)
         };
-        assert_eq!(fitted(200), (false, row.map(str::to_owned)));
+        assert_eq!(fitted(200), (false, row.map(str::to_owned).to_vec()));
         let (is_shortened, cells) = fitted(80);
         assert!(is_shortened);
         assert_eq!(cells[..2], ["1", "ft1.example.org"]);

@@ -33,6 +33,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("POST /servers", "servers add"),
     ("PUT /servers", "servers import"),
     ("PATCH /servers/{node}", "servers move"),
+    ("PUT /servers/{node}/zone", "servers set-zone"),
     ("DELETE /servers/{node}", "servers remove"),
     ("POST /servers/{node}/operations/leave", "servers remove"),
     ("POST /servers/{node}/operations/stay", "servers keep"),

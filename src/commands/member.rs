@@ -50,6 +50,7 @@ mod tests {
             host: host.to_owned(),
             admin_url: format!("https://{host}:8444"),
             leaving: None,
+            zone: None,
         };
         let rows = [row(1, "ft1.example.org"), row(4, "ft2.example.org"), row(5, "ft2.example.org")];
         assert_eq!(on_host(&rows, "FT1.example.org").unwrap(), NodeId(1));

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use clap::Args;
 use flotilla_config::NodeConfig;
-use flotilla_model::MemberRole;
+use flotilla_model::{MemberRole, ZoneName};
 use flotilla_node::RunEnd;
 use flotilla_node::setup::{self, InitOptions, JoinOptions, NodeLocation, Permission};
 use flotilla_supervised_tasks::Loops;
@@ -47,6 +47,9 @@ pub(crate) struct LocationArguments {
     /// Port for partners (FTPS), such as 8021. [default: no FTPS]
     #[arg(long)]
     pub(crate) ftps_port: Option<u16>,
+    /// The data centre in which this host stands, such as frankfurt-1. With two or more zones, each file has copies in two of them.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) zone: Option<ZoneName>,
     #[command(flatten)]
     pub(crate) root_key: Box<RootKeyArguments>,
     /// Keep the cluster secret in clear text. Without this, a node in /var/lib/flotilla gets a key file if /etc/flotilla/keys exists.
@@ -110,6 +113,7 @@ pub(super) fn place(arguments: &LocationArguments) -> Result<NodeLocation> {
         transfer_port: arguments.transfer_port,
         sftp_port: arguments.sftp_port,
         ftps_port: arguments.ftps_port,
+        zone: arguments.zone.clone(),
         root_key: arguments.root_key.of_new_node(&arguments.dir, arguments.no_root_key)?,
     })
 }

@@ -5,16 +5,17 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
 use clap::Subcommand;
-use flotilla_api::{LeavingView, NodeId, ServerView, ServersImport, ServersPlan};
+use flotilla_api::{LeavingView, NodeId, ServerView, ServersImport, ServersPlan, ZoneChange, ZoneChanged};
 use flotilla_client::Client;
 use flotilla_config::servers::{Server, render};
+use flotilla_model::ZoneName;
 
 use super::call;
 use super::member::member;
 use crate::cli::{ConnectionArguments, NodeName, WatchArguments, exit_codes, units};
 use crate::connection::connect;
 use crate::exit::{UNAVAILABLE, coded};
-use crate::output::{Format, answer, list, print, table};
+use crate::output::{Format, answer, list, or_dash, print, table_with_zones};
 use crate::progress::Progress;
 use crate::saved_text::read_text;
 use crate::watch;
@@ -71,6 +72,25 @@ pub(crate) enum ServersCommand {
         #[arg(value_parser = clap::value_parser!(u32).range(1..=1000))]
         place: u32,
     },
+    /// Set the data centre in which a member stands. The member keeps running.
+    ///
+    /// The zone rules apply once every full member has a zone and there are at least two zones. Each file then has copies in two zones. A
+    /// witness in a third place needs no zone.
+    SetZone {
+        #[command(flatten)]
+        connection: ConnectionArguments,
+        /// The member's id or host name.
+        node: NodeName,
+        /// The zone: lower-case letters, digits and '-', such as frankfurt-1.
+        #[arg(required_unless_present = "none", conflicts_with = "none")]
+        zone: Option<ZoneName>,
+        /// Remove the member's zone. For a full member, this switches the zone rules off.
+        #[arg(long)]
+        none: bool,
+        /// Show what the change would do.
+        #[arg(long)]
+        dry_run: bool,
+    },
     /// Write the list in `servers` file format: host TAB admin URL, with the preferred primary first.
     Export {
         #[command(flatten)]
@@ -106,11 +126,14 @@ pub(super) async fn run(command: ServersCommand, format: Format) -> Result<()> {
             watch::show(&watch, format, &client, async || call(client.servers().await), |rows| rows_text(rows)).await
         }
         ServersCommand::Add { connection, host, lifetime } => {
-            let invited = call(connect(&connection)?.invite_server(&host, Some(lifetime)).await)?;
+            let client = connect(&connection)?;
+            let has_zones = call(client.servers().await)?.iter().any(|row| row.zone.is_some());
+            let zone = if has_zones { " --zone ZONE" } else { "" };
+            let invited = call(client.invite_server(&host, Some(lifetime)).await)?;
             answer(format, &invited, |invited| {
                 format!(
                     "{} may join by hand until {}. On that host, with the cluster secret and the CAs imported:\n  \
-                     flotilla join --by-hand --name {} --primary {}",
+                     flotilla join --by-hand --name {} --primary {}{zone}",
                     invited.host, invited.expires_at, invited.host, invited.url
                 )
             })
@@ -134,6 +157,12 @@ pub(super) async fn run(command: ServersCommand, format: Format) -> Result<()> {
             let client = connect(&connection)?;
             call(client.move_server(member(&client, &node).await?, place - 1).await)?;
             show(&client, format).await
+        }
+        ServersCommand::SetZone { connection, node, zone, none: _, dry_run } => {
+            let client = connect(&connection)?;
+            let change = ZoneChange { zone: zone.as_ref().map(ToString::to_string), dry_run };
+            let changed = call(client.set_server_zone(member(&client, &node).await?, &change).await)?;
+            answer(format, &changed, |changed| zone_text(changed, dry_run))
         }
         ServersCommand::Export { connection, out } => export(&connect(&connection)?, out.as_deref(), format).await,
         ServersCommand::Import { connection, file, remove_missing, dry_run } => {
@@ -192,9 +221,28 @@ fn rows_text(rows: &[ServerView]) -> String {
             format!("leaving: {} contents to be copied, {} events in progress", left.contents, left.events)
         };
         let state = row.leaving.map(leaving).unwrap_or_default();
-        [(row.position + 1).to_string(), row.node.to_string(), row.host.clone(), row.admin_url.clone(), state]
+        let (place, zone) = ((row.position + 1).to_string(), or_dash(row.zone.as_ref()));
+        [place, row.node.to_string(), row.host.clone(), zone, row.admin_url.clone(), state]
     };
-    table(["place", "node", "host", "admin URL", ""], rows.iter().map(line))
+    table_with_zones(["place", "node", "host", "zone", "admin URL", ""], rows.iter().map(line))
+}
+
+fn zone_text(changed: &ZoneChanged, dry_run: bool) -> String {
+    let words =
+        |zone: &Option<String>| zone.as_ref().map_or_else(|| "no zone".to_owned(), |zone| format!("zone {zone}"));
+    let mut lines = vec![if changed.zone == changed.previous_zone {
+        format!("node {}: {}, as before", changed.node, words(&changed.zone))
+    } else {
+        format!("node {}: {} (before: {})", changed.node, words(&changed.zone), words(&changed.previous_zone))
+    }];
+    if changed.spans_zones {
+        lines.push("The zone rules apply: each new file gets copies in two zones.".to_owned());
+    }
+    lines.extend(changed.warnings.iter().map(|warning| format!("WARNING: {warning}")));
+    if dry_run {
+        lines.push("Nothing was changed (--dry-run).".to_owned());
+    }
+    lines.join("\n")
 }
 
 async fn export(client: &Client, out: Option<&Path>, format: Format) -> Result<()> {
@@ -238,6 +286,7 @@ mod tests {
             node: NodeId(node),
             host: "a".to_owned(),
             admin_url: "https://a:8444".to_owned(),
+            zone: None,
             leaving,
         };
         let rows = [row(1, None), row(2, Some(left))];

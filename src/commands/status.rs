@@ -12,7 +12,7 @@ use super::{call, queue};
 use crate::cli::{ConnectionArguments, WatchArguments, units};
 use crate::connection::{connect, connect_to_this_node};
 use crate::exit::{UNAVAILABLE, coded};
-use crate::output::{Format, bytes, list, or_dash, table};
+use crate::output::{Format, bytes, list, or_dash, table, table_with_zones};
 use crate::watch;
 
 #[derive(Debug, Args)]
@@ -76,6 +76,7 @@ fn text(status: &Status, with_actors: bool) -> String {
         [
             row.node.to_string(),
             row.name.clone(),
+            or_dash(row.zone.as_ref()),
             row.role.name().to_owned(),
             or_dash(row.term),
             or_dash(row.applied_index),
@@ -85,7 +86,7 @@ fn text(status: &Status, with_actors: bool) -> String {
             row.transfer_url.clone(),
         ]
     };
-    let header = ["node", "name", "role", "term", "log", "lag", "round trip", "admin URL", "transfer URL"];
+    let header = ["node", "name", "zone", "role", "term", "log", "lag", "round trip", "admin URL", "transfer URL"];
     let restarts: u64 = node.actors.iter().map(|actor| actor.restarts).sum();
     let mut text = format!(
         "cluster {} ({}), mode {}, term {}, log {}\n{}{}{}{}{}\n\
@@ -102,7 +103,7 @@ fn text(status: &Status, with_actors: bool) -> String {
         quorum_warning(node),
         state_warning(cluster),
         storage_warnings(node),
-        table(header, cluster.nodes.iter().map(line)),
+        table_with_zones(header, cluster.nodes.iter().map(line)),
         cluster.queue.ready,
         cluster.queue.waiting,
         cluster.queue.leased,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use flotilla_api::{ClusterStatus, EventStatistics, NodeRole, NodeStatus, Page, TransferView};
-use flotilla_local_cluster::{LocalCluster, Namespaces, NodeNetwork, free_base_port, wait_until};
+use flotilla_local_cluster::{LocalCluster, Namespaces, NodeNetwork, Place, free_base_port, wait_until};
 use reqwest::{Response, StatusCode};
 use serde::de::DeserializeOwned;
 use tempfile::TempDir;
@@ -68,6 +68,16 @@ impl Scene {
         let scene = Self { cluster, is_apart: false, _dir: dir };
         scene.settled().await?;
         Ok(scene)
+    }
+
+    /// Starts one node for each place, with these environment variables. Not every node may be a voter yet.
+    pub(crate) async fn start_in_places(places: &[Place], environment: &[(String, String)]) -> Result<Self> {
+        let (dir, base_port) = (tempfile::tempdir()?, free_base_port(u16::try_from(places.len())?)?);
+        let network = NodeNetwork::Loopback;
+        let cluster =
+            LocalCluster::start_in_places(network, binary(), dir.path(), places, base_port, environment, |_| {})
+                .await?;
+        Ok(Self { cluster, is_apart: false, _dir: dir })
     }
 
     /// Starts a cluster on a network that the caller has created.

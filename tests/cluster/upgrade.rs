@@ -31,7 +31,7 @@ async fn upgraded(dir: &Path) -> Result<LocalCluster> {
     }
     std::fs::write(node.join("flotilla.toml"), node_file)?;
     let (administrator, administrator_password) = Default::default();
-    Layout { nodes: 1, base_port, administrator, administrator_password }.save(dir)?;
+    Layout { nodes: 1, base_port, administrator, administrator_password, places: Vec::new() }.save(dir)?;
     LocalCluster::start(binary(), dir, 1, base_port, &[], |_| {}).await
 }
 

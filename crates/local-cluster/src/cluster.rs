@@ -12,6 +12,7 @@ use crate::client::https_client;
 use crate::layout::{Layout, NodePorts};
 use crate::node::LocalNode;
 use crate::node_network::NodeNetwork;
+use crate::place::{Place, Role};
 use crate::program::{location_arguments, run_command, run_with_input, strings};
 use crate::wait::wait_until;
 
@@ -69,8 +70,23 @@ impl LocalCluster {
         nodes: u16,
         base_port: u16,
         environment: &[(String, String)],
+        progress: impl FnMut(Step),
+    ) -> Result<Self> {
+        let places = vec![Place::default(); usize::from(nodes)];
+        Self::start_in_places(network, binary, dir, &places, base_port, environment, progress).await
+    }
+
+    /// Like [`Self::start_at`], with one node for each place. The first must be a full node.
+    pub async fn start_in_places(
+        network: NodeNetwork,
+        binary: &Path,
+        dir: &Path,
+        places: &[Place],
+        base_port: u16,
+        environment: &[(String, String)],
         mut progress: impl FnMut(Step),
     ) -> Result<Self> {
+        let nodes = u16::try_from(places.len())?;
         std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
         let dir = dir.canonicalize()?;
         let known = Layout::load(&dir)?;
@@ -86,11 +102,15 @@ impl LocalCluster {
             Some(layout) => layout,
             None => {
                 progress(Step::Initialise { node: 1 });
-                Self::initialise(&network, binary, &dir, nodes, base_port, &[]).await?
+                Self::initialise(&network, binary, &dir, places, base_port, &[]).await?
             }
         };
-        let node =
-            |number| LocalNode::new(number, Layout::node_dir(&dir, number), layout.ports(number), &network, binary);
+        let node = |number| {
+            let mut node =
+                LocalNode::new(number, Layout::node_dir(&dir, number), layout.ports(number), &network, binary);
+            node.place = layout.place(number);
+            node
+        };
         let client = https_client(&[node(1).authority_file()])?;
         let mut cluster = Self {
             nodes: (1..=layout.nodes).map(node).collect(),
@@ -111,19 +131,26 @@ impl LocalCluster {
 
     /// For tests: sets up one node on the loopback interface with these options of `init`. [`Self::start`] then runs it.
     pub async fn set_up_with(binary: &Path, dir: &Path, base_port: u16, options: &[&str]) -> Result<()> {
-        Self::initialise(&NodeNetwork::Loopback, binary, dir, 1, base_port, options).await?.save(dir)
+        Self::initialise(&NodeNetwork::Loopback, binary, dir, &[Place::default()], base_port, options).await?.save(dir)
     }
 
     async fn initialise(
         network: &NodeNetwork,
         binary: &Path,
         dir: &Path,
-        nodes: u16,
+        places: &[Place],
         base_port: u16,
         options: &[&str],
     ) -> Result<Layout> {
-        let mut layout =
-            Layout { nodes, base_port, administrator: String::new(), administrator_password: String::new() };
+        let first = places.first().filter(|place| place.is_full()).context("the first node must be a full node")?;
+        let is_plain = places.iter().all(|place| *place == Place::default());
+        let mut layout = Layout {
+            nodes: u16::try_from(places.len())?,
+            base_port,
+            administrator: String::new(),
+            administrator_password: String::new(),
+            places: if is_plain { Vec::new() } else { places.to_vec() },
+        };
         let node_dir = Layout::node_dir(dir, 1);
         // `cluster.json` is written last, so a folder without it holds at most an unfinished setup.
         if node_dir.exists() {
@@ -136,6 +163,7 @@ impl LocalCluster {
         let mut arguments = strings(&["init"]);
         arguments.extend(location_arguments(network, &node_dir, &layout, 1));
         arguments.extend(strings(&["--cluster-name", "local"]));
+        arguments.extend(strings(&first.options()));
         arguments.extend(strings(options));
         let answer: InitAnswer = serde_json::from_value(run_command(network.command(1, binary), arguments).await?)?;
         layout.administrator = answer.administrator;
@@ -148,7 +176,7 @@ impl LocalCluster {
             let number = self.nodes[index].number;
             if index > 0 {
                 progress(Step::Join { node: number });
-                self.join_through(index, 0, "full").await?;
+                self.join_through(index, 0).await?;
             }
             progress(Step::Start { node: number });
             self.start_node(index)?;
@@ -198,7 +226,7 @@ impl LocalCluster {
         binary.clone_into(&mut self.binary);
     }
 
-    /// Waits until a node is ready to serve requests.
+    /// Waits until a full node is ready to serve requests, or until another node follows a primary as a running member.
     pub async fn wait_ready(&mut self, index: usize) -> Result<()> {
         let what = format!("node {} is ready", index + 1);
         let client =
@@ -208,6 +236,9 @@ impl LocalCluster {
         let ask = async || {
             if let Some(status) = node.has_ended()? {
                 return Ok(Some(Err(status)));
+            }
+            if !node.place.is_full() {
+                return Ok(is_running_member(&client, node).await?.then_some(Ok(())));
             }
             let answer = client.get(&url).timeout(Duration::from_secs(2)).send().await?;
             Ok(answer.status().is_success().then_some(Ok(())))
@@ -262,6 +293,16 @@ impl LocalCluster {
     }
 }
 
+/// For nodes that serve no partners, and therefore never report that they are ready.
+async fn is_running_member(client: &reqwest::Client, node: &LocalNode) -> Result<bool> {
+    let token = std::fs::read_to_string(node.dir.join("admin.token"))?;
+    let request = client.get(format!("{}/api/v2.0/cluster", node.admin_url())).bearer_auth(token.trim());
+    let answer = request.timeout(Duration::from_secs(2)).send().await?.error_for_status()?;
+    let status: Value = serde_json::from_slice(&answer.bytes().await?)?;
+    let is_own_and_up = |row: &Value| row["node"] == status["answered_by"] && row["is_up"] == true;
+    Ok(!status["primary"].is_null() && status["nodes"].as_array().is_some_and(|rows| rows.iter().any(is_own_and_up)))
+}
+
 #[derive(Deserialize)]
 struct TokenAnswer {
     token: String,
@@ -275,8 +316,18 @@ impl LocalCluster {
 
     /// Like [`Self::add_node`], but the caller picks the number and thus the ports. A removed node's ports stay reserved for it.
     pub async fn add_node_numbered(&mut self, number: u16) -> Result<usize> {
+        self.add_numbered_in_place(number, Place::default()).await
+    }
+
+    /// Like [`Self::add_node`], with a role and a zone.
+    pub async fn add_in_place(&mut self, place: Place) -> Result<usize> {
+        self.add_numbered_in_place(self.next_number(), place).await
+    }
+
+    async fn add_numbered_in_place(&mut self, number: u16, place: Place) -> Result<usize> {
         let index = self.place_node_numbered(number)?;
-        self.join_through(index, 0, "full").await?;
+        self.nodes[index].place = place;
+        self.join_through(index, 0).await?;
         self.start_node(index)?;
         self.wait_ready(index).await?;
         self.trust_all()?;
@@ -286,7 +337,8 @@ impl LocalCluster {
     /// Adds a witness. Witnesses have no partner port, so this does not wait for one.
     pub async fn add_witness(&mut self) -> Result<usize> {
         let index = self.place_node()?;
-        self.join_through(index, 0, "witness").await?;
+        self.nodes[index].place = Place::of_role(Role::Witness);
+        self.join_through(index, 0).await?;
         self.start_node(index)?;
         Ok(index)
     }
@@ -307,18 +359,13 @@ impl LocalCluster {
         Ok(self.nodes.len() - 1)
     }
 
-    /// Joins a node to the cluster through a running node. The future borrows nothing, so the cluster may change in the meantime.
-    pub fn join_through(
-        &self,
-        index: usize,
-        sponsor: usize,
-        role: &str,
-    ) -> impl Future<Output = Result<()>> + Send + use<> {
+    /// Joins a node in its place through a running node. The future borrows nothing, so the cluster may change in the meantime.
+    pub fn join_through(&self, index: usize, sponsor: usize) -> impl Future<Output = Result<()>> + Send + use<> {
         let token = self.command(sponsor, &["token", "create"]);
         let node = &self.nodes[index];
         let mut arguments = strings(&["join"]);
         arguments.extend(location_arguments(&self.network, &node.dir, &self.layout, node.number));
-        arguments.extend(["--role".to_owned(), role.to_owned()]);
+        arguments.extend(strings(&node.place.options()));
         arguments.extend(["--primary".to_owned(), self.nodes[sponsor].admin_url(), "--token".to_owned()]);
         let program = self.program(index);
         async move {

@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, bail};
 use serde::{Deserialize, Serialize};
 
+use crate::place::Place;
+
 /// The cluster's settings, saved beside the nodes' folders so that a restart brings up the same cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -17,6 +19,9 @@ pub struct Layout {
     /// The first administrator and the one-time password that `init` printed.
     pub administrator: String,
     pub administrator_password: String,
+    /// The places of the first nodes. Empty if all are full nodes without a zone.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub places: Vec<Place>,
 }
 
 impl Layout {
@@ -71,6 +76,11 @@ impl Layout {
     pub fn root_key_file(node_dir: &Path) -> Option<PathBuf> {
         let folder = Some(node_dir.with_file_name(Self::ROOT_KEYS)).filter(|folder| folder.is_dir())?;
         Some(folder.join(node_dir.file_name()?).with_extension("key"))
+    }
+
+    /// The place of node `number` (1-based).
+    pub fn place(&self, number: u16) -> Place {
+        self.places.get(usize::from(number) - 1).cloned().unwrap_or_default()
     }
 
     pub fn ports(&self, number: u16) -> NodePorts {

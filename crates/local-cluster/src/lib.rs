@@ -6,6 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `cluster`, `node`, `layout` | processes, their folders and ports |
+//! | `place`, `zones` | the role and the zone of each node; the loss of a zone |
 //! | `program`, `client`, `wait` | commands, HTTPS clients, waiting for conditions |
 //! | `node_network`, `namespaces`, `packet_loss`, `name_server`, `network_turn` | a private network for the nodes, and its faults |
 //! | `links`, `delay_line` | cuts and delays between groups of nodes |
@@ -21,8 +22,10 @@ mod network_turn;
 mod node;
 mod node_network;
 mod packet_loss;
+mod place;
 mod program;
 mod wait;
+mod zones;
 
 pub use client::{https_client, tls_client_config};
 pub use cluster::{LocalCluster, Step};
@@ -32,4 +35,5 @@ pub use network_turn::NetworkTurn;
 pub use node::LocalNode;
 pub use node_network::NodeNetwork;
 pub use packet_loss::Packets;
+pub use place::{Place, Role};
 pub use wait::{wait_closely, wait_until};

@@ -13,6 +13,7 @@ use crate::layout::NodePorts;
 use crate::namespaces::NameServers;
 use crate::node_network::NodeNetwork;
 use crate::packet_loss::Packets;
+use crate::place::Place;
 use crate::wait::wait_until;
 
 /// A node's folder and, while it runs, its process. The process is killed when this is dropped.
@@ -20,6 +21,8 @@ pub struct LocalNode {
     pub number: u16,
     pub dir: PathBuf,
     pub ports: NodePorts,
+    /// The role and the zone with which the node joins.
+    pub place: Place,
     network: NodeNetwork,
     binary: PathBuf,
     child: Option<Child>,
@@ -27,7 +30,15 @@ pub struct LocalNode {
 
 impl LocalNode {
     pub(crate) fn new(number: u16, dir: PathBuf, ports: NodePorts, network: &NodeNetwork, binary: &Path) -> Self {
-        Self { number, dir, ports, network: network.clone(), binary: binary.to_owned(), child: None }
+        Self {
+            number,
+            dir,
+            ports,
+            place: Place::default(),
+            network: network.clone(),
+            binary: binary.to_owned(),
+            child: None,
+        }
     }
 
     pub fn config_file(&self) -> PathBuf {

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, bail};
 use flotilla_consensus::{Consensus, PeerAddress};
 use flotilla_files::{KeyError, new_data_key};
-use flotilla_model::{AccountName, AdministratorRole, AdmitMember, Command, Password};
+use flotilla_model::{AccountName, AdministratorRole, AdmitMember, Command, NodeId, Password, ZoneName};
 use flotilla_pki::SecretSet;
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +30,11 @@ pub(crate) enum FirstCommand {
     AddDataKey {
         now_ms: u64,
     },
+    /// The zone of the first node.
+    SetZone {
+        zone: ZoneName,
+        now_ms: u64,
+    },
 }
 
 impl FirstCommand {
@@ -40,6 +45,7 @@ impl FirstCommand {
                 Command::CreateCluster { id, name, parameters, now_ms }
             }
             Self::AdmitMember(command) => Command::AdmitMember(command),
+            Self::SetZone { zone, now_ms } => Command::SetMemberZone { node: NodeId(1), zone: Some(zone), now_ms },
             Self::PutAdministrator { name, password_hash, role, must_change_password, now_ms } => {
                 let password = Some(Password::Hash(password_hash));
                 Command::PutAdministrator { name, password, role: Some(role), must_change_password, now_ms }
@@ -61,10 +67,15 @@ pub(crate) async fn make_cluster(
         consensus.initialize(address).await.context("the cluster cannot be created")?;
     }
     let view = consensus.linearizable_view().await.context("the new cluster has no primary")?;
-    // The data key needs the cluster's formats, so it follows in an entry of its own.
+    // The data key and the zone need the cluster's formats, so they follow in entries of their own.
     let (key, first): (Vec<_>, Vec<_>) =
         commands.into_iter().partition(|command| matches!(command, Command::ChangeEncryption { .. }));
-    for (commands, is_due) in [(first, view.state.cluster().id == 0), (key, view.state.data_keys.is_empty())] {
+    let (zone, first): (Vec<_>, Vec<_>) =
+        first.into_iter().partition(|command| matches!(command, Command::SetMemberZone { .. }));
+    let state = &view.state;
+    let entries =
+        [(first, state.cluster().id == 0), (key, state.data_keys.is_empty()), (zone, state.member_zones.is_empty())];
+    for (commands, is_due) in entries {
         if !is_due || commands.is_empty() {
             continue;
         }

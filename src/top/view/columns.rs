@@ -5,6 +5,7 @@ use ratatui::widgets::{Cell, Row};
 
 use super::column_names;
 
+#[derive(Clone, Copy)]
 pub(super) struct Column {
     pub(super) name: &'static str,
     /// The width in terminal cells.
@@ -22,7 +23,7 @@ pub(super) const fn filled(name: &'static str, least: u16) -> Column {
 }
 
 /// The leading columns that fit inside a frame.
-pub(super) fn fitting(columns: &'static [Column], frame_width: u16) -> &'static [Column] {
+pub(super) fn fitting(columns: &[Column], frame_width: u16) -> &[Column] {
     let mut room = frame_width.saturating_sub(2);
     let fits = |column: &&Column| {
         let fits = column.width <= room;

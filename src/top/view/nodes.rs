@@ -28,13 +28,25 @@ const COLUMNS: &[Column] = &[
     fixed("disk free", 9),
 ];
 
+/// The position of the zone, which is shown only if a node has one.
+const ZONE_COLUMN: usize = 4;
+const ZONE_WIDTH_MAX: usize = flotilla_model::ZoneName::MAX_LENGTH;
+
 pub(super) fn draw(frame: &mut Frame<'_>, area: Rect, app: &App, snapshot: &ClusterSnapshot) {
-    let columns = fitting(COLUMNS, area.width);
-    let rows = app
-        .node_order
-        .apply(snapshot, &app.rates)
-        .into_iter()
-        .map(|node| columns::row(cells(node, app, snapshot), columns));
+    let nodes = app.node_order.apply(snapshot, &app.rates);
+    let longest_zone = nodes.iter().filter_map(|node| node.zone.as_ref()).map(String::len).max();
+    let mut all = COLUMNS.to_vec();
+    if let Some(length) = longest_zone {
+        all.insert(ZONE_COLUMN, fixed("zone", length.clamp(4, ZONE_WIDTH_MAX) as u16));
+    }
+    let columns = fitting(&all, area.width);
+    let rows = nodes.into_iter().map(|node| {
+        let mut cells = cells(node, app, snapshot);
+        if longest_zone.is_some() {
+            cells.insert(ZONE_COLUMN, Cell::from(or_dash(node.zone.as_ref())));
+        }
+        columns::row(cells, columns)
+    });
     let title = format!("nodes, by {}", app.node_order.name());
     let table = Table::new(rows, widths(columns))
         .header(header(columns))

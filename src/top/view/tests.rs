@@ -69,6 +69,7 @@ fn node(id: u64) -> ClusterNode {
         joined_at: from_ms(0),
         changed_at: None,
         manager_stopped_at: None,
+        zone: None,
         term: Some(4),
         applied_index: Some(1234),
         lag_entries: Some(id - 1),

@@ -82,6 +82,9 @@ pub struct ClusterNode {
     pub node: NodeId,
     pub name: String,
     pub role: NodeRole,
+    /// Absent if the member has no zone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
     /// Whether the node's process is running, according to the log.
     pub is_up: bool,
     pub version: String,

@@ -49,6 +49,9 @@ pub struct JoinRequest {
     /// Fingerprint of the cluster secret. A node that joins manually already has the secret.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret_fingerprint: Option<String>,
+    /// The zone of the joining node. A full member needs one if all other full members have one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
 }
 
 impl std::fmt::Debug for JoinRequest {

@@ -174,7 +174,10 @@ pub use rule_text::check_rule_folder;
 pub use sealing::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
 pub use secret::{RotationFinish, RotationRequest, RotationView, SecretExport, SecretView};
 pub use server_log::{LogLevel, LogLineView, LogSourceView, ServerLog, ServerLogQuery, ServerLogStreamQuery};
-pub use servers::{LeavingView, ServerInvitation, ServerInvited, ServerMove, ServerView, ServersImport, ServersPlan};
+pub use servers::{
+    LeavingView, ServerInvitation, ServerInvited, ServerMove, ServerView, ServersImport, ServersPlan, ZoneChange,
+    ZoneChanged,
+};
 pub use session::{CurrentSession, SessionRequest, SessionView};
 pub use shared_route::{
     PartnerProblem, RouteReach, RouteSaved, SharedRouteRequest, SharedRouteView, SharedRoutesQuery,

@@ -13,6 +13,9 @@ pub struct ServerView {
     pub node: NodeId,
     pub host: String,
     pub admin_url: String,
+    /// Absent if the member has no zone.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub zone: Option<String>,
     /// Present if the member is about to be removed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leaving: Option<LeavingView>,
@@ -54,6 +57,33 @@ pub struct ServerInvited {
 pub struct ServerMove {
     /// The new position. The server at position 0 is promoted first.
     pub position: u32,
+}
+
+/// Body of `PUT servers/NODE/zone`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ZoneChange {
+    /// 1 to 32 lower-case letters, digits or `-`, with no `-` at either end. `null` removes the zone.
+    // The field is required, so that an empty body cannot remove a zone.
+    #[serde(deserialize_with = "Option::deserialize")]
+    #[schema(required = true, pattern = "^[a-z0-9]([a-z0-9-]{0,30}[a-z0-9])?$")]
+    pub zone: Option<String>,
+    /// Only report what the change would do.
+    #[serde(default)]
+    pub dry_run: bool,
+}
+
+/// The effect of a change to a member's zone.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct ZoneChanged {
+    #[schema(value_type = u64)]
+    pub node: NodeId,
+    pub zone: Option<String>,
+    pub previous_zone: Option<String>,
+    /// Whether the zone rules apply after the change: every full member has a zone, and there are at least two zones.
+    pub spans_zones: bool,
+    /// The consequences that an administrator should check, as sentences.
+    pub warnings: Vec<String>,
 }
 
 /// Body of `PUT servers`.

@@ -298,6 +298,7 @@ mod tests {
             joined_at: from_ms(0),
             changed_at: Some(from_ms(0)),
             manager_stopped_at: None,
+            zone: None,
             term: None,
             applied_index: None,
             lag_entries: None,

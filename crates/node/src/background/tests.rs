@@ -67,6 +67,7 @@ async fn node(loops: &Loops, dir: &std::path::Path) -> Node {
         transfer_port,
         sftp_port: None,
         ftps_port: None,
+        zone: None,
         root_key: None,
     };
     let options =

@@ -102,6 +102,7 @@ pub async fn init(options: &InitOptions) -> Result<InitReport, InitError> {
         now_ms: now_ms(),
     });
     commands.extend(options.encrypts.then(|| FirstCommand::AddDataKey { now_ms: now_ms() }));
+    commands.extend(place.zone.clone().map(|zone| FirstCommand::SetZone { zone, now_ms: now_ms() }));
     dir.write_json(&dir.bootstrap_file(), &commands)?;
     LocalToken::load_or_create(dir.root())?;
     let identity = Identity {

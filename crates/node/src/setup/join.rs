@@ -66,6 +66,11 @@ pub enum JoinError {
          'flotilla ca import --dir …' first, or join with a token"
     )]
     Unprepared(String),
+    #[error(
+        "--zone: the cluster runs a release without zones: upgrade it and run 'flotilla upgrade finish' first, or join without \
+         --zone and run 'flotilla servers set-zone' after the upgrade"
+    )]
+    ZonesUnknown,
     #[error("TLS cannot be set up: {0}")]
     Tls(#[from] rustls::Error),
     #[error(transparent)]
@@ -103,8 +108,9 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
         transfer_url: place.transfer_url(),
         authority_pem: authority.certificate_pem(),
         secret_fingerprint,
+        zone: place.zone.as_ref().map(ToString::to_string),
     };
-    let answer = client.join(&request).await?;
+    let answer = client.join(&request).await.map_err(refusal)?;
     let secret = open_secret(&permit, &answer.sealed_secret)?;
     let node = answer.node;
     // Until now, a refused join has left a folder that the manual steps can correct without the root key.
@@ -131,6 +137,16 @@ pub async fn join(options: &JoinOptions) -> Result<JoinReport, JoinError> {
         admin_url: place.admin_url(),
         transfer_url: place.transfer_url(),
     })
+}
+
+/// A member of an earlier release refuses the zone as an unknown field.
+fn refusal(error: ClientError) -> JoinError {
+    match error {
+        ClientError::Refused { problem, .. } if problem.detail.contains("unknown field `zone`") => {
+            JoinError::ZonesUnknown
+        }
+        other => other.into(),
+    }
 }
 
 /// The permit, TLS configuration and secret fingerprint for a host whose secret and CAs were imported manually.

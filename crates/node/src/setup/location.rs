@@ -19,6 +19,8 @@ pub struct NodeLocation {
     /// If unset, the node listens on the default port if that is free.
     pub sftp_port: Option<u16>,
     pub ftps_port: Option<u16>,
+    /// The zone is kept in the cluster's state, not in the node file.
+    pub zone: Option<flotilla_model::ZoneName>,
     /// Paths in the source are absolute.
     pub root_key: Option<RootKeySource>,
 }
@@ -123,6 +125,7 @@ mod tests {
                 transfer_port,
                 sftp_port: None,
                 ftps_port: None,
+                zone: None,
                 root_key: None,
             };
             let addresses: Vec<IpAddr> = addresses.iter().map(|text| text.parse().unwrap()).collect();

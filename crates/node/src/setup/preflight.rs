@@ -195,6 +195,7 @@ mod tests {
             transfer_port: 0,
             sftp_port: None,
             ftps_port: None,
+            zone: None,
             root_key: None,
         }
     }

@@ -125,6 +125,7 @@ mod tests {
             transfer_port: 3,
             sftp_port: None,
             ftps_port: None,
+            zone: None,
             root_key: None,
         };
         let (secret, authority) = (ClusterSecret::generate().unwrap(), make_authority(&place).unwrap());

@@ -28,7 +28,7 @@ impl ActionRunner {
         wait_until(&format!("node {number} joins"), ORDER_DEADLINE, async || {
             let joined = own.with(|cluster| {
                 let sponsor = self.sponsor(&cluster.nodes, number)?;
-                anyhow::Ok(cluster.join_through(index, sponsor, "full"))
+                anyhow::Ok(cluster.join_through(index, sponsor))
             })?;
             joined.await.map(Some)
         })

@@ -8,7 +8,7 @@ use flotilla_api::{
     Diagnosis, DoctorQuery, Done, ErasureRequest, ErasureView, HandOverAnswer, HandOverRequest, History, HistoryQuery,
     ManagerOperation, ManagerView, Page, PrimaryView, RepairRequest, Repaired, RotationFinish, RotationRequest,
     SecretExport, SecretView, ServerInvitation, ServerInvited, ServerLog, ServerLogQuery, ServerMove, ServersImport,
-    ServersPlan, Statistics, StatisticsQuery, SyncStatus, UpgradeView, Verification,
+    ServersPlan, Statistics, StatisticsQuery, SyncStatus, UpgradeView, Verification, ZoneChange, ZoneChanged,
 };
 
 impl Client {
@@ -52,6 +52,10 @@ impl Client {
 
     pub async fn move_server(&self, node: NodeId, position: u32) -> Result<Done, ClientError> {
         self.send(Method::PATCH, &format!("servers/{node}"), &ServerMove { position }, None).await
+    }
+
+    pub async fn set_server_zone(&self, node: NodeId, change: &ZoneChange) -> Result<ZoneChanged, ClientError> {
+        self.send(Method::PUT, &format!("servers/{node}/zone"), change, None).await
     }
 
     pub async fn remove_server(&self, node: NodeId) -> Result<Done, ClientError> {

@@ -25,7 +25,7 @@ fn mark(kind: ChangeKind, state: &State) -> u64 {
     let mut hasher = DefaultHasher::new();
     match kind {
         ChangeKind::Servers => {
-            (state.members.digest(), state.leaving.digest()).hash(&mut hasher);
+            (state.members.digest(), state.leaving.digest(), state.member_zones.digest()).hash(&mut hasher);
             state.servers().hash(&mut hasher);
         }
         ChangeKind::Parameters => state.parameters.digest().hash(&mut hasher),

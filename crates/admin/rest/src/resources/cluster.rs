@@ -57,7 +57,8 @@ fn assemble(view: &View, own: &NodeStatus, peers: &[PeerFacts], differs: &BTreeM
     let described = |id: &NodeId| {
         let row = node(state.members.get(id)?, own, peers, committed_index);
         let manager_stopped_at = state.stopped_tms.get(id).map(|row| from_ms(row.since_ms));
-        Some(ClusterNode { differs_at_index: differs.get(id).copied(), manager_stopped_at, ..row })
+        let zone = state.zone_of(*id).map(ToString::to_string);
+        Some(ClusterNode { differs_at_index: differs.get(id).copied(), manager_stopped_at, zone, ..row })
     };
     let paused = state.lanes.values().filter(|lane| lane.is_paused);
     ClusterStatus {
@@ -94,6 +95,7 @@ fn node(member: &Member, own: &NodeStatus, peers: &[PeerFacts], committed_index:
         node: member.id,
         name: member.name.clone(),
         role: role(member, own, peer),
+        zone: None,
         is_up: member.is_up(),
         version: member.version.clone(),
         mesh_address: member.mesh_address.clone(),

@@ -9,9 +9,12 @@ use actix_web::{HttpRequest, web};
 use flotilla_api::{JoinAnswer, JoinMember, JoinRequest};
 use flotilla_config::parameters::Parameters;
 use flotilla_config::{HostPort, check_host, check_https_url};
-use flotilla_model::{AdmitMember, Authority, Command, Member, NodeId, Outcome, Rejection, State};
+use flotilla_model::{
+    AdmitMember, Authority, Command, Member, MemberRole, NodeId, Outcome, Rejection, State, ZoneName,
+};
 use flotilla_pki::TrustStore;
 
+use super::member_zone::zone_name;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Access, Routes, Tag};
@@ -50,8 +53,14 @@ async fn join(
     }
     let told =
         |error: ApiError| if request.secret_fingerprint.is_some() { by_hand(error, &request.name) } else { error };
-    check_token(&admin, &secret).await.map_err(told)?;
-    let command = admission(&request, &secret)?;
+    let state = check_token(&admin, &secret).await.map_err(told)?;
+    let member = admission(&request, &secret)?;
+    let zone = request.zone.as_deref().map(zone_name).transpose()?;
+    check_zone(&state, &member, zone.as_ref())?;
+    let command = match zone {
+        Some(zone) => Command::AdmitMemberInZone { member, zone },
+        None => Command::AdmitMember(member),
+    };
     let applied = admin.change(&Caller::joining(&secret.id(), remote), command).await.map_err(told)?;
     let Outcome::MemberAdmitted { node, again } = applied.outcome else {
         return Err(ApiError::internal("the admission had an unexpected outcome"));
@@ -88,11 +97,12 @@ fn by_hand(error: ApiError, name: &str) -> ApiError {
 }
 
 /// Checks against the latest state, because another node may have only just created the token, or used it and started.
-async fn check_token(admin: &Admin, secret: &TokenSecret) -> Result<(), ApiError> {
-    let state = admin.fresh_view().await?.state;
+async fn check_token(admin: &Admin, secret: &TokenSecret) -> Result<State, ApiError> {
+    let state = State::clone(&admin.fresh_view().await?.state);
     check_row(&state, secret).inspect_err(|error| {
         tracing::warn!(token = %secret.id(), detail = error.detail, "join refused");
-    })
+    })?;
+    Ok(state)
 }
 
 /// A used token is passed on to the state machine, which recognises a retry by the node's name and CA. Neither is secret, so retries are
@@ -108,14 +118,39 @@ fn check_row(state: &State, secret: &TokenSecret) -> Result<(), ApiError> {
     Ok(())
 }
 
-fn admission(request: &JoinRequest, secret: &TokenSecret) -> Result<Command, ApiError> {
+/// Refuses a full member without a zone if all others have one, because it would switch the zone rules off. Also refuses a repeated join
+/// that names another zone, because the repetition changes nothing.
+fn check_zone(state: &State, joining: &AdmitMember, zone: Option<&ZoneName>) -> Result<(), ApiError> {
+    let refusal = |detail: String| ApiError::new(Code::WrongState, detail).at("zone");
+    if let Some(node) = joining.token.and_then(|token| state.join_tokens.get(&token)?.used_by) {
+        let is_repeated = state.members.get(&node).is_some_and(|row| row.authority == joining.authority.fingerprint);
+        // The log refuses the token of another node.
+        if !is_repeated || state.zone_of(node) == zone {
+            return Ok(());
+        }
+        let option =
+            state.zone_of(node).map_or_else(|| "without --zone".to_owned(), |zone| format!("with --zone {zone}"));
+        return Err(refusal(format!("this node was already admitted as node {node}, {option}"))
+            .remedy(format!("repeat the join {option}; 'flotilla servers set-zone' changes the zone")));
+    }
+    let zones: Vec<&str> = state.data_zones().into_iter().map(ZoneName::as_str).collect();
+    let all_have_zones = !zones.is_empty() && state.members_without_zone().next().is_none();
+    if zone.is_none() && joining.role == MemberRole::Full && all_have_zones {
+        let detail = "all full members have a zone, and the zone rules cannot apply while one member has none";
+        return Err(refusal(detail.to_owned())
+            .remedy(format!("repeat the join with --zone and a new or existing zone ({})", zones.join(", "))));
+    }
+    Ok(())
+}
+
+fn admission(request: &JoinRequest, secret: &TokenSecret) -> Result<AdmitMember, ApiError> {
     let field = |name: &'static str| {
         move |mismatch: flotilla_config::Mismatch| ApiError::invalid(name, mismatch.message).remedy(mismatch.remedy)
     };
     check_host(&request.name).map_err(field("name"))?;
     let mesh_address: HostPort = request.mesh_address.parse().map_err(field("mesh_address"))?;
     let now_ms = now_ms();
-    Ok(Command::AdmitMember(AdmitMember {
+    Ok(AdmitMember {
         token: Some(secret.hash()),
         name: request.name.clone(),
         role: request.role,
@@ -124,7 +159,7 @@ fn admission(request: &JoinRequest, secret: &TokenSecret) -> Result<Command, Api
         transfer_url: check_https_url(&request.transfer_url).map_err(field("transfer_url"))?,
         authority: read_authority(&request.authority_pem, now_ms)?,
         now_ms,
-    }))
+    })
 }
 
 fn read_authority(pem: &str, now_ms: u64) -> Result<Authority, ApiError> {

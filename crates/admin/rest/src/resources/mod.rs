@@ -12,7 +12,7 @@
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `audit_evidence`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
-//! | `cluster`, `servers`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
+//! | `cluster`, `servers`, `member_zone`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
 //! | `certificates`, `certificate_details`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
 //! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
 //! | `approvals` | four eyes |
@@ -64,6 +64,7 @@ mod lane_metrics;
 pub mod lanes;
 mod login_state;
 mod mappings;
+pub mod member_zone;
 mod metrics;
 mod new_password;
 pub mod parameters;
@@ -127,6 +128,7 @@ pub(crate) fn add(routes: &mut Routes) {
     doctor::add(routes);
     changes::add(routes);
     servers::add(routes);
+    member_zone::add(routes);
     join::add(routes);
     join_tokens::add(routes);
     transaction_manager::add(routes);

@@ -94,6 +94,7 @@ pub fn views(admin: &Admin, _: &Read) -> Vec<ServerView> {
             node: member.id,
             host: member.name.clone(),
             admin_url: member.admin_url.clone(),
+            zone: state.zone_of(member.id).map(ToString::to_string),
             leaving: leaving(&state, member.id),
         })
         .collect()

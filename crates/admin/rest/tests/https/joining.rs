@@ -17,6 +17,7 @@ fn request(token: &JoinToken, name: &str, authority: &flotilla_pki::Authority) -
         transfer_url: format!("https://{name}:8443"),
         authority_pem: authority.certificate_pem(),
         secret_fingerprint: None,
+        zone: None,
     }
 }
 

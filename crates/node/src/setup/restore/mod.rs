@@ -25,7 +25,7 @@ use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::disk::{DirectoryDisk, Disk};
 use flotilla_consensus::{BeginError, PeerAddress, begin_with_state};
 use flotilla_files::{OpenError, StoreError as FileStoreError};
-use flotilla_model::{Authority, Command, NewHome, NodeId, Rejection, State};
+use flotilla_model::{Authority, Command, Feature, NewHome, NodeId, Rejection, State};
 use flotilla_pki::{ClusterSecret, SecretFileError, Store, StoreError};
 use serde::Serialize;
 use tokio::runtime::Handle;
@@ -109,6 +109,11 @@ pub enum RestoreError {
     File(#[from] FileStoreError),
     #[error("the cluster secret in the archive is not usable: {0}")]
     Secret(#[from] SecretFileError),
+    #[error(
+        "--zone: the original cluster used the formats of a release without zones: repeat this without --zone, then run \
+         'flotilla upgrade finish' and 'flotilla servers set-zone'"
+    )]
+    ZonesNotActive,
     #[error("the archive holds no cluster secret")]
     NoSecret,
     #[error(transparent)]
@@ -202,6 +207,12 @@ pub(super) fn settle(
         is_stopped: options.is_stopped,
         now_ms,
     })?;
+    if place.zone.is_some() {
+        if !state.formats().has(Feature::Zones) {
+            return Err(RestoreError::ZonesNotActive);
+        }
+        state.apply(&Command::SetMemberZone { node, zone: place.zone.clone(), now_ms })?;
+    }
     if let Some(row) = &audit_row {
         state.apply(row)?;
     }

@@ -1,0 +1,29 @@
+//! Clusters that span data centres.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `members` | setting, changing and showing the zones of members |
+
+mod members;
+
+use anyhow::Result;
+use flotilla_local_cluster::{Place, wait_until};
+
+use crate::common::{DEADLINE, Scene};
+
+/// The zone of the nodes with the indexes 0 and 1 in [`two_zones`].
+pub(crate) const EAST: &str = Place::ZONES[0];
+/// The zone of the nodes with the indexes 2 and 3.
+pub(crate) const WEST: &str = Place::ZONES[1];
+/// The index of the witness, which has no zone.
+pub(crate) const WITNESS: usize = 4;
+
+/// Starts two zones of two nodes and a witness, and waits until all five vote.
+pub(crate) async fn two_zones() -> Result<Scene> {
+    let scene = Scene::start_in_places(&Place::two_zones_and_a_witness(), &[]).await?;
+    wait_until("all five members vote", DEADLINE, async || {
+        Ok((scene.node_status(WITNESS).await?.consensus.voters.len() == 5).then_some(()))
+    })
+    .await?;
+    Ok(scene)
+}
