@@ -293,7 +293,7 @@ pub const CATALOGUE: &[Parameter] = &[
         (1, 7),
         "2",
         Unit::None,
-        "The number of nodes that must have a file on disk before its upload is acknowledged.",
+        "The number of nodes that must have a file on disk before its upload is acknowledged; at least 2 with zones.",
     ),
     word(
         FILES_TEMPORARY_NAMES,
@@ -307,6 +307,12 @@ pub const CATALOGUE: &[Parameter] = &[
         "86400",
         Unit::Seconds,
         "How long an incomplete resumable upload is kept while waiting for its next part.",
+    ),
+    word(
+        FILES_ZONE_LOSS,
+        Kind::Choice(&["accept", "refuse"]),
+        "accept",
+        "While only one zone runs, accept stores uploads there and copies them later, and refuse rejects them.",
     ),
     word(
         FTPS_UNCLEAR_END,

@@ -39,6 +39,7 @@ pub(crate) const FILES_MAKE_FOLDERS: &str = "Files.makeFolders";
 pub(crate) const FILES_TEMPORARY_NAMES: &str = "Files.temporaryNames";
 pub(crate) const FILES_SIZE: &str = "Files.maxSize";
 pub(crate) const FILES_UPLOAD_LIFETIME: &str = "Files.uploadLifetime";
+pub(crate) const FILES_ZONE_LOSS: &str = "Files.zoneLoss";
 pub(crate) const FTPS_UNCLEAR_END: &str = "Ftps.acceptUnclearEnd";
 pub const GATEWAY_CRYPTO_ALIAS: &str = "Gateway.Crypto.Alias";
 pub(crate) const GATEWAY_ALLOWED_ORIGINS: &str = "Gateway.allowedOrigins";

@@ -156,7 +156,7 @@ fn code_of(rejection: &Rejection) -> Code {
         | R::NoSuchEvent { .. } => Code::NotFound,
         R::AccountNotEmpty { .. } | R::AccountHasEvents { .. } | R::AccountHasQuarantine { .. } => Code::AccountInUse,
         R::WouldLoseQuorum { .. } => Code::QuorumAtStake,
-        R::OnlyHolder { .. } => Code::OnlyHolder,
+        R::OnlyHolder { .. } | R::OnlyHolderInZone { .. } => Code::OnlyHolder,
         R::NoSuchAuthority { .. } | R::NoRotation { .. } | R::NoSuchAcmeCertificate { .. } => Code::NotFound,
         R::TooManyAcmeCertificates { .. } | R::FeatureNotActive { .. } => Code::WrongState,
         R::AuthorityOfMember { .. } | R::AuthorityInUse { .. } => Code::AuthorityInUse,
@@ -184,9 +184,12 @@ fn code_of(rejection: &Rejection) -> Code {
         | R::FormerAccount { .. }
         | R::NoCurrentRoute { .. }
         | R::WouldDeliverAgain { .. } => Code::WrongState,
-        R::NoCluster | R::QueueFull { .. } | R::QueueBytesFull { .. } | R::TooFewReplicas { .. } | R::BacklogFull => {
-            Code::Unavailable
-        }
+        R::NoCluster
+        | R::QueueFull { .. }
+        | R::QueueBytesFull { .. }
+        | R::TooFewReplicas { .. }
+        | R::TooFewZones { .. }
+        | R::BacklogFull => Code::Unavailable,
         _ => Code::InvalidValue,
     }
 }

@@ -137,7 +137,7 @@ pub use command::{
     NodeStarted, OpenLoginSession, OpenPartnerSession, OpenUpload, ParameterChange, PublishFile, PutAccount,
     PutCondition, PutPartnerGroup, Replaces, ResolveAnswer, StoreFile, VersionedRow, Withdrawn,
 };
-pub use contents::{CarriedContent, Contents, EncryptedBlob};
+pub use contents::{CarriedContent, Contents, EncryptedBlob, Holding, ZONES_WANTED};
 pub use data_key::{
     CONVERSIONS_MAX, Ciphertext, Conversion, DATA_KEYS_MAX, DataKeyRow, EncryptionChange, KeyUsage,
     REENCRYPTED_EVENTS_MAX, Retirement,

@@ -398,6 +398,12 @@ pub enum Rejection {
     NotReserve { node: NodeId },
     #[error("no hand-over is in progress")]
     NoHandOver,
+    #[error("copies are needed in {needed} zones, but only {zones} can store one now: try again later")]
+    TooFewZones { zones: u64, needed: u64 },
+    #[error(
+        "{contents} files would be left in one zone without node {node}: hand them over with 'flotilla servers remove {node} --wait'"
+    )]
+    OnlyHolderInZone { node: NodeId, contents: u64 },
 }
 
 fn how_to_finish(older: &[String]) -> String {
@@ -415,8 +421,9 @@ impl Rejection {
             Self::QueueFull { .. }
                 | Self::QueueBytesFull { .. }
                 | Self::TooFewReplicas { .. }
-                | Self::BacklogFull
                 | Self::HandedOver { .. }
+                | Self::TooFewZones { .. }
+                | Self::BacklogFull
         )
     }
 }

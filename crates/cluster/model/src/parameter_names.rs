@@ -26,6 +26,8 @@ pub const MAX_OPEN_UPLOADS: &str = "Files.maxOpenUploads";
 /// The file limit for an account without a file quota.
 pub const MAX_FILES: &str = "Files.maxPerAccount";
 pub const REPLICAS: &str = "Files.replicas";
+/// `refuse` rejects new contents while only one zone is running.
+pub const ZONE_LOSS: &str = "Files.zoneLoss";
 /// The names under which clients upload files before renaming them.
 pub const TEMPORARY_NAMES: &str = "Files.temporaryNames";
 pub const MAX_TRANSFERS: &str = "TransferLog.maxRecords";

@@ -308,6 +308,8 @@ impl State {
     /// - A member that is down, if the cluster has a witness and is therefore meant to run on one of two full nodes. Its copies are made
     ///   when it returns.
     /// - A member that is about to be removed.
+    ///
+    /// Each [needed zone](State::needed_zones) takes a copy, even if `Files.replicas` is 1.
     pub fn needed_replicas(&self) -> usize {
         let has_witness = self.members.values().any(Member::is_witness);
         let counts = |member: &&Member| {
@@ -315,7 +317,7 @@ impl State {
             member.is_full() && member.has_run() && stays && self.keeps_contents(member.id)
         };
         let full = self.members.values().filter(counts).count();
-        (self.number(parameter_names::REPLICAS, 2) as usize).clamp(1, full.max(1))
+        (self.number(parameter_names::REPLICAS, 2) as usize).clamp(1, full.max(1)).max(self.needed_zones())
     }
 
     /// A hash of the state. It is equal on any two nodes that have applied the same commands.

@@ -52,7 +52,7 @@ impl From<Rejection> for Problem {
             }
             // A node that was marked as down during an upload is not asked before its data key is forgotten.
             Rejection::NoSuchDataKey { .. } => &codes::NO_QUORUM,
-            Rejection::TooFewReplicas { .. } => &codes::TOO_FEW_NODES,
+            Rejection::TooFewReplicas { .. } | Rejection::TooFewZones { .. } => &codes::TOO_FEW_NODES,
             Rejection::QueueFull { .. } | Rejection::QueueBytesFull { .. } | Rejection::BacklogFull => {
                 &codes::QUEUE_FULL
             }

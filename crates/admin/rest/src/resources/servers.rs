@@ -235,6 +235,7 @@ fn check_removal(state: &State, node: NodeId) -> Result<(), ApiError> {
     // Try the command on a cheap copy of the state.
     State::clone(state).apply(&Command::SetMemberLeaving { node, is_leaving: true, now_ms: now_ms() })?;
     check_departure(state, node)?;
+    state.check_zones_without(node)?;
     let is_up = state.members.get(&node).is_some_and(Member::is_up);
     match state.contents_only_on(node) {
         contents if is_up && contents > 0 => Err(Rejection::OnlyHolder { node, contents }.into()),

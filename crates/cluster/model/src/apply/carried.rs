@@ -32,9 +32,9 @@ impl State {
         Ok(Outcome::Done)
     }
 
-    /// Drops carried contents once enough copies are on disk, and then removes the holders that have no copy.
+    /// Drops carried contents once enough copies are on disk in enough zones, and then removes the holders that have no copy.
     pub(super) fn carry_while_needed(&mut self, blob: BlobId) {
-        if self.written_copies(blob) < self.needed_replicas() {
+        if !self.is_written_enough(blob) {
             return;
         }
         if let Some(content) = self.blobs.carried().get(&blob).cloned() {

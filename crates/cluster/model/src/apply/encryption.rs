@@ -148,7 +148,8 @@ impl State {
     fn convert(&mut self, conversion: &Conversion) {
         let applies = self.blobs.contains(&conversion.from)
             && !self.blobs.has_contents(conversion.to)
-            && self.data_keys.contains(&conversion.ciphertext.key);
+            && self.data_keys.contains(&conversion.ciphertext.key)
+            && !self.would_lose_zone(conversion.from, &conversion.holders);
         if applies && let Ok(holders) = self.check_holders(&conversion.holders) {
             self.blobs.convert(conversion, holders);
             self.set_needs_erasure(true);

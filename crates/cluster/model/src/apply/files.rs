@@ -199,10 +199,7 @@ impl State {
         let mut copies: Vec<_> = holders.iter().copied().filter(|node| self.members.contains(node)).collect();
         copies.sort_unstable();
         copies.dedup();
-        let (needed, stay) = (self.needed_replicas(), copies.iter().filter(|node| self.keeps_contents(**node)).count());
-        if stay < needed {
-            return Err(Rejection::TooFewReplicas { copies: stay as u64, needed: needed as u64 });
-        }
+        self.check_copies(&copies)?;
         Ok(copies)
     }
 

@@ -143,6 +143,7 @@ impl State {
         if alone > 0 {
             return Err(Rejection::OnlyHolder { node, contents: alone });
         }
+        self.check_zones_without(node)?;
         self.advance_clock(now_ms);
         self.return_leases(node);
         self.members.remove(&node);

@@ -7,6 +7,8 @@
 //! So blobs are counted per set of holders; with few nodes, there are few such sets.
 
 mod encrypted;
+mod placement;
+mod zones;
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -22,13 +24,14 @@ use crate::state::State;
 use crate::table::Table;
 pub use encrypted::EncryptedBlob;
 use encrypted::EncryptedBlobs;
+pub use placement::ZONES_WANTED;
 
 /// All blobs, readable as a table. To look up the contents that a file or an event names, use [`Contents::row_of`].
 #[derive(Clone, Default)]
 pub struct Contents {
     rows: Table<BlobId, BlobRecord>,
-    /// The number of blobs held by each exact set of nodes. Each set is sorted.
-    by_holders: OrderedMap<Vec<NodeId>, u64>,
+    /// The blobs held by each exact set of nodes. Each set is sorted.
+    by_holders: OrderedMap<Vec<NodeId>, Holding>,
     /// The total length of the rows.
     stored_bytes: u64,
     encrypted: EncryptedBlobs,
@@ -36,6 +39,13 @@ pub struct Contents {
     carried_bytes: u64,
     /// Contents that are withheld from partners, each with the scanner that must release it.
     pub(crate) held: Table<BlobId, crate::IntegrationName>,
+}
+
+/// A number of blobs, and the stored length of one copy of each.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct Holding {
+    pub contents: u64,
+    pub bytes: u64,
 }
 
 /// Small contents that do not have enough copies on disk yet.
@@ -49,11 +59,11 @@ pub struct CarriedContent {
 impl Contents {
     pub(crate) fn insert(&mut self, id: BlobId, row: BlobRecord) {
         if let Some(old) = self.rows.get(&id).cloned() {
-            self.count_out(&old.holders);
+            self.count_out(&old.holders, old.length);
             self.stored_bytes = self.stored_bytes.wrapping_sub(old.length);
         }
         self.stored_bytes = self.stored_bytes.wrapping_add(row.length);
-        self.count_in(row.holders.clone());
+        self.count_in(row.holders.clone(), row.length);
         self.rows.insert(id, row);
     }
 
@@ -77,7 +87,7 @@ impl Contents {
 
     fn remove(&mut self, id: BlobId) -> Option<Arc<BlobRecord>> {
         let row = self.rows.remove(&id)?;
-        self.count_out(&row.holders);
+        self.count_out(&row.holders, row.length);
         self.stored_bytes = self.stored_bytes.wrapping_sub(row.length);
         self.encrypted.remove(id, row.length);
         self.carry_no_more(id);
@@ -86,14 +96,14 @@ impl Contents {
 
     /// Returns `None` if the blob does not exist.
     pub(crate) fn change_holders(&mut self, id: BlobId, change: impl FnOnce(&mut Vec<NodeId>)) -> Option<()> {
-        let (old, new) = self.rows.update(&id, |row| {
+        let (old, new, length) = self.rows.update(&id, |row| {
             let old = row.holders.clone();
             change(&mut row.holders);
-            (old, row.holders.clone())
+            (old, row.holders.clone(), row.length)
         })?;
         self.carried.update(&id, |content| content.awaited.retain(|node| new.contains(node)));
-        self.count_out(&old);
-        self.count_in(new);
+        self.count_out(&old, length);
+        self.count_in(new, length);
         Some(())
     }
 
@@ -144,20 +154,36 @@ impl Contents {
         self.carried.update(&id, |content| content.awaited.retain(|awaited| *awaited != node));
     }
 
-    fn count_in(&mut self, holders: Vec<NodeId>) {
-        *self.by_holders.get_or_default(&holders) += 1;
+    fn count_in(&mut self, holders: Vec<NodeId>, length: u64) {
+        let held = self.by_holders.get_or_default(&holders);
+        *held = Holding { contents: held.contents + 1, bytes: held.bytes.wrapping_add(length) };
     }
 
-    fn count_out(&mut self, holders: &Vec<NodeId>) {
+    fn count_out(&mut self, holders: &Vec<NodeId>, length: u64) {
         match self.by_holders.get_mut(holders) {
-            Some(count) if *count > 1 => *count -= 1,
+            Some(held) if held.contents > 1 => {
+                *held = Holding { contents: held.contents - 1, bytes: held.bytes.wrapping_sub(length) };
+            }
             _ => drop(self.by_holders.remove(holders)),
         }
     }
 
+    /// Each set of nodes that holds blobs, with these blobs. The empty set stands for object stores. A set may still list a former member.
+    pub fn by_holders(&self) -> impl Iterator<Item = (&[NodeId], Holding)> {
+        self.by_holders.iter().map(|(holders, held)| (holders.as_slice(), *held))
+    }
+
+    /// Adds up the blobs whose holders match the predicate. The cost does not depend on the number of blobs.
+    pub fn holding(&self, is_meant: impl Fn(&[NodeId]) -> bool) -> Holding {
+        self.by_holders().filter(|(holders, _)| is_meant(holders)).fold(Holding::default(), |sum, (_, held)| Holding {
+            contents: sum.contents + held.contents,
+            bytes: sum.bytes.wrapping_add(held.bytes),
+        })
+    }
+
     /// Counts the blobs whose holders match the predicate.
     fn count(&self, is_meant: impl Fn(&[NodeId]) -> bool) -> u64 {
-        self.by_holders.iter().filter(|(holders, _)| is_meant(holders)).map(|(_, count)| count).sum()
+        self.holding(is_meant).contents
     }
 
     pub(crate) fn are_counted(&self) -> bool {
@@ -182,8 +208,8 @@ impl From<Table<BlobId, BlobRecord>> for Contents {
     fn from(rows: Table<BlobId, BlobRecord>) -> Self {
         let stored_bytes = rows.values().map(|row| row.length).fold(0, u64::wrapping_add);
         let mut contents = Self { rows, stored_bytes, ..Self::default() };
-        let holders: Vec<_> = contents.rows.values().map(|row| row.holders.clone()).collect();
-        holders.into_iter().for_each(|holders| contents.count_in(holders));
+        let holders: Vec<_> = contents.rows.values().map(|row| (row.holders.clone(), row.length)).collect();
+        holders.into_iter().for_each(|(holders, length)| contents.count_in(holders, length));
         contents
     }
 }
@@ -222,9 +248,19 @@ impl CopyRequirement {
 impl State {
     /// The number of holders that have written the carried contents to disk, excluding holders that are leaving.
     pub fn written_copies(&self, id: BlobId) -> usize {
+        self.written_holders(id).len()
+    }
+
+    /// Whether carried contents are on enough disks, in enough zones, to leave the state.
+    pub fn is_written_enough(&self, id: BlobId) -> bool {
+        self.check_copies(&self.written_holders(id)).is_ok()
+    }
+
+    /// The holders that [`State::written_copies`] counts.
+    pub fn written_holders(&self, id: BlobId) -> Vec<NodeId> {
         let awaited = self.blobs.carried.get(&id).map_or(&[][..], |content| &content.awaited);
         let holders = self.blobs.get(&id).map_or(&[][..], |row| &row.holders);
-        holders.iter().filter(|node| !awaited.contains(node) && self.keeps_contents(**node)).count()
+        holders.iter().copied().filter(|node| !awaited.contains(node) && self.keeps_contents(*node)).collect()
     }
 
     /// Whether a blob has fewer copies than `Files.replicas` requires, although the running nodes could hold more. Copies on nodes that are
@@ -240,10 +276,11 @@ impl State {
     }
 
     /// How many blobs would be short of copies without this member. If there are none, every blob still has `Files.replicas` copies after
-    /// the removal, or one copy per remaining node if there are fewer nodes than that.
+    /// the removal, or one copy per remaining node if there are fewer nodes than that, and no blob loses its second zone.
     pub fn contents_in_need_of(&self, leaving: NodeId) -> u64 {
         let wanted = CopyRequirement::of(self);
         let runs = |node: &NodeId| self.members.get(node).is_some_and(Member::is_up);
+        let loses_zone = self.loses_zone_without(leaving);
         self.blobs.count(|holders| {
             if !holders.contains(&leaving) {
                 // Contents that were lost with other nodes cannot be copied, so they are not a reason to keep this node.
@@ -251,7 +288,7 @@ impl State {
             }
             // While other nodes are down, no additional copy can be made, so this node's copy is still needed.
             let staying = holders.iter().filter(|node| **node != leaving && self.keeps_contents(**node)).count();
-            wanted.is_short(holders) || staying < wanted.needed
+            wanted.is_short(holders) || staying < wanted.needed || loses_zone(holders)
         })
     }
 

@@ -1,0 +1,117 @@
+//! Which stored contents depend on a single zone. The counts go by sets of holders, so their cost does not depend on the number of blobs.
+
+use std::collections::BTreeSet;
+
+use super::{Holding, ZONES_WANTED};
+use crate::file::BlobRecord;
+use crate::ids::NodeId;
+use crate::member::Member;
+use crate::outcome::Rejection;
+use crate::state::State;
+use crate::zone::ZoneName;
+
+/// The members whose copies count for their zone.
+///
+/// A copy on a node that is down does not count while its zone runs, because another node there can replace it. It counts while its whole
+/// zone is down: nothing could replace it, and it returns with the zone.
+struct CountedMembers<'a>(Vec<(NodeId, &'a ZoneName)>);
+
+impl<'a> CountedMembers<'a> {
+    fn of(state: &'a State) -> Self {
+        let running = state.running_zones();
+        let counted = state.keepers().filter_map(|member| {
+            let zone = state.zone_of(member.id)?;
+            (member.is_up() || !running.contains(zone)).then_some((member.id, zone))
+        });
+        Self(counted.collect())
+    }
+
+    fn zones(&self, holders: &[NodeId]) -> BTreeSet<&'a ZoneName> {
+        self.0.iter().filter(|(node, _)| holders.contains(node)).map(|(_, zone)| *zone).collect()
+    }
+
+    fn is_short(&self, holders: &[NodeId]) -> bool {
+        // Contents without holders are in an object store.
+        !holders.is_empty() && self.zones(holders).len() < ZONES_WANTED
+    }
+}
+
+impl State {
+    /// The full members that are not leaving.
+    fn keepers(&self) -> impl Iterator<Item = &Member> {
+        self.members.values().filter(|member| member.is_full() && self.keeps_contents(member.id))
+    }
+
+    pub(super) fn zones_of_keepers(&self, is_meant: impl Fn(&Member) -> bool) -> BTreeSet<&ZoneName> {
+        self.keepers().filter(|member| is_meant(member)).filter_map(|member| self.zone_of(member.id)).collect()
+    }
+
+    /// The zones with a full member that is running, according to the log, and not leaving.
+    pub fn running_zones(&self) -> BTreeSet<&ZoneName> {
+        self.zones_of_keepers(Member::is_up)
+    }
+
+    /// Whether a blob has copies in fewer than two zones, in a cluster that spans zones. The missing zone may be down, so that no copy can
+    /// be made yet.
+    ///
+    /// Copies on leaving members do not count. A copy on a node that is down counts only while its whole zone is down.
+    pub fn is_short_of_zones(&self, content: &BlobRecord) -> bool {
+        self.spans_zones() && CountedMembers::of(self).is_short(&content.holders)
+    }
+
+    /// How many blobs are [short of zones](Self::is_short_of_zones), including parts of unfinished uploads.
+    pub fn contents_short_of_zones(&self) -> u64 {
+        if !self.spans_zones() {
+            return 0;
+        }
+        let counted = CountedMembers::of(self);
+        self.blobs.count(|holders| counted.is_short(holders))
+    }
+
+    /// Counts the blobs that no node could serve if this zone were lost now: they have a copy in it, and none on a running node elsewhere.
+    pub fn contents_only_in(&self, zone: &ZoneName) -> u64 {
+        self.held_only_in(zone).contents
+    }
+
+    /// The stored length of the blobs that [`State::contents_only_in`] counts.
+    pub fn bytes_only_in(&self, zone: &ZoneName) -> u64 {
+        self.held_only_in(zone).bytes
+    }
+
+    fn held_only_in(&self, zone: &ZoneName) -> Holding {
+        let is_inside = |node: &NodeId| self.zone_of(*node) == Some(zone);
+        let serves = |node: &NodeId| self.members.get(node).is_some_and(|member| member.is_full() && member.is_up());
+        self.blobs.holding(|holders| {
+            holders.iter().any(is_inside) && !holders.iter().any(|node| !is_inside(node) && serves(node))
+        })
+    }
+
+    /// The stored length of all blobs that list this node as a holder.
+    pub fn bytes_held_by(&self, node: NodeId) -> u64 {
+        self.blobs.holding(|holders| holders.contains(&node)).bytes
+    }
+
+    /// Refuses the removal of a running member while contents need its copy for their second zone. A member that is down cannot hand
+    /// anything over, and after the last member of the second zone no node could take over, so both may go.
+    pub fn check_zones_without(&self, node: NodeId) -> Result<(), Rejection> {
+        match self.blobs.count(self.loses_zone_without(node)) {
+            0 => Ok(()),
+            contents => Err(Rejection::OnlyHolderInZone { node, contents }),
+        }
+    }
+
+    /// Returns the test of [`State::check_zones_without`] for one set of holders.
+    pub(super) fn loses_zone_without(&self, node: NodeId) -> impl Fn(&[NodeId]) -> bool {
+        let mut others = CountedMembers::of(self);
+        others.0.retain(|(other, _)| *other != node);
+        let is_needed = self.spans_zones()
+            && self.zones_of_keepers(|member| member.id != node).len() >= ZONES_WANTED
+            && self.members.get(&node).is_some_and(Member::is_up);
+        let zone = self.zone_of(node).filter(|_| is_needed);
+        move |holders: &[NodeId]| {
+            zone.is_some_and(|zone| {
+                holders.contains(&node) && others.is_short(holders) && !others.zones(holders).contains(zone)
+            })
+        }
+    }
+}
