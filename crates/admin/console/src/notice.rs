@@ -73,6 +73,7 @@ const NOTICES: &[(&str, &str)] = &[
     ("sessions-ended", "All sessions were ended."),
     ("token-revoked", "The API token was revoked."),
     ("upload-cancelled", "The upload was cancelled, and the received part was deleted."),
+    ("zone-saved", "The zone was saved."),
 ];
 
 /// Extracts the name of the notice from a query string.

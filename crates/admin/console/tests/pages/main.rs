@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `forms`, `long_lists` | forms and lists of all pages |
 //! | `deadlines` | missing files in the health field, and last results |
-//! | `approvals`, `audit`, `expectations`, `login_rules`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites` | the pages of one subject |
+//! | `approvals`, `audit`, `expectations`, `login_rules`, `member_zone`, `retention`, `route_context`, `route_editor`, `route_settings`, `sites` | the pages of one subject |
 #![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
 
 mod approvals;
@@ -14,6 +14,7 @@ mod expectations;
 mod forms;
 mod login_rules;
 mod long_lists;
+mod member_zone;
 mod retention;
 mod route_context;
 mod route_editor;

@@ -58,6 +58,44 @@ async fn a_token_admits_one_node_and_delivers_the_secret() {
 }
 
 #[actix_web::test]
+async fn a_full_member_needs_a_zone_once_all_others_have_one() {
+    let harness = crate::scenes::upgraded().await;
+    for (node, zone) in [(1, "east"), (2, "west")] {
+        crate::member_zone::set(&harness, node, Some(zone)).await.unwrap();
+    }
+    let (first, second) = (token(&harness).await, token(&harness).await);
+    let (client, plain) = (newcomer(&harness, &first), request(&first, "node-3", &authority("node-3")));
+    let in_zone = |zone: &str| JoinRequest { zone: Some(zone.to_owned()), ..plain.clone() };
+    let refusal = client.join(&plain).await.unwrap_err().to_string();
+    assert!(refusal.contains("--zone") && refusal.contains("east, west"), "{refusal}");
+    assert!(client.join(&in_zone("East")).await.unwrap_err().to_string().contains("lower-case"));
+    assert_eq!(harness.log.state().members.len(), 2);
+
+    assert!(!client.join(&in_zone("east")).await.unwrap().again);
+    assert!(client.join(&in_zone("east")).await.unwrap().again);
+    let refusal = client.join(&in_zone("west")).await.unwrap_err().to_string();
+    assert!(refusal.contains("already admitted as node 3, with --zone east"), "{refusal}");
+
+    let witness = JoinRequest { role: MemberRole::Witness, ..request(&second, "node-4", &authority("node-4")) };
+    client.join(&witness).await.unwrap();
+    assert!(harness.log.state().spans_zones());
+    let warnings = crate::member_zone::set(&harness, 4, Some("east")).await.unwrap().warnings;
+    assert!(warnings.concat().contains("The witness, node 4, shares zone east"), "{warnings:?}");
+    harness.stop().await;
+}
+
+#[actix_web::test]
+async fn a_join_with_a_zone_waits_for_the_end_of_an_upgrade() {
+    let harness = Harness::start().await;
+    let token = token(&harness).await;
+    let request = JoinRequest { zone: Some("east".to_owned()), ..request(&token, "node-3", &authority("node-3")) };
+    let refusal = newcomer(&harness, &token).join(&request).await.unwrap_err().to_string();
+    assert!(refusal.contains("zones are new in 0.9"), "{refusal}");
+    assert_eq!(harness.log.state().members.len(), 2);
+    harness.stop().await;
+}
+
+#[actix_web::test]
 async fn a_used_token_is_valid_only_until_its_node_has_started() {
     let harness = Harness::start().await;
     let token = token(&harness).await;

@@ -5,7 +5,7 @@
 //! | `access`, `sessions`, `lockout`, `refusals`, `second_factor`, `login_rules`, `api_tokens`, `client_certificates`, `delegates` | logins and rights |
 //! | `accounts`, `account_import`, `account_settings`, `partner_settings`, `integration_changes`, `account_activity`, `routes_by_kind`, `shared_routes`, `dry_runs` | partners, routes and dry runs |
 //! | `events`, `event_filters`, `event_changes`, `lanes` | the event queue |
-//! | `read_only_endpoints`, `joining`, `removals`, `set_up`, `parameters`, `certificates`, `encryption`, `consensus` | the cluster |
+//! | `read_only_endpoints`, `joining`, `member_zone`, `removals`, `set_up`, `parameters`, `certificates`, `encryption`, `consensus` | the cluster |
 //! | `audit`, `audit_evidence`, `changes`, `history`, `reports`, `server_log` | logs and streams |
 //! | `requests`, `conditions`, `description`, `several_nodes` | HTTP and the client |
 //! | `configuration`, `configuration_pitfalls`, `configuration_services` | the configuration as one file |
@@ -45,6 +45,7 @@ mod joining;
 mod lanes;
 mod lockout;
 mod login_rules;
+mod member_zone;
 mod parameters;
 mod partner_settings;
 mod read_only_endpoints;

@@ -9,7 +9,7 @@ use serde::Deserialize;
 
 use crate::error::ApiError;
 use crate::form::{Checks, draw_key, filled, seconds};
-use crate::resources::{join_tokens, servers};
+use crate::resources::{join_tokens, member_zone, servers};
 use crate::server::{Body, IdempotencyKey, now_ms};
 use crate::shown_once::ShownOnce;
 use crate::{Answer, Form, Frame, Refusal, Section, Visitor, filters, page};
@@ -41,12 +41,14 @@ async fn show(visitor: Visitor) -> Answer {
 struct Token {
     host: String,
     role: String,
+    #[serde(default)]
+    zone: String,
     hours: String,
     key: String,
 }
 
 async fn make_token(Form { visitor, fields }: Form<Token>) -> Answer {
-    let (host, lifetime_s) = read(&fields.host, &fields.hours)?;
+    let (host, zone, lifetime_s) = read(&fields.host, &fields.zone, &fields.hours)?;
     let role = if fields.role == "witness" { " --role witness" } else { "" };
     let body = Body(JoinTokenRequest { lifetime_s });
     let key = IdempotencyKey::of_form(fields.key)?;
@@ -59,7 +61,7 @@ async fn make_token(Form { visitor, fields }: Form<Token>) -> Answer {
         what: "Join token",
         explanation: format!("Valid once, for {}.", span(from_ms(now_ms()), made.expires_at)),
         command: format!(
-            "flotilla join --name {host} --primary {url}{role} --token {token}\nflotilla run --config flotilla/flotilla.toml"
+            "flotilla join --name {host} --primary {url}{role}{zone} --token {token}\nflotilla run --config flotilla/flotilla.toml"
         ),
         command_explanation: "Run this on the new server.",
         secret: token,
@@ -69,24 +71,27 @@ async fn make_token(Form { visitor, fields }: Form<Token>) -> Answer {
 #[derive(Deserialize)]
 struct Invitation {
     host: String,
+    #[serde(default)]
+    zone: String,
     hours: String,
 }
 
 async fn invite(Form { visitor, fields }: Form<Invitation>) -> Answer {
-    let (host, lifetime_s) = read(&fields.host, &fields.hours)?;
+    let (host, zone, lifetime_s) = read(&fields.host, &fields.zone, &fields.hours)?;
     let body = Body(ServerInvitation { host, lifetime_s });
     let made = servers::invite(visitor.admin.clone(), visitor.administer()?, body).await?.into_inner();
-    let command = format!("flotilla join --by-hand --name {} --primary {}", made.host, made.url);
+    let command = format!("flotilla join --by-hand --name {} --primary {}{zone}", made.host, made.url);
     let invited = Some((made.host, made.expires_at, command));
     Ok(page(&AddPage { frame: visitor.frame("Add node", Section::Nodes), key: draw_key()?, invited }))
 }
 
-/// Parses the host name and the time limit for joining, in seconds.
-fn read(host: &str, hours: &str) -> Result<(String, Option<u64>), Refusal> {
+/// Returns the host name, the option for the zone (empty without one), and the time limit for joining in seconds.
+fn read(host: &str, zone: &str, hours: &str) -> Result<(String, String, Option<u64>), Refusal> {
     let mut checks = Checks::default();
     let (host, lifetime_s) = (checks.take(host_of(host)), checks.take(seconds("hours", hours, HOUR_S)));
+    let zone = filled(zone).and_then(|zone| checks.take(member_zone::zone_name(&zone)));
     checks.end()?;
-    Ok((host.unwrap_or_default(), lifetime_s))
+    Ok((host.unwrap_or_default(), zone.map(|zone| format!(" --zone {zone}")).unwrap_or_default(), lifetime_s))
 }
 
 /// Validates the host, because it becomes part of a command line that users copy.

@@ -3,6 +3,7 @@
 mod add;
 mod node;
 mod sync;
+mod zone;
 
 use actix_web::web;
 use askama::Template;
@@ -28,6 +29,7 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .service(web::resource("/cluster/handover").post(hand_over))
         .service(web::resource("/cluster/move").post(move_to))
         .configure(add::configure)
+        .configure(zone::configure)
         .configure(node::configure)
         .configure(sync::configure);
 }
@@ -58,6 +60,10 @@ impl Live {
 
     fn name(&self, node: &ClusterNode) -> String {
         self.cluster.label(node.node)
+    }
+
+    fn has_zones(&self) -> bool {
+        self.cluster.nodes.iter().any(|node| node.zone.is_some())
     }
 
     fn primary_name(&self) -> Option<String> {
