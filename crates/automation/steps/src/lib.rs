@@ -120,7 +120,7 @@ impl Steps {
             progress.may_begin().await;
             if let Some(report) = self.held_back(&work, index, step, worker) {
                 progress.end(report);
-                let end = WorkEnd::OutcomeUnknown { step: index, reason: restored::REASON.to_owned() };
+                let end = WorkEnd::OutcomeUnknown { step: index, reason: self.reason_for_holding(&work) };
                 return WorkOutcome { steps: progress.ended(), end };
             }
             let (started_ms, start) = (now_ms(), Instant::now());

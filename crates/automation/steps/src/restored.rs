@@ -1,13 +1,15 @@
 //! Steps of events that predate a restore. The original cluster may have run them after the backup was taken.
 
 use flotilla_clock::now_ms;
-use flotilla_model::{FormerCluster, Step, StepReport, StepResult, WorkItem, WorkerId};
+use flotilla_model::{Step, StepReport, StepResult, WorkItem, WorkerId};
 
 use super::Steps;
 
-pub(super) const REASON: &str = FormerCluster::DOUBT;
-
 impl Steps {
+    pub(super) fn reason_for_holding(&self, work: &WorkItem) -> String {
+        self.log.view().state.reason_for_holding(work.event.id).to_owned()
+    }
+
     /// After a restore, a non-repeatable step does not run until an operator has decided. Returns the report for such a step.
     pub(super) fn held_back(&self, work: &WorkItem, index: u32, step: &Step, worker: WorkerId) -> Option<StepReport> {
         // The first check lets most steps skip reading the state.
@@ -23,7 +25,7 @@ impl Steps {
             worker,
             started_ms: now_ms(),
             duration_us: 0,
-            result: StepResult::Failed { message: REASON.to_owned() },
+            result: StepResult::Failed { message: self.reason_for_holding(work) },
         })
     }
 }

@@ -277,9 +277,11 @@ impl State {
             "the digest of the flat file table is wrong".to_owned()
         })?;
         let drops_holders = self.jobs.values().any(|job| matches!(job, Job::DropHolders { .. }));
+        let has_lost_contents = self.parameter(crate::parameter_names::LOST_CONTENTS, None).is_some();
         for (id, blob) in self.blobs.iter() {
             let is_kept = self.objects.contains(id) || blob.holders.iter().any(|node| self.members.contains(node));
-            ensure(is_kept, || format!("no member and no object store has {id}"))?;
+            let is_given_up = has_lost_contents && blob.holders.is_empty();
+            ensure(is_kept || is_given_up, || format!("no member and no object store has {id}"))?;
             ensure(blob.holders.is_sorted_by(|a, b| a < b), || format!("holders of {id} are not in order"))?;
             for node in &blob.holders {
                 ensure(self.members.contains(node) || drops_holders, || {

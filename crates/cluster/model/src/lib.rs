@@ -9,7 +9,7 @@
 //! | `state`, `table`, `ordered_map`, `interned`, `added`, `named`, `legacy`, `snapshot`, `formats`, `limits`, `invariants` | the state, its encoding and its rules |
 //! | `member`, `zone`, `trust`, `acme` | members, their zones and their certificates |
 //! | `reserve`, `hand_over` | reserve sites, and the planned switch to one |
-//! | `former_cluster`, `restore_point`, `isolation` | a cluster that was restored from a backup |
+//! | `former_cluster`, `restore_point`, `isolation`, `promotion` | a cluster that was restored from a backup, or promoted from a reserve |
 //! | `account`, `account_settings`, `folder_rights`, `partner_group`, `administrator`, `password`, `route`, `parameter`, `parameter_names`, `sealed`, `ssh`, `partner_session`, `integration`, `site_state` | accounts, routes, parameters, and the company's systems |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `login`, `access`, `request` | administrators' logins and requests |
@@ -81,6 +81,7 @@ mod password;
 mod payload;
 #[cfg(feature = "planted-bugs")]
 mod planted;
+mod promotion;
 mod queue;
 mod recount;
 mod report;
@@ -121,8 +122,8 @@ pub use activity::{Activity, ActivityKind};
 pub use added::Added;
 pub use administrator::{Administrator, AdministratorRole};
 pub use apply::{
-    CLOCK_TOLERANCE_MS, Firing, NewHome, ObjectChange, QuarantinedFile, REST_MS, Schedule, ScheduleRun, StoredObject,
-    TestSubject,
+    CLOCK_TOLERANCE_MS, Firing, NewHome, NewMainSite, ObjectChange, QuarantinedFile, REST_MS, Schedule, ScheduleRun,
+    StoredObject, TestSubject,
 };
 pub use approval::{
     ApprovalChange, ApprovalPolicy, ApprovalRefusal, ApprovalRequest, ApprovalStatus, Approvals, ChangeKind,
@@ -187,6 +188,7 @@ pub use password::{DirectoryPerson, Password};
 pub use payload::{Payload, PayloadFile, WeakPayload};
 #[cfg(feature = "planted-bugs")]
 pub use planted::PlantedBug;
+pub use promotion::{OldNode, Promotion, PromotionNotice};
 pub use queue::{QueueBounds, QueueStatistics, Room};
 pub use report::{Month, MonthlyFigures, ReportStart, Volume};
 pub use request::RememberedRequest;

@@ -38,6 +38,12 @@ pub const QUOTED_KEYS_FROM: &str = "Webhooks.quotedKeysFrom";
 pub const FORMER_CLUSTERS: &str = "Cluster.formerClusters";
 /// See [`crate::RestorePoint`]. Not in the catalogue.
 pub const RESTORE_POINTS: &str = "Cluster.restorePoints";
+/// See [`crate::Promotion`]. Not in the catalogue.
+pub const PROMOTIONS: &str = "Cluster.promotions";
+/// See [`crate::OldNode`]. Not in the catalogue.
+pub const OLD_NODES: &str = "Cluster.oldNodes";
+/// For each promotion that lacked contents, their number. Not in the catalogue.
+pub const LOST_CONTENTS: &str = "Cluster.lostContents";
 /// Exists while the cluster is [isolated](crate::Isolated). Not in the catalogue.
 pub const ISOLATED: &str = "Cluster.isolated";
 /// The release whose formats the cluster uses, such as `0.2`; see [`crate::Release`]. Set when an upgrade is finished. Not in the

@@ -142,7 +142,10 @@ impl State {
         let text = self.parameter(parameter_names::FORMER_CLUSTERS, None).map_or("", |row| row.value.as_str());
         let former: Vec<FormerCluster> = text.split_whitespace().filter_map(|one| one.parse().ok()).collect();
         let left_ms = |cluster: u128| former.iter().find(|one| one.id == cluster).map(|one| one.left_ms);
-        self.restore_points().iter().filter_map(|point| Some((left_ms(point.cluster)?, point.restored_ms))).collect()
+        // Nothing happens during a planned switch to the reserve.
+        let is_gap = |point: &crate::RestorePoint| self.promotion_from(point.cluster).is_none_or(|one| one.is_forced);
+        let points = self.restore_points().into_iter().filter(is_gap);
+        points.filter_map(|point| Some((left_ms(point.cluster)?, point.restored_ms))).collect()
     }
 
     /// Compares the counted failures with the transfer log. They are equal until the log drops its first row.

@@ -37,7 +37,7 @@ const VERSION_BYTES_MAX: usize = 1024;
 
 /// The path of a blob's object. It is specific to the cluster, because clusters may share a bucket.
 pub(crate) fn object_path(state: &State, blob: BlobId) -> String {
-    format!("{:032x}/{blob}", state.cluster().id)
+    format!("{}/{blob}", state.cluster_of_object(blob))
 }
 
 pub(crate) struct ObjectReader {

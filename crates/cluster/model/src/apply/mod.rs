@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `members`, `trust`, `acme`, `secret`, `parameters`, `restored` | the cluster |
+//! | `members`, `trust`, `acme`, `secret`, `parameters`, `restored`, `promoted` | the cluster |
 //! | `accounts`, `administrators`, `account_import`, `partner_groups`, `partner_sessions`, `ssh`, `integrations` | partners and the company's systems |
 //! | `approvals`, `approval_difference` | changes that wait for a second administrator |
 //! | `batches` | many changes of the configuration in one step |
@@ -60,6 +60,7 @@ mod parameters;
 mod partial_uploads;
 mod partner_groups;
 mod partner_sessions;
+mod promoted;
 mod publish;
 mod quarantine;
 mod reports;
@@ -89,6 +90,7 @@ use crate::state::State;
 pub(crate) use backlog::Job;
 pub use clock::REST_MS;
 pub use object_store::{ObjectChange, StoredObject};
+pub use promoted::NewMainSite;
 pub use quarantine::QuarantinedFile;
 pub use restored::NewHome;
 pub use schedules::{Firing, Schedule, ScheduleRun};

@@ -13,6 +13,7 @@ use crate::ids::{EventId, NodeId, WorkerId};
 use crate::member::{Authority, Member, MemberRole};
 use crate::names::AccountName;
 use crate::outcome::{Outcome, Rejection};
+use crate::parameter_names;
 use crate::partner_session::PartnerSessions;
 use crate::state::{Header, State};
 use crate::table::Table;
@@ -56,17 +57,12 @@ impl State {
         self.forget_reserves();
         let members: Vec<Member> = self.members.values().cloned().collect();
         for member in &members {
-            self.leave_behind(member);
+            self.leave_behind(member, "the step had begun when the backup was taken");
         }
         self.join_tokens = Table::default();
-        // Users who have logged out or lost access since the backup must not get their sessions back.
-        self.login_sessions = Table::default();
-        self.partner_sessions = PartnerSessions::default();
-        self.login_failures = Table::default();
-        // The original cluster has already finished or reported these downloads.
-        self.downloads = Table::default();
-        // The original cluster may have met the deadlines since the backup, so they are not judged here.
-        self.deadline_watches = Table::default();
+        self.forget_outdated_rows();
+        // Only the promoted cluster itself stops the nodes of its old site.
+        self.parameters.remove(&(parameter_names::OLD_NODES.to_owned(), None));
         self.header.skip_ids(home.now_ms);
         self.header.cluster.id = home.cluster_id;
         self.note_former_cluster(&former);
@@ -78,15 +74,7 @@ impl State {
         // Objects belong to the original cluster, which may still delete them.
         self.objects = Table::default();
         if former.holds_steps {
-            self.suspend_shared_schedules();
-            for key in self.schedules.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>() {
-                self.schedules.update(&key, |row| row.is_suspended = true);
-            }
-            // The unknown outcome now covers all remaining files of a step, not just one.
-            for event in self.runs.iter().map(|(event, _)| *event).collect::<Vec<_>>() {
-                self.runs.update(&event, |run| run.progress.is_in_doubt = false);
-            }
-            self.hold_next_steps(node, former.left_ms);
+            self.hold_pending_work(node, former.left_ms);
         }
         let contents: Vec<_> = self.blobs.iter().map(|(id, _)| *id).collect();
         for content in contents {
@@ -97,6 +85,31 @@ impl State {
         }
         self.set_isolated(home.is_stopped);
         Ok(node)
+    }
+
+    /// Drops the rows that the original cluster may have changed since, and that must not come back.
+    pub(super) fn forget_outdated_rows(&mut self) {
+        // Users who have logged out or lost access since the backup must not get their sessions back.
+        self.login_sessions = Table::default();
+        self.partner_sessions = PartnerSessions::default();
+        self.login_failures = Table::default();
+        // The original cluster has already finished or reported these downloads.
+        self.downloads = Table::default();
+        // The original cluster may have met the deadlines since the backup, so they are not judged here.
+        self.deadline_watches = Table::default();
+    }
+
+    /// Suspends the schedules, and holds the steps that the original cluster may have run after `left_ms`.
+    pub(super) fn hold_pending_work(&mut self, node: NodeId, left_ms: u64) {
+        self.suspend_shared_schedules();
+        for key in self.schedules.iter().map(|(key, _)| key.clone()).collect::<Vec<_>>() {
+            self.schedules.update(&key, |row| row.is_suspended = true);
+        }
+        // The unknown outcome now covers all remaining files of a step, not just one.
+        for event in self.runs.iter().map(|(event, _)| *event).collect::<Vec<_>>() {
+            self.runs.update(&event, |run| run.progress.is_in_doubt = false);
+        }
+        self.hold_next_steps(node, left_ms);
     }
 
     /// Sets the last value of a `{counter}`. Like [`State::settle`], this may only be called before the new cluster has a log.
@@ -110,16 +123,15 @@ impl State {
         let started_ms = self.header.clock_ms.max(left_ms + 1);
         let held = |event: &EventRecord| {
             let has_no_files = self.run_files.get(&event.id).is_some_and(Vec::is_empty);
+            let doubt = self.reason_for_holding(event.id);
             let (step, reason) = match &event.state {
                 EventState::OutcomeUnknown { step, reason, .. } => (*step, reason.as_str()),
-                EventState::Ready { .. } | EventState::Waiting { .. } if !has_no_files => {
-                    (event.next_step, FormerCluster::DOUBT)
-                }
+                EventState::Ready { .. } | EventState::Waiting { .. } if !has_no_files => (event.next_step, doubt),
                 _ => return None,
             };
             let kind = event.route.steps.get(step as usize).filter(|_| self.waits_after_restore(event, step))?.kind();
             let (attempt, worker) = (event.attempt, WorkerId(0));
-            let result = StepResult::Failed { message: FormerCluster::DOUBT.to_owned() };
+            let result = StepResult::Failed { message: doubt.to_owned() };
             let report =
                 StepReport { step, kind: kind.to_owned(), attempt, node, worker, started_ms, duration_us: 0, result };
             let end = WorkEnd::OutcomeUnknown { step, reason: reason.to_owned() };
@@ -131,13 +143,14 @@ impl State {
         }
     }
 
-    fn leave_behind(&mut self, member: &Member) {
+    /// Removes a member. `reason` explains the unknown outcome of the steps that it had begun.
+    pub(super) fn leave_behind(&mut self, member: &Member, reason: &str) {
         let leased: Vec<EventId> = self.leased_to(member.id).map(|event| event.id).collect();
         for id in leased {
             self.drop_results(id);
             let step = self.events.get(&id).and_then(|event| event.doubtful_step());
             match step {
-                Some(step) => self.hold_event(id, step, "the step had begun when the backup was taken"),
+                Some(step) => self.hold_event(id, step, reason),
                 None => {
                     let since_ms = self.header.clock_ms;
                     self.set_event_state(id, |event| event.state = EventState::Ready { since_ms });
@@ -184,7 +197,7 @@ impl State {
 
 impl Header {
     /// Skips all ids that the original cluster could have assigned since its last command.
-    fn skip_ids(&mut self, now_ms: u64) {
+    pub(super) fn skip_ids(&mut self, now_ms: u64) {
         let given_out = now_ms.saturating_sub(self.clock_ms).saturating_mul(IDS_PER_MS);
         for last in [&mut self.last_event, &mut self.last_transfer, &mut self.last_version] {
             *last = last.saturating_add(given_out).saturating_add(1).next_multiple_of(ROUND_IDS);

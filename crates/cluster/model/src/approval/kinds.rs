@@ -104,7 +104,7 @@ impl ChangeKind {
             // The cluster renews certificates by itself anyway.
             "certificate.renew" => None,
             // These are recorded before the cluster runs.
-            "cluster.restore" | "cluster.recover" => None,
+            "cluster.restore" | "cluster.recover" | "reserve.promote" | "reserve.promote-forced" => None,
             "cluster.backup" | "certificate.export" => Some(Self::Backups),
             name if name.starts_with("certificate.") || name.starts_with("authority.") => Some(Self::Cluster),
             _ => Some(Self::Access),

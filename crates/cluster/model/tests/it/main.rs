@@ -3,7 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `common`, `drawn` | predefined and random states and commands |
-//! | `properties`, `golden`, `named_fields`, `snapshots`, `formats`, `restored` | invariants, stored formats, upgrades and restores |
+//! | `properties`, `golden`, `named_fields`, `snapshots`, `formats`, `restored`, `promoted` | invariants, stored formats, upgrades, restores and promotions |
 //! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
 //! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `carried`, `encryption` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing`, `event_encryption` | the event queue |
@@ -64,6 +64,7 @@ mod operators;
 mod ordering;
 mod partner_sessions;
 mod people_of_accounts;
+mod promoted;
 mod properties;
 mod publishing;
 mod queue;

@@ -20,7 +20,7 @@ pub(crate) fn home(runs_pending_steps: bool) -> NewHome {
 }
 
 /// Three events: one in its webhook step, one in an earlier step, and one ready.
-fn at_work() -> State {
+pub(crate) fn at_work() -> State {
     let mut state = three_nodes();
     for (file, contents) in [("x", 1), ("y", 2), ("z", 3)] {
         state.apply(&stored("a", file, contents, 1)).unwrap();

@@ -1,0 +1,143 @@
+//! The promotions of reserve nodes that this cluster descends from, and the old nodes that have yet to confirm that they have stopped.
+//!
+//! Both lists are JSON in parameters outside the catalogue, like the other records of a cluster's origin.
+
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::command::Command;
+use crate::former_cluster::FormerCluster;
+use crate::ids::{BlobId, EventId, NodeId, TransferId};
+use crate::parameter::Parameter;
+use crate::parameter_names;
+use crate::state::State;
+
+/// The replacement of a cluster by its reserve. Cluster ids are 32 hexadecimal digits.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Promotion {
+    pub former_cluster: String,
+    pub cluster: String,
+    /// The cluster port of the promoted node.
+    pub mesh_address: String,
+    /// Whether the old site may have continued after `left_ms`.
+    pub is_forced: bool,
+    /// The log's time in the last state that the reserve had.
+    pub left_ms: u64,
+    /// Always later than `left_ms`.
+    pub promoted_ms: u64,
+    /// The newest transfer in that state.
+    pub last_transfer: TransferId,
+    /// The arrival of the oldest file whose contents the reserve lacked.
+    pub missing_since_ms: Option<u64>,
+}
+
+/// A promotion in the form that is sent to the old nodes. The notice stays true for ever, so anybody may repeat it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PromotionNotice {
+    /// The [`Promotion`] as JSON. The proofs cover this text, so a later release can add fields.
+    pub statement: String,
+    /// One MAC of the statement for each secret of the former cluster.
+    pub proofs: Vec<String>,
+}
+
+impl PromotionNotice {
+    pub fn promotion(&self) -> Option<Promotion> {
+        serde_json::from_str(&self.statement).ok()
+    }
+}
+
+/// A member of a former cluster that has not confirmed its notice.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OldNode {
+    pub former_cluster: String,
+    pub node: NodeId,
+    pub name: String,
+    pub mesh_address: String,
+    /// Hashes of the receipts that the node can send. They can be checked after the cluster secret has been rotated.
+    pub receipt_hashes: Vec<String>,
+}
+
+impl State {
+    /// The notices of all promotions, oldest first.
+    pub fn promotion_notices(&self) -> Vec<PromotionNotice> {
+        self.read_list(parameter_names::PROMOTIONS)
+    }
+
+    /// Oldest first.
+    pub fn promotions(&self) -> Vec<Promotion> {
+        self.promotion_notices().iter().filter_map(PromotionNotice::promotion).collect()
+    }
+
+    /// Whether only promotions, and no restore, have replaced the cluster since this time. A key of that age then belongs to this cluster,
+    /// because no earlier cluster may continue to use it.
+    pub fn is_only_successor_since(&self, since_ms: u64) -> bool {
+        let mut later = self.restore_points().into_iter().filter(|point| since_ms <= point.restored_ms);
+        later.all(|point| self.promotion_from(point.cluster).is_some())
+    }
+
+    /// The promotion that replaced the cluster with this id.
+    pub fn promotion_from(&self, cluster: u128) -> Option<Promotion> {
+        self.promotions().into_iter().find(|one| one.former_cluster == format!("{cluster:032x}"))
+    }
+
+    /// The old nodes that still receive notices.
+    pub fn old_nodes(&self) -> Vec<OldNode> {
+        self.read_list(parameter_names::OLD_NODES)
+    }
+
+    /// The command that ends the notices to the matching old nodes; `None` if there are none. It is rejected if the list has changed.
+    pub fn end_of_notices(
+        &self,
+        is_meant: impl Fn(&OldNode) -> bool,
+        changed_by: &str,
+        now_ms: u64,
+    ) -> Option<Command> {
+        let (ended, left): (Vec<_>, Vec<_>) = self.old_nodes().into_iter().partition(is_meant);
+        let version = self.parameter(parameter_names::OLD_NODES, None).filter(|_| !ended.is_empty())?.version;
+        Some(Command::SetParameter {
+            name: parameter_names::OLD_NODES.to_owned(),
+            node: None,
+            value: list_text(&left),
+            expected_version: Some(version),
+            changed_by: changed_by.to_owned(),
+            now_ms,
+        })
+    }
+
+    /// The cluster whose id names the folder of a blob's object. A promoted cluster inherits the objects of its predecessors.
+    pub fn cluster_of_object(&self, blob: BlobId) -> String {
+        let since_ms = self.objects.get(&blob).map(|object| object.since_ms);
+        let wrote = |one: &Promotion| since_ms.is_some_and(|since_ms| since_ms <= one.left_ms);
+        let former = self.promotions().into_iter().find(wrote);
+        former.map_or_else(|| format!("{:032x}", self.cluster().id), |one| one.former_cluster)
+    }
+
+    /// The reason given when a step of this event waits for an operator after a restore or a forced promotion.
+    pub fn reason_for_holding(&self, event: EventId) -> &'static str {
+        match self.former_cluster_of(event).and_then(|former| self.promotion_from(former.id)) {
+            Some(_) => "the reserve was promoted by force: the old site may have carried out the step",
+            None => FormerCluster::DOUBT,
+        }
+    }
+
+    /// The id of the newest transfer.
+    pub fn last_transfer(&self) -> TransferId {
+        TransferId(self.header.last_transfer)
+    }
+
+    fn read_list<T: DeserializeOwned>(&self, name: &str) -> Vec<T> {
+        self.parameter(name, None).and_then(|row| serde_json::from_str(&row.value).ok()).unwrap_or_default()
+    }
+
+    /// Replaces a list. This may only be called before the new cluster has a log.
+    pub(crate) fn write_list<T: Serialize>(&mut self, name: &str, items: &[T]) {
+        let key = (name.to_owned(), None);
+        let Some(value) = list_text(items) else { return drop(self.parameters.remove(&key)) };
+        let (version, changed_ms) = (self.next_version(), self.header.clock_ms);
+        self.parameters.insert(key, Parameter { value, version, changed_by: "promote".to_owned(), changed_ms });
+    }
+}
+
+fn list_text<T: Serialize>(items: &[T]) -> Option<String> {
+    serde_json::to_string(items).ok().filter(|_| !items.is_empty())
+}

@@ -1,0 +1,130 @@
+//! Promoting the state of a reserve node to a new main site.
+
+use std::collections::BTreeSet;
+
+use crate::common::*;
+use crate::restored::{at_work, home};
+use flotilla_model::*;
+
+const RESERVE: NodeId = NodeId(4);
+
+fn with_reserve(mut state: State) -> State {
+    let (secret_hash, expires_ms) = (Sha256([4; 32]), CREATED_MS + 60_000);
+    let token = Command::CreateJoinToken { secret_hash, expires_ms, created_by: "admin".to_owned(), now_ms: CREATED_MS };
+    let Command::AdmitMember(member) = admit(4, Some(secret_hash)) else { panic!("another command") };
+    for command in [token, Command::AdmitMember(AdmitMember { role: MemberRole::Reserve, ..member }), started(4, 4)] {
+        state.apply(&command).unwrap();
+    }
+    state
+}
+
+fn site(state: &State, is_forced: bool, absent: &[u128]) -> NewMainSite {
+    let former_cluster = format!("{:032x}", state.cluster().id);
+    let promotion = Promotion {
+        former_cluster: former_cluster.clone(),
+        cluster: format!("{:032x}", state.cluster().id + 10),
+        mesh_address: "node4:44431".to_owned(),
+        is_forced,
+        left_ms: state.clock_ms(),
+        promoted_ms: state.clock_ms() + 1,
+        last_transfer: state.last_transfer(),
+        missing_since_ms: None,
+    };
+    let old_node = |member: &Member| OldNode {
+        former_cluster: former_cluster.clone(),
+        node: member.id,
+        name: member.name.clone(),
+        mesh_address: member.mesh_address.clone(),
+        receipt_hashes: Vec::new(),
+    };
+    NewMainSite {
+        node: RESERVE,
+        notice: PromotionNotice { statement: serde_json::to_string(&promotion).unwrap(), proofs: Vec::new() },
+        old_nodes: state.members.values().filter(|member| member.id != RESERVE).map(old_node).collect(),
+        absent: absent.iter().copied().map(BlobId).collect::<BTreeSet<_>>(),
+        operator: "root".to_owned(),
+        summary: "nothing lost".to_owned(),
+    }
+}
+
+fn promoted(former: &State, is_forced: bool, absent: &[u128]) -> State {
+    let mut state = former.clone();
+    state.promote(&site(former, is_forced, absent)).unwrap();
+    state.check_invariants().unwrap();
+    state
+}
+
+fn holders(state: &State, blob: u128) -> Vec<NodeId> {
+    state.blobs.get(&BlobId(blob)).unwrap().holders.clone()
+}
+
+#[test]
+fn the_reserve_becomes_the_only_member_and_keeps_its_id_and_the_issuers_of_its_certificates() {
+    let mut former = with_reserve(at_work());
+    let certificates = vec![certificate("shared", "ca1", u64::MAX)];
+    let report = Command::ReportCertificates { node: RESERVE, session: SessionId(4), certificates, now_ms: CREATED_MS };
+    former.apply(&report).unwrap();
+    let state = promoted(&former, false, &[]);
+    assert_eq!((state.servers(), state.cluster().id, state.is_only_successor_since(0)), (&[RESERVE][..], 17, true));
+    assert!(state.members.values().all(|member| member.is_full() && !member.is_up()));
+    assert_eq!(state.authorities.iter().map(|(name, _)| name.as_str()).collect::<Vec<_>>(), ["ca1", "ca4"]);
+    assert_eq!(state.files.iter().collect::<Vec<_>>(), former.files.iter().collect::<Vec<_>>());
+    assert!(state.blobs.iter().all(|(_, row)| row.holders == [RESERVE]));
+    assert_eq!(state.audit.last().unwrap().1.operation, "reserve.promote");
+}
+
+#[test]
+fn only_a_forced_promotion_doubts_pending_steps_and_leaves_a_gap_in_the_reports() {
+    let former = with_reserve(at_work());
+    for is_forced in [false, true] {
+        let state = promoted(&former, is_forced, &[]);
+        let (begun, pending) = (state.events.values().next().unwrap(), state.events.last().unwrap());
+        assert_eq!(state_name(&state, begun.id), "outcome-unknown");
+        assert_eq!(state.waits_after_restore(pending, 2), is_forced);
+        assert_eq!(state.restore_gaps_ms().len(), usize::from(is_forced));
+        assert_eq!(state.former_cluster_of(pending.id).map(|cluster| cluster.id), Some(7));
+        assert!(state.reason_for_holding(pending.id).contains("old site"));
+    }
+}
+
+#[test]
+fn files_without_contents_stay_listed_and_have_no_holder() {
+    let state = promoted(&with_reserve(at_work()), true, &[2]);
+    assert_eq!((holders(&state, 1), holders(&state, 2)), (vec![RESERVE], vec![]));
+    assert_eq!(state.file(&name("a"), &path("y")).map(|file| file.length), Some(12));
+}
+
+#[test]
+fn objects_keep_the_folder_of_the_cluster_that_wrote_them() {
+    let change = |state: &mut State, blob, change| {
+        state.apply(&Command::ChangeObject { blob: BlobId(blob), change, now_ms: CREATED_MS }).unwrap();
+    };
+    let mut former = with_reserve(at_work());
+    let integration = Integration { kind: "site".to_owned(), ..Integration::default() };
+    let put = Command::PutIntegration { name: name("site"), integration, expected_version: None, now_ms: CREATED_MS };
+    former.apply(&put).unwrap();
+    change(&mut former, 1, ObjectChange::Copied { site: name("site") });
+    change(&mut former, 1, ObjectChange::Evicted { version: "1".to_owned() });
+    assert_eq!(holders(&promoted(&former, true, &[]), 1), [RESERVE], "the object has to be verified again");
+    let mut state = promoted(&former, false, &[]);
+    assert_eq!(holders(&state, 1), []);
+    change(&mut state, 2, ObjectChange::Copied { site: name("site") });
+    let state = promoted(&state, false, &[]);
+    let folders = [1, 2, 3].map(|blob| u128::from_str_radix(&state.cluster_of_object(BlobId(blob)), 16).unwrap());
+    assert_eq!(folders, [7, 17, 27]);
+}
+
+#[test]
+fn notices_end_one_by_one_and_a_restored_copy_sends_none() {
+    let mut state = promoted(&with_reserve(at_work()), true, &[]);
+    let mut copy = state.clone();
+    copy.settle(&home(false)).unwrap();
+    assert!(copy.old_nodes().is_empty() && !copy.is_only_successor_since(0));
+    let end_of = |state: &State, node| state.end_of_notices(|old| old.node == NodeId(node), "test", CREATED_MS);
+    let (first, outdated) = (end_of(&state, 1).unwrap(), end_of(&state, 2).unwrap());
+    state.apply(&first).unwrap();
+    assert!(state.apply(&outdated).is_err() && end_of(&state, 1).is_none());
+    assert_eq!(state.old_nodes().iter().map(|old| old.node).collect::<Vec<_>>(), [NodeId(2), NodeId(3)]);
+    state.apply(&state.end_of_notices(|_| true, "test", CREATED_MS).unwrap()).unwrap();
+    assert!(state.old_nodes().is_empty());
+}
