@@ -62,6 +62,7 @@ use crate::commands::tracking::TrackingCommand;
 use crate::commands::transaction_manager::ManagerCommand;
 use crate::commands::transfers::TransfersCommand;
 use crate::commands::upgrade::UpgradeCommand;
+use crate::commands::zones::ZonesArguments;
 use crate::demo::DemoArguments;
 use crate::top::TopArguments;
 
@@ -203,6 +204,8 @@ pub(crate) enum Command {
     /// Check names, ports, clocks, disks, certificates and consistency from every node.
     #[command(after_help = exit_codes::DOCTOR)]
     Doctor(DoctorArguments),
+    /// Show what would happen if a zone were lost now: majority, files, uploads, and room for the repair.
+    Zones(ZonesArguments),
     /// Check whether all nodes have the same state.
     #[command(subcommand)]
     Sync(SyncCommand),

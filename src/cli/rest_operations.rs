@@ -25,6 +25,7 @@ const COMMANDS: &[(&str, &str)] = &[
     ("POST /cluster/backup/contents", "backup"),
     ("GET /cluster/primary", "primary show"),
     ("POST /cluster/primary/handover", "primary handover"),
+    ("GET /cluster/zones", "zones"),
     ("GET /cluster/erasure", "erase"),
     ("POST /cluster/erasure", "erase"),
     ("GET /cluster/upgrade", "upgrade show"),

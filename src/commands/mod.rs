@@ -11,7 +11,7 @@
 //! | `certificate`, `authority`, `acme`, `taeh` | certificates, `ca`, and the cluster secret |
 //! | `root_key` | the key that protects a node's cluster secret |
 //! | `encryption` | the encryption of stored data, and its keys |
-//! | `status`, `doctor`, `metrics`, `statistics`, `report`, `history` | monitoring |
+//! | `status`, `doctor`, `zones`, `metrics`, `statistics`, `report`, `history` | monitoring |
 //! | `configuration`, `configuration_values` | `export` and `apply`, and the values that `apply` reads |
 //! | `manual` | `completions` and `man` |
 //! | `added`, `member`, `settings`, `differences` | code shared by several commands |
@@ -78,6 +78,7 @@ pub(crate) mod tracking;
 pub(crate) mod transaction_manager;
 pub(crate) mod transfers;
 pub(crate) mod upgrade;
+pub(crate) mod zones;
 
 use anyhow::{Context, Result};
 use flotilla_client::ClientError;
@@ -157,6 +158,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Tm(command) => transaction_manager::run(command, format).await,
         Command::Sync(command) => sync::run(command, format).await,
         Command::Doctor(arguments) => doctor::run(&arguments, format).await,
+        Command::Zones(arguments) => zones::run(&arguments, format).await,
         Command::Taeh(command) => taeh::run(command, format).await,
         Command::RootKey(command) => root_key::run(command, format),
         Command::Encryption(command) => encryption::run(command, format).await,

@@ -272,6 +272,7 @@ const PAGES: &[&str] = &[
     "cluster/add",
     "cluster/nodes/2",
     "cluster/sync",
+    "cluster/zones",
     "queue/bulk?deed=retry&state=dead",
     "routes/edit?account=alice",
     "routes/edit?template=decrypt-and-deliver",

@@ -3,8 +3,10 @@
 //! | file | subject |
 //! |---|---|
 //! | `members` | setting, changing and showing the zones of members |
+//! | `outlook` | the prediction of what the loss of a zone would do |
 
 mod members;
+mod outlook;
 
 use anyhow::Result;
 use flotilla_local_cluster::{Place, wait_until};

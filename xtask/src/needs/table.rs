@@ -481,6 +481,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             "edge::management::the_console_bans_an_address",
             "server_log::the_console_shows_the_log_live",
             "sftp::rights::the_partners_page_offers_only_what_is_allowed",
+            "zones::outlook::",
             "sftp::shared::a_password_alone_is_not_enough_for_https_when_a_code_is_required",
         ])
         .except(&[

@@ -14,7 +14,7 @@
 //! | `cluster`, `servers`, `join`, `sync`, `backup`, `erasure`, `parameter`, `configuration` | members and settings |
 //! | `administrator`, `session`, `api_token`, `approval` | administrators |
 //! | `certificate`, `authority`, `acme`, `secret`, `encryption` | keys and trust |
-//! | `status`, `doctor`, `statistics`, `report`, `history` | monitoring |
+//! | `status`, `doctor`, `zones`, `statistics`, `report`, `history` | monitoring |
 //! | `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
 //! | `nodes` | requests from one node to another |
 //! | `join_token`, `sealing`, `webhook` | formats that the admin server and the rest of a node share |
@@ -87,6 +87,7 @@ mod time;
 mod transaction_manager;
 mod transfer;
 mod webhook;
+mod zones;
 
 pub use flotilla_model::NodeId;
 
@@ -194,6 +195,7 @@ pub use time::{from_ms, from_us, to_ms, to_us};
 pub use transaction_manager::{ManagerOperation, ManagerState, ManagerView};
 pub use transfer::{DeliveryView, NameView, Resubmitted, StepRunView, TransferQuery, TransferView};
 pub use webhook::webhook_notice;
+pub use zones::{LossOutlook, Prediction, UploadOutlook, ZoneProblem, ZoneProblemKind, ZoneView, ZonesView};
 
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;

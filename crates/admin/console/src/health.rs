@@ -1,13 +1,17 @@
 //! The cluster's health as shown on every page: a one-line summary and the alerts.
 
+use std::cmp::Reverse;
+
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{ClusterNode, ClusterStatus, FindingLevel, NodeRole, NodeStatus, from_ms};
+use flotilla_api::{
+    ClusterNode, ClusterStatus, FindingLevel, NodeRole, NodeStatus, ZoneProblem, ZoneProblemKind, from_ms,
+};
 use flotilla_client::alerts::{self, Alert, NO_MAJORITY};
 use flotilla_model::DeadlineState;
 
 use super::{Answer, Tone, Visitor, filters, page};
-use crate::resources::{cluster, deadlines};
+use crate::resources::{cluster, deadlines, zones};
 use crate::server::now_ms;
 use crate::{Admin, statuses};
 
@@ -28,9 +32,13 @@ pub(super) struct Health {
 
 impl Health {
     pub(super) fn new(admin: &Admin, cluster: &ClusterStatus, nodes: &[NodeStatus]) -> Self {
+        let has_zones = !admin.view().state.member_zones.is_empty();
+        let zone_problems = if has_zones { zones::outlook(admin, nodes).problems } else { Vec::new() };
         let nodes: Vec<_> = nodes.iter().collect();
         let mut alerts = alerts::of(cluster, &nodes, from_ms(now_ms()));
         alerts.extend(missing_files(admin));
+        alerts.extend(zone_problems.into_iter().filter_map(zone_alert));
+        alerts.sort_by_key(|alert| Reverse(alert.level));
         Self { headline: headline(cluster, &alerts), attention: attention(cluster), alerts }
     }
 
@@ -54,6 +62,17 @@ fn missing_files(admin: &Admin) -> Option<Alert> {
     };
     let effect = "Fix the cause, or call the partner.".to_owned();
     Some(Alert { level: FindingLevel::Warning, text, effect, page: MISSING_FILES_PAGE.to_owned() })
+}
+
+/// Two kinds raise no alert here: a missing majority has its own, and the cached statuses may lack a disk that the page would ask for.
+fn zone_alert(problem: ZoneProblem) -> Option<Alert> {
+    if matches!(problem.kind, ZoneProblemKind::NotCurrent | ZoneProblemKind::LossUnknown) {
+        return None;
+    }
+    let mut letters = problem.detail.chars();
+    let first = letters.next()?;
+    let text = first.to_uppercase().chain(letters).chain(['.']).collect();
+    Some(Alert { level: problem.level, text, effect: String::new(), page: "cluster/zones".to_owned() })
 }
 
 /// The number of events that are waiting for an operator.

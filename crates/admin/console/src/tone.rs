@@ -1,6 +1,9 @@
 //! The colour of a state on a page, as a CSS class: `ok`, `busy`, `warn`, `bad` or none.
 
-use flotilla_api::{ClusterNode, Finding, FindingLevel, LogLevel, ManagerState, ManagerView, NodeRole, TransferView};
+use flotilla_api::{
+    ClusterNode, Finding, FindingLevel, LogLevel, ManagerState, ManagerView, NodeRole, Prediction, TransferView,
+    ZoneView,
+};
 
 /// A node that lags by more than this many entries is shown in the warning colour.
 const LAG_ENTRIES_MAX: u64 = 10_000;
@@ -56,6 +59,26 @@ impl Tone for ManagerView {
             ManagerState::Stopped | ManagerState::Standby => "warn",
             ManagerState::None => "",
             ManagerState::Unknown => "bad",
+        }
+    }
+}
+
+impl Tone for Prediction {
+    fn tone(&self) -> &'static str {
+        match self {
+            Self::Yes => "ok",
+            Self::Unknown => "warn",
+            Self::No => "bad",
+        }
+    }
+}
+
+impl Tone for ZoneView {
+    fn tone(&self) -> &'static str {
+        match self.running_nodes.len() {
+            0 => "bad",
+            running if running < self.nodes.len() => "warn",
+            _ => "ok",
         }
     }
 }

@@ -12,6 +12,7 @@
 //! | `resources`, `listing` | the REST API |
 //! | `interface`, `reader` | the API description, and the pages generated from it |
 //! | `node_problem`, `statuses`, `history`, `server_log`, `doctor` | requests to individual nodes, and the evaluation of their responses |
+//! | `outlook` | what would happen if a zone were lost now |
 //! | `certificates`, `acme` | checks of certificates and of orders from public CAs |
 //! | `backup`, `changes`, `statistics` | backup contents, live changes and statistics |
 //! | `ports` | the interfaces that the server needs from the node |
@@ -28,6 +29,7 @@ mod interface;
 pub mod listing;
 mod login_guard;
 mod node_problem;
+mod outlook;
 mod ports;
 pub mod problems;
 mod reader;

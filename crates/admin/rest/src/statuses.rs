@@ -51,17 +51,29 @@ pub fn known(admin: &Admin) -> Vec<NodeStatus> {
     all
 }
 
+/// This node's status, followed by those of the wanted nodes that respond now. The cache is no substitute: it is as old as its last use.
+pub(crate) async fn fresh(admin: &Admin, wanted: &[NodeId]) -> Vec<NodeStatus> {
+    let mut all = vec![admin.parts().facts.status()];
+    all.extend(ask_each(admin, heard(admin).into_iter().filter(|node| wanted.contains(node)).collect()).await);
+    all
+}
+
 fn heard(admin: &Admin) -> Vec<NodeId> {
     let peers = admin.parts().facts.peers().into_iter();
     peers.filter(|peer| peer.link.is_connected).map(|peer| peer.node).collect()
 }
 
 async fn ask(admin: Admin) {
-    let asked = heard(&admin).into_iter().map(|node| admin.ask_patiently(node, NodeRequest::Status));
+    let others = ask_each(&admin, heard(&admin)).await;
+    admin.statuses().0.lock().others = others;
+}
+
+async fn ask_each(admin: &Admin, nodes: Vec<NodeId>) -> Vec<NodeStatus> {
+    let asked = nodes.into_iter().map(|node| admin.ask_patiently(node, NodeRequest::Status));
     let answers = join_all(asked).await.into_iter();
     let told = answers.filter_map(|answer| match answer {
         Ok(NodeAnswer::Status(status)) => Some(*status),
         _ => None,
     });
-    admin.statuses().0.lock().others = told.collect();
+    told.collect()
 }

@@ -9,6 +9,7 @@ use flotilla_api::{
     ManagerOperation, ManagerView, Page, PrimaryView, RepairRequest, Repaired, RotationFinish, RotationRequest,
     SecretExport, SecretView, ServerInvitation, ServerInvited, ServerLog, ServerLogQuery, ServerMove, ServersImport,
     ServersPlan, Statistics, StatisticsQuery, SyncStatus, UpgradeView, Verification, ZoneChange, ZoneChanged,
+    ZonesView,
 };
 
 impl Client {
@@ -19,6 +20,11 @@ impl Client {
     /// Hands the primary role to the given node, or to the first node in the `servers` list that has caught up.
     pub async fn hand_over(&self, to: Option<NodeId>) -> Result<HandOverAnswer, ClientError> {
         self.send(Method::POST, "cluster/primary/handover", &HandOverRequest { to }, None).await
+    }
+
+    /// What would happen if a zone were lost now.
+    pub async fn zones(&self) -> Result<ZonesView, ClientError> {
+        self.get("cluster/zones").await
     }
 
     pub async fn upgrade(&self) -> Result<UpgradeView, ClientError> {

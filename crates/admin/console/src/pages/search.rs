@@ -47,6 +47,7 @@ impl SearchPage {
 const OTHER_NAMES: &[(&str, &str, &str)] = &[
     ("Server control, Transaction Manager, start, stop", "/console/control", "Transaction Managers"),
     ("Synchronisation, sync, repair, verify", "/console/cluster/sync", "Synchronisation"),
+    ("Zones, data centres, disaster recovery", "/console/cluster/zones", "Zones"),
     ("Add server, join, join token", "/console/cluster/add", "Add node"),
     ("Cluster management, mesh, primary, secondary, servers", "/console/cluster", "Nodes"),
     ("Server configuration, parameters, settings, options", "/console/parameters", "Configuration"),

@@ -17,6 +17,7 @@
 //! | `erasure` | deleted contents that are not erased in time |
 //! | `audit_log` | the audit log's signature and retention |
 //! | `sites` | sites whose last use has failed |
+//! | `zones` | what would happen if a zone were lost now |
 
 mod agreement;
 mod audit_log;
@@ -36,6 +37,7 @@ mod sites;
 mod state_digests;
 mod storage;
 mod targets;
+mod zones;
 
 use flotilla_api::{Finding, FindingLevel};
 use flotilla_model::NodeId;
@@ -51,6 +53,7 @@ pub(crate) use public_certificates::public_certificates;
 pub(crate) use rules::misread_rules;
 pub(crate) use schedules::ambiguous_schedules;
 pub(crate) use sites::site_problems;
+pub(crate) use zones::zone_findings;
 
 use flotilla_api::nodes::Examination;
 

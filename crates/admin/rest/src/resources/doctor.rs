@@ -10,6 +10,7 @@ use futures::future::join_all;
 use crate::doctor::{
     NodeExamination, ambiguous_schedules, audit_log, diagnose, edge_problems, encryption_progress, four_eyes,
     isolation, login_problems, misread_rules, missed_deadlines, overdue_erasure, public_certificates, site_problems,
+    zone_findings,
 };
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -52,6 +53,7 @@ pub async fn examine(
     items.extend(encryption_progress(&super::encryption::describe(&state), query.node.unwrap_or(own)));
     items.extend(four_eyes(&state, query.node.unwrap_or(own)));
     items.extend(isolation(&state, query.node.unwrap_or(own)));
+    items.extend(zone_findings(&super::zones::current(&admin).await, query.node.unwrap_or(own)));
     for status in statuses::all(&admin).await {
         if query.node.is_none_or(|only| only == status.node) {
             items.extend(edge_problems(status.node, &status.integration_problems));

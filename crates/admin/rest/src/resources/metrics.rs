@@ -30,6 +30,7 @@ pub(super) fn add(routes: &mut Routes) {
 }
 
 async fn metrics(admin: web::Data<Admin>, _: Read) -> Result<HttpResponse, ApiError> {
+    let zones = super::zones::current(&admin).await;
     let facts = &admin.parts().facts;
     let mut registry = Registry::with_prefix("flotilla");
     let status = facts.status();
@@ -45,6 +46,7 @@ async fn metrics(admin: web::Data<Admin>, _: Read) -> Result<HttpResponse, ApiEr
     super::deadlines::metrics(&mut registry, &view.state);
     super::audit_evidence::metrics(&mut registry, &view.state);
     super::encryption::metrics(&mut registry, &view.state, &status);
+    super::zones::metrics(&mut registry, &zones);
     links(&mut registry, &facts.peers());
     facts.register(&mut registry);
     let mut text = String::new();

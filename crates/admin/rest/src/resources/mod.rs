@@ -14,7 +14,7 @@
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
 //! | `cluster`, `servers`, `member_zone`, `primary`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
 //! | `certificates`, `certificate_details`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
-//! | `status`, `health`, `doctor`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
+//! | `status`, `health`, `doctor`, `zones`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
 //! | `approvals` | four eyes |
 //! | `edge_take_over` | an Edge after a restore |
 //! | `description` | the API description |
@@ -101,6 +101,7 @@ pub mod transaction_manager;
 mod transfer_filter;
 pub mod transfers;
 mod upgrade;
+pub mod zones;
 
 use std::str::FromStr;
 
@@ -121,6 +122,7 @@ pub(crate) use cluster::standings;
 pub(crate) fn add(routes: &mut Routes) {
     cluster::add(routes);
     primary::add(routes);
+    zones::add(routes);
     upgrade::add(routes);
     erasure::add(routes);
     status::add(routes);

@@ -2,6 +2,7 @@
 
 mod add;
 mod node;
+mod outlook;
 mod sync;
 mod zone;
 
@@ -31,7 +32,8 @@ pub(super) fn configure(config: &mut web::ServiceConfig) {
         .configure(add::configure)
         .configure(zone::configure)
         .configure(node::configure)
-        .configure(sync::configure);
+        .configure(sync::configure)
+        .configure(outlook::configure);
 }
 
 #[derive(Template)]

@@ -1,0 +1,57 @@
+//! `flotilla zones`
+
+use anyhow::Result;
+use clap::Args;
+use flotilla_api::{ZoneView, ZonesView};
+
+use super::call;
+use crate::cli::{ConnectionArguments, WatchArguments};
+use crate::connection::connect;
+use crate::output::{Format, bytes, list, table};
+use crate::watch;
+
+#[derive(Debug, Args)]
+pub(crate) struct ZonesArguments {
+    #[command(flatten)]
+    pub(crate) connection: ConnectionArguments,
+    #[command(flatten)]
+    pub(crate) watch: WatchArguments,
+}
+
+pub(super) async fn run(arguments: &ZonesArguments, format: Format) -> Result<()> {
+    let client = connect(&arguments.connection)?;
+    watch::show(&arguments.watch, format, &client, async || call(client.zones().await), text).await
+}
+
+fn text(view: &ZonesView) -> String {
+    if view.zones.is_empty() {
+        return "no member has a zone; set one with 'flotilla servers set-zone NODE ZONE'".to_owned();
+    }
+    let present = |zone: &ZoneView| {
+        let running = format!("{} of {}", zone.running_nodes.len(), zone.nodes.len());
+        [zone.name.clone(), list(&zone.nodes), running, zone.votes.to_string()]
+    };
+    let header = ["if lost now", "survived", "majority", "files unavailable", "uploads", "room for the repair"];
+    let mut lines = vec![
+        table(["zone", "nodes", "running", "votes"], view.zones.iter().map(present)),
+        table(header, view.zones.iter().map(|zone| if_lost(zone, view.majority_votes))),
+        format!("uploads now: {}", view.uploads.in_words()),
+    ];
+    for problem in &view.problems {
+        lines.push(format!("{:<8} {}\n{:9}fix: {}", problem.level.name(), problem.detail, "", problem.remedy));
+    }
+    lines.join("\n")
+}
+
+fn if_lost(zone: &ZoneView, majority_votes: u64) -> [String; 6] {
+    let loss = &zone.if_lost;
+    let free = loss.free_bytes.map_or_else(|| "unknown".to_owned(), bytes);
+    [
+        zone.name.clone(),
+        loss.survives.name().to_owned(),
+        format!("{} ({} left, {majority_votes} needed)", loss.has_majority.name(), loss.votes_left),
+        format!("{} ({})", loss.unavailable_contents, bytes(loss.unavailable_bytes)),
+        loss.uploads.in_words().to_owned(),
+        format!("{} ({} of {free})", loss.has_room.name(), bytes(loss.repair_bytes)),
+    ]
+}
