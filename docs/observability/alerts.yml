@@ -335,6 +335,86 @@ groups:
           description: A client with an old password in its configuration, or a guesser.
           runbook_url: docs/runbooks/partner-logins-limited.md
 
+  # Only nodes in contact with a majority report these metrics. Without a majority anywhere, FlotillaNoPrimary fires instead.
+  - name: flotilla-zones
+    rules:
+      # A warning, because the cluster continues by itself. 2 min, as for a single node.
+      - alert: FlotillaZoneLost
+        expr: |
+          max by (job, zone) (flotilla_zone_nodes_up) == 0
+            and max by (job, zone) (flotilla_zone_stores_files) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Zone {{ $labels.zone }} of {{ $labels.job }} is down or cut off"
+          description: The remaining nodes have a majority and serve the partners.
+          runbook_url: docs/runbooks/zone-lost.md
+
+      # 5 min: longer than a planned restart.
+      - alert: FlotillaWitnessLost
+        expr: |
+          max by (job, zone) (flotilla_zone_nodes_up) == 0
+            and max by (job, zone) (flotilla_zone_stores_files) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The witness of {{ $labels.job }} is down or cut off ({{ $labels.zone }})"
+          description: Partners notice nothing. If a zone is lost as well, the cluster has no majority.
+          runbook_url: docs/runbooks/witness-lost.md
+
+      # 2 min: in a zone of one node, a restart has the same effect.
+      - alert: FlotillaUploadsLackZone
+        expr: max by (job) (flotilla_upload_zones) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} accepts uploads with copies in one zone only"
+          description: New files are lost if that zone is destroyed before they are copied to another.
+          runbook_url: docs/runbooks/uploads-lack-zone.md
+      # Partners are refused, so only two scrapes pass.
+      - alert: FlotillaUploadsLackZone
+        expr: max by (job) (flotilla_upload_zones) == 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.job }} refuses uploads, because too few zones or nodes can store them"
+          description: Downloads continue. Files.zoneLoss decides whether one zone is enough.
+          runbook_url: docs/runbooks/uploads-lack-zone.md
+
+      # The value is 0 for no and -1 for unknown, and both fire. 30 min: longer than the maintenance of one host. While a zone or the
+      # witness is down, its own alert already reports that no further loss is survived.
+      - alert: FlotillaZoneLossNotSurvived
+        expr: |
+          min by (job, zone) (flotilla_zone_loss_survived) < 1
+            unless on (job) min by (job) (flotilla_zone_nodes_up) == 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} may not survive the loss of {{ $labels.zone }}"
+          description: The majority, some files or the room for the repair would be missing, or a fact is unknown. flotilla zones says which.
+          runbook_url: docs/runbooks/zone-loss-not-survived.md
+
+      # 1 h: at the default Files.repairRate, each node copies 175 GiB in that time. No copy can be made while uploads lack a zone.
+      - alert: FlotillaFilesShortOfZones
+        expr: |
+          max by (job) (flotilla_files_short_of_zones) > 0
+            and max by (job) (flotilla_upload_zones) == 2
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} contents of {{ $labels.job }} have no copy in a second zone"
+          description: They are being copied, or cannot be. Until then the loss of one zone may lose them.
+          runbook_url: docs/runbooks/files-short-of-zones.md
+      # After a day, whatever the cause, somebody has to decide about the second zone.
+      - alert: FlotillaFilesShortOfZones
+        expr: max by (job) (flotilla_files_short_of_zones) > 0
+        for: 24h
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} contents of {{ $labels.job }} are in one zone only, and the count has not been 0 for a day"
+          description: Acknowledged files depend on a single data centre.
+          runbook_url: docs/runbooks/files-short-of-zones.md
+
   - name: flotilla-files
     rules:
       # Copies are begun three seconds after a loss, at Files.repairRate, 50 MiB/s: a quarter of an hour is 44 GiB a node.

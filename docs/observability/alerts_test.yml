@@ -276,3 +276,69 @@ tests:
         exp_samples:
           - {labels: '{instance="1", severity="warning"}', value: 1}
           - {labels: '{instance="2", severity="critical"}', value: 1}
+
+  - name: a lost zone, a lost witness, and a restart
+    interval: 1m
+    input_series:
+      - {series: 'flotilla_zone_nodes_up{job="flotilla-zone", instance="1", zone="east"}', values: '2x10'}
+      - {series: 'flotilla_zone_stores_files{job="flotilla-zone", instance="1", zone="east"}', values: '1x10'}
+      - {series: 'flotilla_zone_nodes_up{job="flotilla-zone", instance="1", zone="west"}', values: '0x10'}
+      - {series: 'flotilla_zone_stores_files{job="flotilla-zone", instance="1", zone="west"}', values: '1x10'}
+      - {series: 'flotilla_zone_nodes_up{job="flotilla-zone", instance="1", zone="witness 5"}', values: '1x10'}
+      - {series: 'flotilla_zone_stores_files{job="flotilla-zone", instance="1", zone="witness 5"}', values: '0x10'}
+      - {series: 'flotilla_zone_nodes_up{job="flotilla-witness", instance="1", zone="witness 5"}', values: '0x10'}
+      - {series: 'flotilla_zone_stores_files{job="flotilla-witness", instance="1", zone="witness 5"}', values: '0x10'}
+      - {series: 'flotilla_zone_nodes_up{job="flotilla-restart", instance="1", zone="west"}', values: '1x8 0 0'}
+      - {series: 'flotilla_zone_stores_files{job="flotilla-restart", instance="1", zone="west"}', values: '1x10'}
+    promql_expr_test:
+      - eval_time: 10m
+        expr: count by (alertname, job, zone) (ALERTS{alertname=~"Flotilla(Zone|Witness)Lost", alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="FlotillaZoneLost", job="flotilla-zone", zone="west"}', value: 1}
+          - {labels: '{alertname="FlotillaWitnessLost", job="flotilla-witness", zone="witness 5"}', value: 1}
+
+  - name: uploads in two zones, in one, and refused
+    interval: 1m
+    input_series:
+      - {series: 'flotilla_upload_zones{job="flotilla-two", instance="1"}', values: '2x5'}
+      - {series: 'flotilla_upload_zones{job="flotilla-one", instance="1"}', values: '1x5'}
+      - {series: 'flotilla_upload_zones{job="flotilla-refused", instance="1"}', values: '0x5'}
+    promql_expr_test:
+      - eval_time: 5m
+        expr: count by (job, severity) (ALERTS{alertname="FlotillaUploadsLackZone", alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="flotilla-one", severity="warning"}', value: 1}
+          - {labels: '{job="flotilla-refused", severity="critical"}', value: 1}
+
+  - name: a loss that is survived, is not, is unknown, and follows from a zone that is down
+    interval: 1m
+    input_series:
+      - {series: 'flotilla_zone_loss_survived{job="flotilla-yes", instance="1", zone="east"}', values: '1+0x40'}
+      - {series: 'flotilla_zone_nodes_up{job="flotilla-yes", instance="1", zone="west"}', values: '2x40'}
+      - {series: 'flotilla_zone_loss_survived{job="flotilla-no", instance="1", zone="east"}', values: '0+0x40'}
+      - {series: 'flotilla_zone_nodes_up{job="flotilla-no", instance="1", zone="west"}', values: '2x40'}
+      - {series: 'flotilla_zone_loss_survived{job="flotilla-unknown", instance="1", zone="east"}', values: '-1+0x40'}
+      - {series: 'flotilla_zone_nodes_up{job="flotilla-unknown", instance="1", zone="west"}', values: '2x40'}
+      - {series: 'flotilla_zone_loss_survived{job="flotilla-down", instance="1", zone="east"}', values: '0+0x40'}
+      - {series: 'flotilla_zone_nodes_up{job="flotilla-down", instance="1", zone="west"}', values: '0x40'}
+    promql_expr_test:
+      - eval_time: 35m
+        expr: count by (job, zone) (ALERTS{alertname="FlotillaZoneLossNotSurvived", alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="flotilla-no", zone="east"}', value: 1}
+          - {labels: '{job="flotilla-unknown", zone="east"}', value: 1}
+
+  - name: files in one zone while the repair is stuck, has finished, and waits for a zone
+    interval: 4m
+    input_series:
+      - {series: 'flotilla_files_short_of_zones{job="flotilla-stuck", instance="1"}', values: '7x20'}
+      - {series: 'flotilla_upload_zones{job="flotilla-stuck", instance="1"}', values: '2x20'}
+      - {series: 'flotilla_files_short_of_zones{job="flotilla-repaired", instance="1"}', values: '7x10 0x10'}
+      - {series: 'flotilla_upload_zones{job="flotilla-repaired", instance="1"}', values: '2x20'}
+      - {series: 'flotilla_files_short_of_zones{job="flotilla-waiting", instance="1"}', values: '7x20'}
+      - {series: 'flotilla_upload_zones{job="flotilla-waiting", instance="1"}', values: '1x20'}
+    promql_expr_test:
+      - eval_time: 70m
+        expr: count by (job, severity) (ALERTS{alertname="FlotillaFilesShortOfZones", alertstate="firing"})
+        exp_samples:
+          - {labels: '{job="flotilla-stuck", severity="warning"}', value: 1}
