@@ -4,12 +4,13 @@ mod partner;
 mod report;
 mod sftp;
 mod watch;
+mod zone_loss;
 
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use clap::Args;
-use flotilla_local_cluster::{Layout, LocalCluster, NodePorts, Step, free_base_port};
+use flotilla_local_cluster::{Layout, LocalCluster, NodeNetwork, NodePorts, Place, Step, free_base_port};
 
 use crate::output::{Format, answer, print};
 use crate::progress::Progress;
@@ -18,12 +19,15 @@ use report::Report;
 
 #[derive(Debug, Args)]
 pub(crate) struct DemoArguments {
-    /// Folder of the demo cluster. Restarting with the same folder keeps the data.
-    #[arg(long, default_value = "flotilla-demo")]
+    /// Folder of the demo cluster. Restarting with the same folder keeps the data. With --zones, the default is flotilla-demo-zones.
+    #[arg(long, default_value = "flotilla-demo", default_value_if("zones", "true", "flotilla-demo-zones"))]
     pub(crate) dir: PathBuf,
     /// Number of nodes: 1, 3 or 5. [default: 3]
     #[arg(long, value_parser = parse_demo_nodes)]
     pub(crate) nodes: Option<u16>,
+    /// Run two zones of two nodes and a witness. Kill each zone in turn, and check that every file survives.
+    #[arg(long, conflicts_with = "nodes")]
+    pub(crate) zones: bool,
     /// First port; each node takes a block of ten (x3 partners, x2 SFTP, x4 administration, x1 cluster). [default: 8440, or the next free block]
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..=65_000))]
     pub(crate) base_port: Option<u16>,
@@ -42,6 +46,7 @@ fn parse_demo_nodes(text: &str) -> Result<u16, String> {
 /// The usual ports for the first node: 8443 for partners, 8444 for administration.
 const DEFAULT_BASE_PORT: u16 = 8440;
 const DEFAULT_NODES: u16 = 3;
+const NODES_WITH_ZONES: u16 = 5;
 
 /// Builds or resumes the cluster, sends a file through it, prints a report, and runs until Ctrl-C.
 pub(crate) async fn run(arguments: &DemoArguments, format: Format) -> Result<()> {
@@ -79,10 +84,12 @@ async fn build(
     progress: &Progress,
 ) -> Result<(LocalCluster, Report)> {
     Layout::use_root_keys(&arguments.dir)?;
-    let mut cluster =
-        LocalCluster::start(binary, &arguments.dir, nodes, base_port, &[], |step| progress.say(&step_text(&step)))
-            .await?;
-    let error = match partner::send_a_file(&cluster, progress).await {
+    let places =
+        if arguments.zones { Place::two_zones_and_a_witness() } else { vec![Place::default(); usize::from(nodes)] };
+    let (network, dir) = (NodeNetwork::Loopback, &arguments.dir);
+    let tell = |step: Step| progress.say(&step_text(&step));
+    let mut cluster = LocalCluster::start_in_places(network, binary, dir, &places, base_port, &[], tell).await?;
+    let error = match check(&mut cluster, arguments.zones, progress).await {
         Ok(report) => return Ok((cluster, report)),
         Err(error) => error,
     };
@@ -96,9 +103,19 @@ async fn build(
     })
 }
 
+async fn check(cluster: &mut LocalCluster, loses_zones: bool, progress: &Progress) -> Result<Report> {
+    let partner = partner::prepare(cluster, progress).await?;
+    let zone_loss = if loses_zones { Some(zone_loss::show(cluster, &partner, progress).await?) } else { None };
+    // The file is sent last, so that the report lists the processes that are running now.
+    Ok(Report { zone_loss, ..partner::send_a_file(cluster, &partner, progress).await? })
+}
+
 /// An existing cluster keeps its size and ports. A new one uses the requested values, or free ports.
 fn choose(arguments: &DemoArguments, known: Option<&Layout>) -> Result<(u16, u16)> {
     if let Some(known) = known {
+        if arguments.zones && known.places != Place::two_zones_and_a_witness() {
+            bail!("the cluster in {} has no zones: omit --zones, or choose another --dir", arguments.dir.display());
+        }
         let wanted = arguments.nodes.unwrap_or(known.nodes);
         if wanted != known.nodes {
             bail!(
@@ -117,7 +134,7 @@ fn choose(arguments: &DemoArguments, known: Option<&Layout>) -> Result<(u16, u16
         }
         return Ok((known.nodes, known.base_port));
     }
-    let nodes = arguments.nodes.unwrap_or(DEFAULT_NODES);
+    let nodes = if arguments.zones { NODES_WITH_ZONES } else { arguments.nodes.unwrap_or(DEFAULT_NODES) };
     let base_port = match arguments.base_port {
         Some(port) => port,
         None => {

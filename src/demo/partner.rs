@@ -22,29 +22,33 @@ const DEADLINE: Duration = Duration::from_secs(60);
 const ROWS: u32 = 20_000;
 
 #[derive(Serialize, Deserialize)]
-struct Partner {
-    password: String,
+pub(super) struct Partner {
+    pub(super) password: String,
     /// How many times the demo has sent its file.
-    runs: u32,
+    pub(super) runs: u32,
 }
 
 #[derive(Deserialize)]
-struct Stored {
-    transfer: u64,
+pub(super) struct Stored {
+    pub(super) transfer: u64,
 }
 
-/// Sends a file through a secondary, waits until it is processed, and fetches it from another node.
-pub(super) async fn send_a_file(cluster: &LocalCluster, progress: &Progress) -> Result<Report> {
+/// Creates the account with its route and its key, or loads it, and counts this run.
+pub(super) async fn prepare(cluster: &LocalCluster, progress: &Progress) -> Result<Partner> {
     progress.say("waiting until all nodes are full members");
-    let status = settled_status(cluster).await?;
+    settled_status(cluster).await?;
     progress.say("creating the account and its route");
     let partner_file = cluster.dir.join("partner.json");
     let mut partner = load_or_create(cluster, &partner_file).await?;
     partner.runs += 1;
     save(&partner_file, &partner)?;
-
     sftp::prepare(cluster).await?;
+    Ok(partner)
+}
 
+/// Sends a file through a secondary, waits until it is processed, and fetches it from another node.
+pub(super) async fn send_a_file(cluster: &LocalCluster, partner: &Partner, progress: &Progress) -> Result<Report> {
+    let status = settled_status(cluster).await?;
     let entry = entry_node(cluster, &status)?;
     let (file, bytes) = make_file(cluster, partner.runs)?;
     let name = format!("payments-{}.csv", partner.runs);
@@ -52,11 +56,10 @@ pub(super) async fn send_a_file(cluster: &LocalCluster, progress: &Progress) -> 
     let stored = upload(cluster, entry, &name, &partner.password, bytes.clone()).await?;
     progress.say("waiting until a GMP worker has processed its event");
     let transfer = wait_processed(cluster, stored.transfer).await?;
-    let exit = cluster.nodes.iter().rev().find(|node| node.number != entry.number).unwrap_or(entry);
+    let exit =
+        cluster.nodes.iter().rev().find(|node| node.place.is_full() && node.number != entry.number).unwrap_or(entry);
     progress.say(&format!("fetching it from node {}", exit.number));
-    let url = format!("{}/files/{name}", exit.transfer_url());
-    let answer = cluster.client().get(&url).basic_auth(ACCOUNT, Some(&partner.password)).send().await?;
-    let fetched = answer.error_for_status().context("the file cannot be fetched")?.bytes().await?;
+    let fetched = download(cluster, exit, &name, &partner.password).await?;
     ensure!(fetched == bytes, "node {} returned different bytes from those that were sent", exit.number);
 
     Ok(Report {
@@ -76,14 +79,15 @@ pub(super) async fn send_a_file(cluster: &LocalCluster, progress: &Progress) -> 
         },
         next: next_commands(cluster, &status, entry, exit, &file, &partner.password)?,
         is_development_build: cfg!(debug_assertions),
+        zone_loss: None,
     })
 }
 
 /// Returns the status once every node is up and has a role. A larger cluster reaches that state shortly after its last node is ready.
-async fn settled_status(cluster: &LocalCluster) -> Result<ClusterStatus> {
+pub(super) async fn settled_status(cluster: &LocalCluster) -> Result<ClusterStatus> {
     wait_until("all nodes are full members", DEADLINE, async || {
         let status: ClusterStatus = serde_json::from_value(cluster.command(0, &["status"]).await?)?;
-        let settled = |role| matches!(role, NodeRole::Primary | NodeRole::Secondary);
+        let settled = |role| matches!(role, NodeRole::Primary | NodeRole::Secondary | NodeRole::Witness);
         let all = status.nodes.len() == cluster.nodes.len() && status.nodes.iter().all(|node| settled(node.role));
         Ok((all && status.primary.is_some()).then_some(status))
     })
@@ -157,7 +161,7 @@ fn make_file(cluster: &LocalCluster, run: u32) -> Result<(PathBuf, Vec<u8>)> {
     Ok((file, text.into_bytes()))
 }
 
-async fn upload(
+pub(super) async fn upload(
     cluster: &LocalCluster,
     entry: &LocalNode,
     name: &str,
@@ -165,13 +169,20 @@ async fn upload(
     bytes: Vec<u8>,
 ) -> Result<Stored> {
     let url = format!("{}/files/{name}", entry.transfer_url());
-    let answer = cluster.client().put(&url).basic_auth(ACCOUNT, Some(password)).body(bytes).send().await?;
+    let answer =
+        cluster.client().put(&url).basic_auth(ACCOUNT, Some(password)).body(bytes).timeout(DEADLINE).send().await?;
     let status = answer.status();
     let text = answer.text().await?;
     if !status.is_success() {
         bail!("the upload was refused with {status}: {text}");
     }
     serde_json::from_str(&text).with_context(|| format!("unexpected response to the upload: {text:?}"))
+}
+
+pub(super) async fn download(cluster: &LocalCluster, node: &LocalNode, name: &str, password: &str) -> Result<Vec<u8>> {
+    let url = format!("{}/files/{name}", node.transfer_url());
+    let answer = cluster.client().get(&url).basic_auth(ACCOUNT, Some(password)).timeout(DEADLINE).send().await?;
+    Ok(answer.error_for_status().context("the file cannot be fetched")?.bytes().await?.to_vec())
 }
 
 async fn wait_processed(cluster: &LocalCluster, transfer: u64) -> Result<TransferView> {
@@ -190,6 +201,7 @@ fn rows(cluster: &LocalCluster, status: &ClusterStatus) -> Vec<NodeRow> {
     let row = |node: &flotilla_api::ClusterNode| NodeRow {
         node: node.node.0,
         name: node.name.clone(),
+        zone: node.zone.clone(),
         role: node.role,
         admin_url: node.admin_url.clone(),
         transfer_url: node.transfer_url.clone(),
@@ -213,9 +225,17 @@ fn next_commands(
     let name = file.file_name().unwrap_or_default().display();
     let primary = status.nodes.iter().find(|node| node.role == NodeRole::Primary);
     let primary = primary.and_then(|node| cluster.nodes.iter().find(|local| local.admin_url() == node.admin_url));
-    let process_id = primary.and_then(LocalNode::process_id).context("the primary is not part of this demo")?;
+    let primary = primary.context("the primary is not part of this demo")?;
+    let zone = &primary.place.zone;
+    let killed = cluster
+        .nodes
+        .iter()
+        .filter(|node| node.number == primary.number || (zone.is_some() && node.place.zone == *zone));
+    let process_ids: Vec<String> = killed.filter_map(LocalNode::process_id).map(|id| id.to_string()).collect();
     let curl = |node: &LocalNode| format!("curl --cacert {} -u {ACCOUNT}:{password}", node.authority_file().display());
-    let after = if cluster.nodes.len() > 1 {
+    let after = if zone.is_some() {
+        "the primary's zone; then send and fetch again through the other zone"
+    } else if cluster.nodes.len() > 1 {
         "the primary; then send and fetch again through another node"
     } else {
         "the only node; after a restart, the demo still has all its files"
@@ -225,6 +245,6 @@ fn next_commands(
         format!("{} -T {} {}/files/again.csv", curl(entry), file.display(), entry.transfer_url()),
         format!("{} -O {}/files/{name}", curl(exit), exit.transfer_url()),
         sftp::command(cluster, exit),
-        format!("kill -9 {process_id}   # {after}"),
+        format!("kill -9 {}   # {after}", process_ids.join(" ")),
     ])
 }

@@ -3,7 +3,8 @@
 use flotilla_api::{NodeRole, TransferView};
 use serde::Serialize;
 
-use crate::output::{bytes, list, or_dash, table};
+use super::zone_loss::ZoneLoss;
+use crate::output::{bytes, list, or_dash, table, table_with_zones};
 
 const DEVELOPMENT_BUILD: &str =
     "This is a development build, several times slower than a release build ('cargo build --release').\n\n";
@@ -22,12 +23,17 @@ pub(crate) struct Report {
     pub(crate) credentials: Credentials,
     pub(crate) next: Vec<String>,
     pub(crate) is_development_build: bool,
+    /// Only with `--zones`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) zone_loss: Option<ZoneLoss>,
 }
 
 #[derive(Debug, Serialize)]
 pub(crate) struct NodeRow {
     pub(crate) node: u64,
     pub(crate) name: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) zone: Option<String>,
     pub(crate) role: NodeRole,
     pub(crate) admin_url: String,
     pub(crate) transfer_url: String,
@@ -46,12 +52,13 @@ pub(crate) struct Credentials {
 /// The report as text. Suggests next steps only if the cluster keeps running.
 pub(crate) fn text(report: &Report, goes_on: bool) -> String {
     let transfer = &report.transfer;
-    let nodes = table(
-        ["node", "name", "role", "admin URL", "transfer URL", "process"],
+    let nodes = table_with_zones(
+        ["node", "name", "zone", "role", "admin URL", "transfer URL", "process"],
         report.nodes.iter().map(|row| {
             [
                 row.node.to_string(),
                 row.name.clone(),
+                or_dash(row.zone.as_ref()),
                 row.role.name().to_owned(),
                 row.admin_url.clone(),
                 row.transfer_url.clone(),
@@ -76,8 +83,9 @@ pub(crate) fn text(report: &Report, goes_on: bool) -> String {
     let next = report.next.iter().map(|command| format!("  {command}\n"));
     let next = if goes_on { format!("\n\nTry next:\n{}", next.collect::<String>()) } else { String::new() };
     let build = if report.is_development_build { DEVELOPMENT_BUILD } else { "" };
+    let zone_loss = report.zone_loss.as_ref().map(|loss| format!("{}\n\n", loss.text())).unwrap_or_default();
     format!(
-        "{build}{nodes}\n\n\
+        "{build}{nodes}\n\n{zone_loss}\
          {} ({}) was received by node {}, is held by nodes {}, was processed by worker {} on node {},\n\
          and fetched again from node {}, identical byte for byte.\n\n\
          transfer {}: {} as {}, SHA-256 {}\n{steps}\n\n\

@@ -98,7 +98,11 @@ async fn the_demo_resumes_with_its_saved_settings_and_stops_on_ctrl_c() -> Resul
     assert!(made.status.success(), "{}", stderr(&made));
     let notices = String::from_utf8_lossy(&made.stdout).matches("This is a development build").count();
     assert_eq!(notices, usize::from(cfg!(debug_assertions)));
-    for (arguments, said) in [(["--nodes", "3"], "has 1 nodes"), (["--base-port", "40000"], "has base port")] {
+    for (arguments, said) in [
+        (["--nodes", "3"], "has 1 nodes"),
+        (["--base-port", "40000"], "has base port"),
+        (["--zones", "--once"], "has no zones"),
+    ] {
         let refused = demo(dir.path(), &arguments).output()?;
         assert!(!refused.status.success() && stderr(&refused).contains(said), "{}", stderr(&refused));
     }

@@ -168,6 +168,16 @@ fn line(screen: &str, part: &str) -> String {
 }
 
 #[test]
+fn zones_are_shown_only_if_a_node_has_one() {
+    assert!(!screen(&app(snapshot()), 120, 30).contains("zone"));
+    let mut with_zone = snapshot();
+    with_zone.cluster.nodes[1].zone = Some("frankfurt-1".to_owned());
+    let screen = screen(&app(with_zone), 120, 30);
+    let column = |row: &str, text: &str| line(&screen, row).split_once(text).map(|(left, _)| left.chars().count());
+    assert_eq!(column("ft2  ", "frankfurt-1").unwrap(), column("round trip", "zone").unwrap(), "{screen}");
+}
+
+#[test]
 fn a_healthy_cluster_is_rendered() {
     let screen = screen(&app(snapshot()), 120, 30);
     let head = line(&screen, "flotilla top");

@@ -2,9 +2,11 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `demo` | `flotilla demo --zones` |
 //! | `members` | setting, changing and showing the zones of members |
 //! | `outlook` | the prediction of what the loss of a zone would do |
 
+mod demo;
 mod members;
 mod outlook;
 

@@ -60,6 +60,13 @@ fn warnings(before: &State, after: &State, node: NodeId) -> Vec<String> {
         }
         _ => {}
     }
+    let short = after.contents_short_of_zones();
+    if short > before.contents_short_of_zones() {
+        warnings.push(format!(
+            "Stored contents with copies in only one zone: {short}. The nodes copy them in the background; until then, they \
+             depend on that zone. 'flotilla zones' shows the progress."
+        ));
+    }
     let former_zones = before.data_zones();
     if let Some(zone) = after.zone_of(node)
         && before.spans_zones()

@@ -215,6 +215,21 @@ fn a_request_is_stale_once_its_target_its_requester_or_the_secret_has_changed() 
 }
 
 #[test]
+fn the_approver_of_a_zone_sees_both_zones_and_the_effect_on_the_zone_rules() {
+    use crate::zones::set_zone;
+    let mut state = guarded(&[ChangeKind::Cluster]);
+    crate::automation::apply(&mut state, [set_zone(1, "east"), set_zone(2, "east"), set_zone(3, "west")]);
+    let request = held(&mut state, "ada", &set_zone(3, "east"));
+    let difference = state.difference_of(request).unwrap().remove(0);
+    let shown: Vec<_> =
+        difference.values.iter().map(|value| (&*value.name, value.before.as_deref(), value.after.as_deref())).collect();
+    assert_eq!((&*difference.operation, &*difference.subject), ("member.set-zone", "node 3"));
+    assert_eq!(shown, [("zone", Some("west"), Some("east")), ("zone rules", Some("on"), Some("off"))]);
+    approve(&mut state, "bob", request).unwrap();
+    assert!(!state.spans_zones());
+}
+
+#[test]
 fn requests_are_rejected_withdrawn_expire_and_are_bounded() {
     let mut state = guarded(&ChangeKind::ALL);
     let missing = Command::RemoveAccount { name: name("nobody") };
