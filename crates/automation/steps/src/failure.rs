@@ -5,6 +5,8 @@ use std::time::Duration;
 use flotilla_actors::ports::{ProposalError, WorkOutcome};
 use flotilla_model::{Rejection, WorkEnd, WorkItem};
 
+pub(super) const WAITING_FOR_ZONE: &str = "waiting for a second zone to store the step's files (Files.zoneLoss)";
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum StepFailure {
     /// The step had no effect, or is safe to repeat.
@@ -46,6 +48,11 @@ impl StepFailure {
         Self::Internal { message: message.to_string() }
     }
 
+    /// A zone was lost, or has returned, while the step stored contents.
+    pub(super) fn waiting_for_zone() -> Self {
+        Self::Waiting { message: WAITING_FOR_ZONE.to_owned(), delay_ms: 1000 }
+    }
+
     /// The step started but did not finish.
     pub(super) fn doubtful(message: impl ToString, idempotent: bool) -> Self {
         if idempotent { Self::retryable(message) } else { Self::OutcomeUnknown { message: message.to_string() } }
@@ -60,6 +67,7 @@ impl From<ProposalError> for StepFailure {
         };
         match rejection {
             Rejection::StaleLease { .. } | Rejection::StaleSession { .. } => Self::LeaseLost,
+            Rejection::TooFewZones { .. } => Self::waiting_for_zone(),
             rejection if rejection.is_temporary() => Self::internal(rejection),
             // The partner may download and delete some files in the meantime.
             Rejection::QuotaBytes { .. } | Rejection::QuotaFiles { .. } => Self::retryable(rejection),

@@ -2,7 +2,7 @@
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
-use flotilla_model::{BlobId, Payload};
+use flotilla_model::{BlobId, Payload, State};
 use flotilla_supervised_tasks::Loops;
 
 use crate::{DiskGate, Keyring, OpenGate};
@@ -60,6 +60,11 @@ pub struct FilesConfig {
     pub replica_finish_timeout: Duration,
     /// If a replica has not confirmed after this time, a spare node gets a copy too. The first confirmation counts.
     pub replica_patience: Duration,
+    /// How long an upload that cannot reach a second zone waits for the log to declare that zone's nodes lost. That takes about two
+    /// seconds, and SFTP clients wait at least 15 s for a response.
+    pub zone_patience: Duration,
+    /// The node's latest state. Without it, transfers ignore zones.
+    pub state: Arc<dyn Fn() -> Option<Arc<State>> + Send + Sync>,
     /// Chunks queued for one replica. Two keep the link busy; more would only use memory.
     pub replica_queue_chunks: usize,
     /// Looks up small files that were carried in the log and that their holders have not yet written to disk.
@@ -77,6 +82,8 @@ impl Default for FilesConfig {
             replica_stall_timeout: Duration::from_secs(5),
             replica_finish_timeout: Duration::from_secs(15),
             replica_patience: Duration::from_millis(750),
+            zone_patience: Duration::from_secs(8),
+            state: Arc::new(|| None),
             replica_queue_chunks: 2,
             carried: Arc::new(|_| None),
             keyring: Keyring::default(),

@@ -57,7 +57,14 @@ impl Location {
     /// The location that the node's latest state gives, if the contents have moved to another blob.
     fn moved(&self, files: &Files) -> Option<Self> {
         let state = files.config.keyring.latest_state()?;
-        (state.blobs.blob_of(self.contents) != self.blob).then(|| Self::of(&state, self.contents))?
+        (state.blobs.blob_of(self.contents) != self.blob)
+            .then(|| Some(Self::of(&state, self.contents)?.near_first(files)))?
+    }
+
+    /// The order is fixed for the whole read, because the sources that served damaged chunks are skipped by their position.
+    fn near_first(mut self, files: &Files) -> Self {
+        files.prefer_near(&mut self.holders);
+        self
     }
 }
 
@@ -77,7 +84,7 @@ struct Reading {
 }
 
 pub(crate) async fn read(files: &Files, location: Location, range: ByteRange) -> Result<Download, ReadError> {
-    let location = location.moved(files).unwrap_or(location);
+    let location = location.moved(files).unwrap_or_else(|| location.near_first(files));
     let wanted = range.within(location.length).ok_or(ReadError::InvalidRange { length: location.length })?;
     let length = wanted.end - wanted.start;
     if length == 0 && location.is_encrypted {

@@ -1,11 +1,15 @@
 //! The last stage of an upload: waits until enough nodes have confirmed their copy. A spare node gets a copy when another node fails or is
 //! slow to answer, so that a stalled node does not delay every upload until it is declared lost.
+//!
+//! In a cluster that spans zones, `spares` chooses the spare nodes from the latest state.
 
-use flotilla_model::{BlobId, NodeId};
+use flotilla_model::{BlobId, NodeId, Rejection, State};
 use futures::{StreamExt, future::FutureExt, stream::FuturesUnordered};
-use tokio::time::{Instant, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until};
 
-use crate::{BlobDigest, ByteRange, Counters, Files, ReplicaError, StreamError, fan_out::Confirmation};
+use crate::spares::{CopyProgress, NextCopy};
+use crate::zones::CHECK_INTERVAL;
+use crate::{BlobDigest, ByteRange, Counters, Files, ReplicaError, StreamError, UploadError, fan_out::Confirmation};
 
 pub(crate) struct Copies<'a> {
     files: &'a Files,
@@ -16,6 +20,8 @@ pub(crate) struct Copies<'a> {
     confirmations: FuturesUnordered<Confirmation>,
     /// Nodes that hold the blob.
     good: Vec<NodeId>,
+    /// Nodes that answered, but did not store the blob.
+    refused: Vec<NodeId>,
 }
 
 impl<'a> Copies<'a> {
@@ -26,12 +32,25 @@ impl<'a> Copies<'a> {
         open: Vec<NodeId>,
         confirmations: Vec<Confirmation>,
     ) -> Self {
-        Self { files, blob, digest, open, confirmations: confirmations.into_iter().collect(), good: vec![files.node] }
+        let confirmations = confirmations.into_iter().collect();
+        Self { files, blob, digest, open, confirmations, good: vec![files.node], refused: Vec::new() }
     }
 
-    /// Returns the nodes that hold the blob, starting with this one. The list has `wanted` entries, or fewer if not enough nodes could be
-    /// reached.
-    pub(crate) async fn settle(mut self, spare: Vec<NodeId>, wanted: usize) -> Vec<NodeId> {
+    /// Returns the nodes that hold the blob, starting with this one. If they are too few, the blob is removed from all of them.
+    pub(crate) async fn settle(mut self, spare: Vec<NodeId>, wanted: usize) -> Result<Vec<NodeId>, UploadError> {
+        let has_zones = self.files.state_with_zones().is_some();
+        let settled = if has_zones { self.reach_zones().await } else { self.reach_count(spare, wanted).await };
+        // Stop waiting for the remaining nodes, and remove anything they have stored in the meantime.
+        self.confirmations.clear();
+        self.files.remove_everywhere(self.blob, self.open);
+        if let Err(error) = settled {
+            self.files.remove(self.blob, &self.good).await?;
+            return Err(error);
+        }
+        Ok(self.good)
+    }
+
+    async fn reach_count(&mut self, spare: Vec<NodeId>, wanted: usize) -> Result<(), UploadError> {
         let mut spare = spare.into_iter();
         let mut patience_ends = Instant::now() + self.files.config.replica_patience;
         while self.good.len() < wanted {
@@ -50,12 +69,61 @@ impl<'a> Copies<'a> {
                     }
                     patience_ends = Instant::now() + self.files.config.replica_patience;
                 }
-                else => break,
+                else => return Err(UploadError::TooFewNodes { wanted, reached: self.good.len() }),
             }
         }
-        // Stop waiting for the remaining nodes, and remove anything they have stored in the meantime.
-        self.files.remove_everywhere(self.blob, self.open);
-        self.good
+        Ok(())
+    }
+
+    /// Makes copies until the log would record them. No node is sent the blob twice, because the removal of its first copy may arrive late.
+    async fn reach_zones(&mut self) -> Result<(), UploadError> {
+        let (files, started) = (self.files, Instant::now());
+        let mut sent: Vec<(NodeId, Instant)> = self.open.iter().map(|node| (*node, started)).collect();
+        let mut last_answer = started;
+        loop {
+            let Some(state) = (files.config.state)() else { return Err(UploadError::TooFewZones) };
+            let is_over = self.open.is_empty() && last_answer.elapsed() >= files.config.zone_patience;
+            match self.next_copy(&state, &sent) {
+                NextCopy::Complete => return Ok(()),
+                NextCopy::SendTo(node) => {
+                    tracing::info!(slow = ?self.open, spare = %node, blob = %self.blob, "sending a copy to a spare node");
+                    sent.push((node, Instant::now()));
+                    self.send_again(node);
+                    continue;
+                }
+                NextCopy::Wait if !is_over => drop(state),
+                NextCopy::Wait | NextCopy::Impossible => return Err(self.shortage(&state)),
+            }
+            tokio::select! {
+                Some((node, result)) = self.confirmations.next() => {
+                    self.enter(node, result);
+                    last_answer = Instant::now();
+                }
+                () = sleep(CHECK_INTERVAL) => {}
+            }
+        }
+    }
+
+    fn next_copy(&self, state: &State, sent: &[(NodeId, Instant)]) -> NextCopy {
+        let files = self.files;
+        let is_expected = |(node, since): &&(NodeId, Instant)| {
+            let is_running = files.reaches(*node) && !files.is_lost(*node);
+            self.open.contains(node) && since.elapsed() < files.config.replica_patience && is_running
+        };
+        let expected: Vec<NodeId> = sent.iter().filter(is_expected).map(|(node, _)| *node).collect();
+        let (blob, node) = (self.blob, files.node);
+        let progress = CopyProgress { blob, node, good: &self.good, expected: &expected, refused: &self.refused };
+        progress.next(state, |spare| files.reaches(spare) && sent.iter().all(|(tried, _)| *tried != spare))
+    }
+
+    fn shortage(&self, state: &State) -> UploadError {
+        match state.check_copies(&self.good) {
+            Err(Rejection::TooFewZones { .. }) if state.running_zones().len() < state.needed_zones() => {
+                UploadError::ZoneDown
+            }
+            Err(Rejection::TooFewZones { .. }) => UploadError::TooFewZones,
+            _ => UploadError::TooFewNodes { wanted: state.needed_replicas(), reached: self.good.len() },
+        }
     }
 
     /// Records a node's response, and returns whether it has the expected digest.
@@ -68,6 +136,9 @@ impl<'a> Copies<'a> {
             }
             Err(error) => {
                 tracing::warn!(%node, blob = %self.blob, %error, "a node did not store its copy");
+                if matches!(error, ReplicaError::Refused(_) | ReplicaError::Mismatch) {
+                    self.refused.push(node);
+                }
                 Counters::add(&self.files.store.counters().replica_failures, 1);
                 self.files.remove_everywhere(self.blob, vec![node]);
                 false

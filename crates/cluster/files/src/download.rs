@@ -136,7 +136,12 @@ impl State {
             } else {
                 self.files.config.replica_stall_timeout
             };
-            let error = match timeout(limit, self.current.next()).await {
+            let next = tokio::select! {
+                biased;
+                next = timeout(limit, self.current.next()) => next,
+                error = until_cut_off(&self.files, self.origin, &self.untried) => Ok(Some(Err(error))),
+            };
+            let error = match next {
                 Ok(Some(Ok(chunk))) if chunk.is_empty() => continue,
                 Ok(Some(Ok(chunk))) => return self.take(chunk),
                 Ok(Some(Err(error))) => error,
@@ -182,12 +187,24 @@ async fn open_next(
     untried: &mut VecDeque<Origin>,
 ) -> Option<(ChunkStream, Origin)> {
     while let Some(origin) = untried.pop_front() {
-        match open(files, blob, range.clone(), origin).await {
+        let opened = tokio::select! {
+            biased;
+            opened = open(files, blob, range.clone(), origin) => opened,
+            error = until_cut_off(files, origin, untried) => Err(error),
+        };
+        match opened {
             Ok(chunks) => return Some((chunks, origin)),
             Err(error) => tracing::warn!(%blob, ?origin, %error, "a source could not serve a blob"),
         }
     }
     None
+}
+
+/// Ends when the source is a node that is gone, and another source is not.
+async fn until_cut_off(files: &Files, origin: Origin, untried: &VecDeque<Origin>) -> StreamError {
+    let is_gone = |origin: Origin| matches!(origin, Origin::Node(node) if !files.reaches(node) || files.is_lost(node));
+    files.until_given_up(|| is_gone(origin) && !untried.iter().copied().all(is_gone)).await;
+    ReplicaError::Unreachable("its link is down".into()).into()
 }
 
 async fn open(files: &Files, blob: BlobId, range: Range<u64>, origin: Origin) -> Result<ChunkStream, StreamError> {

@@ -95,6 +95,10 @@ pub enum StreamError {
 pub enum UploadError {
     #[error("{wanted} nodes must hold the file, but only {reached} can")]
     TooFewNodes { wanted: usize, reached: usize },
+    #[error("the file must be stored in two zones, but only one is running: try again later")]
+    ZoneDown,
+    #[error("the file must be stored in two zones, but no node in a second zone could store it: try again later")]
+    TooFewZones,
     #[error("the upload exceeds the limit of {limit_bytes} bytes")]
     TooLarge { limit_bytes: u64 },
     #[error("received {actual} bytes, but {announced} were announced")]

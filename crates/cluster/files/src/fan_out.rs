@@ -6,13 +6,12 @@ use bytes::Bytes;
 use flotilla_model::{BlobId, NodeId};
 use futures::{future::join_all, stream};
 use tokio::{
-    runtime::Handle,
     sync::{mpsc, oneshot},
     task::JoinHandle,
     time::timeout,
 };
 
-use crate::{BlobDigest, ChunkStream, FilesConfig, ReplicaError, Replicator, Seal, StreamError};
+use crate::{BlobDigest, ChunkStream, Files, FilesConfig, ReplicaError, Seal, StreamError};
 
 /// A message to one target node. The end is explicit: a channel that closes without `End` means that the upload was abandoned.
 #[derive(Clone)]
@@ -32,28 +31,28 @@ struct ReplicaTarget {
 pub(crate) struct FanOut {
     targets: Vec<ReplicaTarget>,
     checksum: crc32fast::Hasher,
-    config: FilesConfig,
+    config: Arc<FilesConfig>,
 }
 
 impl FanOut {
-    pub(crate) fn start(
-        replicator: &Arc<dyn Replicator>,
-        runtime: &Handle,
-        config: &FilesConfig,
-        blob: BlobId,
-        length: Option<u64>,
-        nodes: &[NodeId],
-    ) -> Self {
+    pub(crate) fn start(files: &Files, blob: BlobId, length: Option<u64>, nodes: &[NodeId]) -> Self {
         let begin = |&node: &NodeId| {
-            let (pieces, waiting) = mpsc::channel(config.replica_queue_chunks.max(1));
-            let replicator = Arc::clone(replicator);
+            let (pieces, waiting) = mpsc::channel(files.config.replica_queue_chunks.max(1));
             let (sealed, seal) = oneshot::channel();
-            let chunks = chunks_of(waiting, sealed);
-            let sending = runtime.spawn(async move { replicator.put(node, blob, length, chunks, seal).await });
+            let (sender, chunks) = (files.clone(), chunks_of(waiting, sealed));
+            let sending = files.runtime.spawn(async move {
+                tokio::select! {
+                    biased;
+                    result = sender.replicator.put(node, blob, length, chunks, seal) => result,
+                    () = sender.until_given_up(|| sender.is_lost(node)) => {
+                        Err(ReplicaError::Unreachable("the cluster has declared it lost".into()))
+                    }
+                }
+            });
             ReplicaTarget { node, pieces, sending, failure: None }
         };
         let checksum = crc32fast::Hasher::new();
-        Self { targets: nodes.iter().map(begin).collect(), checksum, config: config.clone() }
+        Self { targets: nodes.iter().map(begin).collect(), checksum, config: Arc::clone(&files.config) }
     }
 
     /// Nodes that have not failed so far.

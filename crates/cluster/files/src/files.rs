@@ -89,7 +89,8 @@ impl Files {
     }
 
     /// Opens a range of a blob's stored bytes, which may be ciphertext, from the local disk or else from a holder. If a holder fails, the download continues with the next one.
-    pub async fn read(&self, request: ReadRequest) -> Result<Download, ReadError> {
+    pub async fn read(&self, mut request: ReadRequest) -> Result<Download, ReadError> {
+        self.prefer_near(&mut request.holders);
         download::read(self, request, download::Checks::Here).await
     }
 
@@ -153,6 +154,6 @@ impl Files {
     }
 
     pub(crate) fn fan_out(&self, blob: BlobId, length: Option<u64>, nodes: &[NodeId]) -> FanOut {
-        FanOut::start(&self.replicator, &self.runtime, &self.config, blob, length, nodes)
+        FanOut::start(self, blob, length, nodes)
     }
 }

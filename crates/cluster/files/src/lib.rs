@@ -14,6 +14,7 @@
 //! |---|---|
 //! | `files`, `config`, `counters` | the handle, its settings and its counters |
 //! | `upload`, `chunker`, `fan_out`, `copies`, `stored_blob` | an upload, from its body to confirmed copies |
+//! | `zones`, `spares` | transfers in a cluster that spans zones, and the choice of spare nodes there |
 //! | `download` | reads stored bytes from whichever node has a copy |
 //! | `contents` | reads contents in clear |
 //! | `encryption` | data keys, and the encryption of streams |
@@ -41,10 +42,12 @@ mod rate;
 mod repair;
 mod replicator;
 mod scrub;
+mod spares;
 mod store;
 mod stored_blob;
 mod stream;
 mod upload;
+mod zones;
 
 pub use buffer::BufferPool;
 pub use config::{BlobStoreConfig, FilesConfig};
@@ -62,6 +65,7 @@ pub use rate::{GrantedBytes, RateLimiter};
 pub use repair::Repaired;
 pub use replicator::{FileService, ObjectSource, Replicator};
 pub use scrub::{ScrubReport, SweepReport};
+pub use spares::would_help;
 pub use store::{BlobReader, BlobStat, BlobStore, BlobWriter, CompactionReport, PartialCopy};
 pub use store::{FoundCopy, ReadOnlyStore, StoredCopy, VerifyingReader};
 pub use stored_blob::{Encryption, StoredBlob};

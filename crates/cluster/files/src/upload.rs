@@ -97,7 +97,8 @@ async fn store(
     }
     let spare = candidates.split_off(wanted - 1);
     let writer = files.store.writer(request.blob, request.length)?;
-    let alive_min = wanted.saturating_sub(spare.len() + 1);
+    // With zones, the nodes that must hold the blob may change before the last byte arrives.
+    let alive_min = if files.state_with_zones().is_some() { 0 } else { wanted.saturating_sub(spare.len() + 1) };
     let mut outlet =
         LargeBodyWriter { files, request, nodes: &candidates, alive_min, writer, fan_out: None, first: None };
     let (length, last) = outlet.stream(source).await?;
@@ -117,13 +118,7 @@ async fn store(
         files.remove_everywhere(request.blob, candidates);
         return Err(error.into());
     }
-    let nodes = Copies::new(files, request.blob, digest, candidates, confirmations).settle(spare, wanted).await;
-    if nodes.len() < wanted {
-        let reached = nodes.len();
-        files.remove_everywhere(request.blob, nodes);
-        files.store.delete(request.blob).await?;
-        return Err(UploadError::TooFewNodes { wanted, reached });
-    }
+    let nodes = Copies::new(files, request.blob, digest, candidates, confirmations).settle(spare, wanted).await?;
     Ok(StoredBlob::plain(digest.sha256, length, nodes))
 }
 

@@ -247,11 +247,12 @@ fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore,
     let node = ground.identity.node;
     let store_config = BlobStoreConfig { loops: loops.clone(), ..BlobStoreConfig::new(ground.dir.blobs()) };
     let store = BlobStore::open(store_config, Handle::current())?;
-    let consensus = core.consensus.clone();
+    let (consensus, log) = (core.consensus.clone(), Arc::clone(&core.log));
     let config = FilesConfig {
         keyring: Keyring::new(ground.secrets.clone(), move || Arc::clone(&consensus.view().state)),
         background_bytes_per_second: repair_rate(core.consensus.clone(), node),
         carried: carried(core.consensus.clone()),
+        state: Arc::new(move || Some(log.view().state)),
         objects: Some(Arc::new(ObjectReader { log: Arc::clone(&core.log), services: Arc::clone(&core.services) })),
         ..FilesConfig::default()
     };

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use flotilla_files::UploadError;
 use flotilla_model::{AccountName, BlobId, FilePath, NodeId, State};
 
 use crate::codes;
@@ -116,53 +117,35 @@ fn shed(partners: &Partners, uploads_max: usize) -> Problem {
     Problem::new(&codes::UPLOADS_FULL, detail).retry_after_s(RETRY_AFTER_S)
 }
 
-/// The nodes for the copies of a new file.
+/// Refuses an upload while `Files.zoneLoss` requires a second zone and none is running.
+pub fn check_zones(state: &State) -> Result<(), UploadError> {
+    let needed = state.needed_zones();
+    if needed > 1 && state.running_zones().len() < needed { Err(UploadError::ZoneDown) } else { Ok(()) }
+}
+
+/// The nodes for the copies of a new blob.
 pub struct ReplicaPlan {
     /// The number of copies, including the one on this node.
     pub replicas: usize,
-    /// The other nodes that can store a copy.
-    candidates: Vec<NodeId>,
+    /// The other nodes that can store a copy, best first.
+    pub candidates: Vec<NodeId>,
 }
 
 impl ReplicaPlan {
-    /// Fails if there are too few nodes.
-    pub fn plan(state: &State, node: NodeId) -> Result<Self, Problem> {
-        let candidates = candidates(state, node);
+    /// Fails if there are too few nodes or zones.
+    pub fn plan(state: &State, node: NodeId, blob: BlobId) -> Result<Self, UploadError> {
+        check_zones(state)?;
+        let candidates = state.copy_candidates(node, blob);
         // The copy on a node that is about to be removed does not count.
         let replicas = state.needed_replicas() + usize::from(!state.keeps_contents(node));
         if candidates.len() + 1 < replicas {
-            let detail = format!("{replicas} nodes must hold the file, but only {} can", candidates.len() + 1);
-            return Err(Problem::new(&codes::TOO_FEW_NODES, detail).retry_after_s(RETRY_AFTER_S));
+            return Err(UploadError::TooFewNodes { wanted: replicas, reached: candidates.len() + 1 });
         }
         Ok(Self { replicas, candidates })
     }
 
-    /// The candidates, best first. The random part of the blob id rotates the order, which spreads the copies across the nodes.
-    pub fn rotated(&self, blob: BlobId) -> Vec<NodeId> {
-        let mut candidates = self.candidates.clone();
-        let count = candidates.len().max(1) as u128;
-        candidates.rotate_left((blob.0 % count) as usize);
-        candidates
-    }
-}
-
-/// The other nodes that can store a copy.
-pub fn candidates(state: &State, node: NodeId) -> Vec<NodeId> {
-    let takes_copies = |member: &&flotilla_model::Member| {
-        member.is_full() && member.is_up() && member.id != node && state.keeps_contents(member.id)
-    };
-    state.members.values().filter(takes_copies).map(|member| member.id).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn copies_are_spread_across_nodes() {
-        let copies = ReplicaPlan { replicas: 2, candidates: vec![NodeId(2), NodeId(3), NodeId(4)] };
-        let first: std::collections::BTreeSet<_> = (0..9).map(|blob| copies.rotated(BlobId(blob))[0]).collect();
-        assert_eq!(first.len(), 3);
-        assert!(ReplicaPlan { replicas: 1, candidates: Vec::new() }.rotated(BlobId(1)).is_empty());
+    /// Fails if no blob could be planned now. Call this before the client sends any bytes.
+    pub fn check(state: &State, node: NodeId) -> Result<(), UploadError> {
+        Self::plan(state, node, BlobId(0)).map(drop)
     }
 }

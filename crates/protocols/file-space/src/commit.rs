@@ -46,6 +46,14 @@ pub enum CommitError {
 }
 
 impl CommitError {
+    /// Whether the log requires more copies of the contents, or copies in more zones.
+    pub fn is_short_of_copies(&self) -> bool {
+        matches!(
+            self,
+            Self::Rejected { rejection: Rejection::TooFewReplicas { .. } | Rejection::TooFewZones { .. }, .. }
+        )
+    }
+
     /// Whether the command may have taken effect, so that the state may reference its data.
     pub fn may_have_happened(&self) -> bool {
         match self {

@@ -52,7 +52,8 @@ impl From<Rejection> for Problem {
             }
             // A node that was marked as down during an upload is not asked before its data key is forgotten.
             Rejection::NoSuchDataKey { .. } => &codes::NO_QUORUM,
-            Rejection::TooFewReplicas { .. } | Rejection::TooFewZones { .. } => &codes::TOO_FEW_NODES,
+            Rejection::TooFewReplicas { .. } => &codes::TOO_FEW_NODES,
+            Rejection::TooFewZones { .. } => &codes::TOO_FEW_ZONES,
             Rejection::QueueFull { .. } | Rejection::QueueBytesFull { .. } | Rejection::BacklogFull => {
                 &codes::QUEUE_FULL
             }
@@ -97,6 +98,7 @@ impl From<UploadError> for Problem {
         }
         let code: &'static Code = match &error {
             UploadError::TooFewNodes { .. } => &codes::TOO_FEW_NODES,
+            UploadError::ZoneDown | UploadError::TooFewZones => &codes::TOO_FEW_ZONES,
             UploadError::TooLarge { .. } => &codes::TOO_LARGE,
             UploadError::WrongLength { .. } => &codes::BODY_CUT_OFF,
             UploadError::WrongChecksum { actual } => {

@@ -8,7 +8,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use flotilla_actors::ports::Progress;
 use flotilla_config::parameters::Parameters;
-use flotilla_file_space::admission::ReplicaPlan;
+use flotilla_file_space::admission::{ReplicaPlan, check_zones};
 use flotilla_file_space::new_id;
 use flotilla_files::{StoredBlob, UploadError, UploadRequest};
 use flotilla_model::{BlobId, FilePath, FileSubject, Inputs, RunChange, TransferId, WorkFile};
@@ -19,6 +19,7 @@ use tokio::sync::mpsc;
 
 use super::{Report, StepFailure, StepRun};
 use crate::content_source::ContentReader;
+use crate::failure::WAITING_FOR_ZONE;
 
 /// When two chunks are queued, the thread waits for the disks.
 const CHUNK_BYTES: usize = 256 << 10;
@@ -161,6 +162,11 @@ impl StepRun<'_> {
         }
     }
 
+    /// Lets a step wait while `Files.zoneLoss` refuses new contents, before it contacts a site or runs a program in vain.
+    pub(super) fn wait_for_zones(&self) -> Result<(), StepFailure> {
+        check_zones(&self.state()).map_err(|_| self.waiting(WAITING_FOR_ZONE.to_owned()))
+    }
+
     pub(super) fn work_area_bytes_max(&self) -> Option<u64> {
         flotilla_routes::work_area_bytes_max(&self.work.event.route.steps)
     }
@@ -182,6 +188,7 @@ impl StepRun<'_> {
                     None => "the results are larger than the account's quota".to_owned(),
                 }));
             }
+            Err(UploadError::ZoneDown) => return Err(self.waiting(WAITING_FOR_ZONE.to_owned())),
             stored => stored?,
         };
         let input = self.files.get(input);
@@ -217,21 +224,8 @@ impl StepRun<'_> {
             let nodes = self.state().servers().to_vec();
             return Ok((blob, StoredBlob::plain(sha256, length, nodes)));
         }
-        let request = {
-            let state = self.state();
-            let too_few = |_| UploadError::TooFewNodes { wanted: state.needed_replicas(), reached: 1 };
-            let copies = ReplicaPlan::plan(&state, node).map_err(too_few)?;
-            let candidates = copies.rotated(blob);
-            UploadRequest {
-                blob,
-                length,
-                sha256: None,
-                limit_bytes,
-                replicas: copies.replicas,
-                candidates,
-                gathered_max: 0,
-            }
-        };
+        let ReplicaPlan { replicas, candidates } = ReplicaPlan::plan(&self.state(), node, blob)?;
+        let request = UploadRequest { blob, length, sha256: None, limit_bytes, replicas, candidates, gathered_max: 0 };
         let progress: Progress = self.progress.clone();
         let chunks: Chunks = chunks.inspect(move |_| progress.advanced()).boxed();
         Ok((blob, self.steps.files.upload(request, chunks).await?))
@@ -250,6 +244,7 @@ impl From<UploadError> for StepFailure {
             UploadError::Source(source) => Self::retryable(source),
             UploadError::WrongLength { .. } => Self::retryable(error),
             UploadError::TooLarge { .. } => Self::permanent(error),
+            UploadError::ZoneDown => Self::waiting_for_zone(),
             _ => Self::internal(error),
         }
     }

@@ -254,6 +254,7 @@ impl StepRun<'_> {
 
     /// Without files, as in a schedule, the program runs once.
     pub(super) async fn command_with_files(&self, program: &str, arguments: &[String], timeout_ms: u64) -> Report {
+        self.wait_for_zones()?;
         for index in 0..self.files.len().max(1) {
             let event = self.files.get(index).map(|one| self.event_about(one));
             let output = ScratchFolder::within(&self.steps.scratch_dir).map_err(StepFailure::internal)?;

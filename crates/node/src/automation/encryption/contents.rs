@@ -173,12 +173,17 @@ impl Automation {
         };
         let (free_bytes, needed_bytes) = (self.files.store().free_bytes()?, length.saturating_add(FREE_BYTES_MIN));
         ensure!(free_bytes >= needed_bytes, "the disk has {free_bytes} free bytes, but {needed_bytes} are needed");
-        let (blob, plan) = (BlobId(new_id()), ReplicaPlan::plan(&state, self.node));
-        let plan = plan.map_err(|problem| anyhow::anyhow!("{}", problem.detail()))?;
-        let mut candidates = plan.rotated(blob);
-        candidates.sort_by_key(|node| !row.holders.contains(node));
+        let blob = BlobId(new_id());
+        let ReplicaPlan { replicas, mut candidates } = ReplicaPlan::plan(&state, self.node, blob)?;
+        ensure!(
+            !state.would_lose_zone(from, &[&[self.node], candidates.as_slice()].concat()),
+            "only one zone is running, so the conversion waits for a second one"
+        );
+        // The new blob stays on the old holders, but one in this node's zone must not displace another zone.
+        let is_near = |node: NodeId| state.spans_zones() && state.zone_of(node) == state.zone_of(self.node);
+        candidates.sort_by_key(|node| !row.holders.contains(node) || is_near(*node));
         // The upload verifies the checksum, so damaged bytes never replace the contents.
-        let (sha256, replicas) = (Some(sha256), plan.replicas);
+        let sha256 = Some(sha256);
         let request = UploadRequest {
             blob,
             length: Some(length),

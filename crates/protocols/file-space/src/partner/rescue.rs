@@ -43,11 +43,12 @@ pub async fn rescue(partners: &Partners, remains: PartialCopy) {
         }
     };
     let has_room = state.check_target(&account, &path, length);
-    let copies = has_room.map_err(Problem::from).and_then(|_| ReplicaPlan::plan(&state, partners.node));
+    let blob = BlobId(new_id());
+    let plan = ReplicaPlan::plan(&state, partners.node, blob);
     drop(state);
     let stored = async {
-        let (blob, copies) = (BlobId(new_id()), copies?);
-        let (replicas, candidates) = (copies.replicas, copies.rotated(blob));
+        has_room.map_err(Problem::from)?;
+        let ReplicaPlan { replicas, candidates } = plan?;
         let request = UploadRequest {
             blob,
             length: Some(length),

@@ -4,15 +4,14 @@
 use std::net::SocketAddr;
 
 use bytes::Bytes;
-use flotilla_files::{StoredBlob, UploadError, UploadRequest};
+use flotilla_files::{StoredBlob, UploadError, UploadRequest, would_help};
 use flotilla_model::{
-    BlobId, Command, EncodedCommand, Feature, FilePath, FileStored, Member, PutCondition, Rejection, Sha256, StoreFile,
-    UploadId,
+    BlobId, Command, EncodedCommand, Feature, FilePath, FileStored, Member, PutCondition, Sha256, StoreFile, UploadId,
 };
 use flotilla_telemetry::{Upload, UploadSpan};
 use futures::Stream;
 
-use crate::admission::{ReplicaPlan, SizeLimit, candidates, over_quota};
+use crate::admission::{ReplicaPlan, SizeLimit, over_quota};
 use crate::authority::{BoxError, Caller, Operation, Permit};
 use crate::commit::{CommitError, Committed, Repeat, propose};
 use crate::partners::{Partners, new_id, now_ms};
@@ -36,7 +35,6 @@ pub struct NewFile {
     pub length: Option<u64>,
     pub sha256: Option<Sha256>,
     pub size_limit: SizeLimit,
-    pub copies: ReplicaPlan,
 }
 
 /// An upload in progress: its blob id and its trace.
@@ -146,13 +144,14 @@ where
 {
     let partners = &*incoming.permit.caller().partners;
     let blob = incoming.blob;
+    let ReplicaPlan { replicas, candidates } = ReplicaPlan::plan(&partners.state(), partners.node, blob)?;
     let request = UploadRequest {
         blob,
         length: file.length,
         sha256: file.sha256,
         limit_bytes: file.size_limit.bytes,
-        replicas: file.copies.replicas,
-        candidates: file.copies.rotated(blob),
+        replicas,
+        candidates,
         gathered_max: gathered_max(partners),
     };
     let storing = incoming.span.store();
@@ -172,6 +171,8 @@ fn gathered_max(partners: &Partners) -> usize {
     // A witness must not store files, but its log would contain the carried ones.
     let may_be_carried = state.formats().has(Feature::CarriedContents)
         && !state.members.values().any(Member::is_witness)
+        // The majority that acknowledges a carried file may be in a single zone.
+        && !state.spans_zones()
         && state.blobs.carried_bytes() < CARRIED_BYTES_MAX;
     if may_be_carried { partners.config.carried_max_bytes } else { 0 }
 }
@@ -207,11 +208,10 @@ pub(crate) async fn record(
             Err(error) => error,
         };
         may_be_named |= error.may_have_happened();
-        let is_short = matches!(error, CommitError::Rejected { rejection: Rejection::TooFewReplicas { .. }, .. });
-        if !is_short || member_changes == MEMBER_CHANGES_MAX {
+        if !error.is_short_of_copies() || member_changes == MEMBER_CHANGES_MAX {
             break error;
         }
-        // Members joined or left during the upload.
+        // Members joined or left during the upload, or a zone returned.
         member_changes += 1;
         add_copies(partners, blob, stored).await;
     };
@@ -230,15 +230,11 @@ pub(crate) async fn discard(partners: &Partners, blob: BlobId, stored: &StoredBl
     }
 }
 
-/// Copies the blob to members that lack it, until it has the number of copies now required.
+/// Copies the blob to members that lack it, until it has the copies and zones now required.
 async fn add_copies(partners: &Partners, blob: BlobId, stored: &mut StoredBlob) {
     let state = partners.state();
-    for node in candidates(&state, partners.node) {
-        let copies = stored.nodes.iter().filter(|node| state.keeps_contents(**node)).count();
-        if copies >= state.needed_replicas() {
-            return;
-        }
-        if stored.nodes.contains(&node) {
+    for node in state.copy_candidates(partners.node, blob) {
+        if !would_help(&state, &stored.nodes, node) {
             continue;
         }
         if stored.gathered.is_some() {

@@ -95,13 +95,14 @@ async fn plan(context: &Context, head: RequestHead<'_>) -> Result<AdmittedUpload
     Ok(AdmittedUpload { permit, condition, file, client_modified_ms: client_modified_ms(head)? })
 }
 
-/// Determines the size limit and the nodes for the new file.
+/// Determines the size limit of the new file, and checks that enough nodes can hold it.
 pub(crate) fn new_file(permit: &Permit, length: Option<u64>) -> Result<NewFile, Problem> {
     let (partners, state, account) = (&permit.caller().partners, permit.state(), permit.account());
     pressure::check_upload(state, account)?;
     let replaced_bytes = replaced(permit).map_or(0, |old| old.length);
     let size_limit = SizeLimit::check(partners, state, (account, permit.target()?), length, replaced_bytes)?;
-    Ok(NewFile { length, sha256: None, size_limit, copies: ReplicaPlan::plan(state, partners.node)? })
+    ReplicaPlan::check(state, partners.node)?;
+    Ok(NewFile { length, sha256: None, size_limit })
 }
 
 fn client_modified_ms(head: RequestHead<'_>) -> Result<Option<u64>, Problem> {

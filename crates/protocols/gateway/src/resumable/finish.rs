@@ -4,14 +4,14 @@
 //! upload. If the node dies in the process, nothing is lost: the next request for the upload restarts this step.
 
 use flotilla_files::StoredBlob;
-use flotilla_model::{BlobId, Command, PartialUpload, Rejection, UploadId};
+use flotilla_model::{BlobId, Command, PartialUpload, UploadId};
 
 use crate::context::Context;
 use crate::resumable::requests::find;
 use flotilla_file_space::add;
-use flotilla_file_space::admission::{ReplicaPlan, SizeLimit};
+use flotilla_file_space::admission::SizeLimit;
 use flotilla_file_space::codes;
-use flotilla_file_space::commit::{CommitError, Repeat, commit};
+use flotilla_file_space::commit::{Repeat, commit};
 use flotilla_file_space::pressure;
 use flotilla_file_space::storage::{IncomingFile, NewFile, Sender, store};
 use flotilla_file_space::{Caller, Permit, Problem};
@@ -26,7 +26,7 @@ pub(super) async fn finish(context: &Context, sender: &Sender, caller: &Caller, 
     let _finishing = FinishGuard::enter(context, id).ok_or_else(|| {
         Problem::new(&codes::UPLOAD_BUSY, "this node is already assembling the file").retry_after_s(1)
     })?;
-    let whole = CompleteUpload { context, sender, permit: &permit, id, upload: &upload };
+    let whole = CompleteUpload { sender, permit: &permit, id, upload: &upload };
     let result = match whole.of_one_part().await {
         Ok(true) => Ok(()),
         Ok(false) => whole.of_all_parts().await,
@@ -47,7 +47,6 @@ pub(super) async fn finish(context: &Context, sender: &Sender, caller: &Caller, 
 }
 
 struct CompleteUpload<'a> {
-    context: &'a Context,
     sender: &'a Sender,
     permit: &'a Permit,
     id: UploadId,
@@ -62,7 +61,7 @@ impl CompleteUpload<'_> {
         Ok(incoming)
     }
 
-    /// Returns `false` if there are several parts, or if too few nodes still hold the only part.
+    /// Returns `false` if there are several parts, or if too few nodes or zones still hold the only part.
     async fn of_one_part(&self) -> Result<bool, Problem> {
         let [part] = self.upload.parts.as_slice() else { return Ok(false) };
         let blobs = &self.permit.state().blobs;
@@ -75,7 +74,7 @@ impl CompleteUpload<'_> {
         incoming.span.stored(stored.length, &stored.nodes);
         let committing = incoming.span.commit();
         let outcome = match incoming.appear_as_part(&stored).await {
-            Err(CommitError::Rejected { rejection: Rejection::TooFewReplicas { .. }, .. }) => return Ok(false),
+            Err(error) if error.is_short_of_copies() => return Ok(false),
             other => other.map(|_| true).map_err(Problem::from),
         };
         committing.end_with(&outcome);
@@ -89,7 +88,6 @@ impl CompleteUpload<'_> {
             sha256: self.upload.sha256,
             // The quota is checked when the command is applied, which also releases the parts.
             size_limit: SizeLimit { bytes: self.upload.length, is_quota: false },
-            copies: ReplicaPlan::plan(self.permit.state(), self.context.node)?,
         };
         let mut incoming = self.incoming(None)?;
         let contents = self.permit.open_parts(self.upload, self.upload.length)?;

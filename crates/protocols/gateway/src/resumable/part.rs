@@ -89,7 +89,7 @@ impl Part {
         let is_known = self.upload.length != LENGTH_UNKNOWN;
         let size_max = check_size(context, self.permit.state(), None)?;
         let rest = if is_known { self.upload.length - offset } else { size_max.saturating_sub(offset) };
-        let copies = ReplicaPlan::plan(self.permit.state(), context.node)?;
+        let copies = ReplicaPlan::plan(self.permit.state(), context.node, blob)?;
         let request = UploadRequest {
             blob,
             // The body may end earlier than announced.
@@ -97,7 +97,7 @@ impl Part {
             sha256: self.checksum.and_then(Checksum::sha256),
             limit_bytes: rest.min(size_limit.bytes),
             replicas: copies.replicas,
-            candidates: copies.rotated(blob),
+            candidates: copies.candidates,
             gathered_max: 0,
         };
         let config = &context.config;

@@ -22,7 +22,7 @@ use crate::resumable::protocol::{
     ConcatenationRole, MEDIA_TYPE, UPLOAD_DEFER_LENGTH, UPLOAD_EXPIRES, UPLOAD_LENGTH, UPLOAD_OFFSET, bytes, describe,
     location, nameless, path_of,
 };
-use flotilla_file_space::admission::{check_size, slot};
+use flotilla_file_space::admission::{check_size, check_zones, slot};
 use flotilla_file_space::codes;
 use flotilla_file_space::commit::{Repeat, commit};
 use flotilla_file_space::pressure;
@@ -74,6 +74,7 @@ async fn begin(context: &Context, head: RequestHead<'_>, caller: &Caller) -> Res
     };
     let (permit, condition) = permit_upload(caller, head, operation, &conditions).await?;
     pressure::check_upload(permit.state(), account)?;
+    check_zones(permit.state())?;
     let upload = NewUpload { id, length, sha256, condition, created_ms: now_ms() };
     match purpose {
         ConcatenationRole::Whole(pieces) => permit.join_uploads(upload, pieces).await?,

@@ -42,6 +42,7 @@ struct Fetching<'a> {
 
 impl StepRun<'_> {
     pub(super) async fn fetch(&self, step: &FetchStep, naming: Naming<'_>) -> Report {
+        self.wait_for_zones()?;
         let at_site = |pattern: &str| self.values().folder(pattern, 0).map_err(StepFailure::permanent);
         let folder = at_site(step.folder.as_deref().unwrap_or_default())?;
         let move_to = step.move_to.as_deref().map(at_site).transpose()?;

@@ -23,7 +23,7 @@ use super::active_uploads::UploadRegistration;
 use super::attempt::{UploadAttempt, drop_rows, row_ids};
 use super::upload_mode::{ReportedSize, Start};
 use super::{Attributes, LiveAttributes, Mode, Partner, VisibleEntry, below_the_top};
-use crate::admission::{check_folder_above, over_quota};
+use crate::admission::{check_folder_above, check_zones, over_quota};
 use crate::authority::{Operation, Permit};
 use crate::codes;
 use crate::partners::{new_id, now_ms};
@@ -98,6 +98,7 @@ impl Partner {
             return Err(Problem::new(&codes::FOLDER_EXISTS, format!("/{path} exists")));
         }
         check_folder_above(partners, state, &self.account, path)?;
+        check_zones(state)?;
         let entry = partners.active_uploads.begin(&permit, self.connection);
         let (partner, blob, started_ms) = (Arc::clone(self), BlobId(new_id()), now_ms());
         let before = former.attributes().filter(|_| !mode.is_truncate);

@@ -58,8 +58,8 @@ impl Upload {
 
     pub(super) fn new_file(&self, blob: BlobId) -> Result<(NewFile, IncomingFile), Problem> {
         let partners = &self.partner.partners;
-        let copies = ReplicaPlan::plan(&partners.state(), partners.node)?;
-        let file = NewFile { length: None, sha256: None, size_limit: self.size_limit(None)?, copies };
+        ReplicaPlan::check(&partners.state(), partners.node)?;
+        let file = NewFile { length: None, sha256: None, size_limit: self.size_limit(None)? };
         let sender = Sender { peer: Some(self.partner.peer), traceparent: None };
         Ok((file, IncomingFile::new(&self.permit, &sender, self.condition(), self.started_ms, Some(blob))?))
     }
