@@ -47,6 +47,7 @@ use crate::commands::quarantine::QuarantineCommand;
 use crate::commands::queue::arguments::QueueCommand;
 use crate::commands::recover::RecoverArguments;
 use crate::commands::report::MonthlyReportArguments;
+use crate::commands::reserve::ReserveCommand;
 use crate::commands::root_key::RootKeyCommand;
 use crate::commands::route::arguments::RouteCommand;
 use crate::commands::schedule::ScheduleCommand;
@@ -195,6 +196,9 @@ pub(crate) enum Command {
     /// The primary: show it, or hand the role over to another node.
     #[command(subcommand)]
     Primary(PrimaryCommand),
+    /// The reserve site: its possible loss, and the switch to it.
+    #[command(subcommand)]
+    Reserve(ReserveCommand),
     /// Check and finish an upgrade to a new release.
     #[command(subcommand)]
     Upgrade(UpgradeCommand),

@@ -6,6 +6,7 @@ pub(crate) const SYNC_VERIFY: &str =
     "Exit codes: 0 if the states of all nodes are equal, 1 if a node's state differs or a node returned no digest.";
 pub(crate) const AUDIT_VERIFY: &str = "Exit codes: 0 if all rows are intact, 1 if one was changed, inserted or removed, if the signature or its key is wrong, or if the cluster removed rows before their time.";
 pub(crate) const ERASE: &str = "Exit codes: 1 if a node or an object store has not finished; the erasure continues.";
+pub(crate) const HAND_OVER: &str = "Exit codes: 1 if the reserve has not answered in time; the site stays closed.";
 pub(crate) const STATUS: &str = "Exit codes: with --wait, 3 if the node is not ready in time.";
 pub(crate) const CHANGES: &str = "Exit codes: 1 if an event was refused; the others are still changed.";
 pub(crate) const SERVERS_REMOVE: &str = "Exit codes: with --wait, 3 on timeout; the removal continues.";

@@ -2,7 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `node`, `token`, `servers`, `primary`, `upgrade`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run` |
+//! | `node`, `token`, `servers`, `primary`, `reserve`, `upgrade`, `sync`, `backup`, `restore`, `recover`, `edge`, `parameter` | nodes and the cluster; `node` has `init`, `join` and `run` |
 //! | `account`, `account_import`, `account_activity`, `account_settings`, `group`, `ssh_keys`, `files`, `quarantine`, `erase` | partners and their files |
 //! | `route`, `schedule`, `expect`, `integration`, `service`, `pgp` | file processing |
 //! | `queue`, `transaction_manager` | events; `transaction_manager` is `tm` |
@@ -59,6 +59,7 @@ pub(crate) mod quarantine;
 pub(crate) mod queue;
 pub(crate) mod recover;
 pub(crate) mod report;
+pub(crate) mod reserve;
 mod restore;
 pub(crate) mod root_key;
 pub(crate) mod route;
@@ -154,6 +155,7 @@ async fn dispatch(command: Command, format: Format) -> Result<()> {
         Command::Activity(command) => activity::run(command, format).await,
         Command::Audit(command) => audit::run(command, format).await,
         Command::Primary(command) => primary::run(command, format).await,
+        Command::Reserve(command) => reserve::run(command, format).await,
         Command::Upgrade(command) => upgrade::run(command, format).await,
         Command::Tm(command) => transaction_manager::run(command, format).await,
         Command::Sync(command) => sync::run(command, format).await,

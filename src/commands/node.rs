@@ -89,6 +89,9 @@ pub(crate) struct JoinArguments {
     /// `full`: serves partners, holds files, runs workers; `witness`: votes only, so that two full nodes survive the loss of one.
     #[arg(long, default_value = "full", value_parser = ["full", "witness"])]
     pub(crate) role: String,
+    /// Join as a reserve in another place: the node keeps a copy of everything, and never votes or serves partners until it is promoted.
+    #[arg(long, conflicts_with = "role")]
+    pub(crate) reserve: bool,
 }
 
 #[derive(Debug, Args)]
@@ -181,7 +184,11 @@ pub(super) async fn init(arguments: &InitArguments, format: Format) -> Result<()
 
 /// `flotilla join`
 pub(super) async fn join(arguments: &JoinArguments, format: Format) -> Result<()> {
-    let role = if arguments.role == "witness" { MemberRole::Witness } else { MemberRole::Full };
+    let role = match arguments.role.as_str() {
+        _ if arguments.reserve => MemberRole::Reserve,
+        "witness" => MemberRole::Witness,
+        _ => MemberRole::Full,
+    };
     let permission = match arguments.token.as_deref() {
         None => Permission::ByHand,
         Some("-") => Permission::Token(read_line("the token")?),

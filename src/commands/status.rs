@@ -125,6 +125,7 @@ fn text(status: &Status, with_actors: bool) -> String {
         restarts,
         certificate_warnings(cluster, node)
     );
+    text.extend(cluster.reserve.as_ref().map(super::reserve::summary));
     if with_actors {
         let rows = node.actors.iter().map(|actor| {
             [

@@ -83,7 +83,8 @@ impl AcmeCore {
         if !self.is_announced || state.acme_certificates.is_empty() {
             return Vec::new();
         }
-        let order = if is_primary && !state.is_isolated() { self.order(state, now) } else { None };
+        let order =
+            if is_primary && !state.is_isolated() && !state.is_handed_over() { self.order(state, now) } else { None };
         order.into_iter().chain(self.install(state, now)).collect()
     }
 

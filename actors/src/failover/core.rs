@@ -10,7 +10,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_model::{Member, NodeId, SessionId, State};
+use flotilla_model::{Member, NodeId, RESERVE_SILENCE_MS, SessionId, State};
 
 use super::candidates::{Candidate, is_fit, next_primary};
 use super::debounce::DebouncedChoice;
@@ -148,11 +148,14 @@ impl FailoverCore {
         } else {
             let leads_since_ms = *self.leads_since_ms.get_or_insert(now_ms);
             // The previous primary may have been in contact with a node until the takeover, even if this node lost contact long before.
-            let is_fenced = |track: &Track| {
+            let is_fenced = |node: NodeId, track: &Track| {
                 let contact_ms = track.reached_ms().max(leads_since_ms);
-                now_ms.saturating_sub(contact_ms) >= taken_after_ms(patience.connection_timeout_ms)
+                // A reserve has no work to take over, and its link may stall for seconds.
+                let least_ms = if observed.state.is_reserve(node) { RESERVE_SILENCE_MS } else { 0 };
+                now_ms.saturating_sub(contact_ms) >= taken_after_ms(patience.connection_timeout_ms).max(least_ms)
             };
-            let fenced = self.tracks.iter().filter(|(_, track)| is_fenced(track)).map(|(node, _)| *node).collect();
+            let fenced =
+                self.tracks.iter().filter(|(node, track)| is_fenced(**node, track)).map(|(node, _)| *node).collect();
             self.declare_lost(observed, &healths, &fenced, now_ms, &mut effects);
             let others: Vec<_> = candidates.iter().copied().filter(|other| other.node != self.config.node).collect();
             let unheard = self.is_unheard(observed, &healths, stall_limit_ms, now_ms);
@@ -279,6 +282,10 @@ impl FailoverCore {
     ) {
         let raft = observed.raft;
         let Some(primary) = raft.primary.filter(|primary| *primary != self.config.node) else { return };
+        // A reserve takes no part in elections.
+        if observed.state.is_reserve(self.config.node) {
+            return;
+        }
         let health = healths.get(&primary).copied().unwrap_or(Health::Suspected);
         if !health.is_dead() || (health == Health::Lost && self.others_hear(observed, healths, primary)) {
             self.suspected = None;
@@ -303,6 +310,7 @@ impl FailoverCore {
         let silent_ms = self.tracks.get(&primary).map_or(0, Track::seen_ms);
         observed.beats.iter().any(|(node, (beat, at_ms))| {
             *node != primary
+                && !observed.state.is_reserve(*node)
                 && healths.get(node) == Some(&Health::Alive)
                 && *at_ms > silent_ms
                 && beat.hears_primary == Some(primary)
@@ -388,7 +396,9 @@ impl FailoverCore {
     ) -> bool {
         let own = self.config.node;
         let fresh = |(node, (_, at_ms)): &(&NodeId, &(Heartbeat, u64))| {
-            healths.get(node) == Some(&Health::Alive) && now_ms.saturating_sub(*at_ms) < limit_ms
+            healths.get(node) == Some(&Health::Alive)
+                && now_ms.saturating_sub(*at_ms) < limit_ms
+                && !observed.state.is_reserve(**node)
         };
         let words: Vec<bool> =
             observed.beats.iter().filter(fresh).map(|(_, (beat, _))| beat.hears_primary == Some(own)).collect();

@@ -136,7 +136,11 @@ impl Pool {
         self.fence_ms = settings.fence_ms;
         self.drain(is_halted, settings.drain_ms, now);
         let holds_files = state.members.get(&self.parts.config.node).is_none_or(Member::is_full);
-        let claims = may_work && !is_halted && holds_files;
+        // A hand-over waits for running events however long they take, because an interrupted step may have an unknown outcome.
+        if state.is_handed_over() {
+            self.parts.queue.return_queued();
+        }
+        let claims = may_work && !is_halted && holds_files && !state.is_handed_over();
         let load = match settings.bounds.sizing {
             GmpSizing::Fixed => Load::default(),
             GmpSizing::Auto => self.load(state, now),

@@ -9,6 +9,7 @@
 //! restoring       a restore or recovery is not finished
 //! recovery.json   what a recovery found
 //! raft.diverged/  a log that contradicted the cluster's
+//! reserve.json    how far a reserve has come
 //! addresses.json  the last known addresses
 //!                 of the other nodes
 //! ```
@@ -125,6 +126,11 @@ impl DataDir {
     /// The saved addresses, used while DNS is unavailable.
     pub fn addresses_file(&self) -> PathBuf {
         self.root.join("addresses.json")
+    }
+
+    /// See [`crate::ReserveProgress`].
+    pub fn reserve_progress(&self) -> PathBuf {
+        self.root.join("reserve.json")
     }
 
     /// The node's measurements from the last 30 days.

@@ -21,7 +21,7 @@ pub(crate) async fn keep(directories: Arc<Directories>, sign_ons: Arc<SignOns>, 
     loop {
         tokio::time::sleep(LOOK_EVERY).await;
         let state = consensus.view().state.clone();
-        if state.integrations.is_empty() || state.is_isolated() {
+        if state.integrations.is_empty() || state.is_isolated() || state.is_handed_over() || state.is_reserve(node) {
             (probed, compared) = (None, None);
             continue;
         }

@@ -18,7 +18,7 @@ use flotilla_api::{
 use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::{Consensus, Role, Status};
 use flotilla_files::BlobStore;
-use flotilla_model::{NodeId, SessionId, State};
+use flotilla_model::{Member, NodeId, SessionId, State};
 use flotilla_supervised_tasks::{LoopStatus, Loops};
 
 use crate::automation::ConversionFailure;
@@ -26,6 +26,7 @@ use crate::fitness::Health;
 use crate::metrics::Measured;
 use crate::partner_ports::PartnerPorts;
 use crate::replication::ReplicationCounters;
+use crate::reserve::Reserve;
 use crate::standby::partners_elsewhere;
 use crate::tls_ports::PortCredentials;
 use crate::usage::process_usage;
@@ -45,6 +46,7 @@ pub(crate) struct Facts {
     pub(crate) failover: Observer<FailoverStatus>,
     pub(crate) store: BlobStore,
     pub(crate) replication: Arc<ReplicationCounters>,
+    pub(crate) reserve: Arc<Reserve>,
     pub(crate) conversion_failure: ConversionFailure,
     pub(crate) has_outside_root_key: bool,
     pub(crate) partner_ports: Arc<PartnerPorts>,
@@ -223,7 +225,8 @@ impl Facts {
         let status = self.consensus.status();
         let view = self.consensus.view();
         let announced = view.state.members.get(&self.node).is_some_and(|member| member.session == Some(self.session));
-        let is_witness = view.state.members.get(&self.node).is_some_and(|member| !member.is_full());
+        let is_witness = view.state.members.get(&self.node).is_some_and(Member::is_witness);
+        let (is_reserve, is_closed) = (view.state.is_reserve(self.node), view.state.is_handed_over());
         let reasons: Vec<String> = [
             (status.leader.is_none(), "this node cannot reach a primary"),
             (
@@ -237,8 +240,13 @@ impl Facts {
                 "the node cannot vote until it has caught up: its data is from an earlier release or a copy",
             ),
             (is_witness, "the node is a witness: it serves no partners"),
-            (!is_witness && !self.partner_ports.is_serving(), "the partner port is not open"),
-            (partners_elsewhere(&self.consensus).is_some(), "the cluster is passive and this node is on standby"),
+            (is_reserve, "the node is a reserve: it serves no partners until it is promoted"),
+            (is_closed && !is_reserve, "this site is closed for a hand-over to its reserve"),
+            (!is_witness && !is_reserve && !self.partner_ports.is_serving(), "the partner port is not open"),
+            (
+                !is_closed && partners_elsewhere(&self.consensus).is_some(),
+                "the cluster is passive and this node is on standby",
+            ),
             (self.health.is_draining(), "the node is stopping"),
             (status.fatal_error.is_some(), "the node's log has failed"),
         ]

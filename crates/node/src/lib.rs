@@ -10,6 +10,7 @@
 //! | `partner_ports` | HTTPS, SFTP and FTPS |
 //! | `automation` | schedules, the tracking feed and object stores |
 //! | `background`, `replication`, `rescue`, `directories`, `dead_letters` | background loops other than actors |
+//! | `reserve` | the work of a reserve |
 //! | `operations`, `removal`, `upgrade`, `standby` | its part in the cluster |
 //! | `facts`, `metrics`, `history`, `fitness`, `usage`, `memory_limit` | its status and measurements |
 //! | `testing` | a cluster in one process |
@@ -34,6 +35,7 @@ mod partner_ports;
 mod removal;
 mod replication;
 mod rescue;
+mod reserve;
 mod root_key;
 mod run;
 mod service_manager;
@@ -53,6 +55,7 @@ pub use flotilla_telemetry::ProcessLog;
 
 pub use addresses::OtherMembers;
 pub use data_dir::{DataDir, DataDirError, Identity, Seed};
+pub use reserve::ReserveProgress;
 pub use root_key::{
     RootKeyChange, RootKeyError, RootKeyReport, change_root_key, open_configured_store, root_key_facts, show_root_key,
 };

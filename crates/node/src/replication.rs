@@ -61,6 +61,7 @@ pub(crate) struct ReplicationCounters {
     /// Held while a blob is copied, or small files are written, so that an erasure can wait for the work in progress.
     copying: tokio::sync::Mutex<()>,
     writing: tokio::sync::Mutex<()>,
+    pub(crate) fetching: crate::reserve::RunningFetches,
 }
 
 impl ReplicationCounters {
@@ -127,6 +128,10 @@ impl Replication {
         loop {
             round.tick().await;
             let view = self.consensus.view();
+            // A reserve is no holder, and has its own loop.
+            if view.state.is_reserve(self.node) {
+                continue;
+            }
             let present = present(&view.state, now_ms());
             let due = looked.is_none_or(|at| at.elapsed() >= FULL_LOOK_INTERVAL);
             let rests = is_stuck && looked.is_some_and(|at| at.elapsed() < RETRY_INTERVAL);
@@ -306,7 +311,9 @@ impl Replication {
     async fn sweep(&self) {
         // Only a view that is known to be current can prove that a blob is unreferenced.
         let Ok(view) = self.consensus.linearizable_view().await else { return };
-        let known = |blob: BlobId| view.state.blobs.get(&blob).is_some_and(|row| !row.holders.is_empty());
+        // A reserve also keeps the contents that the other nodes have moved to an object store.
+        let is_reserve = view.state.is_reserve(self.node);
+        let known = |blob: BlobId| view.state.blobs.get(&blob).is_some_and(|row| is_reserve || !row.holders.is_empty());
         match self.files.sweep(known, SWEEP_GRACE_MS, now_ms()).await {
             Ok(report) if report.removed_blobs > 0 => {
                 tracing::info!(

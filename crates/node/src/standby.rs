@@ -12,9 +12,13 @@ pub(crate) fn standby(consensus: &Consensus) -> Standby {
     Arc::new(move || partners_elsewhere(&consensus))
 }
 
-/// On a secondary of a passive cluster, returns the primary's address for partners, or an empty string while there is no primary.
+/// On a secondary of a passive cluster, returns the primary's address for partners, or an empty string while there is no primary. The
+/// string is also empty on a site that is closed for a hand-over.
 pub(crate) fn partners_elsewhere(consensus: &Consensus) -> Option<String> {
     let view = consensus.view();
+    if view.state.is_handed_over() {
+        return Some(String::new());
+    }
     let parameters = Parameters(|name: &str| view.state.parameter(name, None).map(|row| row.value.clone()));
     if parameters.cluster_mode() != ClusterMode::Passive {
         return None;

@@ -38,6 +38,7 @@ pub(in crate::top) fn snapshot() -> ClusterSnapshot {
         files: 1,
         transfers: 1,
         refused_certificates: Vec::new(),
+        reserve: None,
     };
     ClusterSnapshot {
         answered_by: "https://ft1:8444".to_owned(),

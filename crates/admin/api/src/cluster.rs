@@ -21,6 +21,8 @@ pub enum NodeRole {
     Learner,
     /// Votes, but holds no files.
     Witness,
+    /// Keeps a copy of everything in another place, and never votes.
+    Reserve,
     /// Declared lost or never started. Also used for an unreachable node while there is no majority to declare it lost.
     Down,
 }
@@ -33,6 +35,7 @@ impl NodeRole {
             Self::Candidate => "candidate",
             Self::Learner => "learner",
             Self::Witness => "witness",
+            Self::Reserve => "reserve",
             Self::Down => "down",
         }
     }
@@ -74,6 +77,9 @@ pub struct ClusterStatus {
     /// Certificates that a public CA currently refuses to issue, with the CA's reasons.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub refused_certificates: Vec<AcmeCertificateView>,
+    /// Present if the cluster has a reserve.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reserve: Option<super::ReserveStatus>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, ToSchema)]

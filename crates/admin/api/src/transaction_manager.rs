@@ -16,7 +16,7 @@ pub enum ManagerState {
     Stopped,
     /// The cluster is passive and another node is the primary.
     Standby,
-    /// The node is a witness, and has no Transaction Manager.
+    /// The node is a witness or a reserve, and has no Transaction Manager.
     None,
     /// The node is down or unreachable.
     Unknown,

@@ -46,8 +46,11 @@ use FindingLevel::{Failed, Warning};
 pub fn of(cluster: &ClusterStatus, nodes: &[&NodeStatus], now: Timestamp) -> Vec<Alert> {
     let mut alerts = of_quorum(cluster, nodes);
     let has_quorum = alerts.is_empty();
-    alerts.extend(cluster.nodes.iter().flat_map(|node| of_node(cluster, node, has_quorum, now)));
+    // A reserve that is down or behind has its own alert.
+    let others = cluster.nodes.iter().filter(|node| !is_reserve(cluster, node) || node.differs_at_index.is_some());
+    alerts.extend(others.flat_map(|node| of_node(cluster, node, has_quorum, now)));
     alerts.extend(of_managers(cluster));
+    alerts.extend(of_reserves(cluster, now));
     alerts.extend(nodes.iter().flat_map(|node| of_status(cluster, node, now)));
     alerts.extend(of_copies(nodes));
     alerts.extend(of_integrations(nodes));
@@ -121,7 +124,7 @@ fn of_node(cluster: &ClusterStatus, node: &ClusterNode, has_quorum: bool, now: T
 
 /// Describes the nodes that still serve partners while others are down.
 fn serving(cluster: &ClusterStatus) -> String {
-    let serves = |node: &&ClusterNode| !is_down(node) && node.role != NodeRole::Witness;
+    let serves = |node: &&ClusterNode| !is_down(node) && !matches!(node.role, NodeRole::Witness | NodeRole::Reserve);
     let serving: Vec<_> = cluster.nodes.iter().filter(serves).collect();
     match serving.as_slice() {
         [] => "No node serves partners.".to_owned(),
@@ -130,12 +133,34 @@ fn serving(cluster: &ClusterStatus) -> String {
     }
 }
 
+/// Also true for a reserve that is down.
+fn is_reserve(cluster: &ClusterStatus, node: &ClusterNode) -> bool {
+    cluster.reserve.iter().flat_map(|status| &status.reserves).any(|reserve| reserve.node == node.node)
+}
+
+fn of_reserves(cluster: &ClusterStatus, now: Timestamp) -> Vec<Alert> {
+    let Some(status) = &cluster.reserve else { return Vec::new() };
+    let behind = status.reserves.iter().filter_map(|reserve| {
+        let text = format!("The reserve, {}, {}.", cluster.label(reserve.node), reserve.problem()?);
+        let effect = format!("If it took over now, the last {} could be lost.", span(reserve.complete_at, now));
+        Some(alert(Warning, text, effect, "cluster"))
+    });
+    let closed = status.hand_over.iter().map(|row| {
+        let text = format!("This site is closed for a hand-over to {}.", cluster.label(row.to));
+        alert(Failed, text, format!("Partners and changes are refused; {}.", row.phase.description()), "cluster")
+    });
+    behind.chain(closed).collect()
+}
+
 fn of_managers(cluster: &ClusterStatus) -> Option<Alert> {
     if cluster.isolated_since.is_some() {
         let effect = "It processes no files and contacts no other system until you run 'flotilla tm start --all'.";
         return Some(alert(Warning, "This cluster is an isolated copy of a backup.", effect, "control"));
     }
-    let working = cluster.nodes.iter().filter(|node| node.role != NodeRole::Witness && !is_down(node));
+    let working = cluster
+        .nodes
+        .iter()
+        .filter(|node| !matches!(node.role, NodeRole::Witness | NodeRole::Reserve) && !is_down(node));
     let (stopped, running): (Vec<_>, Vec<_>) = working.partition(|node| node.manager_stopped_at.is_some());
     if stopped.is_empty() {
         return None;
@@ -327,6 +352,7 @@ mod tests {
             files: 0,
             transfers: 0,
             refused_certificates: Vec::new(),
+            reserve: None,
         }
     }
 

@@ -80,6 +80,8 @@ const DEEDS: &[(&str, &str)] = &[
     ("primary.hand-over", "changed the primary: {}"),
     ("quarantine.delete", "deleted the file {} from the quarantine"),
     ("quarantine.release", "released the file {} from the quarantine"),
+    ("reserve.cancel-hand-over", "cancelled the hand-over to the reserve"),
+    ("reserve.hand-over", "closed the site for a hand-over to {}"),
     ("route.put", "changed the route of {}"),
     ("route.test", "tested a route of {} on a copy"),
     ("schedule.run", "started the schedule {}"),

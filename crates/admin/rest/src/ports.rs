@@ -7,7 +7,7 @@ use std::pin::Pin;
 use actix_web::web::Bytes;
 use async_trait::async_trait;
 use flotilla_api::{LinkStatus, NodeRole, NodeStatus, ReadyStatus, RouteTest};
-use flotilla_model::{BlobId, NodeId, Sha256};
+use flotilla_model::{BlobId, NodeId, ReserveReport, Sha256};
 use flotilla_routes::TestOrder;
 use futures::Stream;
 use prometheus_client::registry::Registry;
@@ -50,6 +50,11 @@ pub trait NodeFacts: Send + Sync + 'static {
 
     /// Whether the node can serve partners now.
     fn ready(&self) -> ReadyStatus;
+
+    /// On a reserve, its id and its latest report, which the main site may not have received.
+    fn own_reserve_report(&self) -> Option<(NodeId, ReserveReport)> {
+        None
+    }
 
     /// Whether a root key that lies outside the data folder protects this node's cluster secret.
     fn has_outside_root_key(&self) -> bool {

@@ -90,8 +90,13 @@ impl Consensus {
 
     /// Returns a view that includes every write acknowledged on any node before the call.
     pub async fn linearizable_view(&self) -> Result<Arc<View>, ReadError> {
+        self.linearizable_view_within(self.inner.config.propose_timeout()).await
+    }
+
+    /// Like [`Self::linearizable_view`], for a node that may be far behind.
+    pub async fn linearizable_view_within(&self, patience: Duration) -> Result<Arc<View>, ReadError> {
         let inner = &self.inner;
-        let deadline = Instant::now() + inner.config.propose_timeout();
+        let deadline = Instant::now() + patience;
         read::linearizable_view(&inner.raft, inner.config.node, inner.transport.as_ref(), &inner.published, deadline)
             .await
     }

@@ -142,6 +142,7 @@ impl Consensus {
             snapshot_piece_bytes: config.snapshot_piece_bytes,
             awaited: Arc::clone(&awaited),
             terms: terms.clone(),
+            published: Arc::clone(&published),
         };
         let raft = Raft::new(config.node.0, raft_config, clients, storage.log.clone(), state_machine).await;
         let raft = until_running(raft, &storage.log, storage.is_in_place).await?;

@@ -1,6 +1,7 @@
 //! The facade through which gateways and actors access file contents.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use flotilla_model::{BlobId, NodeId, State};
@@ -37,6 +38,12 @@ impl Files {
     ) -> Self {
         let background = Arc::new(RateLimiter::new(Arc::clone(&config.background_bytes_per_second)));
         Self { node, store, replicator, config: Arc::new(config), runtime, background, named: Arc::default() }
+    }
+
+    /// The same files, for transfers over a link that needs another [`FilesConfig::replica_stall_timeout`].
+    pub fn with_stall_timeout(&self, replica_stall_timeout: Duration) -> Self {
+        let config = FilesConfig { replica_stall_timeout, ..FilesConfig::clone(&self.config) };
+        Self { config: Arc::new(config), ..self.clone() }
     }
 
     pub fn store(&self) -> &BlobStore {

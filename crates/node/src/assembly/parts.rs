@@ -32,9 +32,10 @@ use crate::metrics::{IntegrationMetrics, Measured};
 use crate::operations::{Keys, Operations};
 use crate::partner_ports::{PartnerPorts, PortParts};
 use crate::removal::Removal;
-use crate::replication::Replication;
 use crate::replication::small_files::carried;
+use crate::replication::{Replication, ReplicationCounters};
 use crate::rescue::Rescues;
+use crate::reserve::{self, Reserve};
 use crate::standby::standby;
 use crate::wiring::Replicas;
 use crate::{directories, upgrade};
@@ -89,6 +90,7 @@ impl Parts {
     ) -> Result<Self> {
         let node = ground.identity.node;
         let (store, files, rescues) = open_files(&ground, &core, loops)?;
+        let replication = Arc::new(ReplicationCounters::default());
         let supervisor = Supervisor::new(Handle::current());
         let health = Health::new(core.consensus.clone());
         let (cluster_id, tracer) = (ground.cluster_id, telemetry.tracer());
@@ -120,7 +122,8 @@ impl Parts {
             pool: actors.gmp.status().clone(),
             failover: actors.failover.status().clone(),
             store,
-            replication: Arc::default(),
+            reserve: Arc::new(reserve_of(&ground, &core, &files, &replication)),
+            replication,
             conversion_failure: Default::default(),
             has_outside_root_key: has_outside_root_key(&ground),
             measured: Measured::new(
@@ -157,6 +160,7 @@ impl Parts {
             dialler: self.dialler.clone(),
         };
         let mut tasks = background.start(loops);
+        tasks.extend(facts.reserve.start(loops));
         let (consensus, log, services) = (core.consensus.clone(), Arc::clone(&core.log), Arc::clone(&core.services));
         let (conversion_failure, secrets) = (facts.conversion_failure.clone(), self.ground.secrets.clone());
         tasks.extend(
@@ -223,7 +227,7 @@ impl Parts {
         Partners::new(PartnersConfig::default(), services, self.facts.partner_ports.counters())
     }
 
-    /// Starts serving partners, unless this node is a witness.
+    /// Starts serving partners, unless this node is a witness or a reserve.
     pub(super) async fn start_partner_ports(&self, partners: Arc<Partners>) -> Result<()> {
         let Self { ground, core, logins, facts, .. } = self;
         if !core.consensus.view().state.members.get(&facts.node).is_none_or(Member::is_full) {
@@ -260,6 +264,11 @@ fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore,
     let (remains, rescues) = Rescues::new();
     let _ = core.handler.files.set(FileService::new(store.clone()).with_remains(remains));
     Ok((store, files, rescues))
+}
+
+fn reserve_of(ground: &Ground, core: &Core, files: &Files, replication: &ReplicationCounters) -> Reserve {
+    let files = files.with_stall_timeout(reserve::STALL_TIMEOUT);
+    Reserve::new(ground.identity.node, core.consensus.clone(), files, ground.dir.clone(), replication.fetching.clone())
 }
 
 fn has_outside_root_key(ground: &Ground) -> bool {

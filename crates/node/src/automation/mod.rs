@@ -64,8 +64,9 @@ impl Automation {
         ]
     }
 
+    /// False on a site that is closed for a hand-over, because the primary's work is then left to the next site.
     fn is_primary(&self) -> bool {
-        self.consensus.status().leader == Some(self.node)
+        self.consensus.status().leader == Some(self.node) && !self.consensus.view().state.is_handed_over()
     }
 
     /// The clients refuse to connect from an isolated cluster anyway. The loops pause so that they do not report failures.
@@ -76,7 +77,8 @@ impl Automation {
     async fn probe_services(self) {
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
-            if !self.is_isolated() {
+            // A reserve uses no service, and often cannot reach any.
+            if !self.is_isolated() && !self.consensus.view().state.is_reserve(self.node) {
                 self.services.probe().await;
             }
         }

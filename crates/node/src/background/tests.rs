@@ -14,7 +14,7 @@ use crate::shutdown;
 use crate::testing::wait_until;
 
 /// The loops of a node without peers. `memory` belongs to the process; traces and links are tested in their own crates.
-const KNOWN: [&str; 29] = [
+const KNOWN: [&str; 31] = [
     "audit-log",
     "carried-contents",
     "contents-check",
@@ -39,6 +39,8 @@ const KNOWN: [&str; 29] = [
     "proposals",
     "replica-repair",
     "rescues",
+    "reserve-contents",
+    "reserve-progress",
     "schedules",
     "services",
     "sftp",

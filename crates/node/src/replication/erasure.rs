@@ -128,7 +128,8 @@ impl Replication {
             if view.state.blobs.contains(blob) || !store.contains(*blob) {
                 continue;
             }
-            if is_confirmed || view.state.was_committed(*blob) {
+            // A reserve receives no uploads.
+            if is_confirmed || view.state.was_committed(*blob) || view.state.is_reserve(self.node) {
                 store.delete(*blob).await.map_err(|error| error.to_string())?;
             } else {
                 left.push(*blob);
@@ -153,6 +154,7 @@ impl Replication {
         // Contents that are being copied may have been deleted in the meantime.
         drop(self.counters.copying.lock().await);
         drop(self.counters.writing.lock().await);
+        self.counters.fetching.settle(&self.consensus.view().state).await;
         let (view, mut unlisted, mut after) = (self.consensus.view(), Vec::new(), None);
         loop {
             let page = self.files.store().list(after, PAGE_BLOBS);

@@ -155,6 +155,9 @@ impl Partners {
     pub fn refuse_on_standby(&self) -> Result<(), Problem> {
         let detail = match (self.standby)() {
             None => return Ok(()),
+            Some(_) if self.state().is_handed_over() => {
+                "this site is closed while another takes over: try again shortly at the usual address".to_owned()
+            }
             Some(url) if url.is_empty() => "there is no primary at the moment".to_owned(),
             Some(url) => format!("partners are served at {url}"),
         };

@@ -6,10 +6,10 @@ use reqwest::Method;
 use super::{Client, ClientError};
 use flotilla_api::{
     Diagnosis, DoctorQuery, Done, ErasureRequest, ErasureView, HandOverAnswer, HandOverRequest, History, HistoryQuery,
-    ManagerOperation, ManagerView, Page, PrimaryView, RepairRequest, Repaired, RotationFinish, RotationRequest,
-    SecretExport, SecretView, ServerInvitation, ServerInvited, ServerLog, ServerLogQuery, ServerMove, ServersImport,
-    ServersPlan, Statistics, StatisticsQuery, SyncStatus, UpgradeView, Verification, ZoneChange, ZoneChanged,
-    ZonesView,
+    ManagerOperation, ManagerView, Page, PrimaryView, RepairRequest, Repaired, ReserveStatus, RotationFinish,
+    RotationRequest, SecretExport, SecretView, ServerInvitation, ServerInvited, ServerLog, ServerLogQuery, ServerMove,
+    ServersImport, ServersPlan, SiteHandOverRequest, Statistics, StatisticsQuery, SyncStatus, UpgradeView,
+    Verification, ZoneChange, ZoneChanged, ZonesView,
 };
 
 impl Client {
@@ -85,6 +85,20 @@ impl Client {
 }
 
 impl Client {
+    pub async fn reserve(&self) -> Result<ReserveStatus, ClientError> {
+        self.get("cluster/reserve").await
+    }
+
+    /// Closes the site, and returns without waiting for the reserve.
+    pub async fn hand_over_site(&self, to: Option<NodeId>) -> Result<ReserveStatus, ClientError> {
+        self.send(Method::POST, "cluster/reserve/handover", &SiteHandOverRequest { to }, None).await
+    }
+
+    /// Returns without waiting for the reserve's confirmation.
+    pub async fn cancel_site_hand_over(&self) -> Result<ReserveStatus, ClientError> {
+        self.send(Method::POST, "cluster/reserve/handover/cancel", &(), None).await
+    }
+
     pub async fn erasure(&self) -> Result<ErasureView, ClientError> {
         self.get("cluster/erasure").await
     }

@@ -9,6 +9,7 @@
 //! | `agreement`, `state_digests`, `chains` | comparisons between nodes |
 //! | `public_certificates` | orders from public CAs |
 //! | `copies` | the isolation of a restored copy, and Edges that two clusters connect to |
+//! | `reserve` | the possible loss of reserves, and a hand-over |
 //! | `four_eyes` | emergency changes, and too few approvers |
 //! | `rules` | stored folder rules that have no effect |
 //! | `schedules` | stored cron lines that are ambiguous |
@@ -30,6 +31,7 @@ mod four_eyes;
 mod logins;
 mod node_health;
 mod public_certificates;
+mod reserve;
 mod root_key;
 mod rules;
 mod schedules;
@@ -50,6 +52,7 @@ pub(crate) use erasure::{is_erasure_overdue, overdue_erasure};
 pub(crate) use four_eyes::four_eyes;
 pub(crate) use logins::login_problems;
 pub(crate) use public_certificates::public_certificates;
+pub(crate) use reserve::reserves;
 pub(crate) use rules::misread_rules;
 pub(crate) use schedules::ambiguous_schedules;
 pub(crate) use sites::site_problems;

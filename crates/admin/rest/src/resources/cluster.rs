@@ -31,7 +31,9 @@ pub async fn cluster(admin: web::Data<Admin>, _: Read) -> web::Json<ClusterStatu
 pub fn status(admin: &Admin) -> ClusterStatus {
     let parts = admin.parts();
     let differs = parts.facts.sync().differs;
-    assemble(&admin.view(), &parts.facts.status(), &parts.facts.peers(), &differs)
+    let view = admin.view();
+    let reserve = Some(super::reserve::status(admin, &view.state)).filter(|status| !status.reserves.is_empty());
+    ClusterStatus { reserve, ..assemble(&view, &parts.facts.status(), &parts.facts.peers(), &differs) }
 }
 
 /// A status summary for each node.
@@ -80,6 +82,7 @@ fn assemble(view: &View, own: &NodeStatus, peers: &[PeerFacts], differs: &BTreeM
         files: state.files.len() as u64,
         transfers: state.transfers.len() as u64,
         refused_certificates: acme::refused(state),
+        reserve: None,
     }
 }
 
@@ -116,6 +119,9 @@ fn node(member: &Member, own: &NodeStatus, peers: &[PeerFacts], committed_index:
 fn role(member: &Member, own: &NodeStatus, peer: Option<&PeerFacts>) -> NodeRole {
     let is_witness = member.role == MemberRole::Witness;
     if member.id == own.node {
+        if member.is_reserve() {
+            return NodeRole::Reserve;
+        }
         let votes = own.consensus.role == NodeRole::Secondary;
         return if is_witness && votes { NodeRole::Witness } else { own.consensus.role };
     }
@@ -128,6 +134,7 @@ fn role(member: &Member, own: &NodeStatus, peer: Option<&PeerFacts>) -> NodeRole
         return NodeRole::Down;
     }
     match peer.and_then(|peer| peer.role) {
+        _ if member.is_reserve() => NodeRole::Reserve,
         // A peer that still reports itself as primary has a stale status.
         Some(NodeRole::Primary | NodeRole::Secondary) | None if is_witness => NodeRole::Witness,
         Some(NodeRole::Primary) | None => NodeRole::Secondary,

@@ -46,6 +46,7 @@ async fn metrics(admin: web::Data<Admin>, _: Read) -> Result<HttpResponse, ApiEr
     super::deadlines::metrics(&mut registry, &view.state);
     super::audit_evidence::metrics(&mut registry, &view.state);
     super::encryption::metrics(&mut registry, &view.state, &status);
+    super::reserve::metrics(&mut registry, &super::reserve::status(&admin, &view.state));
     super::zones::metrics(&mut registry, &zones);
     links(&mut registry, &facts.peers());
     facts.register(&mut registry);

@@ -40,6 +40,8 @@ pub async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<PrimaryView> {
 fn describe(member: &Member, own: &NodeStatus) -> PromotionView {
     let reason = if own.consensus.primary == Some(member.id) {
         Some("leads")
+    } else if member.is_reserve() {
+        Some("is a reserve")
     } else if !member.is_up() {
         Some("is down")
     } else if !own.consensus.voters.contains(&member.id) {

@@ -117,7 +117,7 @@ async fn hand_out(admin: &Admin, state: &State, new: &ClusterSecret) -> Result<(
         return Err(Rejection::RotationUnderWay { started_ms: row.started_ms }.into());
     }
     let request = NodeRequest::KeepNextSecret { secret: Hidden::new(new.to_text().as_bytes()) };
-    let running = || state.members.values().filter(|member| member.is_up());
+    let running = || state.members.values().filter(|member| member.is_up() && !member.is_reserve());
     let asked = running().map(|member| timeout(HAND_OUT_TIMEOUT, admin.parts().nodes.ask(member.id, request.clone())));
     let answers = join_all(asked).await;
     let failures = running().zip(&answers).filter_map(|(member, answer)| match answer {

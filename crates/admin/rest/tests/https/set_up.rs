@@ -23,6 +23,7 @@ async fn auditors_and_operators_cannot_change_members_or_secrets() {
             status(client.servers().await),
             status(client.secret().await),
             status(client.erasure().await),
+            status(client.reserve().await),
             status(client.transaction_managers().await),
             status(client.sync_status().await),
             status(client.audit_log(&Default::default()).await),
@@ -33,6 +34,8 @@ async fn auditors_and_operators_cannot_change_members_or_secrets() {
         assert_eq!(status(client.start_transaction_manager(None).await), steers, "{name}");
         assert_eq!(status(client.hand_over(None).await) == 403, steers == 403, "{name}");
         assert_eq!(status(client.examine(None).await), steers, "{name}");
+        assert_eq!(status(client.hand_over_site(None).await), 403, "{name}");
+        assert_eq!(status(client.cancel_site_hand_over().await), 403, "{name}");
         for refused in [
             status(client.invite_server("ft9.example.org", None).await),
             status(client.move_server(NodeId(2), 0).await),

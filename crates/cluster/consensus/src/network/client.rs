@@ -21,12 +21,16 @@ use super::term_guard::TermGuard;
 use super::{pipeline, snapshot_sender};
 use crate::commit_waiters::CommitWaiters;
 use crate::snapshot::SnapshotFile;
+use crate::state_machine::PublishedState;
 use crate::transport::{TrafficClass, Transport, TransportError};
 use crate::types::{PeerAddress, TypeConfig, Vote};
 use crate::wire::{self, RequestKind, WireError};
 
 /// A follower responds to `AppendEntries` after syncing. If its disk stalls for longer than this, the request is retried.
 const APPEND_TIMEOUT: Duration = Duration::from_secs(2);
+/// The least timeout of a request to a reserve. Megabytes can be queued on its slow link, and repeating them would only lengthen the queue.
+/// No commit waits for a reserve.
+const RESERVE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Creates a client for each peer.
 #[derive(Clone)]
@@ -36,6 +40,7 @@ pub(crate) struct PeerClients {
     pub(crate) snapshot_piece_bytes: u64,
     pub(crate) awaited: Arc<CommitWaiters>,
     pub(crate) terms: TermGuard,
+    pub(crate) published: Arc<PublishedState>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for PeerClients {
@@ -56,6 +61,8 @@ pub(super) type RpcError = RPCError<TypeConfig>;
 
 impl PeerClient {
     async fn call(&self, action: RPCTypes, request: Vec<Bytes>, timeout: Duration) -> Result<Bytes, RpcError> {
+        let is_reserve = self.clients.published.view().state.is_reserve(self.peer);
+        let timeout = if is_reserve { timeout.max(RESERVE_TIMEOUT) } else { timeout };
         let call = self.clients.transport.call(self.peer, TrafficClass::Raft, request, timeout);
         match tokio::time::timeout(timeout, call).await {
             Ok(Ok(answer)) => Ok(answer),

@@ -4,7 +4,7 @@ use flotilla_actors::failover::PeerStatus;
 use flotilla_actors::ports::{LinkLevel, LinkView, MeshLinks};
 use flotilla_api::{LinkStatus, NodeRole, NodeStatus, ReadyStatus};
 use flotilla_clock::machine_ms;
-use flotilla_model::NodeId;
+use flotilla_model::{NodeId, ReserveReport};
 use flotilla_rest::{NodeFacts, PeerFacts, SyncFacts};
 use prometheus_client::metrics::gauge::ConstGauge;
 use prometheus_client::registry::Registry;
@@ -18,6 +18,10 @@ impl NodeFacts for Facts {
 
     fn has_outside_root_key(&self) -> bool {
         self.has_outside_root_key
+    }
+
+    fn own_reserve_report(&self) -> Option<(NodeId, ReserveReport)> {
+        self.reserve.report().map(|report| (self.node, report))
     }
 
     fn peers(&self) -> Vec<PeerFacts> {

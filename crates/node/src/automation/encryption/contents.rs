@@ -80,7 +80,7 @@ impl Automation {
         let (mut after, mut failures, mut pause) = (None, Failures::default(), LOOK_EVERY);
         loop {
             let (state, node, started) = (self.log.view().state, self.node, Instant::now());
-            if state.left_to_convert().contents == 0 {
+            if state.left_to_convert().contents == 0 || state.is_handed_over() {
                 break;
             }
             let batch = tokio::task::spawn_blocking(move || next_batch(&state, node, after)).await.unwrap_or_default();

@@ -104,7 +104,10 @@ fn doubt_about(survivor: &OldFolder, state: &State) -> Option<&'static str> {
     };
     match state.members.get(&identity.node).filter(|_| !dir.removed_file().exists()) {
         None => Some("this node was not a member at the end of its log: the cluster may have continued without it"),
-        Some(member) if !member.is_full() => {
+        Some(member) if member.is_reserve() => {
+            Some("this node was a reserve, which may lack the last files: 'flotilla reserve promote' is meant for it")
+        }
+        Some(member) if member.is_witness() => {
             Some("this node was a witness, which stores no files: add the folders of other nodes with --files-from")
         }
         Some(member) if !member.is_up() => {

@@ -25,7 +25,7 @@ pub(super) fn may_be_rescued(permit: &Permit) -> bool {
     let Some((_, newest)) = rows_of(state, permit).max_by_key(|(id, row)| (row.created_ms, *id)) else { return false };
     let since_ms = now_ms().saturating_sub(RESCUE_PATIENCE.as_millis() as u64).max(newest.created_ms);
     let is_lost = |member: &Member| member.changed_ms >= since_ms || member.is_up() && !files.reaches(member.id);
-    newest.parts.is_empty() && state.members.values().any(is_lost)
+    newest.parts.is_empty() && state.members.values().filter(|member| !member.is_reserve()).any(is_lost)
 }
 
 /// Stores an incomplete copy as the first part of its upload, if the log has a row for it.

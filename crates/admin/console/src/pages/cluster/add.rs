@@ -49,7 +49,11 @@ struct Token {
 
 async fn make_token(Form { visitor, fields }: Form<Token>) -> Answer {
     let (host, zone, lifetime_s) = read(&fields.host, &fields.zone, &fields.hours)?;
-    let role = if fields.role == "witness" { " --role witness" } else { "" };
+    let role = match fields.role.as_str() {
+        "witness" => " --role witness",
+        "reserve" => " --reserve",
+        _ => "",
+    };
     let body = Body(JoinTokenRequest { lifetime_s });
     let key = IdempotencyKey::of_form(fields.key)?;
     let made = join_tokens::create(visitor.admin.clone(), visitor.administer()?, key, body).await?.into_inner();

@@ -9,7 +9,7 @@ mod zone;
 use actix_web::web;
 use askama::Template;
 use flotilla_api::{
-    ClusterNode, ClusterStatus, HandOverRequest, NodeRole, NodeStatus, PrimaryView, ServerMove, from_ms,
+    ClusterNode, ClusterStatus, HandOverRequest, NodeRole, NodeStatus, PrimaryView, ReserveView, ServerMove, from_ms,
 };
 use flotilla_client::alerts::span;
 use flotilla_model::NodeId;
@@ -68,6 +68,10 @@ impl Live {
         self.cluster.nodes.iter().any(|node| node.zone.is_some())
     }
 
+    fn reserve_name(&self, reserve: &ReserveView) -> String {
+        self.cluster.label(reserve.node)
+    }
+
     fn primary_name(&self) -> Option<String> {
         self.primary.node.map(|node| self.cluster.label(node))
     }
@@ -110,6 +114,7 @@ fn state_of(node: &ClusterNode) -> String {
         Some(link) if !link.is_connected => {
             format!("not connected: {}", link.failure.as_deref().unwrap_or("reason unknown"))
         }
+        _ if node.role == NodeRole::Reserve => "reserve: keeps a copy of everything, and never votes".to_owned(),
         _ if node.role == NodeRole::Learner => "stand-by: takes over a vote when a node fails".to_owned(),
         Some(_) => "connected".to_owned(),
         None => "you are here".to_owned(),

@@ -1,0 +1,86 @@
+//! The work of a reserve: it keeps all contents that the state lists, and reports how much would be lost if it had to take over now.
+//!
+//! The log arrives as on any learner. The loops of `replication` scrub, sweep and erase the reserve's store like any other.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `fetching` | copies contents from the main site |
+//! | `fetch_queue` | which contents are fetched next, and how many at a time |
+//! | `reporting` | confirms the state with the primary, and reports to the main site |
+//! | `inventory` | compares the store with a state |
+//! | `progress_file` | the last report, on the reserve's own disk |
+
+mod fetch_queue;
+mod fetching;
+mod inventory;
+mod progress_file;
+mod reporting;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flotilla_consensus::Consensus;
+use flotilla_files::Files;
+use flotilla_model::{BlobId, NodeId, ReserveReport};
+use flotilla_supervised_tasks::Loops;
+use parking_lot::Mutex;
+use tokio::task::JoinHandle;
+
+use self::fetch_queue::FetchQueue;
+use self::fetching::FetchFailure;
+pub(crate) use self::fetching::{RunningFetches, STALL_TIMEOUT};
+pub use self::progress_file::ReserveProgress;
+use crate::data_dir::DataDir;
+
+/// A node that has just joined learns its role from the log.
+const ROLE_INTERVAL: Duration = Duration::from_millis(500);
+/// A search of the state is followed by a pause of this many times its duration, so that it uses little of a processor.
+const PAUSE_FACTOR: u32 = 10;
+
+/// The reserve's part of a node. On other nodes, its loops only wait.
+pub(crate) struct Reserve {
+    node: NodeId,
+    consensus: Consensus,
+    files: Files,
+    dir: DataDir,
+    running: RunningFetches,
+    queue: Mutex<FetchQueue>,
+    failure: Mutex<Option<FetchFailure>>,
+    report: Mutex<Option<ReserveReport>>,
+}
+
+impl Reserve {
+    pub(crate) fn new(node: NodeId, consensus: Consensus, files: Files, dir: DataDir, running: RunningFetches) -> Self {
+        let saved = ReserveProgress::read(&dir).unwrap_or_else(|error| {
+            tracing::warn!(%error, "the reserve's progress is unknown until a primary answers");
+            None
+        });
+        let report = Mutex::new(saved.map(ReserveReport::from));
+        Self { node, consensus, files, dir, running, queue: Mutex::default(), failure: Mutex::default(), report }
+    }
+
+    /// The loops run until the node aborts them.
+    pub(crate) fn start(self: &Arc<Self>, loops: &Loops) -> [JoinHandle<()>; 2] {
+        let (fetching, reporting) = (Arc::clone(self), Arc::clone(self));
+        [
+            tokio::spawn(loops.keep("reserve-contents", move || Arc::clone(&fetching).keep_fetching())),
+            tokio::spawn(loops.keep("reserve-progress", move || Arc::clone(&reporting).keep_reporting())),
+        ]
+    }
+
+    /// The latest report, which may be newer than the one in the state. `None` if this node has never reported as a reserve.
+    pub(crate) fn report(&self) -> Option<ReserveReport> {
+        self.report.lock().clone()
+    }
+
+    async fn until_reserve(&self) {
+        while !self.consensus.view().state.is_reserve(self.node) {
+            tokio::time::sleep(ROLE_INTERVAL).await;
+        }
+    }
+
+    fn lacks(&self, blob: BlobId) -> bool {
+        let store = self.files.store();
+        !store.contains(blob) || store.is_damaged(blob)
+    }
+}

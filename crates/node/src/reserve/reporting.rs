@@ -1,0 +1,163 @@
+//! About once a second, a reserve has a primary confirm its state, compares its store with that state, and reports the result.
+//!
+//! The result reaches the reserve's own disk before the main site. The main site can therefore rely on an answer to a hand-over: a
+//! promotion reads the same answer from the disk.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flotilla_clock::now_ms;
+use flotilla_consensus::View;
+use flotilla_model::{Command, HandOverPhase, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport, State};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::fetch_queue::BlobKind;
+use super::inventory::{Inventory, Shortfall};
+use super::{PAUSE_FACTOR, Reserve, ReserveProgress};
+
+const INTERVAL: Duration = Duration::from_millis(700);
+/// While nothing changes, a report is proposed only this often, because each one is an entry in the log.
+const IDLE_INTERVAL_MS: u64 = RESERVE_SILENCE_MS / 3;
+/// How long the log may take to reach the index that the primary has named. On a slow link, the reserve can be minutes behind.
+const CONFIRMATION_PATIENCE: Duration = Duration::from_secs(600);
+/// While no confirmation arrives, the missing blobs are counted again this often.
+const RECOUNT_INTERVAL: Duration = Duration::from_secs(3);
+
+/// Whether the main site should get this report.
+fn is_news(report: &ReserveReport, last: Option<&ReserveReport>) -> bool {
+    let findings = |one: &ReserveReport| (one.data_digest, one.missing_files, one.obstacle.clone());
+    last.is_none_or(|last| {
+        findings(last) != findings(report) || report.contact_ms.abs_diff(last.contact_ms) >= IDLE_INTERVAL_MS
+    })
+}
+
+impl Reserve {
+    pub(super) async fn keep_reporting(self: Arc<Self>) {
+        self.until_reserve().await;
+        let mut inventory = Inventory::default();
+        loop {
+            let contact_ms = now_ms();
+            let mut pause = INTERVAL;
+            if let Some(view) = self.confirmed_view(&inventory).await {
+                let started = Instant::now();
+                let shortfall = self.compare(&inventory, &view.state).await;
+                pause = pause.max(started.elapsed() * PAUSE_FACTOR);
+                let report = ReserveReport {
+                    contact_ms,
+                    applied_index: view.index,
+                    data_digest: view.state.data_digest(),
+                    newest_blob: view.state.blobs.last().map(|(blob, _)| *blob),
+                    ..ReserveReport::default()
+                };
+                let report = self.with_shortfall(report, &shortfall, &view.state);
+                inventory.confirm(&view.state, contact_ms, shortfall);
+                self.publish(report, &view.state).await;
+            }
+            sleep(pause).await;
+        }
+    }
+
+    /// A view that includes everything that was acknowledged before the call.
+    async fn confirmed_view(&self, inventory: &Inventory) -> Option<Arc<View>> {
+        let mut confirming = std::pin::pin!(self.consensus.linearizable_view_within(CONFIRMATION_PATIENCE));
+        let mut pause = RECOUNT_INTERVAL;
+        loop {
+            if let Ok(confirmed) = timeout(pause, &mut confirming).await {
+                return confirmed.ok();
+            }
+            let started = Instant::now();
+            self.recount(inventory).await;
+            pause = RECOUNT_INTERVAL.max(started.elapsed() * PAUSE_FACTOR);
+        }
+    }
+
+    /// Keeps the queue filled and the reserve's own status current while the main site is gone or the log is behind.
+    async fn recount(&self, inventory: &Inventory) {
+        let view = self.consensus.view();
+        let shortfall = self.compare(inventory, &view.state).await;
+        // After a restart, the state can be older than the last report.
+        if let Some(last) = self.report().filter(|last| view.index >= last.applied_index) {
+            *self.report.lock() = Some(self.with_shortfall(last, &shortfall, &view.state));
+        }
+    }
+
+    /// Counts the blobs that the store lacks, and queues them.
+    async fn compare(&self, inventory: &Inventory, state: &State) -> Shortfall {
+        let mut shortfall = Shortfall::default();
+        if inventory.had_all_of(state) && self.files.store().damaged().is_empty() {
+            return shortfall;
+        }
+        for (blob, row) in state.blobs.iter() {
+            // There may be millions of blobs.
+            tokio::task::consume_budget().await;
+            if self.lacks(*blob) {
+                inventory.count(&mut shortfall, state, *blob, row.length);
+                self.queue.lock().offer(*blob, BlobKind::of(row));
+            }
+        }
+        shortfall
+    }
+
+    fn with_shortfall(&self, report: ReserveReport, shortfall: &Shortfall, state: &State) -> ReserveReport {
+        let mut failure = self.failure.lock();
+        failure.take_if(|failure| !state.blobs.contains(&failure.blob) || !self.lacks(failure.blob));
+        ReserveReport {
+            complete_ms: shortfall.since_ms.map_or(report.contact_ms, |since_ms| since_ms.min(report.contact_ms)),
+            missing_files: shortfall.files,
+            missing_bytes: shortfall.bytes,
+            obstacle: failure.as_ref().map(|failure| failure.reason.clone()),
+            ..report
+        }
+    }
+
+    async fn publish(&self, mut report: ReserveReport, state: &State) {
+        let complete = state.is_closed_for(self.node).filter(|_| report.missing_files == 0);
+        let hand_over = state.hand_over().filter(|row| row.reserve == self.node);
+        let cancelled = hand_over.filter(|row| row.phase == HandOverPhase::Cancelling).map(|row| row.number);
+        let mut answer = complete.map(ReserveAnswer::HasEverything).or(cancelled.map(ReserveAnswer::StaysReserve));
+        if let Err(reason) = self.save(ReserveProgress::of(&report, complete)).await {
+            (answer, report.obstacle) = (None, Some(reason));
+        }
+        let former = self.report.lock().replace(report.clone());
+        if let Some(reason) = &report.obstacle
+            && former.is_none_or(|former| former.obstacle.is_none())
+        {
+            tracing::warn!(reason, "the reserve is falling behind");
+        }
+        let changes_phase = hand_over.is_some_and(|row| (row.phase == HandOverPhase::Ready) != answer.is_some());
+        if !changes_phase && !is_news(&report, state.reserve_reports.get(&self.node)) {
+            return;
+        }
+        let change = ReserveChange::Report { node: self.node, report, answer };
+        if let Err(error) = self.consensus.propose(Command::ChangeReserve { change, now_ms: now_ms() }).await {
+            tracing::debug!(%error, "the main site has not received the reserve's report");
+        }
+    }
+
+    async fn save(&self, progress: ReserveProgress) -> Result<(), String> {
+        let dir = self.dir.clone();
+        let written = tokio::task::spawn_blocking(move || progress.write(&dir)).await;
+        written.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_idle_reserve_reports_only_often_enough_to_stay_in_contact() {
+        let last = ReserveReport { contact_ms: 1000, ..ReserveReport::default() };
+        let later = ReserveReport { contact_ms: 2000, complete_ms: 2000, applied_index: 9, ..last.clone() };
+        assert!(is_news(&later, None));
+        for (report, expected) in [
+            (later.clone(), false),
+            (ReserveReport { contact_ms: 1000 + IDLE_INTERVAL_MS, ..later.clone() }, true),
+            (ReserveReport { data_digest: 1, ..later.clone() }, true),
+            (ReserveReport { missing_files: 1, ..later.clone() }, true),
+            (ReserveReport { obstacle: Some("full".to_owned()), ..later.clone() }, true),
+        ] {
+            assert_eq!(is_news(&report, Some(&last)), expected, "{report:?}");
+        }
+    }
+}
