@@ -328,6 +328,7 @@ impl Command {
             Self::ChangeReserve { .. } => Some(Feature::Reserve),
             Self::AdmitMember(member) if member.role == MemberRole::Reserve => Some(Feature::Reserve),
             Self::SetMemberZone { .. } | Self::AdmitMemberInZone { .. } => Some(Feature::Zones),
+            Self::DropReplica { .. } | Self::MemberFilled { .. } => Some(Feature::Zones),
             Self::ChangeErasure { .. } => Some(Feature::Erasure),
             Self::RotateSecret { sealed, .. } if sealed.0.is_empty() => Some(Feature::SecretOverMesh),
             Self::ChangeEncryption { .. } | Self::WithEncryptedContents { .. } => Some(Feature::Encryption),

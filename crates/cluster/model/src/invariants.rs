@@ -118,6 +118,7 @@ impl State {
         table!(run_placements, file_expiries, expiry_sweep);
         table!(audit_keys, audit_signatures, audit_shortenings);
         table!(reserve_reports, hand_overs, member_zones);
+        table!(filling_members);
         self.check_derived_digests()
     }
 
@@ -149,6 +150,7 @@ impl State {
             "the TM is marked as stopped on a non-member".to_owned()
         })?;
         ensure(self.member_zones.iter().all(|(node, _)| of_members(node)), || "a non-member has a zone".to_owned())?;
+        ensure(self.filling_members.iter().all(|(node, _)| of_members(node)), || "a non-member is filling".to_owned())?;
         ensure(self.leaving.iter().all(|(node, _)| of_members(node)), || {
             "a non-member is marked as leaving".to_owned()
         })?;

@@ -140,6 +140,8 @@ pub struct State {
     pub reserve_reports: Table<NodeId, crate::ReserveReport>,
     /// At most one row.
     pub(crate) hand_overs: Table<(), crate::HandOver>,
+    /// New members that have not taken their share of the stored contents yet, each with the time of its admission.
+    pub filling_members: Table<NodeId, u64>,
     /// Keyed by the hash of the token's secret.
     pub api_tokens: Table<Sha256, ApiToken>,
     pub login_sessions: Table<LoginSessionId, LoginSession>,
@@ -376,6 +378,7 @@ impl State {
             self.member_zones.digest(),
             self.reserve_reports.digest(),
             self.hand_overs.digest(),
+            self.filling_members.digest(),
         ];
         for table in newer.into_iter().filter(|digest| *digest != 0) {
             hasher.write_u64(table);

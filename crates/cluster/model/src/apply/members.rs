@@ -102,6 +102,7 @@ impl State {
         };
         self.members.insert(node, member);
         self.header.servers.push(node);
+        self.note_new_member(node);
         self.authorities.insert(authority.fingerprint.clone(), Authority { node: Some(node), ..authority.clone() });
         if let Some(secret_hash) = token {
             self.join_tokens.update(secret_hash, |row| row.used_by = Some(node));
@@ -150,6 +151,7 @@ impl State {
         self.header.servers.retain(|other| *other != node);
         self.forget_trust_of(&member);
         self.stopped_tms.remove(&node);
+        self.filling_members.remove(&node);
         self.leaving.remove(&node);
         self.member_zones.remove(&node);
         self.forget_parameters_of(node);

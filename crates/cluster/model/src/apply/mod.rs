@@ -8,6 +8,7 @@
 //! | `batches` | many changes of the configuration in one step |
 //! | `login`, `access` | administrators |
 //! | `files`, `entries`, `locks`, `partial_uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
+//! | `rebalancing` | drops of surplus copies; new members that take their share |
 //! | `encryption`, `event_data` | data keys, encrypted contents and encrypted event data |
 //! | `routes`, `schedules`, `publish` | what starts events |
 //! | `shared_routes`, `route_versions` | routes for many accounts; the saved versions of routes |
@@ -63,6 +64,7 @@ mod partner_sessions;
 mod promoted;
 mod publish;
 mod quarantine;
+mod rebalancing;
 mod reports;
 mod restored;
 mod route_runs;
@@ -139,6 +141,8 @@ impl State {
                 | C::ChangeErasure { .. }
                 | C::DirectoryAnswered { .. }
                 | C::NoteSite { .. }
+                | C::DropReplica { .. }
+                | C::MemberFilled { .. }
                 | C::SetMemberZone { .. }
                 | C::AdmitMemberInZone { .. }
                 | C::ChangeReserve { .. }
@@ -197,6 +201,8 @@ impl State {
             }
             C::ReplicaAdded { blob, node } => self.replica_added(*blob, *node),
             C::ReplicaLost { blob, node } => self.replica_lost(*blob, *node),
+            C::DropReplica { blob, node, verified } => self.drop_replica(*blob, *node, verified),
+            C::MemberFilled { node } => self.member_filled(*node),
             C::Claim { node, session, count, steal_after_ms, now_ms } => {
                 self.claim(*node, *session, *count, *steal_after_ms, *now_ms)
             }

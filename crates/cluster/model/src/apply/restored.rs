@@ -161,6 +161,7 @@ impl State {
         self.header.servers.retain(|other| *other != member.id);
         self.forget_trust_of(member);
         self.stopped_tms.remove(&member.id);
+        self.filling_members.remove(&member.id);
         self.leaving.remove(&member.id);
         self.member_zones.remove(&member.id);
         self.forget_parameters_of(member.id);

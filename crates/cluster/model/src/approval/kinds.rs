@@ -235,6 +235,8 @@ impl State {
             | C::MoveFile { .. }
             | C::ReplicaAdded { .. }
             | C::ReplicaLost { .. }
+            | C::DropReplica { .. }
+            | C::MemberFilled { .. }
             | C::Claim { .. }
             | C::BeginStep { .. }
             | C::PublishFile(_)

@@ -664,6 +664,16 @@ pub enum Command {
         change: crate::ReserveChange,
         now_ms: u64,
     },
+    /// A node gives up a surplus copy. Only the holders in `verified`, whose copies were just read and found intact, count as remaining.
+    DropReplica {
+        blob: BlobId,
+        node: NodeId,
+        verified: Vec<(NodeId, SessionId)>,
+    },
+    /// A new member has taken its share of the stored contents.
+    MemberFilled {
+        node: NodeId,
+    },
 }
 
 /// The kinds of existing entry that a file or folder may replace.

@@ -152,6 +152,7 @@ impl Reader<'_, '_> {
             state.member_zones = self.whole_table()?;
             state.reserve_reports = self.whole_table()?;
             state.hand_overs = self.whole_table()?;
+            state.filling_members = self.whole_table()?;
         }
         Ok(())
     }

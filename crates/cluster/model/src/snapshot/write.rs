@@ -142,6 +142,7 @@ impl Writer<'_, '_> {
             self.table(&state.member_zones)?;
             self.table(&state.reserve_reports)?;
             self.table(&state.hand_overs)?;
+            self.table(&state.filling_members)?;
         }
         Ok(())
     }

@@ -5,7 +5,7 @@ use flotilla_model::*;
 use crate::common::*;
 
 /// A cluster of `members` running members, with blobs 1, 2, … on the given holders.
-fn cluster(members: u64, replicas: u64, holders: &[&[u64]]) -> State {
+pub(crate) fn cluster(members: u64, replicas: u64, holders: &[&[u64]]) -> State {
     let mut state = three_nodes();
     for number in 4..=members {
         join(&mut state, number, MemberRole::Full);
@@ -27,7 +27,7 @@ fn cluster(members: u64, replicas: u64, holders: &[&[u64]]) -> State {
     state
 }
 
-fn join(state: &mut State, number: u64, role: MemberRole) {
+pub(crate) fn join(state: &mut State, number: u64, role: MemberRole) {
     let secret_hash = Sha256([number as u8; 32]);
     let created_by = "admin".to_owned();
     let expires_ms = CREATED_MS + 60_000;
@@ -52,12 +52,12 @@ fn join(state: &mut State, number: u64, role: MemberRole) {
     state.apply(&started(number, number)).unwrap();
 }
 
-fn goes(state: &mut State, node: u64) {
+pub(crate) fn goes(state: &mut State, node: u64) {
     let (node, session, reason) = (NodeId(node), SessionId(node), "test".to_owned());
     state.apply(&Command::NodeLost { node, session, reason, now_ms: CREATED_MS }).unwrap();
 }
 
-fn leaves(state: &mut State, node: u64) {
+pub(crate) fn leaves(state: &mut State, node: u64) {
     state.apply(&Command::SetMemberLeaving { node: NodeId(node), is_leaving: true, now_ms: CREATED_MS }).unwrap();
 }
 

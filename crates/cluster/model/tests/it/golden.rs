@@ -126,6 +126,7 @@ fn samples() -> BTreeMap<String, Command> {
     samples.extend(crate::batches::samples());
     samples.extend(crate::audit_evidence::samples());
     samples.extend(crate::approvals::samples());
+    samples.extend(crate::rebalancing::samples());
     samples.extend(crate::sites::samples());
     samples.extend(crate::zones::samples());
     samples.extend(crate::reserve::samples());

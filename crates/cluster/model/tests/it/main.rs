@@ -68,6 +68,7 @@ mod promoted;
 mod properties;
 mod publishing;
 mod queue;
+mod rebalancing;
 mod reports;
 mod reserve;
 mod restored;
