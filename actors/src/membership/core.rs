@@ -8,10 +8,11 @@
 
 use std::collections::BTreeSet;
 
-use flotilla_model::{Command, Member, NodeId, NodeStarted, SessionId};
+use flotilla_model::{Command, Member, MemberRole, NodeId, NodeStarted, SessionId, State};
 
 use super::status::MembershipStatus;
 use super::voters::{VoterFacts, desired_voters};
+use super::zoned_voters::{ZonedMember, desired_zoned_voters};
 use crate::ports::{Now, Peer, RaftStatus, View};
 
 /// The details that this node announces about its process.
@@ -187,14 +188,11 @@ impl MembershipCore {
     fn next_change(&self, view: &View, raft: &RaftStatus, now: Now) -> Option<Effect> {
         let members = &view.state.members;
         let own = self.config.node;
-        let has_log = |node: &NodeId| {
-            raft.replicated_index.get(node).is_some_and(|index| index + CAUGHT_UP_LAG >= raft.last_log_index)
-        };
         if !view.state.keeps_contents(own) {
             let stays = |node: &&NodeId| **node != own && view.state.keeps_contents(**node);
             let heirs: Vec<_> = raft.voters.iter().filter(stays).copied().collect();
             let order = view.state.promotion_order();
-            let best = order.iter().find(|node| heirs.contains(node) && has_log(node));
+            let best = order.iter().find(|node| heirs.contains(node) && has_log(raft, **node));
             if let Some(heir) = best.or(heirs.first()) {
                 return Some(Effect::TransferLeadership(*heir));
             }
@@ -219,23 +217,40 @@ impl MembershipCore {
                 }
             }
         }
-        let facts = |node: &NodeId| {
-            let member = members.get(node)?;
-            let gone_ms = now.unix_ms.saturating_sub(member.changed_ms);
-            Some(VoterFacts {
-                node: *node,
-                votes: voters.contains(node),
-                // Raft may elect a node that has just lost its vote, and it reports no replication progress for the primary itself.
-                caught_up: (*node == own || has_log(node)) && member.is_up(),
-                long_gone: !member.is_up() && gone_ms >= LONG_GONE_MS,
-            })
-        };
-        // A node about to be removed gives up its vote while still running: with two voters, the other could not make that change alone.
-        let may_vote = |node: &&NodeId| **node == own || view.state.keeps_contents(**node);
-        let voter_facts: Vec<_> = view.state.servers().iter().filter(may_vote).filter_map(facts).collect();
-        let desired = desired_voters(&voter_facts, own);
+        let desired = self.choose_voters(&view.state, raft, now);
         (desired != voters || raft.next_voters.is_some()).then(|| Effect::ChangeVoters(desired.into_iter().collect()))
     }
+
+    fn choose_voters(&self, state: &State, raft: &RaftStatus, now: Now) -> BTreeSet<NodeId> {
+        let own = self.config.node;
+        let may_vote = |member: &&Member| {
+            // A node about to be removed gives up its vote while still running: with two voters, the other could not make that change alone.
+            let stays = member.id == own || state.keeps_contents(member.id);
+            stays && matches!(member.role, MemberRole::Full | MemberRole::Witness)
+        };
+        let facts = |member: &Member| VoterFacts {
+            node: member.id,
+            votes: raft.voters.contains(&member.id),
+            // Raft may elect a node that has just lost its vote, and it reports no replication progress for the primary itself.
+            caught_up: (member.id == own || has_log(raft, member.id)) && member.is_up(),
+            long_gone: !member.is_up() && now.unix_ms.saturating_sub(member.changed_ms) >= LONG_GONE_MS,
+        };
+        let members = state.servers().iter().filter_map(|node| state.members.get(node)).filter(may_vote);
+        if !state.spans_zones() {
+            return desired_voters(&members.map(facts).collect::<Vec<_>>(), own);
+        }
+        let zoned = members.map(|member| ZonedMember {
+            facts: facts(member),
+            zone: state.zone_of(member.id),
+            is_witness: member.role == MemberRole::Witness,
+            is_up: member.is_up(),
+        });
+        desired_zoned_voters(&zoned.collect::<Vec<_>>(), own)
+    }
+}
+
+fn has_log(raft: &RaftStatus, node: NodeId) -> bool {
+    raft.replicated_index.get(&node).is_some_and(|index| index + CAUGHT_UP_LAG >= raft.last_log_index)
 }
 
 fn peer(member: &Member) -> Peer {

@@ -200,6 +200,24 @@ fn a_long_absent_voter_is_replaced_by_a_running_member() {
     assert_eq!(effects, [Effect::ChangeVoters([1, 2, 4].map(NodeId).into())]);
 }
 
+#[test]
+fn the_zone_rules_apply_while_every_full_member_has_a_zone() {
+    let mut cluster = Cluster::in_zones("aaabbbw");
+    cluster.set_zone(6, None);
+    let mut core = told(&cluster);
+    let first_five = leading(&[1, 2, 3, 4, 5], &[6, 7]);
+    assert_eq!(core.decide(&cluster.view, &first_five, at(1)), []);
+    cluster.set_zone(6, Some("b"));
+    let effects = core.decide(&cluster.view, &first_five, at(2));
+    assert_eq!(effects, [Effect::ChangeVoters([1, 2, 4, 5, 7].map(NodeId).into())]);
+    core.on_changed(Ok(()), at(3));
+    for node in [4, 5, 6] {
+        cluster.lose(node);
+    }
+    let spread = leading(&[1, 2, 4, 5, 7], &[3, 6]);
+    assert_eq!(core.decide(&cluster.view, &spread, at(3_600_000)), [], "the lost zone keeps its votes");
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_shell_grows_a_cluster_from_one_node_to_three() {
     let supervisor = Supervisor::new(tokio::runtime::Handle::current());

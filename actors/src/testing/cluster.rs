@@ -3,6 +3,7 @@
 use flotilla_model::{
     AccountName, AdmitMember, Authority, BlobId, Command, EventId, FilePath, FileStored, MemberRole, NodeId,
     NodeStarted, Outcome, Password, Protocol, PutAccount, PutCondition, Rejection, SessionId, Sha256, State, Step,
+    Release, ZoneName, parameter_names,
 };
 
 use flotilla_replicated_log::MemoryLog;
@@ -62,7 +63,31 @@ impl Cluster {
         self.apply(Command::Tick { now_ms: SystemClock::default().unix_ms() }).unwrap();
     }
 
+    /// Creates running members, one for each letter: a full member in the zone of that name, or a witness for `w`.
+    pub(crate) fn in_zones(places: &str) -> Self {
+        let mut cluster = Self::default();
+        let parameters = vec![(parameter_names::FORMATS.to_owned(), Release::newest().to_string())];
+        cluster.apply(Command::CreateCluster { id: 7, name: "test".to_owned(), parameters, now_ms: 1 }).unwrap();
+        for (node, place) in (1..).zip(places.chars()) {
+            cluster.admit_as(node, if place == 'w' { MemberRole::Witness } else { MemberRole::Full });
+            cluster.start(node, session(node));
+            if place != 'w' {
+                cluster.set_zone(node, Some(&place.to_string()));
+            }
+        }
+        cluster
+    }
+
+    pub(crate) fn set_zone(&mut self, node: u64, zone: Option<&str>) {
+        let (zone, now_ms) = (zone.map(|zone| ZoneName::parse(zone).unwrap()), self.view.state.clock_ms());
+        self.apply(Command::SetMemberZone { node: NodeId(node), zone, now_ms }).unwrap();
+    }
+
     pub(crate) fn admit(&mut self, node: u64) {
+        self.admit_as(node, MemberRole::Full);
+    }
+
+    pub(crate) fn admit_as(&mut self, node: u64, role: MemberRole) {
         let token = Sha256([node as u8; 32]);
         let now_ms = self.view.state.clock_ms();
         let create_token = Command::CreateJoinToken {
@@ -81,7 +106,7 @@ impl Cluster {
         let admit = Command::AdmitMember(AdmitMember {
             token: (node > 1).then_some(token),
             name: format!("n{node}"),
-            role: MemberRole::Full,
+            role,
             mesh_address: format!("n{node}:44431"),
             admin_url: format!("https://n{node}:8444"),
             transfer_url: format!("https://n{node}:8443"),
