@@ -21,11 +21,13 @@ pub enum PlantedBug {
     AcceptStaleLease,
     /// Commands from or about a node's former process are accepted for its current process.
     IgnoreSession,
+    /// Copies within one zone complete an upload although another zone is running.
+    AcceptOneZone,
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 4] =
-        [Self::AcknowledgeBeforeSync, Self::SkipQuorum, Self::AcceptStaleLease, Self::IgnoreSession];
+    pub const ALL: [Self; 5] =
+        [Self::AcknowledgeBeforeSync, Self::SkipQuorum, Self::AcceptStaleLease, Self::IgnoreSession, Self::AcceptOneZone];
 
     /// For tests: plants this bug, replacing the previous one.
     pub fn plant(self) {

@@ -39,6 +39,8 @@ impl State {
     /// Checks that copies on these distinct nodes are enough for new contents.
     pub fn check_copies(&self, holders: &[NodeId]) -> Result<(), Rejection> {
         let needed_zones = self.needed_zones();
+        #[cfg(feature = "planted-bugs")]
+        let needed_zones = if crate::PlantedBug::AcceptOneZone.is_planted() { 1 } else { needed_zones };
         if needed_zones > 1 && self.zones_among(holders) < needed_zones {
             return Err(Rejection::TooFewZones {
                 zones: self.zones_among(holders) as u64,
