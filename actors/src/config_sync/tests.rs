@@ -36,6 +36,8 @@ async fn the_shell_reports_drift() {
         majority_round_trip_us: None,
         unix_ms: None,
         current: None,
+        former_primary_age_ms: None,
+        lacks_majority: false,
     };
     beats.put(NodeId(2), beat.clone());
     let status = within(sync.status().wait_for(|status| !status.drifts.is_empty())).await;

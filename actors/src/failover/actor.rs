@@ -37,6 +37,8 @@ struct FailoverActor {
     patience: Cached<DetectorSettings>,
     /// The link levels that this process last logged.
     levels: BTreeMap<NodeId, LinkLevel>,
+    /// Whether an extra turn before the next tick is pending.
+    has_alarm: bool,
 }
 
 impl FailoverActor {
@@ -111,6 +113,11 @@ impl Supervised for FailoverActor {
         for effect in effects {
             self.carry_out(effect, ctx);
         }
+        let next_loss = self.core.next_loss_in_ms().map(Duration::from_millis);
+        if let Some(delay) = next_loss.filter(|delay| *delay < HEARTBEAT_EVERY && !self.has_alarm) {
+            self.has_alarm = true;
+            ctx.spawn(async move { tokio::time::sleep(delay).await }, |failover, (), _| failover.has_alarm = false);
+        }
     }
 
     fn status(&self) -> FailoverStatus {
@@ -135,6 +142,7 @@ pub fn start(
         core: FailoverCore::new(config),
         patience: Cached::default(),
         levels: BTreeMap::new(),
+        has_alarm: false,
     };
     supervisor.spawn("failover", Policy::critical("liveness").with_tick(HEARTBEAT_EVERY), factory)
 }

@@ -15,9 +15,10 @@ use flotilla_model::{Member, NodeId, RESERVE_SILENCE_MS, SessionId, State};
 use super::candidates::{Candidate, is_fit, next_primary};
 use super::debounce::DebouncedChoice;
 use super::health::{Health, Track};
+use super::last_contact::LastContact;
 use super::round_trips::{is_slow, to_majority};
 use super::status::{FailoverStatus, PeerStatus};
-use crate::ports::{Fitness, Heartbeat, LinkView, RaftStatus, taken_after_ms};
+use crate::ports::{Fitness, Heartbeat, LinkView, RaftStatus, closes_after_ms, taken_after_ms};
 
 /// The identity of this node and process.
 #[derive(Debug, Clone, Copy)]
@@ -85,6 +86,8 @@ const RETRY_MS: u64 = 1_000;
 const HAND_OVER_RETRY_MS: u64 = 5_000;
 /// Unless the primary is failing, an equal or better candidate must qualify for this long before it receives the primary role.
 const STEADY_MS: u64 = 10_000;
+/// A peer that has sent no heartbeat for two intervals may be cut off, although its link still counts as connected.
+const OVERDUE_MS: u64 = 500;
 
 /// The other voters, compared with this node as candidates for the primary role.
 struct OtherVoters {
@@ -94,6 +97,8 @@ struct OtherVoters {
     nearer: Option<NodeId>,
     /// The voters whose links are slow compared with this node's.
     farther: Vec<NodeId>,
+    /// Whether a full member may be about to be declared lost.
+    is_loss_pending: bool,
 }
 
 #[derive(Debug)]
@@ -110,6 +115,11 @@ pub struct FailoverCore {
     unheard_since_ms: Option<u64>,
     /// When this node became the primary.
     leads_since_ms: Option<u64>,
+    /// On the primary of a cluster with zones.
+    last_contact: Option<LastContact>,
+    /// How long after the last decision the next silent node can be declared lost.
+    next_loss_in_ms: Option<u64>,
+    lacks_majority: bool,
     has_new_link: bool,
     status: FailoverStatus,
 }
@@ -128,6 +138,9 @@ impl FailoverCore {
             nearer: DebouncedChoice::default(),
             unheard_since_ms: None,
             leads_since_ms: None,
+            last_contact: None,
+            next_loss_in_ms: None,
+            lacks_majority: false,
             has_new_link: false,
             status: FailoverStatus::default(),
         }
@@ -138,24 +151,18 @@ impl FailoverCore {
         self.notice_pause(patience, now_ms);
         self.follow_links(observed, now_ms);
         let healths = self.healths(observed, patience, now_ms);
+        self.lacks_majority = !self.hears_majority(observed, &healths);
         let candidates = self.candidates(observed, &healths);
         let stall_limit_ms = patience.connection_timeout_ms * 2;
         let order = observed.state.promotion_order();
         let mut effects = Vec::new();
         self.replace_dead_primary(observed, &healths, &candidates, patience, now_ms, &mut effects);
         if !observed.raft.is_primary {
-            self.leads_since_ms = None;
+            (self.leads_since_ms, self.last_contact, self.next_loss_in_ms) = (None, None, None);
         } else {
             let leads_since_ms = *self.leads_since_ms.get_or_insert(now_ms);
-            // The previous primary may have been in contact with a node until the takeover, even if this node lost contact long before.
-            let is_fenced = |node: NodeId, track: &Track| {
-                let contact_ms = track.reached_ms().max(leads_since_ms);
-                // A reserve has no work to take over, and its link may stall for seconds.
-                let least_ms = if observed.state.is_reserve(node) { RESERVE_SILENCE_MS } else { 0 };
-                now_ms.saturating_sub(contact_ms) >= taken_after_ms(patience.connection_timeout_ms).max(least_ms)
-            };
-            let fenced =
-                self.tracks.iter().filter(|(node, track)| is_fenced(**node, track)).map(|(node, _)| *node).collect();
+            let taken_after_ms = taken_after_ms(patience.connection_timeout_ms);
+            let fenced = self.fenced(observed, &healths, leads_since_ms, taken_after_ms, now_ms);
             self.declare_lost(observed, &healths, &fenced, now_ms, &mut effects);
             let others: Vec<_> = candidates.iter().copied().filter(|other| other.node != self.config.node).collect();
             let unheard = self.is_unheard(observed, &healths, stall_limit_ms, now_ms);
@@ -171,11 +178,21 @@ impl FailoverCore {
                     .filter(|other| is_slow(other.majority_round_trip_us, near))
                     .map(|it| it.node)
                     .collect(),
+                is_loss_pending: now_ms.saturating_sub(leads_since_ms) < taken_after_ms * 2
+                    && self.is_loss_pending(observed, &healths, now_ms),
             };
             self.hand_over(observed, unfit, &others, patience, now_ms, &mut effects);
         }
         self.report(observed, &healths, next_primary(&candidates, &order, stall_limit_ms), stall_limit_ms);
+        let misses_primary = !observed.raft.is_primary
+            && observed.raft.primary_age_ms >= closes_after_ms(patience.connection_timeout_ms);
+        self.status.is_cut_off = observed.state.spans_zones() && (self.lacks_majority || misses_primary);
         effects
+    }
+
+    /// How long after the last decision a silent node can be declared lost. The shell should decide again then, even between ticks.
+    pub fn next_loss_in_ms(&self) -> Option<u64> {
+        self.next_loss_in_ms
     }
 
     /// Whether a peer has connected since the last call. Such a peer needs a heartbeat immediately. Otherwise it may mistake this process
@@ -203,6 +220,8 @@ impl FailoverCore {
             parameters_index: observed.parameters_index,
             majority_round_trip_us: to_majority(self.config.node, &raft.voters, observed.links),
             unix_ms: Some(observed.machine_ms),
+            former_primary_age_ms: Some(raft.former_primary_age_ms),
+            lacks_majority: self.lacks_majority,
         }
     }
 
@@ -251,7 +270,7 @@ impl FailoverCore {
         self.tracks.iter().map(|(node, track)| (*node, health(node, track))).collect()
     }
 
-    /// This node and every reachable voter.
+    /// This node and every reachable voter. With zones, a node that reaches no majority is left out: its election could only fail.
     fn candidates(&self, observed: &Observed<'_>, healths: &BTreeMap<NodeId, Health>) -> Vec<Candidate> {
         let raft = observed.raft;
         let candidate = |node: &NodeId| {
@@ -268,7 +287,12 @@ impl FailoverCore {
                 majority_round_trip_us: beat.majority_round_trip_us,
             })
         };
-        raft.voters.iter().filter_map(candidate).collect()
+        let lacks_majority = |node: &NodeId| match observed.beats.get(node) {
+            Some((beat, _)) => beat.lacks_majority,
+            None => *node == self.config.node && self.lacks_majority,
+        };
+        let spans_zones = observed.state.spans_zones();
+        raft.voters.iter().filter(|node| !(spans_zones && lacks_majority(node))).filter_map(candidate).collect()
     }
 
     fn replace_dead_primary(
@@ -317,6 +341,53 @@ impl FailoverCore {
         })
     }
 
+    /// The silent peers that have stopped working, because their fences have closed.
+    fn fenced(
+        &mut self,
+        observed: &Observed<'_>,
+        healths: &BTreeMap<NodeId, Health>,
+        leads_since_ms: u64,
+        taken_after_ms: u64,
+        now_ms: u64,
+    ) -> BTreeSet<NodeId> {
+        let (known, own) = (self.last_contact.take(), self.config.node);
+        // The contacts are followed without zones too, because zones may be set during the term.
+        let last_contact = self.last_contact.insert(LastContact::follow(known, observed, own, now_ms));
+        let zoned = observed.state.spans_zones().then_some(&*last_contact);
+        let mut fenced = BTreeSet::new();
+        self.next_loss_in_ms = None;
+        for (node, track) in &self.tracks {
+            let Some(health @ (Health::Suspected | Health::Lost)) = healths.get(node).copied() else { continue };
+            // A reserve has no work to take over, and its link may stall for seconds.
+            let least_ms = if observed.state.is_reserve(*node) { RESERVE_SILENCE_MS } else { 0 };
+            let taken_after_ms = taken_after_ms.max(least_ms);
+            // The previous primary may have been in contact with a node until the takeover, even if this node lost contact long before.
+            let noticed_ms = track.reached_ms().max(leads_since_ms).max(zoned.map_or(0, |it| it.down_ms(*node)));
+            if health == Health::Lost && now_ms.saturating_sub(noticed_ms) >= taken_after_ms {
+                fenced.insert(*node);
+            } else if let Some(contact_ms) = zoned.and_then(|it| it.of(*node, observed, now_ms)) {
+                let left_ms = (contact_ms.max(self.woken_ms.unwrap_or(0)) + taken_after_ms).saturating_sub(now_ms);
+                if left_ms == 0 {
+                    fenced.insert(*node);
+                } else {
+                    self.next_loss_in_ms = Some(self.next_loss_in_ms.map_or(left_ms, |other| other.min(left_ms)));
+                }
+            }
+        }
+        fenced
+    }
+
+    /// Whether a full member of a cluster with zones is running according to the log, but does not respond.
+    fn is_loss_pending(&self, observed: &Observed<'_>, healths: &BTreeMap<NodeId, Health>, now_ms: u64) -> bool {
+        let responds = |node: NodeId| {
+            let beat = observed.beats.get(&node);
+            healths.get(&node) == Some(&Health::Alive)
+                && beat.is_some_and(|(_, at_ms)| now_ms.saturating_sub(*at_ms) < OVERDUE_MS)
+        };
+        let mut others = observed.state.members.values().filter(|member| member.id != self.config.node);
+        observed.state.spans_zones() && others.any(|member| member.is_full() && member.is_up() && !responds(member.id))
+    }
+
     fn declare_lost(
         &mut self,
         observed: &Observed<'_>,
@@ -326,7 +397,7 @@ impl FailoverCore {
         effects: &mut Vec<Effect>,
     ) {
         // Without a majority, this node may be the one that is cut off, while its peers continue under the next primary.
-        if !self.hears_majority(observed, healths) {
+        if self.lacks_majority {
             return;
         }
         for member in observed.state.members.values() {
@@ -334,7 +405,7 @@ impl FailoverCore {
             let reason = match healths.get(&member.id) {
                 Some(Health::Gone) => "its process is gone",
                 // Until it is fenced, the node may still be working on events that other nodes would run again.
-                Some(Health::Lost) if fenced.contains(&member.id) => "it has been silent for too long",
+                _ if fenced.contains(&member.id) => "it has been silent for too long",
                 _ => continue,
             };
             let proposed = self.lost.get(&member.id);
@@ -368,7 +439,9 @@ impl FailoverCore {
         let (to, reason) = if unfit {
             (fitter, "this node is not fit to be the primary")
         } else if !is_full(&self.config.node) {
-            (fitter.filter(is_full), "this node is a witness, and a full node can be the primary")
+            // The successor may be in a zone that was just cut off. Any other successor would have to wait for the fences again.
+            let successor = fitter.filter(is_full).filter(|_| !others.is_loss_pending);
+            (successor, "this node is a witness, and a full node can be the primary")
         } else if nearer.is_some() {
             (nearer, "another node is much closer to the others")
         } else {

@@ -8,6 +8,7 @@
 //! | `core` | the decisions |
 //! | `health` | a peer's health, derived from its link |
 //! | `candidates`, `debounce` | which node could be the next primary, and for how long it has qualified |
+//! | `last_contact` | when a silent node of a cluster with zones can last have renewed its fence |
 //! | `round_trips` | how close a node is to its majority |
 //! | `heartbeats` | the latest heartbeat of each peer |
 //! | `actor`, `status` | the shell and its published status |
@@ -18,6 +19,7 @@ mod core;
 mod debounce;
 mod health;
 mod heartbeats;
+mod last_contact;
 mod round_trips;
 mod status;
 

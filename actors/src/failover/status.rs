@@ -32,6 +32,8 @@ pub struct FailoverStatus {
     pub next_primary: Option<NodeId>,
     /// Whether this node is fit to be the primary.
     pub fit: bool,
+    /// Whether this node, in a cluster with zones, has lost contact with the primary or with a majority of the voters.
+    pub is_cut_off: bool,
     /// How often this node has stood for election because the primary was dead.
     pub campaigns: u64,
     /// How often this node has handed over the primary role.

@@ -2,3 +2,4 @@
 
 mod actor;
 mod decisions;
+mod zones;

@@ -189,7 +189,8 @@ mod tests {
     /// Whether any three to five of the members could vote without a majority in one place. Tries every subset.
     fn can_be_balanced(members: &[ZonedMember<'_>]) -> bool {
         (0..1_u32 << members.len()).filter(|bits| (3..=5).contains(&bits.count_ones())).any(|bits| {
-            let voters: BTreeSet<_> = (0..members.len() as u64).filter(|at| bits & (1 << at) != 0).map(NodeId).collect();
+            let voters: BTreeSet<_> =
+                (0..members.len() as u64).filter(|at| bits & (1 << at) != 0).map(NodeId).collect();
             largest_share(members, &voters) * 2 <= voters.len()
         })
     }

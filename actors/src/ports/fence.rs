@@ -8,7 +8,8 @@
 //!   no step starts, and running steps that may be repeated are interrupted. Steps that must not be repeated continue, because no other
 //!   node takes over an event whose outcome is unknown.
 //! - A primary takes the work of a silent node away [`taken_after_ms`] after their last possible contact. The timeout runs from its own
-//!   promotion at the earliest, since the previous primary may have answered the node until then. See `failover`.
+//!   promotion at the earliest, since the previous primary may have answered the node until then. With zones, it runs from the recorded
+//!   contacts instead. See `failover`.
 //!
 //! The timeout runs from the request, because the response may have been badly delayed. A frozen process finds the fence closed when
 //! it resumes, since its clock kept running. If there is evidence that a process is gone, no wait is needed, because it cannot continue.

@@ -108,6 +108,12 @@ pub struct Heartbeat {
     /// A checkpoint of the sender's current state. Encoded after the fields without `skip`.
     #[serde(skip)]
     pub current: Option<Checkpoint>,
+    /// How long ago the sender last had contact with a primary of a term before `term`. Encoded after the fields without `skip`.
+    #[serde(skip)]
+    pub former_primary_age_ms: Option<u64>,
+    /// The sender reaches too few voters to win an election. Encoded after the fields without `skip`.
+    #[serde(skip)]
+    pub lacks_majority: bool,
 }
 
 /// The mesh's connections. The mesh dials and listens by itself; actors choose the peers and observe the links.

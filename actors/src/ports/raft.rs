@@ -39,6 +39,12 @@ pub struct RaftStatus {
     pub next_voters: Option<Vec<NodeId>>,
     /// On the primary: the last index replicated to each other node.
     pub replicated_index: BTreeMap<NodeId, u64>,
+    /// How long ago a primary's message last arrived, or this node sent one as the primary.
+    pub primary_age_ms: u64,
+    /// The same, but only for the primaries of terms before `term`.
+    pub former_primary_age_ms: u64,
+    /// How long ago each peer's last proposal or linearizable read arrived.
+    pub request_ages_ms: BTreeMap<NodeId, u64>,
     /// The latest checkpoint of this node.
     pub checkpoint: Option<Checkpoint>,
     /// A checkpoint of the current state. Idle nodes are all at the same index.

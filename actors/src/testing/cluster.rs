@@ -2,8 +2,8 @@
 
 use flotilla_model::{
     AccountName, AdmitMember, Authority, BlobId, Command, EventId, FilePath, FileStored, MemberRole, NodeId,
-    NodeStarted, Outcome, Password, Protocol, PutAccount, PutCondition, Rejection, SessionId, Sha256, State, Step,
-    Release, ZoneName, parameter_names,
+    NodeStarted, Outcome, Password, Protocol, PutAccount, PutCondition, Rejection, Release, SessionId, Sha256, State,
+    Step, ZoneName, parameter_names,
 };
 
 use flotilla_replicated_log::MemoryLog;

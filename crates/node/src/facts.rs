@@ -233,6 +233,7 @@ impl Facts {
                 self.consensus_status(&status).has_lost_quorum(),
                 "the node is the primary but cannot reach a majority: nothing can be acknowledged",
             ),
+            (self.failover.get().is_cut_off, "the node is cut off from the primary or from a majority of the voters"),
             (!announced, "the start of this node is not in the log yet"),
             // In a rolling upgrade, the next node must not be stopped yet, because the remaining nodes would be unable to elect a primary.
             (

@@ -74,6 +74,8 @@ fn a_heartbeat_that_names_another_node_is_dropped() {
         parameters_index: 0,
         majority_round_trip_us: None,
         unix_ms: None,
+        former_primary_age_ms: None,
+        lacks_majority: false,
     };
     beats.put(NodeId(2), beat.clone());
     assert!(beats.latest().is_empty());

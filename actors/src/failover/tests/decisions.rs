@@ -10,16 +10,16 @@ use crate::testing::Cluster;
 
 const TIMEOUT_MS: u64 = 1_000;
 const CONNECTED: LinkLevel = LinkLevel::Connected { since_ms: 0 };
-const GONE: LinkLevel = LinkLevel::Gone { since_ms: 0 };
-const SILENT: LinkLevel = LinkLevel::Silent { since_ms: 0 };
+pub(super) const GONE: LinkLevel = LinkLevel::Gone { since_ms: 0 };
+pub(super) const SILENT: LinkLevel = LinkLevel::Silent { since_ms: 0 };
 
-struct Scene {
+pub(super) struct Scene {
     own: u64,
-    core: FailoverCore,
-    cluster: Cluster,
-    raft: RaftStatus,
-    links: BTreeMap<u64, LinkLevel>,
-    beats: BTreeMap<NodeId, (Heartbeat, u64)>,
+    pub(super) core: FailoverCore,
+    pub(super) cluster: Cluster,
+    pub(super) raft: RaftStatus,
+    pub(super) links: BTreeMap<u64, LinkLevel>,
+    pub(super) beats: BTreeMap<NodeId, (Heartbeat, u64)>,
     fitness: Fitness,
     fails_back: bool,
     /// The round-trip time of this node's links.
@@ -29,20 +29,25 @@ struct Scene {
 impl Scene {
     /// Three fully connected members in the order 1, 2, 3. `primary` is the primary in term 5.
     fn new(own: u64, primary: u64) -> Self {
+        Self::of(Cluster::new(3), own, primary)
+    }
+
+    /// The same for any cluster. All members vote.
+    pub(super) fn of(cluster: Cluster, own: u64, primary: u64) -> Self {
         let config = FailoverConfig { node: NodeId(own), session: SessionId(own * 1000) };
         let raft = RaftStatus {
             term: 5,
             primary: Some(NodeId(primary)),
             is_primary: own == primary,
             last_log_index: 100,
-            voters: [1, 2, 3].map(NodeId).into(),
+            voters: cluster.state().servers().to_vec(),
             ..RaftStatus::default()
         };
-        let others: Vec<u64> = (1..=3).filter(|node| *node != own).collect();
+        let others: Vec<u64> = raft.voters.iter().map(|node| node.0).filter(|node| *node != own).collect();
         let mut scene = Self {
             own,
             core: FailoverCore::new(config),
-            cluster: Cluster::new(3),
+            cluster,
             raft,
             links: others.iter().map(|node| (*node, CONNECTED)).collect(),
             beats: BTreeMap::new(),
@@ -57,7 +62,7 @@ impl Scene {
         scene
     }
 
-    fn beat(&mut self, node: u64, last_log_index: u64, hears_primary: Option<u64>, at_ms: u64) {
+    pub(super) fn beat(&mut self, node: u64, last_log_index: u64, hears_primary: Option<u64>, at_ms: u64) {
         let beat = Heartbeat {
             node: NodeId(node),
             session: SessionId(node * 1000),
@@ -71,11 +76,13 @@ impl Scene {
             parameters_index: 0,
             majority_round_trip_us: None,
             unix_ms: None,
+            former_primary_age_ms: None,
+            lacks_majority: false,
         };
         self.beats.insert(NodeId(node), (beat, at_ms));
     }
 
-    fn at(&mut self, now_ms: u64) -> Vec<Effect> {
+    pub(super) fn at(&mut self, now_ms: u64) -> Vec<Effect> {
         let link = |(node, level): (&u64, &LinkLevel)| LinkView {
             node: NodeId(*node),
             level: *level,
@@ -98,17 +105,17 @@ impl Scene {
     }
 
     /// Ticks every 100 ms until `until_ms`, and returns the effects with their times.
-    fn run(&mut self, from_ms: u64, until_ms: u64) -> Vec<(u64, Effect)> {
+    pub(super) fn run(&mut self, from_ms: u64, until_ms: u64) -> Vec<(u64, Effect)> {
         let ticks = (from_ms..=until_ms).step_by(100);
         ticks.flat_map(|now_ms| self.at(now_ms).into_iter().map(move |effect| (now_ms, effect))).collect()
     }
 }
 
-fn suspect(primary: u64, next: u64) -> Effect {
+pub(super) fn suspect(primary: u64, next: u64) -> Effect {
     Effect::SuspectDead { primary: NodeId(primary), next: Some(NodeId(next)) }
 }
 
-fn lost(node: u64, reason: &'static str) -> Effect {
+pub(super) fn lost(node: u64, reason: &'static str) -> Effect {
     Effect::ProposeLost { node: NodeId(node), session: SessionId(node * 1000), reason }
 }
 

@@ -10,10 +10,13 @@ const CODE_MALFORMED: u16 = 400;
 
 /// Worker stall, round-trip time to the majority, and clock.
 type Further = (u64, Option<u64>, Option<u64>);
+/// The age of the contact with a former primary, and whether the sender lacks a majority.
+type Contacts = (Option<u64>, bool);
 
 pub(super) fn encode(heartbeat: &Heartbeat) -> Result<Bytes, postcard::Error> {
     let further: Further = (heartbeat.fitness.work_stalled_ms, heartbeat.majority_round_trip_us, heartbeat.unix_ms);
-    postcard::to_extend(&(heartbeat, further, heartbeat.current), vec![FORMAT_VERSION]).map(Bytes::from)
+    let contacts: Contacts = (heartbeat.former_primary_age_ms, heartbeat.lacks_majority);
+    postcard::to_extend(&(heartbeat, further, heartbeat.current, contacts), vec![FORMAT_VERSION]).map(Bytes::from)
 }
 
 /// Decodes a heartbeat received on the liveness connection.
@@ -26,8 +29,13 @@ pub fn decode(bytes: &[u8]) -> Result<Heartbeat, Refusal> {
     (heartbeat.fitness.work_stalled_ms, heartbeat.majority_round_trip_us, heartbeat.unix_ms) = further;
     // Version 0.1 nodes do not send their current state.
     if !rest.is_empty() {
-        let (current, _newer): (Option<Checkpoint>, &[u8]) = postcard::take_from_bytes(rest).map_err(unreadable)?;
+        let (current, rest): (Option<Checkpoint>, &[u8]) = postcard::take_from_bytes(rest).map_err(unreadable)?;
         heartbeat.current = current;
+        // Nodes before version 0.9 do not send their contacts.
+        if !rest.is_empty() {
+            let (contacts, _newer): (Contacts, &[u8]) = postcard::take_from_bytes(rest).map_err(unreadable)?;
+            (heartbeat.former_primary_age_ms, heartbeat.lacks_majority) = contacts;
+        }
     }
     Ok(heartbeat)
 }
@@ -54,6 +62,8 @@ mod tests {
             majority_round_trip_us: Some(300),
             unix_ms: Some(1_700_000_000_000),
             current: Some(Checkpoint { index: 299, digest: 7 }),
+            former_primary_age_ms: Some(90),
+            lacks_majority: true,
         };
         let mut bytes = encode(&heartbeat).unwrap().to_vec();
         // Fields: version, node, session, term, primary, last and applied index, stall, lag, draining, no checkpoint, parameters.
@@ -62,7 +72,11 @@ mod tests {
         let further = [0x90, 3, 1, 0xac, 2, 1, 0x80, 0xd0, 0x95, 0xff, 0xbc, 0x31];
         let of_0_1 = [&own_fields[..], &further].concat();
         assert_eq!(bytes[..of_0_1.len()], of_0_1);
-        assert_eq!(decode(&of_0_1).unwrap(), Heartbeat { current: None, ..heartbeat.clone() });
+        let (of_0_8, contacts) = bytes.split_at(bytes.len() - 3);
+        assert_eq!(contacts, [1, 90, 1]);
+        let without_contacts = Heartbeat { former_primary_age_ms: None, lacks_majority: false, ..heartbeat.clone() };
+        assert_eq!(decode(of_0_8).unwrap(), without_contacts);
+        assert_eq!(decode(&of_0_1).unwrap(), Heartbeat { current: None, ..without_contacts });
         assert_eq!(decode(&bytes).unwrap(), heartbeat);
         bytes.extend_from_slice(b"of the future");
         assert_eq!(decode(&bytes).unwrap(), heartbeat);

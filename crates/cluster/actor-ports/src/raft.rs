@@ -31,6 +31,7 @@ impl RaftControl for RaftLevers {
         let replicated_index: BTreeMap<_, _> = status.peers.iter().filter_map(matched).collect();
         let view = self.consensus.view();
         let last = self.consensus.checkpoints().last().map(|one| Checkpoint { index: one.index, digest: one.digest });
+        let ages = self.consensus.contact_ages(status.term);
         RaftStatus {
             term: status.term,
             primary: status.leader,
@@ -42,6 +43,9 @@ impl RaftControl for RaftLevers {
             learners: status.learners.keys().copied().collect(),
             next_voters: status.next_voters.clone(),
             replicated_index,
+            primary_age_ms: ages.primary_ms,
+            former_primary_age_ms: ages.former_primary_ms,
+            request_ages_ms: ages.requests_ms,
             checkpoint: last,
             // Before the first entry there is nothing to compare.
             current: (view.index > 0).then_some(Checkpoint { index: view.index, digest: view.digest }),

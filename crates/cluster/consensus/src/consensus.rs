@@ -14,6 +14,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::commit_waiters::CommitWaiters;
 use crate::config::Config;
+use crate::contact_times::ContactAges;
 use crate::election;
 use crate::election::LeaderContact;
 use crate::log::LogStore;
@@ -138,6 +139,11 @@ impl Consensus {
         status::status(&inner.raft, !inner.right.is_full(), inner.log.syncs(), inner.log.failure())
     }
 
+    /// How long ago this node last had contact with primaries and with its peers. `term` is that of a [`Consensus::status`] read earlier.
+    pub fn contact_ages(&self, term: u64) -> ContactAges {
+        self.inner.contact.times.ages(term)
+    }
+
     /// The reason why snapshots are failing on this node, if any. The node keeps the previous snapshot and the log, and retries.
     pub fn snapshot_failure(&self) -> Option<String> {
         self.inner.published.snapshot_failure()
@@ -182,6 +188,9 @@ impl Consensus {
             return Err(Refusal("the node is stopping".to_owned()));
         }
         let (kind, body) = wire::accept_request(request)?;
+        if matches!(kind, RequestKind::Forward | RequestKind::ReadIndex) {
+            self.inner.contact.times.on_request(from);
+        }
         match (class, kind) {
             (TrafficClass::Control, RequestKind::Forward) => self.inner.forward_server.handle(from, body).await,
             (TrafficClass::Control, RequestKind::ReadIndex) => {

@@ -23,6 +23,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::config::Config;
+use crate::contact_times::ContactTimes;
 use crate::log::LogReader;
 use crate::restored::VotingRight;
 use crate::runtime::random_below;
@@ -42,15 +43,18 @@ pub(crate) struct LeaderContact {
     suspected: AtomicBool,
     rank: AtomicU32,
     changed: Notify,
+    /// Unlike `heard`, these times are changed by real contacts only.
+    pub(crate) times: Arc<ContactTimes>,
 }
 
 impl LeaderContact {
-    pub(crate) fn new(rank: u32) -> Self {
+    pub(crate) fn new(rank: u32, times: Arc<ContactTimes>) -> Self {
         Self {
             heard: Mutex::new(Instant::now()),
             suspected: AtomicBool::new(false),
             rank: AtomicU32::new(rank),
             changed: Notify::new(),
+            times,
         }
     }
 

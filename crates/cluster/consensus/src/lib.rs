@@ -10,6 +10,7 @@
 //! | `erase` | removing old entries and snapshots from the disk |
 //! | `replay` | the state in the directory of a stopped node, read without changing it |
 //! | `election`, `heartbeat`, `membership`, `restored` | leadership and voting rights |
+//! | `contact_times` | when this node last had contact with primaries, and with the nodes that it answers |
 //! | `transport`, `network`, `wire`, `pieces` | messages between nodes |
 //! | `types`, `runtime` | openraft's type parameters and async runtime |
 //! | `sim`, `conformance` | simulated disks and networks; openraft's storage tests |
@@ -19,6 +20,7 @@ mod commit_waiters;
 mod compaction;
 mod config;
 mod consensus;
+mod contact_times;
 pub mod disk;
 mod election;
 mod entry_codec;
@@ -55,6 +57,7 @@ pub use flotilla_replicated_log::View;
 pub use batch::BatchError;
 pub use config::Config;
 pub use consensus::Consensus;
+pub use contact_times::ContactAges;
 pub use erase::EraseError;
 pub use from_backup::{BeginError, begin_with_state};
 pub use log::{LogError, fuzzing};

@@ -12,6 +12,7 @@ use crate::commit_waiters::CommitWaiters;
 use crate::compaction::snapshot_when_due;
 use crate::config::Config;
 use crate::consensus::{Consensus, Inner};
+use crate::contact_times::ContactTimes;
 use crate::disk::{Disk, ExecutionMode, run_blocking};
 use crate::election::{LeaderContact, Timeouts, stand_in_order};
 use crate::heartbeat::beat;
@@ -136,6 +137,7 @@ impl Consensus {
         let had_log = reader.last_log_id().is_some();
         let right = if storage.is_in_place { VotingRight::full() } else { VotingRight::suspended(!had_log) };
         let right = Arc::new(right);
+        let times = Arc::new(ContactTimes::new());
         let clients = PeerClients {
             node: config.node,
             transport: Arc::clone(&transport),
@@ -143,12 +145,13 @@ impl Consensus {
             awaited: Arc::clone(&awaited),
             terms: terms.clone(),
             published: Arc::clone(&published),
+            times: Arc::clone(&times),
         };
         let raft = Raft::new(config.node.0, raft_config, clients, storage.log.clone(), state_machine).await;
         let raft = until_running(raft, &storage.log, storage.is_in_place).await?;
 
         let (stop, tasks) = (CancellationToken::new(), TaskTracker::new());
-        let contact = Arc::new(LeaderContact::new(config.rank));
+        let contact = Arc::new(LeaderContact::new(config.rank, times));
         let divergence = Arc::new(Divergence::default());
         let history =
             DivergenceDetector { log: reader, published: Arc::clone(&published), divergence: Arc::clone(&divergence) };

@@ -26,8 +26,13 @@ pub enum PlantedBug {
 }
 
 impl PlantedBug {
-    pub const ALL: [Self; 5] =
-        [Self::AcknowledgeBeforeSync, Self::SkipQuorum, Self::AcceptStaleLease, Self::IgnoreSession, Self::AcceptOneZone];
+    pub const ALL: [Self; 5] = [
+        Self::AcknowledgeBeforeSync,
+        Self::SkipQuorum,
+        Self::AcceptStaleLease,
+        Self::IgnoreSession,
+        Self::AcceptOneZone,
+    ];
 
     /// For tests: plants this bug, replacing the previous one.
     pub fn plant(self) {

@@ -100,7 +100,7 @@ impl Parts {
         health.watch(actors.gmp.status().clone());
         let logins = Logins::new(&ground, &core, &dialler)?;
         let partner_ports = Arc::new(PartnerPorts::new(&ground.config));
-        let edges = Arc::new(edges(&ground, &core, &dialler, &partner_ports));
+        let edges = Arc::new(edges(&ground, &core, &dialler, &partner_ports, &actors));
 
         let integrations = IntegrationMetrics {
             log: Arc::clone(&core.log),
@@ -277,13 +277,14 @@ fn has_outside_root_key(ground: &Ground) -> bool {
     matches!(facts, flotilla_api::nodes::RootKeyFacts::Outside { .. })
 }
 
-fn edges(ground: &Ground, core: &Core, dialler: &Dialler, ports: &PartnerPorts) -> Edges {
+fn edges(ground: &Ground, core: &Core, dialler: &Dialler, ports: &PartnerPorts, actors: &Actors) -> Edges {
     let own_ports = OwnPorts { https: ports.address(Protocol::Https), sftp: ports.address(Protocol::Sftp) };
     let (node, name) = (ground.identity.node, ground.config.node.name.clone());
     let (stands_by, consensus) = (standby(&core.consensus), core.consensus.clone());
+    let failover = actors.failover.status().clone();
     let is_serving = move || {
         let state = &consensus.view().state;
-        stands_by().is_none() && state.members.get(&node).is_none_or(Member::is_full)
+        stands_by().is_none() && !failover.get().is_cut_off && state.members.get(&node).is_none_or(Member::is_full)
     };
     Edges::new(core.log.clone(), ground.secrets.clone(), dialler.clone(), name, own_ports, Arc::new(is_serving))
 }

@@ -20,6 +20,7 @@ use openraft::{OptionalSend, RPCTypes};
 use super::term_guard::TermGuard;
 use super::{pipeline, snapshot_sender};
 use crate::commit_waiters::CommitWaiters;
+use crate::contact_times::ContactTimes;
 use crate::snapshot::SnapshotFile;
 use crate::state_machine::PublishedState;
 use crate::transport::{TrafficClass, Transport, TransportError};
@@ -41,6 +42,7 @@ pub(crate) struct PeerClients {
     pub(crate) awaited: Arc<CommitWaiters>,
     pub(crate) terms: TermGuard,
     pub(crate) published: Arc<PublishedState>,
+    pub(crate) times: Arc<ContactTimes>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for PeerClients {
@@ -63,6 +65,10 @@ impl PeerClient {
     async fn call(&self, action: RPCTypes, request: Vec<Bytes>, timeout: Duration) -> Result<Bytes, RpcError> {
         let is_reserve = self.clients.published.view().state.is_reserve(self.peer);
         let timeout = if is_reserve { timeout.max(RESERVE_TIMEOUT) } else { timeout };
+        if matches!(action, RPCTypes::AppendEntries | RPCTypes::InstallSnapshot) {
+            // Only a primary sends these, and its vote is on disk by then.
+            self.clients.times.on_primary_message(self.clients.terms.0.term());
+        }
         let call = self.clients.transport.call(self.peer, TrafficClass::Raft, request, timeout);
         match tokio::time::timeout(timeout, call).await {
             Ok(Ok(answer)) => Ok(answer),

@@ -50,6 +50,7 @@ impl RaftServer {
                 self.terms.check(&request.vote)?;
                 self.check_leader(&request.vote)?;
                 self.history.check(&request)?;
+                self.record_message(&request.vote);
                 let answer = self.raft.append_entries(request).await?;
                 if answer.is_success() {
                     self.contact.heard();
@@ -68,6 +69,7 @@ impl RaftServer {
                 let piece = SnapshotPiece::decode(from, body)?;
                 self.terms.check(&piece.vote)?;
                 self.check_leader(&piece.vote)?;
+                self.record_message(&piece.vote);
                 self.contact.heard();
                 wire::answer(&self.take_piece(piece).await?)
             }
@@ -130,6 +132,13 @@ impl RaftServer {
         let request: VoteRequest<TypeConfig> = wire::body_of(body)?;
         self.check_candidate(from, &request.vote)?;
         if self.right.covers(request.last_log_id) { Ok(request) } else { Err(NoVote.into()) }
+    }
+
+    /// Records a leader's message, unless Raft is certain to reject it.
+    fn record_message(&self, vote: &Vote) {
+        if vote.leader_id.term >= self.terms.0.term() {
+            self.contact.times.on_primary_message(vote.leader_id.term);
+        }
     }
 
     fn check_leader(&self, vote: &Vote) -> Result<(), NoVote> {
