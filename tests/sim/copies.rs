@@ -3,7 +3,7 @@
 //! Raft tolerates data loss on a minority only. These faults therefore hit one node at a time, and the next one only after that node has
 //! regained its vote.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use flotilla_consensus::disk::Disk;
@@ -12,7 +12,7 @@ use flotilla_consensus::{Status, random_below};
 use flotilla_model::NodeId;
 use parking_lot::Mutex;
 
-use crate::world::{NODES, World};
+use crate::world::World;
 
 /// Earlier copies of the disks, and the record of which disks are damaged.
 #[derive(Default)]
@@ -39,7 +39,7 @@ impl Copies {
     /// Whether a node may lose data now. With fewer voters, it could hold the only copy.
     fn may_forget(&self, world: &World, node: NodeId) -> bool {
         let primary = world.primary().and_then(|primary| world.running().remove(&primary));
-        if !primary.is_some_and(|primary| has_all_voters(&primary.consensus.status())) {
+        if !primary.is_some_and(|primary| has_all_voters(world, &primary.consensus.status())) {
             return false;
         }
         let mut forgetful = self.forgetful.lock();
@@ -55,15 +55,15 @@ fn has_vote(world: &World, node: NodeId) -> bool {
     world.running().get(&node).is_some_and(|running| !running.consensus.status().is_restored)
 }
 
-fn has_all_voters(status: &Status) -> bool {
-    status.voters.keys().copied().collect::<BTreeSet<_>>() == BTreeSet::from(NODES) && status.next_voters.is_none()
+fn has_all_voters(world: &World, status: &Status) -> bool {
+    status.voters.keys().copied().eq(world.layout.nodes()) && status.next_voters.is_none()
 }
 
 /// Copies a node's durable data, but only while all nodes are voters, because the copy includes the membership at that time.
 pub(crate) fn back_up(world: &World, node: NodeId) {
     let Some(running) = world.running().remove(&node) else { return };
     let status = running.consensus.status();
-    if has_all_voters(&status) && !status.is_restored {
+    if has_all_voters(world, &status) && !status.is_restored {
         world.note(format!("the disk of node {node} is copied"));
         world.copies.kept.lock().insert(node, world.disks[&node].copy());
     }

@@ -1,8 +1,11 @@
-//! The seeded simulation: the decision logic, consensus, log, model and network of three nodes in one deterministic process.
+//! The seeded simulation: the decision logic, consensus, log, model and network of a cluster in one deterministic process.
 //!
 //! Disks lose unsynced writes when a node is killed, messages are delayed and lost, links are cut, and members start to leave and then
 //! stay. At the end all faults are repaired, and then one node is lost: the others must detect that and finish its work. When it returns,
 //! the nodes must converge on one state, and nothing that was acknowledged may be missing.
+//!
+//! Even seeds run three nodes without zones. Odd seeds run up to seven nodes in zones (`layout`): faults then also hit whole zones, and a
+//! whole zone is lost at the end. Every acknowledged file must survive any one zone, and no zone may hold a majority of the votes.
 //!
 //! There are two scenarios, which differ in how the nodes are connected. Over simulated wires, each message is delayed or lost
 //! independently, which is fast and is the harder test of consensus. Over the mesh (with its handshakes, admission, traffic classes, frames and
@@ -32,10 +35,11 @@
 //!
 //! | file | subject |
 //! |---|---|
-//! | `seeds`, `simulation`, `setup`, `world`, `trace` | a run |
+//! | `seeds`, `simulation`, `setup`, `layout`, `world`, `trace` | a run |
+//! | `zone_failover` | a run with a single fault of a zone, whose failover is timed |
 //! | `actors`, `wires` | the nodes' decisions and connections |
 //! | `clients`, `small_files` | the load |
-//! | `nemesis`, `copies`, `members` | the faults |
+//! | `nemesis`, `zone_faults`, `copies`, `members` | the faults |
 //! | `oracles`, `planted` | the checks, and bugs that they must find |
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
@@ -43,6 +47,7 @@
 mod actors;
 mod clients;
 mod copies;
+mod layout;
 mod members;
 mod nemesis;
 mod oracles;
@@ -55,17 +60,24 @@ mod small_files;
 mod trace;
 mod wires;
 mod world;
+mod zone_failover;
+mod zone_faults;
 
+use std::sync::Arc;
+
+use layout::Layout;
 use simulation::{Failure, JoinedBy};
 use trace::Trace;
+use world::World;
+use zone_failover::ZONE_CASES;
 
 /// Stop after this many failed seeds. Running more would only waste time.
 const FAILURES_MAX: usize = 10;
 
 #[expect(clippy::print_stdout, reason = "the test's report")]
-fn run_seeds(seeds_by_default: u64, joined_by: JoinedBy, test: &str) {
+fn run_seeds(seeds_by_default: u64, test: &str, run: impl Fn(u64) -> Result<Trace, Failure> + Sync) {
     let failed = seeds::run_all(seeds::wanted(seeds_by_default), FAILURES_MAX, |seed| {
-        let Failure { violation, trace } = match simulation::run(seed, joined_by) {
+        let Failure { violation, trace } = match run(seed) {
             Ok(trace) => {
                 // Shown with `--nocapture`. The hash is the same in every process.
                 println!("seed {seed}: run {:016x}", trace.hash());
@@ -73,7 +85,7 @@ fn run_seeds(seeds_by_default: u64, joined_by: JoinedBy, test: &str) {
             }
             Err(failure) => failure,
         };
-        let path = trace.write(&format!("{joined_by:?}-{seed}.txt").to_lowercase()).unwrap();
+        let path = trace.write(&format!("{test}-{seed}.txt")).unwrap();
         println!("seed {seed}: {violation}\nall events: {}", path.display());
         println!("repeat it with: cargo xtask sim --first {seed} --seeds 1 {test}");
         Err(())
@@ -98,12 +110,21 @@ fn check_same(seeds: [u64; 2], joined_by: JoinedBy) {
 
 #[test]
 fn nothing_acknowledged_is_lost_under_any_fault() {
-    run_seeds(20, JoinedBy::Wires, "nothing_acknowledged_is_lost_under_any_fault");
+    run_seeds(20, "nothing_acknowledged_is_lost_under_any_fault", |seed| simulation::run(seed, JoinedBy::Wires));
 }
 
 #[test]
 fn nothing_acknowledged_is_lost_over_the_mesh() {
-    run_seeds(4, JoinedBy::Mesh, "nothing_acknowledged_is_lost_over_the_mesh");
+    run_seeds(4, "nothing_acknowledged_is_lost_over_the_mesh", |seed| simulation::run(seed, JoinedBy::Mesh));
+}
+
+#[test]
+fn one_zone_continues_when_the_other_fails() {
+    run_seeds(ZONE_CASES.len() as u64, "one_zone_continues_when_the_other_fails", |seed| {
+        let case = ZONE_CASES[seed as usize % ZONE_CASES.len()];
+        let scenario = async |world: &Arc<World>| zone_failover::live(world, case).await;
+        simulation::run_scenario(seed, Layout::RECOMMENDED, JoinedBy::Mesh, scenario)
+    });
 }
 
 #[test]

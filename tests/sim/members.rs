@@ -10,13 +10,14 @@ use flotilla_consensus::{Consensus, random_below};
 use flotilla_model::{Command, NodeId};
 use tokio::time::{Instant, sleep};
 
-use crate::world::{NODES, World};
+use crate::oracles::check_voters;
+use crate::world::World;
 
 /// Makes a random membership change for a node.
 pub(crate) fn change(world: &Arc<World>, node: NodeId) {
     let Some((_, running)) = world.any_running() else { return };
     let command = if random_below(3) == 0 {
-        Command::MoveMember { node, position: random_below(NODES.len() as u64) as u32 }
+        Command::MoveMember { node, position: random_below(world.layout.nodes().len() as u64) as u32 }
     } else {
         let is_leaving = !running.consensus.view().state.leaving.contains(&node);
         world.blob_disks.leavers.lock().insert(node);
@@ -31,7 +32,7 @@ pub(crate) fn change(world: &Arc<World>, node: NodeId) {
     });
 }
 
-/// Waits until no member is leaving, all members are voters, and the state has registered the processes of `up`.
+/// Waits until no member is leaving, the right members vote, and the state has registered the processes of `up`.
 pub(crate) async fn settle(world: &World, up: &[NodeId], limit: Duration) -> Result<(), String> {
     let end = Instant::now() + limit;
     while let Err(reason) = check(world, up) {
@@ -64,18 +65,15 @@ fn check(world: &World, up: &[NodeId]) -> Result<(), String> {
         let Some(process) = running.get(node) else { return Err(format!("node {node} does not run")) };
         let (status, view) = (process.consensus.status(), process.consensus.view());
         let voters: BTreeSet<NodeId> = status.voters.keys().copied().collect();
-        if voters != BTreeSet::from(NODES)
-            || status.next_voters.is_some()
-            || status.is_restored
-            || !view.state.leaving.is_empty()
-        {
-            return Err(format!("not all members of the state vote: {status:#?}"));
+        check_voters(&world.layout, &voters).map_err(|reason| format!("{reason}: {status:#?}"))?;
+        if status.next_voters.is_some() || status.is_restored || !view.state.leaving.is_empty() {
+            return Err(format!("the voters have not settled: {status:#?}"));
         }
         // A change of voters that was decided while a node was leaving still happens, even if the node is now staying.
         if process.is_changing.load(Ordering::Relaxed) {
             return Err(format!("node {node} is changing the members"));
         }
-        for member in NODES {
+        for member in world.layout.nodes() {
             let known = view.state.members.get(&member).and_then(|member| member.session);
             let actual = running.get(&member).map(|process| process.session);
             if known != actual {

@@ -10,10 +10,12 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::copies;
 use crate::members;
-use crate::world::{NODES, World};
+use crate::world::World;
+use crate::zone_faults::{ZoneFault, any_zone};
 
-fn any_node() -> NodeId {
-    NODES[random_below(NODES.len() as u64) as usize]
+pub(crate) fn any_node(world: &World) -> NodeId {
+    let nodes = world.layout.nodes();
+    nodes[random_below(nodes.len() as u64) as usize]
 }
 
 fn milliseconds(range: std::ops::Range<u64>) -> Duration {
@@ -32,8 +34,9 @@ pub(crate) async fn rage(world: &Arc<World>, duration: Duration) {
 }
 
 async fn mishap(world: &Arc<World>) {
-    let node = any_node();
-    match random_below(20) {
+    let node = any_node(world);
+    match random_below(if world.layout.has_zones() { 24 } else { 20 }) {
+        20.. => ZoneFault::any().strike(world, any_zone(world)),
         16 | 17 => copies::back_up(world, node),
         18 => copies::put_back(world, node),
         19 => copies::shorten_log(world, node),
@@ -42,13 +45,13 @@ async fn mishap(world: &Arc<World>) {
         3..=5 => restart_all(world).await,
         6 => {
             world.note(format!("node {node} is cut off"));
-            for other in NODES.into_iter().filter(|other| *other != node) {
+            for other in world.layout.nodes().into_iter().filter(|other| *other != node) {
                 world.wires.cut(node, other);
                 world.wires.cut(other, node);
             }
         }
         7 => {
-            let other = any_node();
+            let other = any_node(world);
             world.note(format!("nothing gets from node {node} to node {other}"));
             world.wires.cut(node, other);
         }
@@ -68,7 +71,7 @@ async fn mishap(world: &Arc<World>) {
         10 => break_disk(world, node),
         11 => suspect(world).await,
         12 => {
-            let other = any_node();
+            let other = any_node(world);
             world.note(format!("the connections between node {node} and node {other} break"));
             world.wires.reset(node, other);
         }
@@ -81,11 +84,11 @@ async fn mishap(world: &Arc<World>) {
 async fn fail_power(world: &World) {
     let all = random_below(2) == 0;
     drop(timeout(Duration::from_millis(500), world.oracles.acknowledged.next()).await);
-    NODES.into_iter().filter(|_| all || random_below(2) == 0).for_each(|node| world.crash_node(node));
+    world.layout.nodes().into_iter().filter(|_| all || random_below(2) == 0).for_each(|node| world.crash_node(node));
 }
 
 async fn restart_all(world: &Arc<World>) {
-    for node in NODES {
+    for node in world.layout.nodes() {
         let is_down = !world.running().contains_key(&node);
         if is_down && random_below(4) > 0 {
             world.disks[&node].set_faults(DiskFaults::default());
@@ -109,7 +112,7 @@ fn break_disk(world: &World, node: NodeId) {
 async fn suspect(world: &World) {
     let primary = world.running().values().find_map(|running| running.consensus.status().leader);
     let Some(primary) = primary else { return };
-    let next = NODES.into_iter().find(|node| *node != primary && world.running().contains_key(node));
+    let next = world.layout.nodes().into_iter().find(|node| *node != primary && world.running().contains_key(node));
     world.note(format!("node {primary} is said to be dead, {next:?} is next"));
     for running in world.running().into_values() {
         if random_below(4) > 0 {
@@ -122,7 +125,7 @@ async fn steer(world: &World, node: NodeId) {
     let Some(running) = world.running().remove(&node) else { return };
     match random_below(2) {
         0 => {
-            let to = any_node();
+            let to = any_node(world);
             world.note(format!("node {node} is asked to hand over to node {to}"));
             drop(running.consensus.transfer_leadership(to).await);
         }

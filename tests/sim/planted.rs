@@ -5,7 +5,7 @@ use flotilla_model::PlantedBug;
 use crate::seeds;
 use crate::simulation::{self, JoinedBy};
 
-const SEEDS_MAX: u64 = 1_000;
+const SEEDS_MAX: u64 = 2_000;
 
 #[test]
 #[expect(clippy::print_stdout, reason = "the test's report")]

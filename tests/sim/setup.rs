@@ -5,13 +5,16 @@ use std::time::Duration;
 
 use flotilla_model::{
     AccountName, AdmitMember, Authority, Command, KindPattern, LaneName, MemberRole, NodeId, Password, PutAccount,
-    Release, Sha256, Step, parameter_names,
+    Release, Sha256, Step, ZoneName, parameter_names,
 };
 use tokio::time::{Instant, sleep};
 
 use crate::members;
 use crate::oracles::ACCOUNT;
-use crate::world::{NODES, World, address};
+use crate::world::{World, address};
+
+/// The node that forms the cluster.
+const FOUNDER: NodeId = NodeId(1);
 
 /// Waits in simulated time until the predicate is true.
 pub(crate) async fn wait_until(limit: Duration, predicate: impl Fn() -> bool) -> bool {
@@ -30,16 +33,16 @@ pub(crate) const LEASE_TIMEOUT_MS: u64 = 20_000;
 
 /// The first node forms a cluster and adds the others to the state. Their actors do the rest.
 pub(crate) async fn form_cluster(world: &Arc<World>) {
-    for node in NODES {
+    for node in world.layout.nodes() {
         world.start_node(node).await;
     }
-    let first = world.running()[&NODES[0]].consensus.clone();
-    first.initialize(address(NODES[0])).await.unwrap();
-    assert!(wait_until(Duration::from_secs(5), || world.primary() == Some(NODES[0])).await);
+    let first = world.running()[&FOUNDER].consensus.clone();
+    first.initialize(address(FOUNDER)).await.unwrap();
+    assert!(wait_until(Duration::from_secs(5), || world.primary() == Some(FOUNDER)).await);
     for command in commands(world) {
         first.propose(command).await.unwrap().outcome.unwrap();
     }
-    world.check("the first members", members::settle(world, &NODES, Duration::from_secs(10)).await);
+    world.check("the first members", members::settle(world, &world.layout.nodes(), Duration::from_secs(10)).await);
 }
 
 fn commands(world: &World) -> Vec<Command> {
@@ -57,16 +60,22 @@ fn commands(world: &World) -> Vec<Command> {
     ];
     let mut parameters: Vec<_> = parameters.map(|(name, value)| (name.to_owned(), value.to_string())).into();
     parameters.push((parameter_names::FORMATS.to_owned(), Release::newest().to_string()));
+    if world.layout.refuses_one_zone {
+        parameters.push((parameter_names::ZONE_LOSS.to_owned(), "refuse".to_owned()));
+    }
     let mut commands = vec![Command::CreateCluster { id: 1, name: "simulation".to_owned(), parameters, now_ms }];
-    for node in NODES {
-        let token = (node != NODES[0]).then_some(Sha256([node.0 as u8; 32]));
+    for node in world.layout.nodes() {
+        let token = (node != FOUNDER).then_some(Sha256([node.0 as u8; 32]));
         commands.extend(token.map(|secret_hash| Command::CreateJoinToken {
             secret_hash,
             expires_ms: now_ms + 60_000,
             created_by: "simulation".to_owned(),
             now_ms,
         }));
-        commands.push(admit(node, token, now_ms));
+        let role = if world.layout.is_witness(node) { MemberRole::Witness } else { MemberRole::Full };
+        commands.push(admit(node, role, token, now_ms));
+        let zone = world.layout.zone_of(node).map(|zone| ZoneName::parse(&zone.to_string()).unwrap());
+        commands.extend(zone.map(|zone| Command::SetMemberZone { node, zone: Some(zone), now_ms }));
     }
     let partner = AccountName::parse(ACCOUNT).unwrap();
     commands.push(Command::PutAccount(PutAccount {
@@ -95,11 +104,11 @@ fn commands(world: &World) -> Vec<Command> {
     commands
 }
 
-fn admit(node: NodeId, token: Option<Sha256>, now_ms: u64) -> Command {
+fn admit(node: NodeId, role: MemberRole, token: Option<Sha256>, now_ms: u64) -> Command {
     Command::AdmitMember(AdmitMember {
         token,
         name: format!("node-{node}"),
-        role: MemberRole::Full,
+        role,
         mesh_address: format!("node-{node}:44431"),
         admin_url: format!("https://node-{node}:8444"),
         transfer_url: format!("https://node-{node}:8443"),

@@ -16,7 +16,7 @@ use crate::world::World;
 #[derive(Default)]
 pub(crate) struct BlobDisks {
     contents: Mutex<BTreeMap<(NodeId, BlobId), Vec<u8>>>,
-    /// Nodes that were ever asked to leave. While two of the three nodes are leaving, one copy is enough, and the simulation never adds a
+    /// Nodes that were ever asked to leave. While all nodes but one are leaving, one copy is enough, and the simulation never adds a
     /// second one later.
     pub(crate) leavers: Mutex<BTreeSet<NodeId>>,
 }

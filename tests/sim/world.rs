@@ -1,6 +1,6 @@
-//! The three nodes, their disks and wires, and the records kept about them.
+//! The nodes, their disks and wires, and the records kept about them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
@@ -20,12 +20,12 @@ use tokio::time::Instant;
 
 use crate::actors::{Process, SimClock};
 use crate::copies::Copies;
+use crate::layout::Layout;
 use crate::oracles::{Oracles, check_leases};
 use crate::small_files::BlobDisks;
 use crate::trace::Trace;
 use crate::wires::Wires;
 
-pub(crate) const NODES: [NodeId; 3] = [NodeId(1), NodeId(2), NodeId(3)];
 /// The start of the simulated clock used for commands.
 const EPOCH_MS: u64 = 1_700_000_000_000;
 /// The maximum difference between the machines' clocks.
@@ -40,6 +40,7 @@ pub(crate) struct Running {
 }
 
 pub(crate) struct World {
+    pub(crate) layout: Layout,
     pub(crate) wires: Box<dyn Wires>,
     pub(crate) disks: BTreeMap<NodeId, Arc<SimDisk>>,
     pub(crate) oracles: Oracles,
@@ -47,6 +48,8 @@ pub(crate) struct World {
     pub(crate) blob_disks: BlobDisks,
     /// The number of membership commands from the administrator that are awaiting a response.
     pub(crate) member_commands: AtomicUsize,
+    /// The running nodes that consider themselves cut off, and would take no partners.
+    pub(crate) cut_off: Mutex<BTreeSet<NodeId>>,
     running: Mutex<BTreeMap<NodeId, Running>>,
     trace: Mutex<Trace>,
     violation: Mutex<Option<String>>,
@@ -58,19 +61,22 @@ pub(crate) fn address(node: NodeId) -> PeerAddress {
 }
 
 impl World {
-    pub(crate) fn new(wires: Box<dyn Wires>) -> Arc<Self> {
+    pub(crate) fn new(layout: Layout, wires: Box<dyn Wires>) -> Arc<Self> {
         let world = Self {
+            layout,
             wires,
-            disks: NODES.into_iter().map(|node| (node, Arc::new(SimDisk::new()))).collect(),
+            disks: layout.nodes().into_iter().map(|node| (node, Arc::new(SimDisk::new()))).collect(),
             oracles: Oracles::default(),
             copies: Copies::default(),
             blob_disks: BlobDisks::default(),
             member_commands: AtomicUsize::new(0),
+            cut_off: Mutex::default(),
             running: Mutex::default(),
             trace: Mutex::default(),
             violation: Mutex::default(),
             start: Instant::now(),
         };
+        world.note(format!("{layout:?}"));
         world.calm();
         Arc::new(world)
     }
@@ -126,7 +132,7 @@ impl World {
         config.snapshot_pause = Duration::ZERO;
         config.kept_entries = 10;
         config.snapshot_piece_bytes = 4 << 10;
-        let machine_start_ms = EPOCH_MS + node.0 * CLOCK_SPREAD_MS / NODES.len() as u64;
+        let machine_start_ms = EPOCH_MS + node.0 * CLOCK_SPREAD_MS / self.disks.len() as u64;
         let clock = Arc::new(SimClock::new(machine_start_ms, self.start));
         let beats = Heartbeats::new(Arc::clone(&clock) as Arc<dyn Clock>);
         let plug = self.wires.plug(node, beats.clone()).await;
@@ -171,6 +177,7 @@ impl World {
     pub(crate) fn crash_node(&self, node: NodeId) {
         let Some(gone) = self.running.lock().remove(&node) else { return };
         gone.actors.iter().for_each(AbortHandle::abort);
+        self.cut_off.lock().remove(&node);
         self.oracles.work.process_dies(gone.session);
         self.wires.unplug(node);
         self.disks[&node].crash();
@@ -212,6 +219,7 @@ impl World {
             if is_new_view {
                 let view = Arc::clone(&views.borrow_and_update());
                 self.check("digests", self.oracles.digests.view(node, &view));
+                self.oracles.zones.view(&self.layout, &view);
                 self.check("leases", check_leases(&view.state));
                 self.note(format!("node {node} is at {} {} {:016x}", view.index, view.term, view.digest));
                 has_new_view.notify_one();

@@ -1,12 +1,13 @@
 //! Drives the failure detector.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use flotilla_actors::failover::{DetectorSettings, Effect, FailoverConfig, FailoverCore, Observed};
 use flotilla_actors::ports::{Clock, Fitness, RaftControl};
 use flotilla_model::Command;
 use futures::StreamExt;
-use tokio::time::interval;
+use tokio::time::{interval, sleep};
 
 use super::{CONNECTION_TIMEOUT_MS, Pending, Process, TICK};
 
@@ -18,6 +19,7 @@ pub(super) async fn run(process: Arc<Process>) {
     let (mut raft_changes, mut link_changes) = (process.raft.changes(), process.links.changes());
     let mut ticks = interval(TICK);
     loop {
+        let next_loss = core.next_loss_in_ms().map(Duration::from_millis);
         let is_tick = tokio::select! {
             biased;
             _ = ticks.tick() => true,
@@ -25,6 +27,7 @@ pub(super) async fn run(process: Arc<Process>) {
             Some(()) = pending.next() => continue,
             Some(()) = raft_changes.next() => false,
             Some(()) = link_changes.next() => false,
+            () = sleep(next_loss.unwrap_or_default()), if next_loss.is_some() => false,
         };
         let (view, raft, links) = (process.log.view(), process.raft.status(), process.links.links());
         let observed = Observed {
@@ -37,6 +40,11 @@ pub(super) async fn run(process: Arc<Process>) {
             machine_ms: process.clock.machine_ms(),
         };
         let effects = core.decide(&observed, PATIENCE, process.clock.monotonic_ms());
+        if core.status().is_cut_off {
+            process.world.cut_off.lock().insert(process.node);
+        } else {
+            process.world.cut_off.lock().remove(&process.node);
+        }
         if core.takes_new_link() || is_tick {
             process.links.send_heartbeat(&core.heartbeat(&observed));
         }

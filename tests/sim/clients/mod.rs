@@ -1,12 +1,11 @@
 //! The clients that use the cluster during the run.
 
+mod load;
 mod operator;
 mod reader;
 mod writer;
 
-pub(crate) use operator::answer;
-pub(crate) use reader::read;
-pub(crate) use writer::write;
+pub(crate) use load::Load;
 
 use std::time::Duration;
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use flotilla_consensus::{ProposeError, random_below};
 use flotilla_model::{
     AccountName, BlobId, Command, EventKey, FilePath, FileStored, KindName, NewEvent, NodeId, Payload, Priority,
-    Protocol, PutCondition, Sha256,
+    Protocol, PutCondition, Sha256, State,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -17,7 +17,19 @@ use crate::world::World;
 /// Keys whose events must run in order.
 const ORDERING_KEYS: u64 = 3;
 
-fn change(world: &World, node: NodeId, client: u64, number: u64) -> (Key, Command) {
+/// The nodes that receive the copies of an upload. Without a response from a candidate, the next one takes over, even if it is in the wrong
+/// zone. The log must then reject the file.
+fn holders(world: &World, state: &State, node: NodeId, blob: BlobId) -> Vec<NodeId> {
+    if !world.layout.has_zones() {
+        return vec![node, NodeId(node.0 % 3 + 1)];
+    }
+    let running = world.running();
+    let responds = |other: &NodeId| running.contains_key(other) && random_below(4) > 0;
+    let copies = state.needed_replicas() + usize::from(!state.keeps_contents(node));
+    std::iter::once(node).chain(state.copy_candidates(node, blob).into_iter().filter(responds)).take(copies).collect()
+}
+
+fn change(world: &World, state: &State, node: NodeId, client: u64, number: u64) -> (Key, Command) {
     let kind = random_below(3);
     if kind == 2 {
         let data = format!("{}/client-{client}.event-{number}", random_below(ORDERING_KEYS));
@@ -37,13 +49,14 @@ fn change(world: &World, node: NodeId, client: u64, number: u64) -> (Key, Comman
         return (Key::Parameter(name), command);
     }
     let path = format!("client-{client}/file-{number}");
+    let blob = BlobId(u128::from(client) << 64 | u128::from(number));
     let command = Command::FileStored(FileStored {
         account: AccountName::parse(ACCOUNT).unwrap(),
         path: FilePath::parse(&path).unwrap(),
-        blob: BlobId(u128::from(client) << 64 | u128::from(number)),
+        blob,
         length: 1 + random_below(1 << 20),
         sha256: Sha256([number as u8; 32]),
-        holders: vec![node, NodeId(node.0 % 3 + 1)],
+        holders: holders(world, state, node, blob),
         node,
         protocol: Protocol::Https,
         remote: "192.0.2.1".to_owned(),
@@ -51,7 +64,8 @@ fn change(world: &World, node: NodeId, client: u64, number: u64) -> (Key, Comman
         started_ms: world.now_ms(),
         now_ms: world.now_ms(),
     });
-    if random_below(2) == 0 {
+    // The log of a witness must not hold files.
+    if random_below(2) == 0 && !world.layout.has_witness() {
         let command = with_contents(&path, command);
         return (Key::SmallFile(path), command);
     }
@@ -82,12 +96,15 @@ pub(crate) async fn write(world: Arc<World>, client: u64, stop: CancellationToke
     while !stop.is_cancelled() {
         pause(80).await;
         let Some((node, running)) = world.any_running() else { continue };
+        if world.layout.is_witness(node) {
+            continue;
+        }
         // Occasionally send several at the same time, so that batches form.
         let count = if random_below(5) == 0 { 1 + random_below(12) } else { 1 };
         let proposals: Vec<_> = (0..count)
             .map(|_| {
                 number += 1;
-                let (key, command) = change(&world, node, client, number);
+                let (key, command) = change(&world, &running.consensus.view().state, node, client, number);
                 let (world, consensus) = (Arc::clone(&world), running.consensus.clone());
                 tokio::spawn(async move {
                     let mut answer = consensus.propose(command.clone()).await;
@@ -97,6 +114,9 @@ pub(crate) async fn write(world: Arc<World>, client: u64, stop: CancellationToke
                     }
                     let outcome = answer.as_ref().map(|applied| (applied.index, applied.outcome.is_ok()));
                     world.note(format!("{key:?} through node {node}: {outcome:?}"));
+                    if let Ok((index, true)) = outcome {
+                        world.oracles.zones.acknowledged(key.clone(), index);
+                    }
                     world.oracles.acknowledged.answered(key, &answer);
                 })
             })

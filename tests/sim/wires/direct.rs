@@ -10,24 +10,24 @@ use flotilla_model::NodeId;
 
 use super::liveness::Liveness;
 use super::{Plug, Wires};
-use crate::world::NODES;
 
 pub(crate) struct DirectWires {
+    nodes: Vec<NodeId>,
     network: SimNetwork,
     liveness: Arc<Liveness>,
 }
 
 impl DirectWires {
-    pub(crate) fn new() -> Self {
+    pub(crate) fn new(nodes: Vec<NodeId>) -> Self {
         let network = SimNetwork::new();
-        Self { liveness: Liveness::new(network.clone()), network }
+        Self { liveness: Liveness::new(nodes.clone(), network.clone()), nodes, network }
     }
 }
 
 impl Drop for DirectWires {
     /// Breaks the reference cycle between the network and each attached node.
     fn drop(&mut self) {
-        NODES.into_iter().for_each(|node| self.network.detach(node));
+        self.nodes.iter().for_each(|node| self.network.detach(*node));
     }
 }
 

@@ -16,8 +16,6 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until};
 
-use crate::world::NODES;
-
 /// The same limit as in the mesh.
 const SILENCE: Duration = Duration::from_secs(1);
 /// The maximum time for a connection reset followed by a refused dial.
@@ -40,13 +38,14 @@ struct Known {
 
 /// The liveness of all nodes.
 pub(super) struct Liveness {
+    nodes: Vec<NodeId>,
     network: SimNetwork,
     known: Mutex<Known>,
 }
 
 impl Liveness {
-    pub(super) fn new(network: SimNetwork) -> Arc<Self> {
-        Arc::new(Self { network, known: Mutex::default() })
+    pub(super) fn new(nodes: Vec<NodeId>, network: SimNetwork) -> Arc<Self> {
+        Arc::new(Self { nodes, network, known: Mutex::default() })
     }
 
     pub(super) fn starts(self: &Arc<Self>, node: NodeId, beats: Heartbeats) -> Arc<dyn MeshLinks> {
@@ -124,7 +123,7 @@ impl MeshLinks for NodeLinks {
             connects: 1,
             last_error: None,
         };
-        NODES.into_iter().filter(|peer| *peer != self.node).map(view).collect()
+        self.liveness.nodes.iter().copied().filter(|peer| *peer != self.node).map(view).collect()
     }
 
     fn changes(&self) -> Changes {

@@ -15,9 +15,10 @@ use tokio::runtime::Handle;
 
 use super::adapter::{MeshHandler, MeshTransport};
 use super::{Plug, Wires, trust};
-use crate::world::{NODES, address};
+use crate::world::address;
 
 pub(crate) struct MeshWires {
+    nodes: Vec<NodeId>,
     network: MemoryNetwork,
     running: Mutex<BTreeMap<NodeId, Mesh>>,
     /// The handlers of all processes that ever ran.
@@ -29,8 +30,8 @@ fn name(node: NodeId) -> String {
 }
 
 impl MeshWires {
-    pub(crate) fn new(seed: u64) -> Self {
-        Self { network: MemoryNetwork::seeded(seed), running: Mutex::default(), handlers: Mutex::default() }
+    pub(crate) fn new(nodes: Vec<NodeId>, seed: u64) -> Self {
+        Self { nodes, network: MemoryNetwork::seeded(seed), running: Mutex::default(), handlers: Mutex::default() }
     }
 }
 
@@ -57,7 +58,7 @@ impl Wires for MeshWires {
         let handler = MeshHandler { consensus: Arc::default(), beats };
         self.handlers.lock().push(handler.clone());
         let mesh = Mesh::bind(config, credentials, secrets, Arc::new(handler.clone())).await.unwrap();
-        mesh.set_peers(NODES.map(|peer| (peer, address(peer).address)).into());
+        mesh.set_peers(self.nodes.iter().map(|peer| (*peer, address(*peer).address)).collect());
         self.running.lock().insert(node, mesh.clone());
         Plug {
             links: Arc::new(Links { mesh: mesh.clone(), runtime: Handle::current() }),

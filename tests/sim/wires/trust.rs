@@ -1,4 +1,4 @@
-//! The certificates and secret of the three nodes. Generated once per process, because keys are expensive and no run changes them.
+//! The certificates and secret of the nodes. Generated once per process, because keys are expensive and no run changes them.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -10,7 +10,7 @@ use flotilla_pki::{
     KeyAlgorithm, RevokedSerials, SecretHandle, SecretSet, TrustStore,
 };
 
-use crate::world::NODES;
+use crate::layout::NODES_MAX;
 
 const LIFETIME: Duration = Duration::from_secs(86_400);
 
@@ -37,7 +37,7 @@ fn make() -> Trust {
     let common_name = "simulation".to_owned();
     let algorithm = KeyAlgorithm::default();
     let authority = Authority::generate(&AuthorityParameters { common_name, lifetime: LIFETIME, algorithm }).unwrap();
-    let parts = NODES.into_iter().map(|node| (node, issue(&authority, node))).collect();
+    let parts = (1..=NODES_MAX).map(NodeId).map(|node| (node, issue(&authority, node))).collect();
     Trust { secret: ClusterSecret::generate().unwrap(), parts }
 }
 
