@@ -18,6 +18,7 @@
 //! | `erasure` | deleted contents that are not erased in time |
 //! | `audit_log` | the audit log's signature and retention |
 //! | `sites` | sites whose last use has failed |
+//! | `placement` | parameters that the zones override, or that need zones |
 //! | `zones` | what would happen if a zone were lost now |
 
 mod agreement;
@@ -30,6 +31,7 @@ mod erasure;
 mod four_eyes;
 mod logins;
 mod node_health;
+mod placement;
 mod public_certificates;
 mod reserve;
 mod root_key;
@@ -51,6 +53,7 @@ pub(crate) use encryption::encryption_progress;
 pub(crate) use erasure::{is_erasure_overdue, overdue_erasure};
 pub(crate) use four_eyes::four_eyes;
 pub(crate) use logins::login_problems;
+pub(crate) use placement::ineffective_placement;
 pub(crate) use public_certificates::public_certificates;
 pub(crate) use reserve::reserves;
 pub(crate) use rules::misread_rules;

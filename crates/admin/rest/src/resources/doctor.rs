@@ -9,8 +9,8 @@ use futures::future::join_all;
 
 use crate::doctor::{
     NodeExamination, ambiguous_schedules, audit_log, diagnose, edge_problems, encryption_progress, four_eyes,
-    isolation, login_problems, misread_rules, missed_deadlines, overdue_erasure, public_certificates, site_problems,
-    zone_findings,
+    ineffective_placement, isolation, login_problems, misread_rules, missed_deadlines, overdue_erasure,
+    public_certificates, site_problems, zone_findings,
 };
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -44,6 +44,7 @@ pub async fn examine(
     if query.node.is_none_or(|only| only == own) {
         items.extend(public_certificates(&state, own, now_ms()));
         items.extend(overdue_erasure(&state, own, now_ms()));
+        items.extend(ineffective_placement(&state, own));
         items.extend(misread_rules(&state, own));
         items.extend(login_problems(&state, own, now_ms()));
         items.extend(ambiguous_schedules(&state, own));
