@@ -4,11 +4,13 @@
 //! |---|---|
 //! | `demo` | `flotilla demo --zones` |
 //! | `members` | setting, changing and showing the zones of members |
+//! | `placement` | where new contents are stored and read, also while a zone is lost |
 //! | `outlook` | the prediction of what the loss of a zone would do |
 
 mod demo;
 mod members;
 mod outlook;
+mod placement;
 
 use anyhow::Result;
 use flotilla_local_cluster::{Place, wait_until};

@@ -26,6 +26,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "files::real_curl_uploads_and_downloads",
                 "procedure::tutorial::each_tutorial_command_prints_the_documented_output",
                 "sftp::programs::curl_appends_and_lftp_resumes",
+                "zones::placement::an_upload_outlives_a_silent_zone_and_later_ones_can_be_refused",
             ])
             .except(&[
                 "ftps::lftp_mirrors_a_tree_with_its_times",

@@ -7,7 +7,7 @@
 //! | `missing` | files in the state whose contents are missing |
 //! | `durability`, `crash`, `damage`, `maintenance` | syncs, crashes, damage and repair |
 //! | `read_only` | the directory of a stopped node |
-//! | `upload`, `download`, `encryption` | several nodes |
+//! | `upload`, `download`, `encryption`, `zones` | several nodes |
 
 // The helper functions are test code too, but clippy does not recognize them as such.
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
@@ -27,3 +27,4 @@ mod store;
 mod support;
 mod upload;
 mod wipe;
+mod zones;

@@ -255,8 +255,11 @@ impl Fleet {
 
     pub(crate) fn files_with(self: &Arc<Self>, number: u64, config: FilesConfig) -> Files {
         let config = FilesConfig { replica_stall_timeout: Duration::from_millis(300), ..config };
-        let replicator = Arc::new(InMemory(Arc::clone(self)));
-        Files::new(NodeId(number), self.node(number).store.clone(), replicator, config, Handle::current())
+        Files::new(NodeId(number), self.node(number).store.clone(), self.replicator(), config, Handle::current())
+    }
+
+    pub(crate) fn replicator(self: &Arc<Self>) -> Arc<dyn Replicator> {
+        Arc::new(InMemory(Arc::clone(self)))
     }
 
     pub(crate) fn request(&self, blob: u128, replicas: usize, candidates: &[u64]) -> UploadRequest {
