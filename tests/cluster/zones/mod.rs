@@ -6,11 +6,13 @@
 //! | `members` | setting, changing and showing the zones of members |
 //! | `placement` | where new contents are stored and read, also while a zone is lost |
 //! | `outlook` | the prediction of what the loss of a zone would do |
+//! | `votes` | the voters follow the zones |
 
 mod demo;
 mod members;
 mod outlook;
 mod placement;
+mod votes;
 
 use anyhow::Result;
 use flotilla_local_cluster::{Place, wait_until};
