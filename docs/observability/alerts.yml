@@ -1,6 +1,7 @@
 # Alerting rules for Prometheus. How to load them: docs/how-to/monitoring.md.
 #
-# One job is one cluster, and its name begins with `flotilla`. Targets that are witnesses carry the label role="witness".
+# One job is one cluster, and its name begins with `flotilla`. Targets that are witnesses carry the label role="witness",
+# and reserves role="reserve".
 # severity "critical" wakes somebody: partners are refused, or one more fault would do it. "warning" is for the next working day.
 # Each threshold has its reason beside it. runbook_url is a page of this repository: docs/runbooks/.
 
@@ -73,7 +74,7 @@ groups:
 
       # A node is ready within seconds of its start, after a long absence within minutes.
       - alert: FlotillaNodeNotReady
-        expr: flotilla_ready{role!="witness"} == 0
+        expr: flotilla_ready{role!~"witness|reserve"} == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -95,6 +96,7 @@ groups:
         expr: |
           flotilla_link_up == 0
             and on (job) min by (job) (flotilla_members_up) == max by (job) (flotilla_members)
+            unless on (job, node) flotilla_reserve_in_contact == 0
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -334,6 +336,30 @@ groups:
           summary: Somebody tries passwords of partners of {{ $labels.job }}
           description: A client with an old password in its configuration, or a guesser.
           runbook_url: docs/runbooks/partner-logins-limited.md
+
+  - name: flotilla-reserve
+    rules:
+      # 60 s, as in the doctor and the console: lower it to the loss that you can accept. 5 min: longer than a planned restart.
+      - alert: FlotillaReserveBehind
+        expr: |
+          max by (job, node) (flotilla_reserve_possible_loss_seconds) > 60
+            or max by (job, node) (flotilla_reserve_blocked) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The reserve of {{ $labels.job }}, node {{ $labels.node }}, is behind"
+          description: If the main site is lost now, the changes that the reserve lacks are lost with it.
+          runbook_url: docs/runbooks/reserve-behind.md
+
+      # 15 min: as long as the command waits. FlotillaNodeNotReady has already reported that partners are refused.
+      - alert: FlotillaSiteClosed
+        expr: max by (job) (flotilla_site_closed) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} is closed for a hand-over to its reserve"
+          description: Finish the switch, or cancel it.
+          runbook_url: docs/runbooks/site-closed.md
 
   # Only nodes in contact with a majority report these metrics. Without a majority anywhere, FlotillaNoPrimary fires instead.
   - name: flotilla-zones

@@ -5,7 +5,7 @@
 //! | `common`, `load`, `browser`, `terminal`, `receiver`, `collector`, `slow_client` | clusters, clients and receivers that scenarios share |
 //! | `setup`, `procedure`, `manual_join`, `demo`, `servers`, `witness`, `service`, `shutdown_log`, `upgrade` | creating, changing and running a cluster |
 //! | `failover`, `primary`, `cable`, `clocks`, `synchronisation`, `repair`, `restore`, `backup`, `restored_copy`, `recover` | faults, and recovery from them |
-//! | `zones` | several data centres |
+//! | `zones`, `reserve` | several data centres |
 //! | `files`, `small_files`, `erasure`, `uploads`, `sftp`, `ftps`, `differences`, `partner`, `balancers`, `edge` | partner transfers |
 //! | `events`, `event_encryption`, `queue`, `ordering`, `publishing`, `transaction_manager`, `commands`, `webhooks`, `automation` | events and steps |
 //! | `certificates`, `port_certificates`, `acme`, `secret`, `root_key`, `encryption` | keys and trust |
@@ -63,6 +63,7 @@ mod receiver;
 mod recover;
 mod repair;
 mod report;
+mod reserve;
 mod rest;
 mod restore;
 mod restored_copy;

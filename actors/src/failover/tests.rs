@@ -2,4 +2,5 @@
 
 mod actor;
 mod decisions;
+mod reserve;
 mod zones;

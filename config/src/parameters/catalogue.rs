@@ -286,7 +286,7 @@ pub const CATALOGUE: &[Parameter] = &[
         (1 << 16, 1 << 40),
         "52428800",
         Unit::BytesPerSecond,
-        "The rate at which each node copies under-replicated files and converts stored files to the current data key.",
+        "The rate at which each node copies under-replicated files and converts stored files to the current data key. On a reserve, the rate at which it fetches files.",
     ),
     integer(
         FILES_REPLICAS,

@@ -95,3 +95,16 @@ async fn an_erasure_deletes_objects_without_delay_even_after_their_store_was_rem
     }
     Ok(())
 }
+
+#[tokio::test]
+async fn a_reserve_fetches_the_contents_that_only_the_store_has() -> Result<()> {
+    let (mut scene, moto) = tokio::try_join!(Scene::automated(1, &[]), Moto::start())?;
+    scene.add_bucket(&moto).await?;
+    scene.process("moved", vec![7; 300_000]).await?;
+    scene.run("integration set store cold site=s3 larger_than=100kB keep_local=0s").await?;
+    scene.shows("integration show cold", "store: 1, only there: 1").await?;
+    let reserve = crate::reserve::add_reserve(&mut scene).await?;
+    let files = scene.node_status(reserve).await?.files;
+    assert_eq!((files.blobs, files.bytes), (1, crate::encryption::stored_length(300_000) as u64));
+    Ok(())
+}

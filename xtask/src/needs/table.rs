@@ -582,6 +582,7 @@ const CABLES: Tests = cluster(&[
     "directory::samba::",
     "edge::firewall::",
     "failover::a_primary_whose_cable_is_pulled_does_no_harm_after_reconnecting",
+    "reserve::distance::",
     "ordering::a_node_whose_cable_is_pulled_stops_before_other_nodes_take_over",
 ]);
 const CHAOS: Tests = Tests::of("flotilla-loadtest", &["chaos_rounds_with_cable_faults_pass"]);

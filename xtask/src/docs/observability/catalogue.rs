@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::promql::{Selector, selectors};
 
-/// Labels that every series has. Prometheus sets the first two, and `role` marks witnesses in the scrape configuration.
+/// Labels that every series has. Prometheus sets the first two, and `role` marks witnesses and reserves in the scrape configuration.
 const OF_THE_TARGET: [&str; 3] = ["job", "instance", "role"];
 const TYPES: [&str; 3] = ["gauge", "counter", "histogram"];
 const HISTOGRAM_SERIES: [&str; 3] = ["_bucket", "_sum", "_count"];

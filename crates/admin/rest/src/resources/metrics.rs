@@ -206,12 +206,14 @@ fn actors(registry: &mut Registry, status: &NodeStatus) {
 }
 
 fn cluster(registry: &mut Registry, view: &View) {
-    gauge(registry, "members", "Members of the cluster", view.state.members.len());
+    // The alert on the majority's margin reads these two.
+    let members = || view.state.members.values().filter(|member| !member.is_reserve());
+    gauge(registry, "members", "Members of the cluster, without reserves", members().count());
     gauge(
         registry,
         "members_up",
         "Members whose process is running",
-        view.state.members.values().filter(|m| m.is_up()).count(),
+        members().filter(|member| member.is_up()).count(),
     );
     gauge(registry, "files", "Files in all accounts", view.state.files.len());
     gauge(registry, "transfer_records", "Rows in the transfer log", view.state.transfers.len());

@@ -1,0 +1,85 @@
+//! A hand-over closes the main site, waits for running events and for the reserve, and ends only with the reserve's consent.
+
+use anyhow::Result;
+use flotilla_api::SiteHandOverPhase;
+use flotilla_local_cluster::wait_until;
+use flotilla_node::{DataDir, ReserveProgress};
+use reqwest::StatusCode;
+
+use super::{RESERVE, reserve_status, reserve_where, with_reserve};
+use crate::common::{DEADLINE, Scene};
+
+fn recorded_hand_over(scene: &Scene) -> Result<Option<u64>> {
+    let progress = ReserveProgress::read(&DataDir::new(&scene.cluster.nodes[RESERVE].dir))?;
+    Ok(progress.and_then(|progress| progress.hand_over))
+}
+
+async fn until_refused(scene: &Scene, index: usize) -> Result<()> {
+    wait_until("the node refuses partners", DEADLINE, async || {
+        let (status, body) = scene.get(index, "alice", "first").await?;
+        let is_closed = String::from_utf8_lossy(&body).contains("this site is closed");
+        Ok((status == StatusCode::SERVICE_UNAVAILABLE && is_closed).then_some(()))
+    })
+    .await
+}
+
+#[tokio::test]
+async fn a_hand_over_refuses_changes_and_waits_for_a_running_step() -> Result<()> {
+    let (commands, marks) = (tempfile::tempdir()?, tempfile::tempdir()?);
+    std::os::unix::fs::symlink("/bin/sh", commands.path().join("sh"))?;
+    let variable = ("FLOTILLA_NODE__COMMANDS_DIR".to_owned(), commands.path().display().to_string());
+    let scene = with_reserve(&[variable]).await?;
+    let script = format!("cd {}; echo run >> runs; until [ -e end ]; do sleep 0.1; done", marks.path().display());
+    let route = "route set alice --step command=sh --command-timeout 900000 --command-argument -c --command-argument";
+    scene.run(&format!("{route} '{script}'")).await?;
+    let runs = || std::fs::read_to_string(marks.path().join("runs")).unwrap_or_default().lines().count();
+    let first = scene.upload(0, "alice", "first", vec![1; 400_000]).await?;
+    wait_until("the step has begun", DEADLINE, async || Ok((runs() == 1).then_some(()))).await?;
+
+    let refusal = scene.refusal("reserve hand-over --wait 1s").await?;
+    assert!(refusal.contains("events are still running (1 in all)") && refusal.contains("of alice"), "{refusal}");
+    assert_eq!(recorded_hand_over(&scene)?, None);
+    assert_eq!(scene.put(0, "alice", "late", vec![2; 10]).await?.status(), StatusCode::SERVICE_UNAVAILABLE);
+    assert!(scene.refusal("param set Files.replicas 1").await?.contains("this site is closed"));
+    let ready = scene.cluster.client().get(format!("{}/readyz", scene.cluster.nodes[0].admin_url())).send().await?;
+    assert!(!ready.status().is_success() && ready.text().await?.contains("closed for a hand-over"));
+
+    std::fs::write(marks.path().join("end"), "")?;
+    assert_eq!(scene.run("reserve hand-over --wait 60s").await?["hand_over"]["phase"], "ready");
+    assert!(recorded_hand_over(&scene)?.is_some());
+    assert_eq!((scene.ended(RESERVE, first).await?.state.as_str(), runs()), ("Processed", 1));
+    assert_eq!(scene.node_status(RESERVE).await?.files.blobs, 1);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_closed_site_stays_closed_until_the_reserve_confirms_a_cancellation() -> Result<()> {
+    let mut scene = with_reserve(&[]).await?;
+    scene.upload(0, "alice", "first", vec![1; 100]).await?;
+    scene.run("reserve hand-over --wait 60s").await?;
+    scene.cluster.nodes[RESERVE].kill()?;
+    scene.cluster.nodes[1].kill()?;
+    scene.cluster.start_node(1)?;
+    until_refused(&scene, 1).await?;
+
+    let refusal = scene.refusal("reserve hand-over --cancel --wait 1s").await?;
+    assert!(refusal.contains("confirms that it has not been promoted"), "{refusal}");
+    let phase = reserve_status(&scene, 0).await?.hand_over.map(|row| row.phase);
+    assert!(phase == Some(SiteHandOverPhase::Cancelling) && recorded_hand_over(&scene)?.is_some());
+    until_refused(&scene, 0).await?;
+
+    scene.cluster.start_node(RESERVE)?;
+    scene.cluster.wait_ready(0).await?;
+    assert_eq!(recorded_hand_over(&scene)?, None);
+    scene.upload(0, "alice", "second", vec![2; 100]).await?;
+
+    // A reserve that is gone for good has to be removed.
+    reserve_where(&scene, 0, "the reserve is back", |reserve| reserve.is_in_contact).await?;
+    scene.run("reserve hand-over --wait 60s").await?;
+    scene.cluster.nodes[RESERVE].kill()?;
+    assert!(scene.refusal("servers remove 3").await?.contains("this site is closed"));
+    scene.refusal("reserve hand-over --cancel --wait 0").await?;
+    scene.run("servers remove 3").await?;
+    scene.cluster.wait_ready(0).await?;
+    scene.upload(0, "alice", "third", vec![3; 100]).await.map(drop)
+}
