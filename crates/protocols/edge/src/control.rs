@@ -18,6 +18,16 @@ const REPORT_EVERY: Duration = Duration::from_secs(1);
 /// Keys do not expire, so a failed renewal is not urgent.
 const RENEWAL_PAUSE: Duration = Duration::from_secs(30);
 
+/// Why a cluster may ask an Edge for new keys.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Entitlement {
+    Owner,
+    /// The cluster was restored from the owner's backup.
+    Restored,
+    /// The cluster is the owner's promoted reserve.
+    Successor,
+}
+
 /// Generates a key and also returns it as PEM.
 fn new_identity() -> Result<(Identity, String), EdgeError> {
     let pem = Identity::generate().map_err(unusable)?;
@@ -93,7 +103,7 @@ impl Edges {
         let Some(row) = state.integrations.get(&edge.name).filter(|row| row.version == edge.version) else {
             return Ok(());
         };
-        match self.log.propose(self.new_keys(edge, row, false).await?).await {
+        match self.log.propose(self.new_keys(edge, row, Entitlement::Owner).await?).await {
             Ok(_) => tracing::info!(edge = %edge.name, "renewed the keys of an Edge"),
             Err(ProposalError::Rejected(reason)) => tracing::debug!(%reason, "an Edge was changed during its renewal"),
             Err(error) => return Err(unusable(error)),
@@ -105,14 +115,38 @@ impl Edges {
     pub async fn take_over(&self, name: &IntegrationName) -> Result<Command, EdgeError> {
         let state = self.log.latest().await.map_err(unusable)?.state;
         let row = state.integrations.get(name).filter(|row| row.kind == KIND).ok_or(EdgeError::Unknown)?;
-        self.new_keys(&self.edge(name, row)?, row, true).await
+        self.new_keys(&self.edge(name, row)?, row, Entitlement::Restored).await
+    }
+
+    /// Takes over an Edge from the cluster that this one has replaced by a promotion. Every node tries, and the log accepts the first
+    /// takeover. Never returns.
+    pub(crate) async fn succeed(&self, edge: &Edge) {
+        let mut last_error = None;
+        loop {
+            let taking = async {
+                let state = self.log.latest().await.map_err(unusable)?.state;
+                let Some(row) = state.integrations.get(&edge.name).filter(|row| row.version == edge.version) else {
+                    return Ok(());
+                };
+                self.log.propose(self.new_keys(edge, row, Entitlement::Successor).await?).await.map_err(unusable)?;
+                tracing::info!(edge = %edge.name, "took over an Edge from the old site");
+                Ok::<_, EdgeError>(())
+            };
+            let error = taking.await.err();
+            if let Some(error) = error.as_ref().filter(|error| Some(*error) != last_error.as_ref()) {
+                tracing::warn!(edge = %edge.name, %error, "cannot take over an Edge from the old site yet");
+            }
+            last_error = error;
+            sleep(RETRY_PAUSE).await;
+        }
     }
 
     /// Agrees on new keys with the Edge, and returns the command that stores them.
-    async fn new_keys(&self, edge: &Edge, row: &Integration, takes_over: bool) -> Result<Command, EdgeError> {
+    async fn new_keys(&self, edge: &Edge, row: &Integration, entitlement: Entitlement) -> Result<Command, EdgeError> {
         let (identity, pem) = new_identity()?;
-        let (_, welcome) =
-            self.connect(&edge.endpoint, Intent::Renew { owner: identity.fingerprint(), takes_over }).await?;
+        let (takes_over, is_successor) = (entitlement != Entitlement::Owner, entitlement == Entitlement::Successor);
+        let intent = Intent::Renew { owner: identity.fingerprint(), takes_over, is_successor };
+        let (_, welcome) = self.connect(&edge.endpoint, intent).await?;
         let fingerprint = welcome.renewed.ok_or_else(|| unusable("the Edge did not send a new key"))?.to_string();
         // The new keys must not count as inherited, even if the clock is behind.
         let renewed_at_ms = now_ms().max(self.restored_ms().map_or(0, |restored_ms| restored_ms + 1));

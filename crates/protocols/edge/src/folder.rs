@@ -132,6 +132,15 @@ impl Folder {
         self.saved.owner == Some(certificate)
     }
 
+    pub(crate) fn is_former_owner(&self, certificate: Fingerprint) -> bool {
+        self.saved.former_owners.contains(&certificate)
+    }
+
+    /// Whether the first use of this certificate completes a takeover.
+    pub(crate) fn is_taking_over(&self, certificate: Fingerprint) -> bool {
+        self.saved.renewals.iter().any(|next| next.owner == certificate && next.takes_over)
+    }
+
     /// Generates the relay's key to go with the cluster's next certificate.
     pub(crate) fn begin_renewal(&mut self, owner: Fingerprint) -> Result<Fingerprint, FolderError> {
         self.add_next_keys(owner, Identity::generate()?, false)
@@ -183,7 +192,7 @@ impl Folder {
     pub(crate) fn is_of_second_cluster(&self, certificate: Fingerprint, cluster: Option<&NodeCluster>) -> bool {
         let is_renewed = |next: &NextKeys| next.owner == certificate && !next.takes_over;
         if !self.is_owner(certificate) && !self.saved.renewals.iter().any(is_renewed) {
-            return self.saved.former_owners.contains(&certificate);
+            return self.is_former_owner(certificate);
         }
         let served = self.saved.cluster.as_ref();
         match cluster {

@@ -100,6 +100,11 @@ impl ReadyConnections {
         self.is_served.send_if_modified(|served| std::mem::replace(served, is_served) != is_served);
     }
 
+    /// Closes all waiting connections. Their tasks then update `is_served`.
+    pub(crate) fn drop_all(&self) {
+        self.offers.lock().clear();
+    }
+
     fn take(&self, service: EdgeService) -> Option<Offer> {
         let mut offers = self.offers.lock();
         let at = offers.iter().position(|offer| offer.services.contains(&service))?;

@@ -88,16 +88,17 @@ async fn accept(shared: Arc<Shared>, listener: TcpListener, port: EdgePort) {
     }
 }
 
-/// Relays a partner's connection until it ends, or its address is no longer allowed.
+/// Relays a partner's connection until it ends, its address is no longer allowed, or its cluster has lost the Edge.
 async fn serve(shared: &Shared, partner: &TcpStream, assignment: Assignment) {
     let client = assignment.client;
     // Boxed, so that the TLS state does not add to the size of every idle connection.
     let Some(node) = Box::pin(shared.ready.assign(&assignment)).await else {
         return tracing::info!(%client, "no node accepted a partner");
     };
-    let mut settings = shared.settings.subscribe();
+    let (mut settings, mut taken_over) = (shared.settings.subscribe(), shared.taken_over.subscribe());
     tokio::select! {
         () = shared.pipes.join(partner, &node) => {}
+        _ = taken_over.changed() => tracing::info!(%client, "closed a connection because another cluster has taken over"),
         _ = settings.wait_for(|settings| !settings.allows(client.ip())) => {
             tracing::info!(%client, "closed a connection because its address is no longer allowed");
         }

@@ -51,6 +51,8 @@ pub(crate) struct Shared {
     confirmed: Mutex<(u64, Instant)>,
     pub(crate) problems: Mutex<Vec<String>>,
     second_clusters: SecondClusters,
+    /// Signals that another cluster has taken over. The partners' connections to the previous cluster then end.
+    pub(crate) taken_over: watch::Sender<()>,
 }
 
 /// The reason sent to a refused node.
@@ -128,6 +130,7 @@ impl Shared {
             confirmed: Mutex::new((0, Instant::now())),
             problems: Mutex::default(),
             second_clusters: SecondClusters::default(),
+            taken_over: watch::Sender::default(),
         }
     }
 
@@ -179,7 +182,11 @@ impl Shared {
             let served =
                 folder.cluster().map_or_else(|| "another cluster".to_owned(), |id| format!("the cluster {id}"));
             let remedy = match (&intent, cluster) {
-                (Intent::Renew { owner, takes_over: true }, _) if !*self.ready.is_served.borrow() => {
+                // Another reserve of the same cluster was promoted first.
+                (Intent::Renew { is_successor: true, .. }, _) if folder.is_former_owner(certificate) => TAKE_OVER,
+                (Intent::Renew { owner, takes_over: true, is_successor }, _)
+                    if *is_successor || !*self.ready.is_served.borrow() =>
+                {
                     let renewed = folder.begin_take_over(*owner).map_err(other)?;
                     return Ok((intent, Some(renewed)));
                 }
@@ -190,7 +197,12 @@ impl Shared {
             return Err(NodeRefusal::SecondCluster(format!("it serves {served}; {remedy}")));
         }
         let pairing = if let Intent::Pair { secret } = &intent { Some(secret.as_str()) } else { None };
+        let completes_take_over = folder.is_taking_over(certificate);
         folder.admit(certificate, pairing).map_err(other)?;
+        if completes_take_over {
+            self.ready.drop_all();
+            self.taken_over.send_replace(());
+        }
         cluster.map_or(Ok(()), |cluster| folder.note_cluster(cluster)).map_err(other)?;
         let renewed = if let Intent::Renew { owner, .. } = &intent { Some(folder.begin_renewal(*owner)) } else { None };
         drop(folder);

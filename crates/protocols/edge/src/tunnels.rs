@@ -254,9 +254,11 @@ impl Edges {
     async fn serve(self: Arc<Self>, edge: Arc<Edge>, stop: CancellationToken) {
         // With inherited keys, the control connection's only purpose is to notify both clusters of the refusal.
         let is_own = !edge.endpoint.is_inherited;
+        let is_successor = !is_own && self.log.view().state.is_only_successor_since(edge.settings.renewed_at_ms);
         tokio::select! {
             () = stop.cancelled() => {}
             () = self.control(&edge) => {}
+            () = self.succeed(&edge), if is_successor => {}
             () = self.keep_keys_fresh(&edge), if is_own => {}
             () = self.keep_ready(&edge, &stop), if is_own => {}
         }

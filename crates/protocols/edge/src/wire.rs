@@ -66,6 +66,9 @@ pub(crate) enum Intent {
         /// cluster.
         #[serde(default)]
         takes_over: bool,
+        /// The cluster is the promoted reserve of the one being served, and takes over even if that one's nodes are connected.
+        #[serde(default)]
+        is_successor: bool,
     },
 }
 
