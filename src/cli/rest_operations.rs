@@ -29,6 +29,8 @@ const COMMANDS: &[(&str, &str)] = &[
     ("POST /cluster/reserve/handover", "reserve hand-over"),
     ("POST /cluster/reserve/handover/cancel", "reserve hand-over"),
     ("GET /cluster/zones", "zones"),
+    ("GET /cluster/oldSite", "reserve old-site"),
+    ("POST /cluster/oldSite/endNotices", "reserve old-site"),
     ("GET /cluster/erasure", "erase"),
     ("POST /cluster/erasure", "erase"),
     ("GET /cluster/upgrade", "upgrade show"),

@@ -66,7 +66,7 @@ pub(super) fn next_steps(made: &FirstNode) -> String {
     lines.join("\n")
 }
 
-fn counters(counters: &[ContinuedCounter]) -> String {
+pub(super) fn counters(counters: &[ContinuedCounter]) -> String {
     let line = |row: &ContinuedCounter| {
         let note = if row.exceeds_width { "MORE DIGITS than the pattern has" } else { "" };
         [row.account.clone(), row.pattern.clone(), row.last_known.to_string(), row.next.to_string(), note.to_owned()]

@@ -8,6 +8,9 @@
 //! removed         the node is no longer a member
 //! restoring       a restore or recovery is not finished
 //! recovery.json   what a recovery found
+//! promoting       a promotion is decided, and the next start finishes it
+//! promotion.json  what a promotion found
+//! superseded.json the reserve has replaced this node's cluster
 //! raft.diverged/  a log that contradicted the cluster's
 //! reserve.json    how far a reserve has come
 //! addresses.json  the last known addresses
@@ -121,6 +124,16 @@ impl DataDir {
     /// Marks a node that was removed from its cluster.
     pub fn removed_file(&self) -> PathBuf {
         self.root.join("removed")
+    }
+
+    /// Marks a node whose cluster was replaced by its reserve.
+    pub(crate) fn superseded_file(&self) -> PathBuf {
+        self.root.join("superseded.json")
+    }
+
+    /// The findings of the promotion that made this node the first of its cluster.
+    pub(crate) fn promotion_file(&self) -> PathBuf {
+        self.root.join("promotion.json")
     }
 
     /// The saved addresses, used while DNS is unavailable.

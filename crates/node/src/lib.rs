@@ -12,6 +12,7 @@
 //! | `background`, `replication`, `rescue`, `directories`, `dead_letters` | background loops other than actors |
 //! | `reserve` | the work of a reserve |
 //! | `operations`, `removal`, `upgrade`, `standby` | its part in the cluster |
+//! | `succession` | stopping the old site after a reserve was promoted |
 //! | `facts`, `metrics`, `history`, `fitness`, `usage`, `memory_limit` | its status and measurements |
 //! | `testing` | a cluster in one process |
 
@@ -43,6 +44,7 @@ pub mod setup;
 mod shutdown;
 mod signals;
 mod standby;
+mod succession;
 #[cfg(test)]
 mod testing;
 mod tls_ports;

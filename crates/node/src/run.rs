@@ -6,14 +6,16 @@ use anyhow::{Context, Result};
 use flotilla_config::NodeConfig;
 use flotilla_supervised_tasks::Loops;
 use flotilla_telemetry::ProcessLog;
+use futures::future::join;
 use tokio::runtime::Runtime;
 
 use crate::assembly::{Diverged, Failed, Node, Removed};
 use crate::damage::is_damage;
 use crate::data_dir::DataDir;
 use crate::service_manager::ServiceManager;
-use crate::shutdown;
+use crate::{addresses, shutdown};
 use crate::signals::Signals;
+use crate::succession::Superseded;
 
 /// Why a node stopped running.
 #[derive(Debug)]
@@ -22,7 +24,7 @@ pub enum RunEnd {
     Stopped,
     /// A critical component has failed, and the other nodes take over.
     Fatal(String),
-    /// The node was removed from the cluster; restarting it does not help.
+    /// The node was removed from the cluster, or the reserve has replaced the cluster; restarting it does not help.
     Removed(String),
     /// The node's data is damaged; restarting it does not help.
     Damaged(anyhow::Error),
@@ -57,6 +59,7 @@ async fn live(config: NodeConfig, log: ProcessLog, loops: Loops) -> Result<RunEn
 }
 
 async fn live_until(config: NodeConfig, log: ProcessLog, loops: Loops) -> Result<RunEnd> {
+    let dir = DataDir::new(&config.node.data_dir);
     let mut signals = Signals::new().context("cannot handle signals")?;
     let manager = ServiceManager::of_this_process();
     let more_time = manager.starting();
@@ -64,6 +67,10 @@ async fn live_until(config: NodeConfig, log: ProcessLog, loops: Loops) -> Result
         node = Node::start(config, log, loops) => match node {
             Ok(node) => node,
             Err(error) if error.is::<Removed>() => return Ok(RunEnd::Removed(error.to_string())),
+            Err(error) if error.is::<Superseded>() => {
+                spread_notice(&dir, error.downcast_ref()).await;
+                return Ok(RunEnd::Removed(error.to_string()));
+            }
             Err(error) if error.is::<Failed>() => return Ok(RunEnd::Fatal(error.to_string())),
             Err(error) if error.is::<Diverged>() => return Ok(RunEnd::Diverged(error.to_string())),
             Err(error) if is_damage(&error) => return Ok(RunEnd::Damaged(error)),
@@ -74,7 +81,9 @@ async fn live_until(config: NodeConfig, log: ProcessLog, loops: Loops) -> Result
     drop(more_time);
     manager.ready(&node.in_short());
     let removal = Arc::clone(&node.removal);
+    let succession = Arc::clone(&node.succession);
     let end = tokio::select! {
+        superseded = succession.superseded() => RunEnd::Removed(superseded.to_string()),
         () = signals.stop() => RunEnd::Stopped,
         () = removal.happened() => RunEnd::Removed(Removed(node.id).to_string()),
         reason = node.consensus.diverged() => RunEnd::Diverged(reason),
@@ -94,9 +103,16 @@ async fn live_until(config: NodeConfig, log: ProcessLog, loops: Loops) -> Result
     }
     // After a removal, there is no cluster to notify.
     let (is_alone, is_removed) = (!matches!(end, RunEnd::Stopped), matches!(end, RunEnd::Removed(_)));
+    let superseded = succession.superseded.borrow().clone();
     tokio::select! {
-        () = shutdown::stop(node, is_alone, is_removed) => {}
+        _ = join(shutdown::stop(node, is_alone, is_removed), spread_notice(&dir, superseded.as_ref())) => {}
         () = signals.end_now() => tracing::warn!("received a second stop signal: ending immediately"),
     }
     Ok(end)
+}
+
+async fn spread_notice(dir: &DataDir, superseded: Option<&Superseded>) {
+    if let Some(superseded) = superseded {
+        superseded.spread(&addresses::dialler(dir)).await;
+    }
 }

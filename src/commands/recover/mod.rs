@@ -14,6 +14,7 @@ use flotilla_backup::Meter;
 use flotilla_node::setup::{Findings, FirstNode, RecoverError, RecoverOptions, Recovery, RestoreOptions};
 use serde::Serialize;
 
+pub(super) use self::report::missing_row;
 use super::node::{LocationArguments, place};
 use super::restore::next_steps;
 use crate::descriptors;

@@ -72,7 +72,7 @@ fn entries(entries: &[ListedEntry], fate: &str) -> Vec<String> {
     [vec![format!("\n{fate}: log {indices}{end}")], rows].concat()
 }
 
-fn missing_row(file: &MissingFile) -> String {
+pub(in crate::commands) fn missing_row(file: &MissingFile) -> String {
     let reason = match file.reason {
         Loss::Absent => "no copy",
         Loss::Damaged => "damaged",

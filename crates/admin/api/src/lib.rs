@@ -11,7 +11,7 @@
 //! | `route_test` | the test of a route on a copy |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
 //! | `transfer`, `activity`, `audit`, `audit_evidence`, `audit_signature`, `server_log`, `change` | logs and streams |
-//! | `cluster`, `servers`, `join`, `sync`, `backup`, `reserve`, `erasure`, `parameter`, `configuration` | members and settings |
+//! | `cluster`, `servers`, `join`, `sync`, `backup`, `reserve`, `old_site`, `erasure`, `parameter`, `configuration` | members and settings |
 //! | `administrator`, `session`, `api_token`, `approval` | administrators |
 //! | `certificate`, `authority`, `acme`, `secret`, `encryption` | keys and trust |
 //! | `status`, `doctor`, `zones`, `statistics`, `report`, `history` | monitoring |
@@ -65,6 +65,7 @@ mod partner_access;
 mod problem;
 mod queue;
 mod report;
+mod old_site;
 mod reserve;
 mod route;
 mod route_test;
@@ -167,6 +168,7 @@ pub use partner_access::{AccessView, FolderRightsView, SharedFolderView};
 pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
 pub use report::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote};
+pub use old_site::{OldNodeView, OldSite};
 pub use reserve::{ReserveStatus, ReserveView, RunningEvent, SiteHandOver, SiteHandOverPhase, SiteHandOverRequest};
 pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery};
 pub use route_test::{

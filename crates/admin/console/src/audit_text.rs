@@ -82,6 +82,8 @@ const DEEDS: &[(&str, &str)] = &[
     ("quarantine.release", "released the file {} from the quarantine"),
     ("reserve.cancel-hand-over", "cancelled the hand-over to the reserve"),
     ("reserve.hand-over", "closed the site for a hand-over to {}"),
+    ("reserve.promote", "promoted the reserve {} after a hand-over"),
+    ("reserve.promote-forced", "promoted the reserve {} by force"),
     ("route.put", "changed the route of {}"),
     ("route.test", "tested a route of {} on a copy"),
     ("schedule.run", "started the schedule {}"),

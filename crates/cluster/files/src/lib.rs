@@ -54,7 +54,7 @@ pub use config::{BlobStoreConfig, FilesConfig};
 pub use contents::Location;
 pub use counters::{Counters, CountersSnapshot};
 pub use download::{Download, ReadRequest};
-pub use encryption::{KeyError, Keyring, new_data_key};
+pub use encryption::{KeyError, Keyring, copy_in_clear, new_data_key};
 pub use error::{OpenError, ReadError, RepairError, ReplicaError, StoreError, StreamError, UploadError};
 pub use faults::{DiskGate, DiskOperation, OpenGate};
 pub use files::Files;

@@ -32,6 +32,11 @@ pub trait Handler: Send + Sync + 'static {
     async fn download(&self, _from: NodeId, _header: Bytes, _sink: &mut ChunkWriter) -> Result<(), Refusal> {
         Err(Refusal::new(CODE_NOT_OFFERED, "this node does not serve downloads"))
     }
+
+    /// Answers a [`crate::plain_call`], which **anybody** who reaches the port can send. `None` closes the connection.
+    async fn plain_request(&self, _body: Bytes) -> Option<Bytes> {
+        None
+    }
 }
 
 /// The body of a request, as a sequence of pieces. Large pieces are sent without being copied.

@@ -15,6 +15,7 @@
 //! | `peers`, `link`, `listener`, `refusals`, `tasks` | connections, dialled and accepted |
 //! | `handshake` | authentication and admission of peers |
 //! | `rpc`, `bulk`, `wire` | requests, streams, and their frames |
+//! | `plain` | requests outside TLS, from nodes of another cluster |
 //! | `network` | TCP and in-memory transports |
 //! | `stats`, `testing` | counters; test support |
 
@@ -29,6 +30,7 @@ mod listener;
 mod mesh;
 mod network;
 mod peers;
+mod plain;
 mod refusals;
 mod rpc;
 mod stats;
@@ -48,6 +50,7 @@ pub use link::{LinkState, LinkStatus, PeerReachability};
 pub use mesh::{BulkStatus, Mesh, MeshConfig};
 pub use network::{BoxedStream, Listener, MemoryFaults, MemoryNetwork, Network, Stream, TcpNetwork};
 pub use peers::Reachability;
+pub use plain::plain_call;
 pub use stats::ClassTraffic;
 pub use traffic_class::TrafficClass;
 pub use wire::refusal::CutReason;

@@ -17,6 +17,7 @@ use crate::handler::Handler;
 use crate::handshake::{Admission, Admitted, HandshakeError};
 use crate::identity::PeerIdentity;
 use crate::network::{BoxedStream, Listener};
+use crate::plain::serve_if_plain;
 use crate::refusals::Refusals;
 use crate::rpc::{ServeContext, serve};
 use crate::tasks::Tasks;
@@ -116,13 +117,23 @@ impl Acceptor {
             room = Some(permit.map_err(|_| HandshakeError::Busy { claimed: peer.node_id })?);
             Ok(())
         };
+        let admitting = async {
+            match serve_if_plain(stream, self.handler.as_ref(), self.admission.limits.handshake_step_timeout).await {
+                Ok(stream) => Some(self.admission.accept(stream?, admit).await),
+                Err(error) => {
+                    tracing::debug!(%address, %error, "connection refused");
+                    None
+                }
+            }
+        };
         let admitted = tokio::select! {
             // Prefer a completed handshake: an admitted peer receives a goodbye, but a dropped one does not.
             biased;
-            admitted = self.admission.accept(stream, admit) => admitted,
+            admitted = admitting => admitted,
             () = self.stopped_for(STOP_GRACE) => return,
         };
         drop(handshake);
+        let Some(admitted) = admitted else { return };
         match admitted {
             Ok(admitted) => self.serve(admitted).await,
             // Port scans and lost connections are routine, but a peer that got as far as a hello is worth logging.

@@ -18,8 +18,9 @@ use crate::credentials::own_credentials;
 use crate::damage::Damaged;
 use crate::data_dir::{DataDir, Identity};
 use crate::root_key::open_at_start;
-use crate::setup::random_number;
+use crate::setup::{finish_promotion, random_number};
 use crate::setup::restore::check_finished;
+use crate::succession::{Succession, Superseded};
 use crate::tls_ports::PortCredentials;
 use crate::wiring::{MeshHandler, MeshTransport};
 use flotilla_steps::HttpClients;
@@ -43,6 +44,10 @@ impl Ground {
         let dir = DataDir::new(&config.node.data_dir);
         let lock = dir.lock()?;
         check_finished(&dir)?;
+        if let Some(superseded) = Superseded::read(&dir)? {
+            return Err(superseded.into());
+        }
+        finish_promotion(&dir)?;
         let identity: Option<Identity> = dir.read_json(&dir.identity_file())?;
         if identity.is_none() && dir.raft().exists() {
             return Err(Damaged(format!("{:?} is missing, although the node's log exists", dir.identity_file())).into());
@@ -73,6 +78,7 @@ pub(super) struct Core {
     /// The HTTP clients for webhooks.
     pub(super) http: Arc<HttpClients>,
     pub(super) services: Arc<flotilla_integrations::Services>,
+    pub(super) succession: Arc<Succession>,
 }
 
 impl Core {
@@ -109,6 +115,17 @@ impl Core {
             trust,
             sites_dir,
         ));
-        Ok(Self { handler, mesh, consensus, log, http, services })
+        let succession = Arc::new(Succession {
+            node: ground.identity.node,
+            cluster: ground.identity.cluster_id.clone(),
+            dir: ground.dir.clone(),
+            secrets: ground.secrets.clone(),
+            consensus: consensus.clone(),
+            dialler: dialler.clone(),
+            superseded: Default::default(),
+        });
+        let _ = handler.succession.set(Arc::clone(&succession));
+        succession.ask_reserves().await?;
+        Ok(Self { handler, mesh, consensus, log, http, services, succession })
     }
 }

@@ -41,6 +41,7 @@ use crate::credentials::follow_clock;
 use crate::facts::Facts;
 use crate::fitness::Health;
 use crate::removal::Removal;
+use crate::succession::Succession;
 use crate::wiring::{http_answers, traces};
 use crate::{addresses, dead_letters};
 
@@ -66,6 +67,7 @@ pub(crate) struct Node {
     pub(crate) http_answers: Option<HttpAnswers>,
     pub(crate) telemetry: Telemetry,
     pub(crate) removal: Arc<Removal>,
+    pub(crate) succession: Arc<Succession>,
     pub(crate) background: Vec<JoinHandle<()>>,
     /// Held for the lifetime of the node.
     _lock: std::fs::File,
@@ -128,6 +130,7 @@ impl Node {
             http_answers,
             telemetry,
             removal: parts.removal,
+            succession: parts.core.succession,
             background,
             _lock: parts.ground.lock,
         })
@@ -172,6 +175,7 @@ async fn take_part(parts: &Parts) -> Result<()> {
     tokio::select! {
         took_part = unless_failed(consensus, &parts.facts.supervisor, taking_part) => took_part,
         () = parts.removal.happened() => Err(Removed(id).into()),
+        superseded = parts.core.succession.superseded() => Err(superseded.into()),
         reason = consensus.diverged() => {
             // The log's files are about to be moved.
             consensus.shutdown().await;

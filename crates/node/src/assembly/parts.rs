@@ -172,6 +172,8 @@ impl Parts {
         tasks.push(tokio::spawn(loops.keep("directories", move || {
             directories::keep(Arc::clone(&asked), Arc::clone(&providers), consensus.clone(), node)
         })));
+        let succession = Arc::clone(&core.succession);
+        tasks.push(tokio::spawn(loops.keep("old-site", move || Arc::clone(&succession).send_notices())));
         let edges = Arc::clone(&self.edges);
         tasks.push(tokio::spawn(loops.keep("edges", move || Arc::clone(&edges).keep())));
         let (consensus, mesh) = (core.consensus.clone(), core.mesh.clone());

@@ -14,7 +14,7 @@ use crate::shutdown;
 use crate::testing::wait_until;
 
 /// The loops of a node without peers. `memory` belongs to the process; traces and links are tested in their own crates.
-const KNOWN: [&str; 31] = [
+const KNOWN: [&str; 32] = [
     "audit-log",
     "carried-contents",
     "contents-check",
@@ -35,6 +35,7 @@ const KNOWN: [&str; 31] = [
     "heartbeats",
     "history",
     "object-stores",
+    "old-site",
     "peer-addresses",
     "proposals",
     "replica-repair",

@@ -3,6 +3,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `init`, `join`, `restore`, `recover` | the four ways to create a node |
+//! | `promote` | makes a reserve the first node of a new main site |
 //! | `location`, `preflight` | its folder and ports, and checks before anything is created |
 //! | `secret`, `trust`, `pki` | its cluster secret, CA and certificate |
 
@@ -11,6 +12,7 @@ mod join;
 mod location;
 pub(crate) mod pki;
 mod preflight;
+mod promote;
 mod recover;
 pub(crate) mod restore;
 mod secret;
@@ -22,6 +24,11 @@ pub use join::{JoinError, JoinOptions, JoinReport, Permission, join};
 pub use location::NodeLocation;
 pub use pki::{FolderPki, FolderPkiError};
 pub use preflight::{Obstacle, Obstacles};
+pub(crate) use promote::finish_promotion;
+pub use promote::{
+    LateFile, LateFiles, LateFilesOptions, Lateness, OldNodeState, OldNodeStatus, PreparedPromotion, PromoteError,
+    PromoteOptions, PromotionFindings, PromotionPlan, late_files, prepare_promotion, rehearse,
+};
 pub use recover::{
     ContentTotals, Findings, ListedEntry, Loss, MissingFile, RecoverError, RecoverOptions, Recovery, RecoveryPlan,
     rehearse_replay,

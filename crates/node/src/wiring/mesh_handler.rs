@@ -18,6 +18,7 @@ use tokio::sync::oneshot;
 
 use super::state_stream;
 use crate::operations::Operations;
+use crate::succession::Succession;
 
 /// The first byte of a request on the control connection selects its handler.
 pub(super) const CONSENSUS: u8 = 1;
@@ -67,6 +68,7 @@ pub(crate) struct MeshHandler {
     pub(crate) files: OnceLock<FileService>,
     pub(crate) heartbeats: OnceLock<HeartbeatSink>,
     pub(crate) operations: OnceLock<Arc<Operations>>,
+    pub(crate) succession: OnceLock<Arc<Succession>>,
 }
 
 fn starting() -> Refusal {
@@ -112,6 +114,11 @@ impl Handler for MeshHandler {
             }
             TrafficClass::Bulk => Err(malformed("a request on the bulk lane")),
         }
+    }
+
+    async fn plain_request(&self, body: Bytes) -> Option<Bytes> {
+        let request = serde_json::from_slice(&body).ok()?;
+        encode_json(&self.succession.get()?.answer(request).await).ok()
     }
 
     async fn upload(&self, _from: NodeId, header: Bytes, chunks: &mut ChunkReader) -> Result<Bytes, Refusal> {

@@ -30,11 +30,13 @@ pub enum Purpose {
     MemberLogin,
     /// The only use of a root key and of a local key: wrapping the next key down.
     Wrapping,
+    /// The notice that a reserve has replaced its cluster, and the old nodes' receipts.
+    Promotion,
 }
 
 impl Purpose {
     #[cfg(test)]
-    pub(crate) const ALL: [Purpose; 9] = [
+    pub(crate) const ALL: [Purpose; 10] = [
         Self::MeshProof,
         Self::Cookies,
         Self::SealedValues,
@@ -44,6 +46,7 @@ impl Purpose {
         Self::JoinByHand,
         Self::MemberLogin,
         Self::Wrapping,
+        Self::Promotion,
     ];
 
     fn label(self) -> &'static [u8] {
@@ -57,6 +60,7 @@ impl Purpose {
             Self::JoinByHand => b"flotilla v1 join by hand",
             Self::MemberLogin => b"flotilla v1 member login",
             Self::Wrapping => b"flotilla v1 wrapping",
+            Self::Promotion => b"flotilla v1 promotion",
         }
     }
 }

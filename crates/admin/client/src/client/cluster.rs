@@ -6,7 +6,7 @@ use reqwest::Method;
 use super::{Client, ClientError};
 use flotilla_api::{
     Diagnosis, DoctorQuery, Done, ErasureRequest, ErasureView, HandOverAnswer, HandOverRequest, History, HistoryQuery,
-    ManagerOperation, ManagerView, Page, PrimaryView, RepairRequest, Repaired, ReserveStatus, RotationFinish,
+    ManagerOperation, ManagerView, OldSite, Page, PrimaryView, RepairRequest, Repaired, ReserveStatus, RotationFinish,
     RotationRequest, SecretExport, SecretView, ServerInvitation, ServerInvited, ServerLog, ServerLogQuery, ServerMove,
     ServersImport, ServersPlan, SiteHandOverRequest, Statistics, StatisticsQuery, SyncStatus, UpgradeView,
     Verification, ZoneChange, ZoneChanged, ZonesView,
@@ -87,6 +87,14 @@ impl Client {
 impl Client {
     pub async fn reserve(&self) -> Result<ReserveStatus, ClientError> {
         self.get("cluster/reserve").await
+    }
+
+    pub async fn old_site(&self) -> Result<OldSite, ClientError> {
+        self.get("cluster/oldSite").await
+    }
+
+    pub async fn end_old_site_notices(&self) -> Result<OldSite, ClientError> {
+        self.send(Method::POST, "cluster/oldSite/endNotices", &(), None).await
     }
 
     /// Closes the site, and returns without waiting for the reserve.

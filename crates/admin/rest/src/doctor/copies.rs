@@ -1,7 +1,7 @@
-//! Findings about restored clusters: whether a copy is isolated, and whether two clusters connect to the same Edge.
+//! Findings about restored and promoted clusters: whether a copy is isolated, whether the old site has stopped, and whether two clusters connect to the same Edge.
 
 use flotilla_api::{Finding, IntegrationProblem};
-use flotilla_model::{NodeId, State};
+use flotilla_model::{NodeId, OldNode, State};
 
 use super::warning;
 
@@ -9,6 +9,16 @@ pub(crate) fn isolation(state: &State, node: NodeId) -> Option<Finding> {
     let detail = "this cluster is an isolated copy of a backup: it contacts no other system, so none was checked";
     let remedy = "if the original cluster is gone, end the isolation with 'flotilla tm start --all'";
     state.is_isolated().then(|| warning(node, "isolation", detail.to_owned(), Some(remedy)))
+}
+
+/// One warning for each node of a replaced site that may still be running.
+pub(crate) fn old_nodes(state: &State, node: NodeId) -> Vec<Finding> {
+    let remedy = "make sure that it is stopped; if it is gone for good, run 'flotilla reserve old-site --end-notices'";
+    let unconfirmed = |old: OldNode| {
+        let detail = format!("node {} of the old site ({}) has not confirmed that it has stopped", old.node, old.mesh_address);
+        warning(node, "old-site", detail, Some(remedy))
+    };
+    state.old_nodes().into_iter().map(unconfirmed).collect()
 }
 
 /// A port check cannot find these problems: an Edge accepts connections even if it then refuses this cluster or another one.

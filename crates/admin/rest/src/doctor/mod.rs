@@ -8,7 +8,7 @@
 //! | `encryption` | data keys that a node cannot open, and the progress of conversions |
 //! | `agreement`, `state_digests`, `chains` | comparisons between nodes |
 //! | `public_certificates` | orders from public CAs |
-//! | `copies` | the isolation of a restored copy, and Edges that two clusters connect to |
+//! | `copies` | the isolation of a restored copy, old nodes after a promotion, and Edges that two clusters connect to |
 //! | `reserve` | the possible loss of reserves, and a hand-over |
 //! | `four_eyes` | emergency changes, and too few approvers |
 //! | `rules` | stored folder rules that have no effect |
@@ -47,7 +47,7 @@ use flotilla_api::{Finding, FindingLevel};
 use flotilla_model::NodeId;
 
 pub(crate) use audit_log::audit_log;
-pub(crate) use copies::{edge_problems, isolation};
+pub(crate) use copies::{edge_problems, isolation, old_nodes};
 pub(crate) use deadlines::missed_deadlines;
 pub(crate) use encryption::encryption_progress;
 pub(crate) use erasure::{is_erasure_overdue, overdue_erasure};

@@ -53,6 +53,7 @@ pub async fn examine(
     items.extend(audit_log(&state, query.node.unwrap_or(own)));
     items.extend(encryption_progress(&super::encryption::describe(&state), query.node.unwrap_or(own)));
     items.extend(four_eyes(&state, query.node.unwrap_or(own)));
+    items.extend(crate::doctor::old_nodes(&state, query.node.unwrap_or(own)));
     items.extend(isolation(&state, query.node.unwrap_or(own)));
     items.extend(crate::doctor::reserves(&super::reserve::status(&admin, &state), query.node.unwrap_or(own)));
     items.extend(zone_findings(&super::zones::current(&admin).await, query.node.unwrap_or(own)));

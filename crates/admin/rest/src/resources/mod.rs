@@ -12,7 +12,7 @@
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
 //! | `transfers`, `transfer_filter`, `activity`, `audit`, `audit_evidence`, `tracking`, `server_log`, `changes` | logs and feeds |
 //! | `administrators`, `sessions`, `second_factor`, `api_tokens`, `administrator_certificates` | the users of this API |
-//! | `cluster`, `servers`, `member_zone`, `primary`, `reserve`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
+//! | `cluster`, `servers`, `member_zone`, `primary`, `reserve`, `old_site`, `join`, `join_tokens`, `upgrade`, `backup`, `sync`, `parameters`, `configuration` | members and settings |
 //! | `certificates`, `certificate_details`, `shared_certificate`, `certificate_authorities`, `acme`, `ssh_host_keys`, `secret`, `encryption` | keys and trust |
 //! | `status`, `health`, `doctor`, `zones`, `metrics`, `lane_metrics`, `statistics`, `reports`, `history` | monitoring |
 //! | `approvals` | four eyes |
@@ -74,6 +74,7 @@ pub mod primary;
 pub mod quarantine;
 mod queue;
 pub mod reports;
+mod old_site;
 mod reserve;
 pub mod route_drafts;
 pub mod route_failures;
@@ -127,6 +128,7 @@ pub(crate) fn add(routes: &mut Routes) {
     upgrade::add(routes);
     erasure::add(routes);
     reserve::add(routes);
+    old_site::add(routes);
     status::add(routes);
     sync::add(routes);
     doctor::add(routes);

@@ -2,11 +2,13 @@
 //! to backups, handles ciphertext and needs no key.
 
 mod keyring;
+mod offline;
 mod opening;
 mod sealing;
 
 use flotilla_model::BlobId;
 pub use keyring::{KeyError, Keyring, new_data_key};
+pub use offline::copy_in_clear;
 pub(crate) use opening::Opener;
 pub(crate) use sealing::Sealer;
 

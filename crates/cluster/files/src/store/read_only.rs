@@ -68,6 +68,11 @@ impl ReadOnlyStore {
         Ok(Self { layout, small })
     }
 
+    /// Whether there is a copy of the blob, without reading it.
+    pub fn has(&self, blob: BlobId, digest: BlobDigest) -> bool {
+        self.small.contains_key(&blob) || self.layout.large_blob(blob, &digest).exists()
+    }
+
     /// Reads the copies of a blob until it finds an intact one. An error, such as a missing permission, does not imply that the blob is
     /// damaged.
     pub fn find(&self, blob: BlobId, digest: BlobDigest) -> Result<FoundCopy, StoreError> {

@@ -2,14 +2,14 @@
 //!
 //! The state's list of holders is ignored: a node may have a copy that was never recorded, or lack one that was.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io::{self, Cursor, Read};
 use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use flotilla_backup::{ContentName, ContentSink, Meter};
 use flotilla_consensus::Replayed;
-use flotilla_files::{BlobDigest, FoundCopy, ReadOnlyStore, StoreError, StoredCopy, VerifyingReader};
+use flotilla_files::{BlobDigest, FoundCopy, ReadOnlyStore, StoreError, StoredCopy, VerifyingReader, is_nowhere};
 use flotilla_model::{BlobId, BlobRecord, State};
 use ring::digest::{SHA256, digest};
 use serde::Serialize;
@@ -42,6 +42,10 @@ enum Supply {
     /// The bytes of a small file, from the log entry that carried them.
     Entry(Bytes),
     Object,
+    /// The store of the reserve that is promoted has a copy, which was not read.
+    OwnStore,
+    /// The cluster had already recorded the contents as lost.
+    LostEarlier,
     None(Loss),
 }
 
@@ -54,7 +58,7 @@ pub struct ContentTotals {
     pub bytes: u64,
 }
 
-pub(super) struct Inventory(BTreeMap<BlobId, Supply>);
+pub(in crate::setup) struct Inventory(BTreeMap<BlobId, Supply>);
 
 fn digest_of(row: &BlobRecord) -> BlobDigest {
     BlobDigest { sha256: row.sha256, length: row.length }
@@ -67,6 +71,11 @@ fn count(meter: &Meter, row: &BlobRecord) {
 
 fn carried(state: &State, blob: BlobId) -> io::Result<impl Read> {
     Ok(Cursor::new(state.blobs.carried().get(&blob).ok_or(io::ErrorKind::NotFound)?.bytes.read()?))
+}
+
+fn is_carried(state: &State, blob: BlobId, row: &BlobRecord) -> bool {
+    let verify = |bytes| io::copy(&mut VerifyingReader::new(bytes, digest_of(row)), &mut io::sink());
+    carried(state, blob).and_then(verify).is_ok()
 }
 
 /// Small files leave the state as soon as their holders have written them, but their entries stay in the log much longer.
@@ -124,8 +133,7 @@ impl Inventory {
         let mut wanted = Vec::new();
         for (blob, row) in state.blobs.iter() {
             let Some(supply @ Supply::None(_)) = supplies.get_mut(blob) else { continue };
-            let verify = |bytes| io::copy(&mut VerifyingReader::new(bytes, digest_of(row)), &mut io::sink());
-            if carried(state, *blob).and_then(verify).is_ok() {
+            if is_carried(state, *blob, row) {
                 *supply = Supply::Log;
             } else if state.objects.contains(blob) {
                 *supply = Supply::None(Loss::ObjectNotRead);
@@ -140,7 +148,7 @@ impl Inventory {
         Ok(Self(supplies))
     }
 
-    pub(super) fn loss(&self, blob: BlobId) -> Option<Loss> {
+    pub(in crate::setup) fn loss(&self, blob: BlobId) -> Option<Loss> {
         match self.0.get(&blob) {
             Some(Supply::None(loss)) => Some(*loss),
             Some(_) => None,
@@ -148,14 +156,14 @@ impl Inventory {
         }
     }
 
-    pub(super) fn totals(&self, state: &State) -> ContentTotals {
+    pub(in crate::setup) fn totals(&self, state: &State) -> ContentTotals {
         let mut totals = ContentTotals::default();
         for (blob, row) in state.blobs.iter() {
             match self.0.get(blob) {
-                Some(Supply::Folder(_)) => totals.from_folders += 1,
+                Some(Supply::Folder(_) | Supply::OwnStore) => totals.from_folders += 1,
                 Some(Supply::Log | Supply::Entry(_)) => totals.from_log += 1,
                 Some(Supply::Object) => totals.from_object_stores += 1,
-                Some(Supply::None(_)) | None => continue,
+                Some(Supply::None(_) | Supply::LostEarlier) | None => continue,
             }
             totals.bytes += row.length;
         }
@@ -177,7 +185,7 @@ impl Inventory {
             let mut put =
                 |bytes: &mut dyn Read| writer.take(&ContentName { id: *blob, sha256: row.sha256 }, row.length, bytes);
             let copied = match supply {
-                Supply::None(_) => continue,
+                Supply::None(_) | Supply::OwnStore | Supply::LostEarlier => continue,
                 Supply::Folder(copy) => {
                     copy.open(digest_of(row)).map_err(Into::into).and_then(|mut bytes| put(&mut bytes))
                 }
@@ -197,5 +205,63 @@ impl Inventory {
             count(meter, row);
         }
         Ok(writer.finish()?)
+    }
+}
+
+/// The contents of a reserve, which stay in its own store.
+impl Inventory {
+    /// Reads only the contents in the log. This call blocks.
+    pub(in crate::setup) fn of_own_store(replayed: &Replayed, is_stored: impl Fn(BlobId, BlobDigest) -> bool) -> Self {
+        let state = &replayed.state;
+        let supply = |blob: BlobId, row: &BlobRecord| {
+            if is_stored(blob, digest_of(row)) {
+                Supply::OwnStore
+            } else if is_carried(state, blob, row) {
+                Supply::Log
+            } else if state.objects.contains(&blob) {
+                Supply::Object
+            } else if is_nowhere(state, blob) {
+                Supply::LostEarlier
+            } else {
+                Supply::None(Loss::Absent)
+            }
+        };
+        let mut supplies: BTreeMap<_, _> = state.blobs.iter().map(|(blob, row)| (*blob, supply(*blob, row))).collect();
+        supply_from_entries(replayed, &mut supplies);
+        Self(supplies)
+    }
+
+    pub(in crate::setup) fn losses(&self) -> usize {
+        self.0.values().filter(|supply| matches!(supply, Supply::None(_))).count()
+    }
+
+    pub(in crate::setup) fn note_loss(&mut self, blob: BlobId, loss: Loss) {
+        self.0.insert(blob, Supply::None(loss));
+    }
+
+    /// The blobs that are neither in the store nor in the log.
+    pub(in crate::setup) fn absent(&self) -> BTreeSet<BlobId> {
+        let is_absent = |supply: &Supply| matches!(supply, Supply::None(_) | Supply::Object | Supply::LostEarlier);
+        self.0.iter().filter(|(_, supply)| is_absent(supply)).map(|(blob, _)| *blob).collect()
+    }
+
+    /// The blobs in the store.
+    pub(in crate::setup) fn stored(&self, state: &State) -> Vec<(BlobId, BlobDigest)> {
+        let stored = state.blobs.iter().filter(|(blob, _)| matches!(self.0.get(blob), Some(Supply::OwnStore)));
+        stored.map(|(blob, row)| (*blob, digest_of(row))).collect()
+    }
+
+    /// The small blobs that only the log has, with their bytes.
+    pub(in crate::setup) fn bytes_from_log(&self, state: &State) -> io::Result<Vec<(BlobId, BlobDigest, Bytes)>> {
+        let mut found = Vec::new();
+        for (blob, row) in state.blobs.iter() {
+            let bytes = match (self.0.get(blob), state.blobs.carried().get(blob)) {
+                (Some(Supply::Entry(bytes)), _) => bytes.clone(),
+                (Some(Supply::Log), Some(content)) => content.bytes.read()?,
+                _ => continue,
+            };
+            found.push((*blob, digest_of(row), bytes));
+        }
+        Ok(found)
     }
 }

@@ -92,7 +92,7 @@ impl Findings {
 
     pub(super) fn note_contents(&mut self, state: &State, inventory: &Inventory) {
         self.contents = inventory.totals(state);
-        self.missing = missing(state, inventory);
+        self.missing = missing_files(state, inventory);
     }
 }
 
@@ -117,7 +117,7 @@ fn doubt_about(survivor: &OldFolder, state: &State) -> Option<&'static str> {
     }
 }
 
-fn missing(state: &State, inventory: &Inventory) -> Vec<MissingFile> {
+pub(in crate::setup) fn missing_files(state: &State, inventory: &Inventory) -> Vec<MissingFile> {
     let (mut missing, mut named) = (Vec::new(), BTreeSet::new());
     let mut note = |kind, account: &AccountName, path: &FilePath, contents: BlobId, size_bytes| {
         let blob = state.blobs.blob_of(contents);

@@ -23,12 +23,16 @@ impl OldFolder {
             return Err(RecoverError::NoNode { folder: folder.to_owned(), part });
         }
         check_finished(&dir).map_err(|_| RecoverError::Unfinished { folder: folder.to_owned() })?;
-        // The subfolders may be links to other disks.
-        for old in [folder.to_owned(), dir.raft(), dir.blobs(), dir.pki()].iter().filter(|old| old.exists()) {
-            check_apart(old, new)?;
-        }
+        check_separate(&dir, new)?;
         Ok(Self { dir, _lock: lock })
     }
+}
+
+/// Fails if writing below `new` could change the node's folder.
+pub(in crate::setup) fn check_separate(dir: &DataDir, new: &Path) -> Result<(), RecoverError> {
+    // The subfolders may be links to other disks.
+    let folders = [dir.root().to_owned(), dir.raft(), dir.blobs(), dir.pki()];
+    folders.iter().filter(|old| old.exists()).try_for_each(|old| check_apart(old, new))
 }
 
 fn check_apart(old: &Path, new: &Path) -> Result<(), RecoverError> {

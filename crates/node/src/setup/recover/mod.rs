@@ -25,7 +25,6 @@ use flotilla_model::{Command, EncodedCommand, Origin, State};
 use flotilla_pki::{ClusterSecret, SecretSet, Store, StoreError};
 use tokio::runtime::Handle;
 
-use self::contents::Inventory;
 use self::folders::OldFolder;
 use self::objects::ObjectStores;
 use super::preflight;
@@ -35,6 +34,9 @@ use super::restore::{
 use crate::data_dir::{DataDir, DataDirError};
 use crate::root_key::{RootKeyError, open_folder};
 
+pub(super) use contents::Inventory;
+pub(super) use findings::missing_files;
+pub(super) use folders::check_separate;
 pub use contents::{ContentTotals, Loss};
 pub use entries::ListedEntry;
 pub use findings::{Findings, MissingFile};
@@ -197,8 +199,8 @@ impl RecoveryPlan {
         findings.note_contents(&state, &inventory);
         dir.write_json(&dir.recovery_file(), &findings)?;
         let (secrets, audit_row) = (recovery.kept_secrets(), Some(audit_row(&findings)));
-        let made =
-            settle(options, dir, store, Inheritance { state, log_index: findings.log_index, secrets, audit_row })?;
+        let (log_index, absent) = (findings.log_index, Default::default());
+        let made = settle(options, dir, store, Inheritance { state, log_index, secrets, audit_row, absent })?;
         unfinished.finish()?;
         Ok((made, findings))
     }

@@ -31,13 +31,7 @@ pub struct FollowUp {
 impl FollowUp {
     /// Advances the counters in the original cluster's state. Call this before the state is settled.
     pub(super) fn prepare(state: &mut State, options: &RestoreOptions, now_ms: u64) -> Self {
-        let mut counters = Vec::new();
-        for gap in counter_gaps(state, now_ms, options.counter_gap) {
-            let CounterGap { account, pattern, last, skipped_until, exceeds_width } = gap;
-            state.continue_counter(&account, &pattern, skipped_until);
-            let (account, next) = (account.to_string(), skipped_until.saturating_add(1));
-            counters.push(ContinuedCounter { account, pattern, last_known: last, next, exceeds_width });
-        }
+        let counters = skip_counters(state, options.counter_gap, now_ms);
         let edges = state.integrations.iter().filter(|(_, row)| row.kind == flotilla_edge::KIND);
         Self {
             is_isolated: options.is_stopped,
@@ -46,4 +40,16 @@ impl FollowUp {
             former_object_prefix: (!state.objects.is_empty()).then(|| format!("{:032x}/", state.cluster().id)),
         }
     }
+}
+
+/// Advances each counter past the numbers that the original cluster may have used. Without `chosen_gap`, they are estimated.
+pub(in crate::setup) fn skip_counters(state: &mut State, chosen_gap: Option<u64>, now_ms: u64) -> Vec<ContinuedCounter> {
+        let mut counters = Vec::new();
+        for gap in counter_gaps(state, now_ms, chosen_gap) {
+            let CounterGap { account, pattern, last, skipped_until, exceeds_width } = gap;
+            state.continue_counter(&account, &pattern, skipped_until);
+            let (account, next) = (account.to_string(), skipped_until.saturating_add(1));
+            counters.push(ContinuedCounter { account, pattern, last_known: last, next, exceeds_width });
+        }
+    counters
 }

@@ -14,6 +14,7 @@ mod follow_up;
 mod sealed;
 mod verify;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -25,7 +26,7 @@ use flotilla_config::parameters::TlsPort;
 use flotilla_consensus::disk::{DirectoryDisk, Disk};
 use flotilla_consensus::{BeginError, PeerAddress, begin_with_state};
 use flotilla_files::{OpenError, StoreError as FileStoreError};
-use flotilla_model::{Authority, Command, Feature, NewHome, NodeId, Rejection, State};
+use flotilla_model::{Authority, BlobId, Command, Feature, NewHome, NodeId, Rejection, State};
 use flotilla_pki::{ClusterSecret, SecretFileError, Store, StoreError};
 use serde::Serialize;
 use tokio::runtime::Handle;
@@ -40,6 +41,7 @@ pub(super) use contents::ContentWriter;
 pub use folder::Room;
 pub(crate) use folder::check_finished;
 pub(super) use folder::{Unfinished, bytes_below};
+pub(super) use follow_up::skip_counters;
 pub use follow_up::{ContinuedCounter, FollowUp};
 pub(super) use sealed::unopened;
 pub use sealed::{lost_key_warning, unopened_data_keys};
@@ -86,6 +88,8 @@ pub(super) struct Inheritance {
     pub(super) secrets: Vec<ClusterSecret>,
     /// An additional row for the new cluster's audit log.
     pub(super) audit_row: Option<Command>,
+    /// Blobs that are recorded as having no copy.
+    pub(super) absent: BTreeSet<BlobId>,
 }
 
 /// Why `restore` failed. The command can be repeated once the cause is fixed.
@@ -166,7 +170,7 @@ fn fill(
     let archive = Verified::of(&restorable, meter)?;
     let secrets = restorable.secrets.iter().map(|text| ClusterSecret::from_text(text)).collect::<Result<_, _>>()?;
     let (state, log_index) = (restorable.state.state, restorable.end.log_index);
-    let made = settle(options, dir, store, Inheritance { state, log_index, secrets, audit_row: None })?;
+    let made = settle(options, dir, store, Inheritance { state, log_index, secrets, audit_row: None, absent: BTreeSet::new() })?;
     unfinished.finish()?;
     Ok(RestoreReport { made, archive })
 }
@@ -184,7 +188,7 @@ pub(super) fn settle(
     inheritance: Inheritance,
 ) -> Result<FirstNode, RestoreError> {
     let place = &options.place;
-    let Inheritance { mut state, log_index, secrets, audit_row } = inheritance;
+    let Inheritance { mut state, log_index, secrets, audit_row, absent } = inheritance;
     let secret = secrets.first().ok_or(RestoreError::NoSecret)?;
     store.save_secrets(secret, None)?;
     let authority = load_or_make_authority(&store, place)?;
@@ -213,6 +217,7 @@ pub(super) fn settle(
         }
         state.apply(&Command::SetMemberZone { node, zone: place.zone.clone(), now_ms })?;
     }
+    state.give_up_contents(&absent);
     if let Some(row) = &audit_row {
         state.apply(row)?;
     }

@@ -1,0 +1,48 @@
+//! `cluster/oldSite`: the nodes that a promotion has replaced, until they confirm that they have stopped.
+
+use actix_web::web;
+use flotilla_api::{OldNodeView, OldSite, from_ms};
+use flotilla_model::{OldNode, State};
+
+use crate::Admin;
+use crate::error::ApiError;
+use crate::interface::{Routes, Tag};
+use crate::problems::Code;
+use crate::server::{Administer, Read, now_ms};
+
+pub(super) fn add(routes: &mut Routes) {
+    routes.chapter(Tag::Cluster);
+    routes.get("/cluster/oldSite", show).named("getOldSite", "The old nodes that have not confirmed the promotion");
+    routes
+        .post("/cluster/oldSite/endNotices", end_notices)
+        .named("endOldSiteNotices", "Stops sending notices to the old nodes that have not confirmed the promotion")
+        .explained("Use this only when those nodes can never run again.")
+        .refuses(&[Code::VersionConflict]);
+}
+
+async fn show(admin: web::Data<Admin>, _: Read) -> web::Json<OldSite> {
+    web::Json(view(&admin.view().state))
+}
+
+async fn end_notices(admin: web::Data<Admin>, Administer(caller): Administer) -> Result<web::Json<OldSite>, ApiError> {
+    let state = admin.fresh_view().await?.state;
+    if let Some(command) = state.end_of_notices(|_| true, &caller.name, now_ms()) {
+        admin.change(&caller, command).await?;
+    }
+    Ok(web::Json(view(&admin.view().state)))
+}
+
+fn view(state: &State) -> OldSite {
+    let last = state.promotions().pop();
+    let shown = |old: OldNode| OldNodeView {
+        node: old.node,
+        name: old.name,
+        address: old.mesh_address,
+        cluster_id: old.former_cluster,
+    };
+    OldSite {
+        promoted_at: last.as_ref().map(|last| from_ms(last.promoted_ms)),
+        is_forced: last.is_some_and(|last| last.is_forced),
+        unconfirmed: state.old_nodes().into_iter().map(shown).collect(),
+    }
+}

@@ -1,0 +1,107 @@
+//! The report of a promotion: what the new site lacks, and what waits for an operator.
+
+use flotilla_actors::certificates::alias_in_force;
+use flotilla_api::from_ms;
+use flotilla_clock::now_ms;
+use flotilla_config::parameters::TlsPort;
+use flotilla_model::{EventRecord, EventState, State};
+use serde::Serialize;
+
+use super::reserve_data::{PromotedState, ReserveData, ReserveFolder};
+use super::{OldNodeState, OldNodeStatus, PromoteError};
+use crate::setup::recover::missing_files;
+use crate::setup::restore::unopened;
+use crate::setup::{ContinuedCounter, MissingFile, lost_key_warning, unopened_data_keys};
+
+/// The result of examining a reserve.
+#[derive(Clone, Debug, Serialize)]
+pub struct PromotionFindings {
+    pub cluster_name: String,
+    pub former_cluster_id: String,
+    pub is_forced: bool,
+    /// The last entry of the reserve's log.
+    pub log_index: u64,
+    /// When a primary last confirmed that the reserve's state was current; `None` if that has never happened.
+    pub last_contact: Option<String>,
+    /// The reserve has everything that was acknowledged before this time.
+    pub complete_until: Option<String>,
+    /// The time since then: the longest period whose changes may be lost. 0 after a hand-over; `None` if unknown.
+    pub possible_loss_ms: Option<u64>,
+    pub files: u64,
+    /// The complete list of files whose contents are missing, by account and path.
+    pub missing: Vec<MissingFile>,
+    /// The contents that only an object store has. Their objects were not checked.
+    pub only_in_object_stores: u64,
+    /// The events with a step that waits for an operator, now or when it is reached.
+    pub held_events: u64,
+    pub suspended_schedules: u64,
+    pub counters: Vec<ContinuedCounter>,
+    pub edges: Vec<String>,
+    /// Empty in a rehearsal, which contacts nobody.
+    pub old_nodes: Vec<OldNodeStatus>,
+    pub warnings: Vec<String>,
+}
+
+impl PromotionFindings {
+    /// Promotes the state in memory to find out what the new site would be like.
+    pub(super) fn of(data: &ReserveData, is_forced: bool, old_nodes: Vec<OldNodeStatus>) -> Result<Self, PromoteError> {
+        let (former, progress) = (&data.replayed.state, data.folder.progress.as_ref());
+        let missing = missing_files(former, &data.inventory);
+        let PromotedState { state, counters, .. } = data.promoted(is_forced, &missing)?;
+        let complete_ms = progress.map(|progress| progress.complete_ms).filter(|complete_ms| *complete_ms > 0);
+        let edges = state.integrations.iter().filter(|(_, row)| row.kind == flotilla_edge::KIND);
+        let mut warnings = warnings(data, &state);
+        if !is_forced && !old_nodes.is_empty() && old_nodes.iter().all(|old| old.state != OldNodeState::Closed) {
+            warnings.push("no primary of the old site answers, so it was not checked that the site is still closed".to_owned());
+        }
+        Ok(Self {
+            cluster_name: former.cluster().name.clone(),
+            former_cluster_id: data.folder.identity.cluster_id.clone(),
+            is_forced,
+            log_index: data.replayed.index,
+            last_contact: progress.map(|progress| format!("{:.0}", from_ms(progress.contact_ms))),
+            complete_until: complete_ms.map(|complete_ms| format!("{:.0}", from_ms(complete_ms))),
+            possible_loss_ms: if is_forced { complete_ms.map(|at_ms| now_ms().saturating_sub(at_ms)) } else { Some(0) },
+            files: former.files.len() as u64,
+            missing,
+            only_in_object_stores: data.inventory.totals(former).from_object_stores,
+            held_events: state.events.values().filter(|event| needs_operator(&state, event)).count() as u64,
+            suspended_schedules: state.schedules.values().filter(|row| row.is_suspended).count() as u64,
+            counters,
+            edges: edges.map(|(name, _)| name.to_string()).collect(),
+            old_nodes,
+            warnings,
+        })
+    }
+}
+
+fn needs_operator(state: &State, event: &EventRecord) -> bool {
+    matches!(event.state, EventState::OutcomeUnknown { .. })
+        || (event.next_step..event.route.steps.len() as u32).any(|step| state.waits_after_restore(event, step))
+}
+
+/// `state` is the new site's.
+fn warnings(data: &ReserveData, state: &State) -> Vec<String> {
+    let ReserveFolder { identity, pki, secrets, progress, .. } = &data.folder;
+    let secrets: Vec<_> = secrets.all().cloned().collect();
+    let mut warnings = data.replayed.damage.clone();
+    warnings.extend(unopened_data_keys(state, &secrets).into_iter().map(lost_key_warning));
+    warnings.extend(unopened(state, &secrets).iter().map(|value| format!("{value} cannot be decrypted: set it again")));
+    if let Some(applied) = progress.as_ref().map(|one| one.applied_index).filter(|index| *index > data.replayed.index) {
+        warnings.push(format!("the reserve had reached log index {applied}, but its log ends earlier: more is lost than shown"));
+    }
+    let aliases = pki.list_local().unwrap_or_default();
+    for port in [TlsPort::Partners, TlsPort::Administration] {
+        let alias = alias_in_force(state, identity.node, port);
+        if aliases.iter().all(|own| own.as_str() != alias) {
+            warnings.push(format!(
+                "this node lacks the certificate {alias}, so its port for {} presents another one: import it with 'flotilla cert import'",
+                port.name()
+            ));
+        }
+    }
+    if state.stopped_tms.contains(&identity.node) {
+        warnings.push("the Transaction Manager is stopped: start it with 'flotilla tm start --all'".to_owned());
+    }
+    warnings
+}

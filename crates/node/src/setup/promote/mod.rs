@@ -1,0 +1,186 @@
+//! Makes a stopped reserve node the first node of a new main site, in its own folder.
+//!
+//! No contents are read or copied, so the time depends only on the size of the state. The promotion first examines everything and reports
+//! what would be lost; only then does it write.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `reserve_data` | the state and the contents that the reserve has |
+//! | `verdict` | asks the old site, and decides whether the promotion is allowed |
+//! | `findings` | the report |
+//! | `switch` | replaces the log in a way that survives a crash |
+//! | `rehearsal` | an isolated copy of a running reserve |
+//! | `late_files` | the files that an old site has and the new one lacks |
+//! | `error` | the messages |
+
+mod error;
+mod findings;
+mod late_files;
+mod rehearsal;
+mod reserve_data;
+mod switch;
+mod verdict;
+
+use std::fs::File;
+use std::os::unix::fs::MetadataExt;
+use std::path::PathBuf;
+
+use bytes::Bytes;
+use flotilla_config::NodeConfig;
+use flotilla_consensus::{PeerAddress, replay};
+use flotilla_files::{BlobDigest, BlobStore, BlobStoreConfig, StoreError};
+use flotilla_model::{BlobId, Promotion};
+use futures::{StreamExt, TryStreamExt, stream};
+use serde::{Deserialize, Serialize};
+use tokio::runtime::Handle;
+
+use self::reserve_data::{PromotedState, ReserveData, ReserveFolder};
+use crate::data_dir::{DataDir, DataDirError, Identity};
+
+pub use error::PromoteError;
+pub use findings::PromotionFindings;
+pub use late_files::{LateFile, LateFiles, LateFilesOptions, Lateness, late_files};
+pub use rehearsal::rehearse;
+pub(crate) use switch::finish_promotion;
+pub use verdict::{OldNodeState, OldNodeStatus};
+
+/// This many small contents are written at the same time, so that they share syncs.
+const WRITES_MAX: usize = 64;
+
+/// The reserve node, and how it is promoted.
+#[derive(Clone, Debug)]
+pub struct PromoteOptions {
+    pub node_file: PathBuf,
+    pub config: NodeConfig,
+    /// The operating system's user, for the audit log.
+    pub operator: String,
+    /// How many numbers each `{counter}` skips in a forced promotion. If `None`, the gap is estimated for each counter.
+    pub counter_gap: Option<u64>,
+}
+
+/// The result of [`prepare_promotion`].
+pub enum PreparedPromotion {
+    /// An earlier run has already promoted the node.
+    Done(Promotion),
+    Prepared(Box<PromotionPlan>),
+}
+
+/// Everything needed to promote the node. Nothing has been written yet, and the node cannot start while this value exists.
+pub struct PromotionPlan {
+    pub findings: PromotionFindings,
+    data: ReserveData,
+    _lock: File,
+}
+
+/// Contents of `promotion.json`. Only the promotion is read back.
+#[derive(Serialize, Deserialize)]
+struct PromotionFile<F> {
+    promotion: Promotion,
+    findings: F,
+}
+
+/// Checks that the promotion is allowed, and finds out what it would lose.
+pub async fn prepare_promotion(options: PromoteOptions, is_forced: bool) -> Result<PreparedPromotion, PromoteError> {
+    let dir = DataDir::new(&options.config.node.data_dir);
+    check_user(&dir)?;
+    if let Some(promotion) = finished_promotion(&dir)?.filter(|_| !switch::is_unfinished(&dir)) {
+        return Ok(PreparedPromotion::Done(promotion));
+    }
+    let lock = dir.lock().map_err(|error| match error {
+        DataDirError::Locked { path } => PromoteError::Running { folder: path },
+        error => error.into(),
+    })?;
+    finish_promotion(&dir)?;
+    if let Some(promotion) = finished_promotion(&dir)? {
+        return Ok(PreparedPromotion::Done(promotion));
+    }
+    let data = blocking(move |runtime| read_stopped(options, &runtime)).await?;
+    let old_nodes = data.check_allowed(is_forced).await?;
+    blocking(move |_| {
+        let findings = PromotionFindings::of(&data, is_forced, old_nodes)?;
+        Ok(PreparedPromotion::Prepared(Box::new(PromotionPlan { findings, data, _lock: lock })))
+    })
+    .await
+}
+
+/// The node could not read files that another user has created in its folder.
+fn check_user(dir: &DataDir) -> Result<(), PromoteError> {
+    let folder = dir.root().to_owned();
+    let owner = folder.metadata().map_err(|source| DataDirError::Read { path: folder.clone(), source })?.uid();
+    if owner == rustix::process::geteuid().as_raw() { Ok(()) } else { Err(PromoteError::OtherUser { folder, owner }) }
+}
+
+fn read_promotion(dir: &DataDir, file: &std::path::Path) -> Result<Option<Promotion>, DataDirError> {
+    Ok(dir.read_json::<PromotionFile<serde::de::IgnoredAny>>(file)?.map(|file| file.promotion))
+}
+
+/// The report is written before the switch, so it counts only if the node belongs to the cluster that it names.
+fn finished_promotion(dir: &DataDir) -> Result<Option<Promotion>, DataDirError> {
+    let identity: Option<Identity> = dir.read_json(&dir.identity_file())?;
+    let is_own = |promotion: &Promotion| identity.is_some_and(|identity| identity.cluster_id == promotion.cluster);
+    Ok(read_promotion(dir, &dir.promotion_file())?.filter(is_own).filter(|_| !dir.superseded_file().exists()))
+}
+
+fn read_stopped(options: PromoteOptions, runtime: &Handle) -> Result<ReserveData, PromoteError> {
+    let folder = ReserveFolder::open(options)?;
+    let replayed = replay(&folder.dir.raft(), None, &mut |_| {}).map_err(PromoteError::Replay)?;
+    folder.check_role(&replayed.state)?;
+    let store = BlobStore::open(BlobStoreConfig::new(folder.dir.blobs()), runtime.clone())?;
+    let data = ReserveData::new(folder, replayed, |blob, _| store.contains(blob) && !store.is_damaged(blob));
+    runtime.block_on(store.close());
+    Ok(data)
+}
+
+impl PromotionPlan {
+    /// Promotes the node. If this is interrupted, the node is either still a reserve, or its next start finishes the promotion.
+    pub async fn carry_out(self) -> Result<(Promotion, PromotionFindings), PromoteError> {
+        let is_forced = self.findings.is_forced;
+        if is_forced {
+            // The operator may have taken a long time to confirm.
+            self.data.check_allowed(is_forced).await?;
+        }
+        blocking(move |runtime| self.write(&runtime)).await
+    }
+
+    fn write(self, runtime: &Handle) -> Result<(Promotion, PromotionFindings), PromoteError> {
+        let Self { mut findings, data, _lock } = self;
+        let ReserveFolder { dir, identity, options, .. } = &data.folder;
+        store_small_contents(&data, runtime)?;
+        let PromotedState { state, promotion, counters } = data.promoted(findings.is_forced, &findings.missing)?;
+        findings.counters = counters;        
+        let (name, address) = (options.config.node.name.clone(), promotion.mesh_address.clone());
+        switch::stage(dir, identity.node, PeerAddress { name, address }, data.replayed.index, &state)?;
+        dir.write_json(&dir.promotion_file(), &PromotionFile { promotion: promotion.clone(), findings: &findings })?;
+        let identity = Identity { cluster_id: promotion.cluster.clone(), seeds: Vec::new(), ..identity.clone() };
+        switch::decide(dir, &identity)?;
+        finish_promotion(dir)?;
+        Ok((promotion, findings))
+    }
+}
+
+/// Writes the contents that the reserve has only in its log, because the new cluster's log starts empty.
+fn store_small_contents(data: &ReserveData, runtime: &Handle) -> Result<(), PromoteError> {
+    let contents = data.inventory.bytes_from_log(&data.replayed.state).map_err(PromoteError::Log)?;
+    if contents.is_empty() {
+        return Ok(());
+    }
+    let store = BlobStore::open(BlobStoreConfig::new(data.folder.dir.blobs()), runtime.clone())?;
+    let writes = stream::iter(contents).map(|(blob, digest, bytes)| write_small(&store, blob, digest, bytes));
+    let written = runtime.block_on(writes.buffer_unordered(WRITES_MAX).try_collect::<Vec<()>>());
+    runtime.block_on(store.close());
+    Ok(written.map(drop)?)
+}
+
+async fn write_small(store: &BlobStore, blob: BlobId, digest: BlobDigest, bytes: Bytes) -> Result<(), StoreError> {
+    let mut writer = store.replacing_writer(blob, Some(digest.length))?;
+    writer.write(bytes).await?;
+    writer.finish(Some(digest)).await.map(drop)
+}
+
+async fn blocking<T: Send + 'static>(
+    work: impl FnOnce(Handle) -> Result<T, PromoteError> + Send + 'static,
+) -> Result<T, PromoteError> {
+    let runtime = Handle::current();
+    let ended = tokio::task::spawn_blocking(move || work(runtime)).await;
+    ended.map_err(|error| PromoteError::Failed { reason: error.to_string() })?
+}

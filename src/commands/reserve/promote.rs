@@ -1,0 +1,114 @@
+//! `flotilla reserve promote`
+
+use std::io::{self, Write};
+use std::path::PathBuf;
+
+use anyhow::Result;
+use clap::Args;
+use flotilla_api::from_ms;
+use flotilla_config::NodeConfig;
+use flotilla_node::setup::{PreparedPromotion, PromoteError, PromoteOptions, PromotionFindings, prepare_promotion};
+use serde::Serialize;
+
+use super::promotion_report;
+use crate::descriptors;
+use crate::exit::{CHECK_FAILED, USAGE, coded};
+use crate::node_files::{node_file, require_readable};
+use crate::output::{Format, answer, print, printable};
+use crate::standard_input::confirm;
+use crate::system_user::system_user;
+
+const NO_FENCE: &str = "The new site gets a new cluster id, but that is NO FENCE. An old site that is only cut off keeps its majority, accepts\n\
+                        files and delivers them, until the new site can reach it. Only you can make sure that it is stopped.";
+
+/// The reserve on this host.
+#[derive(Debug, Args)]
+pub(crate) struct ReserveNodeArguments {
+    /// The reserve's node file. [default: as for `flotilla run`]
+    #[arg(long, short)]
+    config: Option<PathBuf>,
+    /// In a forced promotion, advance each counter used in file names by this amount, instead of by an estimate of how many numbers the old
+    /// site has used.
+    #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u64).range(..=1_000_000_000_000))]
+    counter_gap: Option<u64>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct PromoteArguments {
+    #[command(flatten)]
+    reserve: ReserveNodeArguments,
+    /// Promote without a hand-over, because the main site is lost. Recent files may be lost, and pending steps wait for an operator.
+    #[arg(long)]
+    force: bool,
+    /// Confirm that all nodes of the old site are stopped, without being asked.
+    #[arg(long, requires = "force")]
+    yes: bool,
+}
+
+#[derive(Serialize)]
+struct PromotionResult<'a> {
+    cluster_id: &'a str,
+    /// `None` if an earlier run has promoted the node.
+    findings: Option<&'a PromotionFindings>,
+}
+
+impl ReserveNodeArguments {
+    pub(super) fn options(&self) -> Result<PromoteOptions> {
+        let node_file = self.config.clone().map_or_else(node_file, Ok)?;
+        require_readable(&node_file)?;
+        let config = NodeConfig::load(&node_file).map_err(|error| coded(USAGE, error))?;
+        descriptors::raise_limit();
+        Ok(PromoteOptions { node_file, config, operator: system_user(), counter_gap: self.counter_gap })
+    }
+}
+
+pub(super) fn refused(error: PromoteError) -> anyhow::Error {
+    coded(CHECK_FAILED, crate::exit::in_full(&error.into()))
+}
+
+pub(super) async fn run(arguments: &PromoteArguments, format: Format) -> Result<()> {
+    let options = arguments.reserve.options()?;
+    let plan = match prepare_promotion(options.clone(), arguments.force).await.map_err(refused)? {
+        PreparedPromotion::Prepared(plan) => plan,
+        PreparedPromotion::Done(promotion) => {
+            return answer(format, &PromotionResult { cluster_id: &promotion.cluster, findings: None }, |result| {
+                let time = from_ms(promotion.promoted_ms);
+                format!("This node was already promoted at {time:.0}. It belongs to the cluster {}.", result.cluster_id)
+            });
+        }
+    };
+    let mut text = promotion_report::of(&plan.findings, "promotion.json");
+    if arguments.force {
+        text = format!("{text}\n\n{NO_FENCE}");
+    }
+    match format {
+        Format::Text => print(&printable(&format!("{text}\n\n")))?,
+        // Standard output is reserved for the JSON document.
+        Format::Json => drop(writeln!(io::stderr(), "{}", printable(&text))),
+    }
+    if arguments.force && !arguments.yes {
+        confirm("Are all nodes of the old site stopped, so that the reserve may take over?")?;
+    }
+    let (promotion, findings) = plan.carry_out().await.map_err(refused)?;
+    let result = PromotionResult { cluster_id: &promotion.cluster, findings: Some(&findings) };
+    answer(format, &result, |result| next_steps(&options, result.cluster_id, &findings))
+}
+
+fn next_steps(options: &PromoteOptions, cluster_id: &str, findings: &PromotionFindings) -> String {
+    let config = options.node_file.display();
+    let step = |command: &str, purpose: &str| format!("  flotilla {command} --config {config}   # {purpose}");
+    let mut lines = vec![
+        format!("This node is now the only node of the new main site, the cluster {cluster_id}."),
+        format!("The complete report is in {}.", options.config.node.data_dir.join("promotion.json").display()),
+        format!("\nNext:\n  flotilla run --config {config}"),
+        format!("  # point the partners' address to {}", options.config.node.name),
+    ];
+    if findings.is_forced {
+        lines.push(step("queue list --state outcome-unknown", "steps that the old site may have run"));
+        lines.push(step("schedule list", "suspended schedules"));
+        lines.push(step("files list --unavailable", "files without contents"));
+    }
+    lines.push(step("reserve old-site", "old nodes that have not stopped yet"));
+    lines.push(step("token create", "for each additional node; until then each file has one copy"));
+    lines.join("\n")
+}
