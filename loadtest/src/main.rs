@@ -3,15 +3,18 @@
 //! | file | subject |
 //! |---|---|
 //! | `run`, `scenario`, `report`, `chaos` | scenarios with faults, their reports, and random rounds |
+//! | `drill` | the loss of a zone, with a report for auditors |
 //! | `histories` | the model-based test of puts, appends and resumes |
 //! | `figures`, `events`, `encryption`, `growth`, `partners`, `flames`, `compare` | measurements |
-//! | `testbed`, `partner`, `publisher`, `sink` | the cluster under test, and its clients |
+//! | `testbed`, `partner`, `publisher`, `sink`, `daemon` | the cluster under test, its clients, and other servers |
 //! | `arguments`, `collector`, `meter`, `statistics`, `terminal` | flags, figures and their output |
 
 mod arguments;
 mod chaos;
 mod collector;
 mod compare;
+mod daemon;
+mod drill;
 mod encryption;
 mod events;
 mod figures;
@@ -52,6 +55,11 @@ enum Command {
     ///
     /// Needs root, iproute2, nftables and libfaketime. Exits with 1 if a guarantee was violated.
     Chaos(chaos::ChaosArguments),
+    /// Lose a data centre again and again under load, and report what was lost and how long partners waited.
+    ///
+    /// Starts two zones of two nodes and a witness on this machine. Needs root, iproute2, nftables and OpenSSH's server. Exits with 1 if
+    /// anything was lost.
+    Drill(drill::DrillArguments),
     /// Check random file operations against a reference model.
     ///
     /// Runs histories of puts, appends, resumes, renames and deletions over SFTP, FTPS and HTTPS, while three local nodes are killed and
@@ -111,6 +119,7 @@ fn carry_out(cli: Cli) -> Result<()> {
     match cli.command {
         Command::Run(arguments) => runtime.block_on(unless_ended(run::run(&arguments))),
         Command::Chaos(arguments) => runtime.block_on(unless_ended(chaos::run(&arguments))),
+        Command::Drill(arguments) => runtime.block_on(unless_ended(drill::run(&arguments))),
         Command::Histories(arguments) => runtime.block_on(unless_ended(histories::run(&arguments))),
         Command::Scenarios { name } => run::list(name.as_deref()),
         Command::Figures(arguments) => runtime.block_on(unless_ended(figures::run(&arguments))),

@@ -1,4 +1,4 @@
-//! Random rounds of faults against real nodes. Like all tests with `cable` in their names, they need network namespaces and thus root.
+//! Random rounds of faults, and the loss of a zone, against real nodes. Like all tests with `cable` in their names, they need network namespaces and thus root.
 
 use std::path::Path;
 use std::process::Command;
@@ -15,4 +15,24 @@ fn chaos_rounds_with_cable_faults_pass() {
     assert!(output.status.success(), "{shown}\n{errors}");
     assert!(shown.contains("2 rounds") && shown.contains("every promise was kept"), "{shown}");
     assert!(shown.contains(" appends") && shown.contains(" broken connections"), "{shown}");
+}
+
+/// The goal is generous, because a build without optimisation shares the machine with other programs.
+#[test]
+fn a_drill_with_each_cable_fault_loses_nothing() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_flotilla-loadtest"));
+    command.args(["drill", "--rounds", "4", "--rate", "2", "--goal-ms", "30000", "--json"]);
+    let output = command.arg("--report").arg(folder.path()).output().unwrap();
+    let (shown, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
+    assert!(output.status.success(), "{shown}\n{errors}");
+    let drill: serde_json::Value = serde_json::from_str(&shown).unwrap();
+    assert!(drill["passed"] == true && drill["is_goal_met"] == true, "{shown}");
+    let rounds = drill["rounds"].as_array().unwrap();
+    let faults: Vec<_> = rounds.iter().map(|round| round["fault"].as_str().unwrap()).collect();
+    assert_eq!(faults, ["killed", "cut off", "cut one way (outgoing)", "cut from the other zone"]);
+    for round in rounds {
+        assert!(round["verified"]["files"] != 0 && round["verified"]["sends"] != 0, "{round}");
+    }
+    assert!(folder.path().join("report.html").exists() && folder.path().join("node-5.log").exists());
 }

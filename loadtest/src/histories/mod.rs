@@ -12,7 +12,7 @@
 //! | `faults` | node failures |
 //! | `tally` | operation counts and their required minimums |
 
-mod clients;
+pub(crate) mod clients;
 mod faults;
 mod generator;
 mod history;

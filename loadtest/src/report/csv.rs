@@ -4,7 +4,7 @@ use std::fmt::Write;
 
 use super::run::Run;
 
-const LINE_END: &str = "\r\n";
+pub(super) const LINE_END: &str = "\r\n";
 
 /// Operations that ended within each second.
 pub(super) fn intervals(run: &Run) -> String {
@@ -67,7 +67,7 @@ fn line(csv: &mut String, fields: std::fmt::Arguments<'_>) {
 }
 
 /// Quotes a field if necessary.
-fn field(text: &str) -> String {
+pub(super) fn field(text: &str) -> String {
     if text.contains([',', '"', '\r', '\n']) { format!("\"{}\"", text.replace('"', "\"\"")) } else { text.to_owned() }
 }
 

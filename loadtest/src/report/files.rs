@@ -71,7 +71,7 @@ pub(super) fn folder(path: &Path) -> PathBuf {
 }
 
 /// Writes atomically, so that a full disk does not destroy the existing file.
-fn put(path: &Path, text: &str, overwrite: bool) -> Result<()> {
+pub(super) fn put(path: &Path, text: &str, overwrite: bool) -> Result<()> {
     let shown = path.display();
     let temporary = || -> io::Result<NamedTempFile> {
         // The umask applies, as it does for any other file.

@@ -6,12 +6,14 @@
 //! | `files` | the folder of a run: `run.json` and the reports generated from it |
 //! | `page`, `csv`, `summary` | the reports |
 //! | `difference` | the comparison of two runs |
+//! | `drill` | the record and the reports of a drill |
 //! | `units` | number formatting |
 //! | `sample` | sample runs for tests |
 
 mod csv;
 mod derived;
 pub(crate) mod difference;
+pub(crate) mod drill;
 pub(crate) mod files;
 mod page;
 pub(crate) mod run;

@@ -100,7 +100,7 @@ fn row(run: &Run, load: &LoadRecord) -> [String; 14] {
     ]
 }
 
-fn check_line(text: &mut String, check: &Check) {
+pub(super) fn check_line(text: &mut String, check: &Check) {
     let word = if check.passed { "ok" } else { "FAILED" };
     let colon = if check.detail.is_empty() { "" } else { ": " };
     let _ = writeln!(text, "  {word:<6}  {}{colon}{}", check.name, check.detail);

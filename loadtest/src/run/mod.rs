@@ -38,10 +38,12 @@ pub(crate) use actions::ENDED_BY_ITSELF;
 pub(crate) use arguments::{RunScenarioArguments, list};
 use client::{LoadClient, LoadIdentity};
 pub(crate) use cluster::{RunCluster, settled};
+pub(crate) use contents::Contents;
 pub(crate) use own_cluster::OwnCluster;
 use recorder::Recorder;
 pub(crate) use sampler::state_and_memory;
 pub(crate) use target::Target;
+pub(crate) use verify::{digests, examples};
 
 use crate::collector;
 use crate::histories::Tally;

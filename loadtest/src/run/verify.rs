@@ -208,7 +208,7 @@ pub(crate) fn expectations(load: &LoadClient, recorder: &Recorder) -> Vec<Check>
     checks
 }
 
-pub(super) fn examples(all: &[String]) -> String {
+pub(crate) fn examples(all: &[String]) -> String {
     let more = if all.len() > EXAMPLES { format!(" and {} more", all.len() - EXAMPLES) } else { String::new() };
     format!("{}{more}", all[..all.len().min(EXAMPLES)].join(", "))
 }

@@ -38,7 +38,6 @@ impl Default for Size {
 }
 
 impl Size {
-    #[cfg(test)]
     pub(crate) fn fixed(bytes: u64) -> Self {
         Self::Fixed(ByteCount(bytes))
     }

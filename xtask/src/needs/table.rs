@@ -55,6 +55,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             KEY_FILES,
             SSHD_SITES,
             SSHD_CLUSTERS,
+            DRILL,
         ],
     },
     Need {
@@ -359,7 +360,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     Need {
         name: "OpenSSH's server",
         source: Source::Debian(&[file("/usr/sbin/sshd", "openssh-server")]),
-        tests: &[SSHD_SITES, SSHD_CLUSTERS],
+        tests: &[SSHD_SITES, SSHD_CLUSTERS, DRILL],
     },
     Need {
         name: "OpenSSH's sftp-server",
@@ -504,11 +505,15 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         ])],
     },
     // Faults.
-    Need { name: "iproute2", source: Source::Debian(&[program("ip", "iproute2")]), tests: &[CABLES, CHAOS, LINKS] },
+    Need {
+        name: "iproute2",
+        source: Source::Debian(&[program("ip", "iproute2")]),
+        tests: &[CABLES, CHAOS, LINKS, DRILL],
+    },
     Need {
         name: "nftables",
         source: Source::Debian(&[file("/usr/sbin/nft", "nftables")]),
-        tests: &[cluster(&["edge::firewall::"]), LINKS],
+        tests: &[cluster(&["edge::firewall::"]), LINKS, DRILL],
     },
     Need {
         name: "libfaketime",
@@ -516,7 +521,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[cluster(&["clocks::"])],
     },
     // Privileges.
-    Need { name: "network namespaces", source: Source::Right(Right::Networks), tests: &[CABLES, CHAOS, LINKS] },
+    Need { name: "network namespaces", source: Source::Right(Right::Networks), tests: &[CABLES, CHAOS, LINKS, DRILL] },
     Need {
         name: "a mount namespace for sshd",
         source: Source::Right(Right::Mounts),
@@ -586,6 +591,7 @@ const CABLES: Tests = cluster(&[
     "ordering::a_node_whose_cable_is_pulled_stops_before_other_nodes_take_over",
 ]);
 const CHAOS: Tests = Tests::of("flotilla-loadtest", &["chaos_rounds_with_cable_faults_pass"]);
+const DRILL: Tests = Tests::of("flotilla-loadtest", &["a_drill_with_each_cable_fault_loses_nothing"]);
 const LINKS: Tests = Tests::of("flotilla-local-cluster", &["links::tests::cables_between_groups_are_delayed_and_cut"]);
 const DIFFERENCES: Tests = cluster(&["differences::"]);
 const VSFTPD: Tests = cluster(&["differences::ftps_differs_from_vsftpd_only_as_documented"]);

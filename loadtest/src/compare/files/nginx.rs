@@ -10,8 +10,8 @@ use rcgen::{BasicConstraints, CertificateParams, DnType, IsCa, Issuer, KeyPair};
 use tokio::process::Command;
 
 use super::curl::Curl;
-use super::processes::Daemon;
 use super::{FileServer, Processes, Upload};
+use crate::daemon::Daemon;
 
 pub(super) struct Nginx {
     daemon: Daemon,

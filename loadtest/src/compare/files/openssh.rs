@@ -8,9 +8,9 @@ use anyhow::{Context, Result};
 use flotilla_local_cluster::free_base_port;
 use tokio::process::Command;
 
-use super::processes::Daemon;
 use super::sftp::{ClientSettings, Sftp, make_key};
 use super::{FileServer, Processes, Upload};
+use crate::daemon::Daemon;
 
 pub(super) struct OpenSsh {
     daemon: Daemon,

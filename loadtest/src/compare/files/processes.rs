@@ -1,14 +1,10 @@
-//! Starts a server's processes, stops them on drop, and measures their CPU time.
+//! Measures the CPU time of a server's processes.
 
 use std::fs;
-use std::net::{SocketAddr, TcpStream};
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use flotilla_local_cluster::wait_until;
-use rustix::process::{Pid, Signal, kill_process};
 
 /// `USER_HZ`, which is the same on every Linux that this program runs on.
 const TICKS_PER_SECOND: f64 = 100.0;
@@ -60,46 +56,6 @@ fn cpu_s(id: u32) -> Result<f64> {
     let fields = stat.rsplit(')').next().unwrap_or_default().split_whitespace();
     let times = fields.skip(11).take(4).map(|field| field.parse::<f64>().context("unexpected /proc/PID/stat"));
     Ok(times.sum::<Result<f64>>()? / TICKS_PER_SECOND)
-}
-
-const START_DEADLINE: Duration = Duration::from_secs(20);
-const LOOK: Duration = Duration::from_millis(200);
-
-pub(super) struct Daemon {
-    child: Child,
-}
-
-impl Daemon {
-    /// Starts the server and waits until it listens on `port`. Its output goes to `log`.
-    pub(super) async fn start(mut command: Command, port: u16, log: &Path) -> Result<Self> {
-        let output = std::fs::File::create(log).with_context(|| format!("cannot create {}", log.display()))?;
-        command.stdin(Stdio::null()).stdout(output.try_clone()?).stderr(output);
-        let child = command.spawn().with_context(|| format!("cannot start {:?}", command.get_program()))?;
-        let mut daemon = Self { child };
-        let address = SocketAddr::from(([127, 0, 0, 1], port));
-        wait_until("the server is listening", START_DEADLINE, async || {
-            if let Some(status) = daemon.child.try_wait()? {
-                let text = std::fs::read_to_string(log).unwrap_or_default();
-                bail!("the server exited with {status}: {}", text.trim());
-            }
-            Ok(TcpStream::connect_timeout(&address, LOOK).is_ok().then_some(()))
-        })
-        .await?;
-        Ok(daemon)
-    }
-
-    pub(super) fn process_id(&self) -> u32 {
-        self.child.id()
-    }
-}
-
-impl Drop for Daemon {
-    fn drop(&mut self) {
-        // Errors cannot be reported during drop. Send TERM rather than KILL, so that the server also stops its workers.
-        let id = i32::try_from(self.child.id()).ok().and_then(Pid::from_raw);
-        let _ = id.map(|id| kill_process(id, Signal::TERM));
-        let _ = self.child.wait();
-    }
 }
 
 #[cfg(test)]

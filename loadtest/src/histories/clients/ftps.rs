@@ -12,7 +12,7 @@ use tokio_rustls::client::TlsStream;
 
 use super::{ClientResult, Failure, OpenMode, no_answer};
 
-pub(in crate::histories) struct FtpsClient {
+pub(crate) struct FtpsClient {
     data: DataConnection,
     control: BufReader<TlsStream<TcpStream>>,
     address: SocketAddr,

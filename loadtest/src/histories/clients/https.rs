@@ -7,7 +7,7 @@ use tokio::task::JoinHandle;
 
 use super::{ClientResult, Failure, no_answer};
 
-pub(in crate::histories) struct HttpsClient {
+pub(crate) struct HttpsClient {
     http: reqwest::Client,
     gateway: String,
     account: String,

@@ -16,7 +16,7 @@ use https::HttpsClient;
 use sftp::SftpClient;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Protocol {
+pub(crate) enum Protocol {
     Sftp,
     Ftps,
     Https,
@@ -28,9 +28,9 @@ impl Protocol {
 
 /// A protocol and a node number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct AccessPath {
-    pub(super) protocol: Protocol,
-    pub(super) node: u16,
+pub(crate) struct AccessPath {
+    pub(crate) protocol: Protocol,
+    pub(crate) node: u16,
 }
 
 impl fmt::Display for AccessPath {
@@ -41,7 +41,7 @@ impl fmt::Display for AccessPath {
 
 /// How a request failed, with the server's message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Failure {
+pub(crate) enum Failure {
     Missing(String),
     Quota(String),
     /// A final refusal: nothing was changed.
@@ -65,11 +65,11 @@ fn no_answer(error: impl fmt::Display) -> Failure {
     Failure::NoAnswer(error.to_string())
 }
 
-pub(super) type ClientResult<T> = Result<T, Failure>;
+pub(crate) type ClientResult<T> = Result<T, Failure>;
 
 /// How an upload begins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum OpenMode {
+pub(crate) enum OpenMode {
     /// `STOR`, OPEN with the truncate flag, or `PUT`.
     Truncate,
     /// `APPE`, or OPEN with the append flag and writes from this offset.
@@ -78,7 +78,7 @@ pub(super) enum OpenMode {
     At(u64),
 }
 
-pub(super) enum Client {
+pub(crate) enum Client {
     Sftp(Box<SftpClient>),
     Ftps(Box<FtpsClient>),
     Https(HttpsClient),
@@ -96,7 +96,7 @@ macro_rules! forward {
 }
 
 impl Client {
-    pub(super) async fn log_in(target: &Target, way: AccessPath, account: &str) -> ClientResult<Self> {
+    pub(crate) async fn log_in(target: &Target, way: AccessPath, account: &str) -> ClientResult<Self> {
         let entrance = target.entrance(way.node).map_err(no_answer)?;
         let ports = entrance.file_ports.ok_or_else(|| no_answer("the SFTP and FTPS ports are unknown"))?;
         let login = (account, target.password.as_str());
@@ -111,12 +111,12 @@ impl Client {
         forward!(self.size(name))
     }
 
-    pub(super) async fn download(&mut self, name: &str) -> ClientResult<Vec<u8>> {
+    pub(crate) async fn download(&mut self, name: &str) -> ClientResult<Vec<u8>> {
         forward!(self.download(name))
     }
 
     /// Begins an upload of `length` bytes. Only HTTPS announces the length, and HTTPS can only overwrite.
-    pub(super) async fn open(&mut self, name: &str, opening: OpenMode, length: usize) -> ClientResult<()> {
+    pub(crate) async fn open(&mut self, name: &str, opening: OpenMode, length: usize) -> ClientResult<()> {
         match self {
             Self::Sftp(client) => client.open(name, opening).await,
             Self::Ftps(client) => client.open(name, opening).await,
@@ -129,12 +129,12 @@ impl Client {
     }
 
     /// A failure ends the upload, which must then not become a file.
-    pub(super) async fn send(&mut self, bytes: Bytes) -> ClientResult<()> {
+    pub(crate) async fn send(&mut self, bytes: Bytes) -> ClientResult<()> {
         forward!(self.send(bytes))
     }
 
     /// Ends the upload and waits for the acknowledgement.
-    pub(super) async fn finish(&mut self) -> ClientResult<()> {
+    pub(crate) async fn finish(&mut self) -> ClientResult<()> {
         forward!(self.finish())
     }
 

@@ -56,7 +56,7 @@ impl Drop for Breaker {
     }
 }
 
-pub(in crate::histories) struct SftpClient {
+pub(crate) struct SftpClient {
     /// Declared first, so that the socket is shut down before the channel is dropped.
     _breaker: Breaker,
     stream: ChannelStream<Msg>,

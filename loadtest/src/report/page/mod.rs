@@ -3,6 +3,7 @@
 
 mod chart;
 mod charts;
+pub(super) mod drill;
 mod header;
 mod tables;
 #[cfg(test)]

@@ -19,7 +19,7 @@ pub(super) fn checks(run: &Run) -> Section {
     Section { id: "checks", title: "Checks", content }
 }
 
-fn check_row(check: &Check) -> String {
+pub(super) fn check_row(check: &Check) -> String {
     let (class, word) = if check.passed { ("good", "✓ passed") } else { ("bad", "✕ FAILED") };
     format!(
         "<tr><td><span class=\"verdict {class}\">{word}</span></td><th scope=\"row\">{}</th><td>{}</td>",
@@ -113,7 +113,7 @@ fn mark_row((index, (mark, drawn)): (usize, (&Mark, &Mark))) -> String {
 }
 
 /// A table with its own scrollbar when it does not fit. `rows` are passed without their end tags.
-fn table(caption: &str, columns: &[&str], class: &str, rows: &[String]) -> String {
+pub(super) fn table(caption: &str, columns: &[&str], class: &str, rows: &[String]) -> String {
     let mut html = format!(
         "<div class=\"scroll\" role=\"region\" aria-label=\"{caption}\" tabindex=\"0\">\n<table class=\"{class}\">\n\
          <caption>{caption}</caption>\n<thead><tr>"

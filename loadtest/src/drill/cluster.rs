@@ -1,0 +1,190 @@
+//! The cluster of a drill: two zones, a witness and perhaps a reserve, each node in a network namespace.
+
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context, Result, bail, ensure};
+use flotilla_api::{ClusterStatus, NodeRole, UploadOutlook};
+use flotilla_client::{Client, ClientError};
+use flotilla_local_cluster::{LocalCluster, LocalNode, Namespaces, NodeNetwork, Packets, Place, Role, wait_until};
+use serde_json::Value;
+
+use super::plan::{FULL_NODES, Fault, RESERVE, RoundPlan, VOTERS, WITNESS, Zone};
+use crate::run::{OwnCluster, Target};
+
+/// Any port is free, because each node has its own namespace.
+const BASE_PORT: u16 = 8440;
+const ASK_TIMEOUT: Duration = Duration::from_secs(5);
+const HAND_OVER_DEADLINE: Duration = Duration::from_secs(60);
+/// The time for votes and copies to return.
+pub(super) const RECOVERY_DEADLINE: Duration = Duration::from_secs(120);
+
+pub(super) struct DrillCluster {
+    pub(super) own: OwnCluster,
+    /// Has an entrance for each node, although only the full nodes serve partners.
+    pub(super) target: Arc<Target>,
+    pub(super) network: Arc<Namespaces>,
+    has_reserve: bool,
+}
+
+impl DrillCluster {
+    /// Starts the nodes. The round trips apply between the zones and the witness, and between all of these and the reserve.
+    pub(super) async fn start(
+        binary: &Path,
+        dir: &Path,
+        round_trip: Duration,
+        reserve_round_trip: Option<Duration>,
+    ) -> Result<Self> {
+        ensure!(!dir.join("node1").exists(), "{} already holds a cluster: choose another --dir", dir.display());
+        let in_zone = |zone: Zone| zone.nodes().map(|_| Place::in_zone(zone.name()));
+        let mut places: Vec<Place> = Zone::BOTH.into_iter().flat_map(in_zone).collect();
+        places.push(Place::of_role(Role::Witness));
+        places.extend(reserve_round_trip.map(|_| Place::of_role(Role::Reserve)));
+        let count = u16::try_from(places.len())?;
+        let network = Arc::new(Namespaces::make(count, false)?);
+        network.delay_between(&Zone::East.nodes(), &Zone::West.nodes(), round_trip)?;
+        network.delay_between(&FULL_NODES, &[WITNESS], round_trip)?;
+        if let Some(round_trip) = reserve_round_trip {
+            network.delay_between(&VOTERS, &[RESERVE], round_trip)?;
+        }
+        let nodes = NodeNetwork::Namespaces(Arc::clone(&network));
+        let outside = nodes.outside();
+        let cluster = LocalCluster::start_in_places(nodes, binary, dir, &places, BASE_PORT, &[], |_| {}).await?;
+        let own = OwnCluster::new(cluster, Arc::default());
+        let mut target = Target::new(&own.authorities())?;
+        target.outside = outside;
+        (1..=count).try_for_each(|number| own.open(number, &target))?;
+        Ok(Self { own, target: Arc::new(target), network, has_reserve: reserve_round_trip.is_some() })
+    }
+
+    /// Runs a command of the program on a node.
+    pub(super) async fn command(&self, node: u16, arguments: &[&str]) -> Result<Value> {
+        let index = self.own.index(node)?;
+        self.own.with(|cluster| cluster.command(index, arguments)).await
+    }
+
+    /// Sends a request to one node. Another node might belong to a lost zone, and answer from an old state.
+    pub(super) async fn ask<'a, T, F>(&'a self, node: u16, question: impl FnOnce(&'a Client) -> F) -> Result<T>
+    where
+        F: Future<Output = Result<T, ClientError>>,
+    {
+        let answer = tokio::time::timeout(ASK_TIMEOUT, question(&self.target.entrance(node)?.administrator)).await;
+        Ok(answer.with_context(|| format!("node {node} did not respond within {ASK_TIMEOUT:?}"))??)
+    }
+
+    /// The number of the node that a row of the status describes.
+    pub(super) fn number_of(&self, admin_url: &str) -> Option<u16> {
+        let is_meant = |node: &&LocalNode| node.admin_url() == admin_url;
+        self.own.with(|cluster| cluster.nodes.iter().find(is_meant).map(|node| node.number))
+    }
+
+    /// Hands the primary role to the planned zone, unless it is there already.
+    pub(super) async fn place_primary(&self, plan: RoundPlan) -> Result<()> {
+        let zone = plan.primary_zone();
+        let successor = zone.nodes()[(plan.number / 3 % 2) as usize];
+        wait_until(&format!("the primary is in zone {}", zone.name()), HAND_OVER_DEADLINE, async || {
+            let status = self.ask(successor, Client::cluster).await?;
+            let primary = status.nodes.iter().find(|node| node.role == NodeRole::Primary);
+            if primary.and_then(|node| self.number_of(&node.admin_url)).and_then(Zone::of) == Some(zone) {
+                return Ok(Some(()));
+            }
+            self.ask(successor, |client| client.hand_over(Some(status.answered_by))).await?;
+            Ok(None)
+        })
+        .await
+    }
+
+    pub(super) fn begin_fault(&self, plan: RoundPlan) -> Result<()> {
+        let (zone, other) = (plan.zone.nodes(), plan.zone.other().nodes());
+        match plan.fault {
+            Fault::Killed => self.kill(&zone),
+            Fault::Cut(packets) => {
+                let others: Vec<u16> =
+                    other.into_iter().chain([WITNESS]).chain(self.has_reserve.then_some(RESERVE)).collect();
+                self.network.cut_between(&zone, &others, packets)
+            }
+            Fault::Split => self.network.cut_between(&zone, &other, Packets::Both),
+        }
+    }
+
+    /// Kills the nodes. They are frozen first, so that none outlives another by the time that a process needs to exit.
+    pub(super) fn kill(&self, nodes: &[u16]) -> Result<()> {
+        nodes.iter().try_for_each(|node| self.own.node(*node, |node| node.pause()))?;
+        nodes.iter().try_for_each(|node| self.own.node(*node, LocalNode::kill))
+    }
+
+    pub(super) fn end_fault(&self, plan: RoundPlan) -> Result<()> {
+        match plan.fault {
+            Fault::Killed => plan.zone.nodes().into_iter().try_for_each(|node| self.own.start(node, &[])),
+            Fault::Cut(_) | Fault::Split => self.network.end_cuts(),
+        }
+    }
+
+    /// Waits until all five nodes vote, the full nodes serve partners, and every file has copies in both zones.
+    pub(super) async fn recovered(&self) -> Result<()> {
+        wait_until("all nodes vote and serve", RECOVERY_DEADLINE, async || {
+            if let Err(error) = self.check_processes() {
+                return Ok(Some(Err(error)));
+            }
+            for node in FULL_NODES {
+                self.check_votes(node, &self.ask(node, Client::cluster).await?)?;
+                let ready = self.ask(node, Client::ready).await?;
+                ensure!(ready.is_ready, "node {node} is not ready: {}", ready.reasons.join("; "));
+            }
+            Ok(Some(Ok(())))
+        })
+        .await??;
+        wait_until("every file has copies in both zones", RECOVERY_DEADLINE, async || {
+            for node in FULL_NODES {
+                let files = self.ask(node, Client::status).await?.files;
+                ensure!(files.under_replicated == 0, "{} files have too few copies", files.under_replicated);
+                let zones = self.ask(node, Client::zones).await?;
+                let uses_both = zones.is_current && zones.uploads == UploadOutlook::TwoZones;
+                ensure!(uses_both, "node {node} reports uploads as {}", zones.uploads.in_words());
+                ensure!(zones.contents_short_of_zones == 0, "{} files are in one zone", zones.contents_short_of_zones);
+            }
+            Ok(Some(()))
+        })
+        .await
+    }
+
+    fn check_votes(&self, asked: u16, status: &ClusterStatus) -> Result<()> {
+        ensure!(status.primary.is_some(), "node {asked} has no primary");
+        for row in &status.nodes {
+            let node = self.number_of(&row.admin_url).context("the cluster has an unknown member")?;
+            let votes = matches!(row.role, NodeRole::Primary | NodeRole::Secondary | NodeRole::Witness);
+            let is_connected = row.link.as_ref().is_none_or(|link| link.is_connected);
+            let is_back = node == RESERVE || (row.is_up && votes && is_connected);
+            ensure!(is_back, "node {asked} does not have node {node} as a connected voter (role {})", row.role.name());
+        }
+        Ok(())
+    }
+
+    /// Fails if a node has exited by itself.
+    fn check_processes(&self) -> Result<()> {
+        self.own.with(|cluster| {
+            for node in &mut cluster.nodes {
+                if let Some(status) = node.has_ended()? {
+                    bail!(
+                        "node {} exited with {status}; the last lines of its log:\n{}",
+                        node.number,
+                        node.log_tail(5)
+                    );
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Copies the nodes' logs into `dir`.
+    pub(super) fn keep_logs(&self, dir: &Path) -> Result<()> {
+        self.own.with(|cluster| {
+            for node in &cluster.nodes {
+                let copy = dir.join(format!("node-{}.log", node.number));
+                std::fs::copy(node.log_file(), &copy).with_context(|| format!("cannot write {}", copy.display()))?;
+            }
+            Ok(())
+        })
+    }
+}

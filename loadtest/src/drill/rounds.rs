@@ -1,0 +1,118 @@
+//! One round: lose a zone, verify everything while it is away, bring it back, and wait until the cluster is whole.
+
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+
+use anyhow::Result;
+
+use super::cluster::{DrillCluster, RECOVERY_DEADLINE};
+use super::partners::{ARCHIVE, DrillLoad, Upload, longest_wait};
+use super::plan::{Fault, RoundPlan, Zone};
+use super::site::ReceivingSite;
+use super::verify;
+use crate::report::drill::RoundRecord;
+
+/// A zone stays away at least this long, so that the cluster declares its nodes lost and has time for a second election.
+const AWAY_MIN: Duration = Duration::from_secs(4);
+/// A drill fails if uploads have not continued after this time.
+const CONTINUE_DEADLINE: Duration = Duration::from_secs(60);
+/// The number of files that a round reads again although they have already survived the loss of the same zone.
+const SAMPLE: usize = 100;
+
+pub(super) struct Rounds<'a> {
+    cluster: &'a DrillCluster,
+    load: &'a DrillLoad,
+    site: &'a mut ReceivingSite,
+    /// For each zone, the number of uploads that have been verified while it was away.
+    verified_without: BTreeMap<Zone, usize>,
+    /// The number of uploads at the end of the previous round.
+    counted: usize,
+}
+
+impl<'a> Rounds<'a> {
+    pub(super) fn new(cluster: &'a DrillCluster, load: &'a DrillLoad, site: &'a mut ReceivingSite) -> Self {
+        Self { cluster, load, site, verified_without: BTreeMap::new(), counted: 0 }
+    }
+
+    /// Plays a round. If it cannot be completed, the record has the reason and the results up to that point.
+    pub(super) async fn play(&mut self, plan: RoundPlan) -> RoundRecord {
+        let mut record = RoundRecord {
+            number: plan.number,
+            fault: plan.fault.name().to_owned(),
+            zone: plan.zone.name().to_owned(),
+            held_primary: plan.holds_primary,
+            ..RoundRecord::default()
+        };
+        record.failure = self.lose_and_regain(plan, &mut record).await.err().map(|error| format!("{error:#}"));
+        let count = self.load.uploads().len();
+        record.acknowledged = (count - std::mem::replace(&mut self.counted, count)) as u64;
+        record
+    }
+
+    async fn lose_and_regain(&mut self, plan: RoundPlan, record: &mut RoundRecord) -> Result<()> {
+        self.cluster.place_primary(plan).await?;
+        self.all_continue(Instant::now()).await?;
+        record.started_at = jiff::Timestamp::now().to_string();
+        let lost_at = Instant::now();
+        self.cluster.begin_fault(plan)?;
+        let candidates = if plan.fault == Fault::Split { Zone::BOTH.to_vec() } else { vec![plan.zone.other()] };
+        let survivor = self.load.continued(&candidates, Instant::now(), CONTINUE_DEADLINE).await?;
+        record.zone = survivor.other().name().to_owned();
+        record.held_primary = survivor != plan.primary_zone();
+        record.interruption_ms = longest_wait(&self.load.uploads(), survivor, lost_at, ..).map(milliseconds);
+
+        let uploads = self.load.uploads();
+        let due = due(&uploads, self.verified_without.insert(survivor.other(), uploads.len()), plan.number);
+        record.verified = verify::uploads(&self.cluster.target, &survivor.nodes(), &mut self.site.inbox, &due).await?;
+        tokio::time::sleep_until((lost_at + AWAY_MIN).into()).await;
+
+        let returned_at = Instant::now();
+        record.away_s = Some((returned_at - lost_at).as_secs_f64());
+        self.cluster.end_fault(plan)?;
+        self.cluster.recovered().await?;
+        self.all_continue(returned_at).await?;
+        record.recovery_s = Some(returned_at.elapsed().as_secs_f64());
+        let uploads = self.load.uploads();
+        record.interruption_ms = longest_wait(&uploads, survivor, lost_at, ..returned_at).map(milliseconds);
+        record.wait_on_return_ms = longest_wait(&uploads, survivor, returned_at, returned_at..).map(milliseconds);
+        // A returning node might repeat a send that the other zone has taken over.
+        self.site.inbox.refresh()?;
+        record.verified.sends_duplicated.extend(self.site.inbox.take_duplicates());
+        Ok(())
+    }
+
+    async fn all_continue(&self, since: Instant) -> Result<()> {
+        for zone in Zone::BOTH {
+            self.load.continued(&[zone], since, RECOVERY_DEADLINE).await?;
+        }
+        Ok(())
+    }
+}
+
+fn milliseconds(duration: Duration) -> f64 {
+    duration.as_secs_f64() * 1000.0
+}
+
+/// The uploads to verify: all after the first `verified`, and a sample of the earlier files that changes with the round. Reading all files
+/// in each round would make a round longer than the one before.
+fn due(uploads: &[Upload], verified: Option<usize>, round: u32) -> Vec<&Upload> {
+    let (earlier, new) = uploads.split_at(verified.unwrap_or(0));
+    let step = earlier.len().div_ceil(SAMPLE).max(1);
+    let sample = earlier.iter().skip(round as usize % step).step_by(step);
+    sample.filter(|upload| upload.partner.account == ARCHIVE).chain(new).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::partners::tests::upload;
+    use super::*;
+
+    #[test]
+    fn a_round_reads_all_new_files_and_a_sample_of_the_others() {
+        let start = Instant::now();
+        let uploads: Vec<Upload> = (0..1050).map(|number| upload(&number.to_string(), 1, start, [0, 1])).collect();
+        assert_eq!(due(&uploads, None, 1).len(), 1050);
+        let names: Vec<&str> = due(&uploads, Some(1000), 3).iter().map(|upload| upload.name.as_str()).collect();
+        assert_eq!((names.len(), names[0], names[99], names[100], names[149]), (150, "3", "993", "1000", "1049"));
+    }
+}

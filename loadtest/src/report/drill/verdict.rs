@@ -1,0 +1,103 @@
+//! Judges a drill. A loss fails it. A long wait does not, but is stated as a missed goal.
+
+use super::super::run::Check;
+use super::super::units::{count, latency};
+use super::{DrillRecord, PromotionRecord, RoundRecord, Verified};
+use crate::run::examples;
+
+impl RoundRecord {
+    pub(crate) fn has_passed(&self) -> bool {
+        let Verified { files_lost, sends_lost, sends_duplicated, .. } = &self.verified;
+        self.failure.is_none() && files_lost.is_empty() && sends_lost.is_empty() && sends_duplicated.is_empty()
+    }
+}
+
+impl DrillRecord {
+    pub(crate) fn has_passed(&self) -> bool {
+        self.checks().iter().all(|check| check.passed)
+    }
+
+    /// The rounds in which partners waited longer than the goal allows, or did not continue at all.
+    fn slow_rounds(&self) -> usize {
+        let is_slow = |round: &&RoundRecord| round.interruption_ms.is_none_or(|ms| ms > self.goal_ms as f64);
+        self.rounds.iter().filter(is_slow).count()
+    }
+
+    pub(crate) fn is_goal_met(&self) -> bool {
+        !self.rounds.is_empty() && self.slow_rounds() == 0
+    }
+
+    /// The result in two sentences.
+    pub(crate) fn verdict(&self) -> String {
+        let failed = self.checks().iter().filter(|check| !check.passed).count();
+        let result = match failed {
+            0 => format!("Passed: nothing was lost or delivered twice in {} losses of a zone.", self.rounds.len()),
+            _ => format!("FAILED: {failed} of {} checks did not pass.", self.checks().len()),
+        };
+        format!("{result} {}", self.goal())
+    }
+
+    fn goal(&self) -> String {
+        let mut waits: Vec<f64> = self.rounds.iter().filter_map(|round| round.interruption_ms).collect();
+        waits.sort_by(f64::total_cmp);
+        let goal = format!("The time goal of {}", latency(self.goal_ms as f64));
+        let Some(longest) = waits.last() else { return format!("{goal} was MISSED: uploads continued in no round.") };
+        let figures = format!("median {}, longest {}", latency(waits[waits.len() / 2]), latency(*longest));
+        match self.slow_rounds() {
+            0 => format!("{goal} was met in every round ({figures})."),
+            slow => format!("{goal} was MISSED in {slow} of {} rounds ({figures}).", self.rounds.len()),
+        }
+    }
+
+    pub(crate) fn checks(&self) -> Vec<Check> {
+        let verifications = || self.rounds.iter().map(|round| &round.verified).chain(&self.at_end);
+        let check = |name: &str, wrong: fn(&Verified) -> &Vec<String>, of: fn(&Verified) -> u64, unit: &str| {
+            let wrong: Vec<String> = verifications().flat_map(wrong).cloned().collect();
+            // The verification at the end covers the uploads of all rounds.
+            let compared = verifications().map(of).max().unwrap_or(0);
+            let detail = match (wrong.len(), compared) {
+                (0, 0) => "nothing was verified".to_owned(),
+                (0, _) => format!("{} {unit}", count(compared)),
+                (found, _) => format!("{found} findings: {}", examples(&wrong)),
+            };
+            Check { name: name.to_owned(), passed: wrong.is_empty() && compared > 0, detail }
+        };
+        let mut checks = vec![
+            self.completion(),
+            check("every acknowledged file is there", |one| &one.files_lost, |one| one.files, "files compared"),
+            check("every scheduled send arrived", |one| &one.sends_lost, |one| one.sends, "files compared at the site"),
+            check("no send arrived twice", |one| &one.sends_duplicated, |one| one.sends, "files arrived once"),
+        ];
+        checks.extend(self.promotion.as_ref().map(PromotionRecord::check));
+        checks
+    }
+
+    fn completion(&self) -> Check {
+        let of_round = |round: &RoundRecord| Some(format!("round {}: {}", round.number, round.failure.as_ref()?));
+        let failures: Vec<String> = self.rounds.iter().filter_map(of_round).chain(self.failure.clone()).collect();
+        let is_complete = self.rounds.len() == self.rounds_planned as usize && self.at_end.is_some();
+        let rounds = format!("{} of {} rounds", self.rounds.len(), self.rounds_planned);
+        Check {
+            name: "uploads continued, and votes and copies returned, in every round".to_owned(),
+            passed: is_complete && failures.is_empty(),
+            detail: [vec![rounds], failures].concat().join("; "),
+        }
+    }
+}
+
+impl PromotionRecord {
+    fn check(&self) -> Check {
+        let mut detail = format!(
+            "announced: up to the last {}; lost: {} of {} files, from the last {}",
+            latency(self.announced_ms as f64),
+            self.lost_as_announced.len() + self.lost_unannounced.len(),
+            count(self.files),
+            latency(self.real_ms as f64),
+        );
+        if !self.lost_unannounced.is_empty() {
+            detail = format!("{detail}; not announced: {}", examples(&self.lost_unannounced));
+        }
+        let name = "the forced promotion of the reserve lost no more than it announced".to_owned();
+        Check { name, passed: self.lost_unannounced.is_empty() && self.files > 0, detail }
+    }
+}

@@ -1,0 +1,59 @@
+//! The report of a drill as one self-contained page, to be printed or filed.
+
+use super::super::drill::{COLUMNS, DrillRecord, RoundRecord, cells, facts};
+use super::tables::{check_row, table};
+use super::{STYLE, text};
+
+/// The table of rounds is wider than a sheet in portrait format.
+const OWN_STYLE: &str =
+    "@page { size: landscape; }\n@media print { .scroll { overflow: visible; } .totals { font-size: 11px; } }\n";
+
+const METHOD: [&str; 6] = [
+    "<b>Interruption</b> is the longest time that a partner of the surviving zone waited from its first attempt to the acknowledgement \
+     of an upload. <b>Wait on return</b> is the same time while the lost zone came back.",
+    "<b>Verified</b> counts the uploads that were compared byte by byte while the zone was away: all that had not yet survived a loss \
+     of this zone, and a sample of the older files. Files are read through the surviving nodes, and scheduled sends at the receiving \
+     site. After the last round, all uploads are compared again.",
+    "<b>Lost</b> counts acknowledged files that could not be read or had other bytes, and scheduled sends that did not arrive. \
+     <b>Duplicated</b> counts files that arrived at the site a second time.",
+    "<b>Recovery</b> is the time from the end of the fault until all five nodes voted, every file had copies in both zones, and all \
+     partners uploaded again.",
+    "A cut drops packets between nodes silently. Partners and the receiving site still reach both zones. If the zones are cut from each \
+     other while both reach the witness, the cluster decides which zone continues.",
+    "The drill tests the program on one machine. It does not test a production network, a load balancer, or disks that lose power: a \
+     killed process leaves the operating system's cache intact.",
+];
+
+pub(in crate::report) fn html(drill: &DrillRecord) -> String {
+    let badge = |is_good: bool, good: &str, bad: &str| {
+        let (class, word) = if is_good { ("good", good) } else { ("bad", bad) };
+        format!("<span class=\"verdict {class}\">{word}</span>")
+    };
+    let badges = badge(drill.has_passed(), "✓ passed", "✕ FAILED")
+        + badge(drill.is_goal_met(), "✓ time goal met", "✕ time goal MISSED").as_str();
+    let fact = |(name, value): (&str, String)| format!("<div><dt>{name}</dt><dd>{}</dd></div>\n", text(&value));
+    let facts: String = facts(drill).into_iter().map(fact).collect();
+    let checks: Vec<String> = drill.checks().iter().map(check_row).collect();
+    let checks = table("A failed check fails the drill", &["Result", "Check", "Found"], "checks", &checks);
+    let rounds: Vec<String> = drill.rounds.iter().map(|round| round_row(round, drill.goal_ms)).collect();
+    let rounds = table("Each round loses one zone and brings it back", &COLUMNS, "totals", &rounds);
+    let method = METHOD.map(|paragraph| format!("<p>{paragraph}</p>\n")).concat();
+    format!(
+        "<!doctype html>\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+         <title>Drill: loss of a data centre</title>\n<style>\n{STYLE}{OWN_STYLE}</style>\n</head>\n<body>\n\
+         <header>\n<p class=\"kind\">Flotilla drill</p>\n<div class=\"title\"><h1>Loss of a data centre</h1>{badges}</div>\n\
+         <p class=\"description\">{}</p>\n<dl class=\"facts\">\n{facts}</dl>\n</header>\n<main>\n\
+         <section>\n<h2>Checks</h2>\n{checks}</section>\n<section>\n<h2>Rounds</h2>\n{rounds}</section>\n</main>\n\
+         <footer>\n{method}<p>Raw data: <a href=\"drill.json\">drill.json</a>, <a href=\"rounds.csv\">rounds.csv</a></p>\n</footer>\n\
+         </body>\n</html>\n",
+        text(&drill.verdict()),
+    )
+}
+
+fn round_row(round: &RoundRecord, goal_ms: u64) -> String {
+    let class = if round.has_passed() { "" } else { " class=\"bad\"" };
+    let [number, others @ ..] = cells(round, goal_ms);
+    let others = others.map(|cell| format!("<td{class}>{}</td>", text(&cell))).concat();
+    format!("<tr><th scope=\"row\">{number}</th>{others}")
+}
