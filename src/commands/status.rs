@@ -92,7 +92,7 @@ fn text(status: &Status, with_actors: bool) -> String {
         "cluster {} ({}), mode {}, term {}, log {}\n{}{}{}{}{}\n\
          events  {} ready, {} waiting, {} in work, {} dead, {} outcome unknown\n{}\
          GMP     {} of {} workers busy on node {}, {} completed, {} failed\n\
-         files   {} in the cluster; {} contents ({}) on node {}, {} with too few copies\n\
+         files   {} in the cluster; {} contents ({}) on node {}, {} with too few copies\n{}\
          actors  {} on node {}, {} restarts{}",
         cluster.name,
         cluster.id,
@@ -120,6 +120,7 @@ fn text(status: &Status, with_actors: bool) -> String {
         bytes(node.files.bytes),
         node.node,
         node.files.under_replicated,
+        copy_progress(node),
         node.actors.len(),
         node.node,
         restarts,
@@ -178,6 +179,22 @@ fn state_warning(cluster: &ClusterStatus) -> String {
 }
 
 /// Warnings if the responding node fails to take snapshots or is low on memory.
+/// The progress of rebalancing, and the reasons for which copies are not being made; normally empty.
+fn copy_progress(node: &NodeStatus) -> String {
+    let (status, number) = (&node.files.rebalancing, node.node);
+    let parts = [
+        (status.contents_to_copy, format!("{} contents to copy for zones", status.contents_to_copy)),
+        (status.contents_with_surplus, format!("{} contents with a surplus copy", status.contents_with_surplus)),
+        (status.bytes_to_move, format!("about {} to move", bytes(status.bytes_to_move))),
+    ];
+    let work: Vec<String> = parts.into_iter().filter(|(count, _)| *count > 0).map(|(_, text)| text).collect();
+    let mut lines = Vec::from_iter((!work.is_empty()).then(|| format!("copies  rebalancing: {}\n", work.join(", "))));
+    lines.extend(status.waits.iter().map(|reason| format!("copies  waiting: {reason}\n")));
+    lines.extend(status.obstacle.iter().map(|reason| format!("REBALANCING STALLED on node {number}: {reason}\n")));
+    lines.extend(node.files.repair_failure.iter().map(|reason| format!("REPAIR STALLED on node {number}: {reason}\n")));
+    lines.concat()
+}
+
 fn storage_warnings(node: &NodeStatus) -> String {
     let mut text = String::new();
     if let Some(reason) = &node.consensus.snapshot_failure {

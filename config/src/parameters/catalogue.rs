@@ -254,6 +254,13 @@ pub const CATALOGUE: &[Parameter] = &[
     ),
     integer(EVENT_RETRY_DELAY, (0, DAY_S), "120", Unit::Seconds, "The delay before the first retry of a failed event."),
     integer(
+        FILES_DISK_HEADROOM,
+        (0, 100),
+        "10",
+        Unit::None,
+        "The percentage of each disk that stays free for uploads when files are moved or a lost zone is rebuilt.",
+    ),
+    integer(
         FILES_ERASE_WITHIN,
         (10, 365 * DAY_S),
         "86400",
@@ -281,6 +288,19 @@ pub const CATALOGUE: &[Parameter] = &[
         "Maximum number of files for an account that has no file quota. Every node keeps all file names in memory.",
     ),
     integer(FILES_SIZE, (1, PIB), "1099511627776", Unit::Bytes, "The maximum size of an uploaded file."),
+    word(
+        FILES_REBALANCE,
+        Kind::Choice(&["auto", "always", "off"]),
+        "auto",
+        "When files move to emptier nodes and surplus copies go. auto: with zones, or after a node is added.",
+    ),
+    integer(
+        FILES_REBALANCE_RATE,
+        (1 << 20, 1 << 40),
+        "20971520",
+        Unit::BytesPerSecond,
+        "The rate at which each node takes files from fuller nodes. Files.repairRate also applies.",
+    ),
     integer(
         FILES_REPAIR_RATE,
         (1 << 16, 1 << 40),
@@ -313,6 +333,20 @@ pub const CATALOGUE: &[Parameter] = &[
         Kind::Choice(&["accept", "refuse"]),
         "accept",
         "While only one zone runs, accept stores uploads there and copies them later, and refuse rejects them.",
+    ),
+    integer(
+        FILES_ZONE_RATE,
+        (1 << 20, 1 << 40),
+        "52428800",
+        Unit::BytesPerSecond,
+        "The rate at which each node fetches copies from other zones for repair and rebalancing.",
+    ),
+    integer(
+        FILES_ZONE_REPAIR_DELAY,
+        (0, 30 * DAY_S),
+        "600",
+        Unit::Seconds,
+        "How long a whole zone must be lost before its copies are rebuilt on the remaining nodes.",
     ),
     word(
         FTPS_UNCLEAR_END,

@@ -50,6 +50,15 @@ pub enum GmpSizing {
     Auto,
 }
 
+/// Determines when files move between nodes and surplus copies are dropped.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RebalanceMode {
+    /// In a cluster that spans zones, and otherwise until each new member has its share.
+    Auto,
+    Always,
+    Off,
+}
+
 /// Reads parameters through a closure that returns the stored text for a name, or `None` if it was never set.
 pub struct Parameters<L>(pub L);
 
@@ -140,6 +149,32 @@ impl<L: Fn(&str) -> Option<String>> Parameters<L> {
     /// Bytes per second.
     pub fn files_repair_rate(&self) -> u64 {
         self.integer(FILES_REPAIR_RATE)
+    }
+
+    pub fn files_rebalance(&self) -> RebalanceMode {
+        match self.text(FILES_REBALANCE).as_str() {
+            "always" => RebalanceMode::Always,
+            "off" => RebalanceMode::Off,
+            _ => RebalanceMode::Auto,
+        }
+    }
+
+    /// Bytes per second.
+    pub fn files_rebalance_rate(&self) -> u64 {
+        self.integer(FILES_REBALANCE_RATE)
+    }
+
+    /// Bytes per second.
+    pub fn files_zone_rate(&self) -> u64 {
+        self.integer(FILES_ZONE_RATE)
+    }
+
+    pub fn files_zone_repair_delay(&self) -> Duration {
+        Duration::from_secs(self.integer(FILES_ZONE_REPAIR_DELAY))
+    }
+
+    pub fn files_disk_headroom_percent(&self) -> u64 {
+        self.integer(FILES_DISK_HEADROOM)
     }
 
     /// The time from a deletion to the start of its erasure. The other half of `Files.eraseWithin` is left for the work.

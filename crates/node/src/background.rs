@@ -29,8 +29,10 @@ pub(crate) struct Background {
 
 type Run = fn(Arc<Background>) -> BoxFuture<'static, ()>;
 
-const LOOPS: [(&str, Run); 9] = [
+const LOOPS: [(&str, Run); 10] = [
     ("replica-repair", |of| async move { of.replication.keep_copies().await }.boxed()),
+    // A separate loop, so that replacing a lost copy does not wait while a large file is moved.
+    ("rebalancing", |of| async move { of.replication.keep_balancing().await }.boxed()),
     // A separate loop, so that disk space is freed even while copying takes hours.
     ("contents-sweep", |of| async move { of.replication.keep_house().await }.boxed()),
     // A separate loop, so that replacing a lost copy does not wait while a large file is verified.

@@ -152,6 +152,8 @@ impl Facts {
             repaired_total: self.replication.repaired.load(Ordering::Relaxed),
             damaged_total: counters.corrupt_found,
             conversion_failure: self.conversion_failure.get(),
+            repair_failure: self.replication.repair_failure(state),
+            rebalancing: self.replication.rebalancing(),
         }
     }
 

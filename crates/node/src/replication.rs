@@ -9,8 +9,14 @@
 //!
 //! A damaged copy stays on disk until there are enough good ones. It may be the last reachable copy, and an operator may still salvage part
 //! of it.
+//!
+//! `layout` chooses the nodes that copy, and `copying` makes a copy. `rebalancing` does the work that may cover every blob: copies for
+//! zones, and moves.
 
+mod copying;
 mod erasure;
+mod layout;
+mod rebalancing;
 mod round_robin;
 pub(crate) mod small_files;
 #[cfg(test)]
@@ -21,16 +27,20 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use flotilla_api::RebalancingStatus;
 use flotilla_clock::now_ms;
+use flotilla_config::parameters::Parameters;
 use flotilla_consensus::Consensus;
-use flotilla_files::{BlobDigest, Files};
+use flotilla_files::Files;
 use flotilla_model::{BlobId, BlobRecord, Command, NodeId, State};
+use parking_lot::Mutex;
 use tokio::time::{Instant, MissedTickBehavior};
 
+use self::copying::{BusyBlobs, CopyPurpose, CopyRates};
+use self::layout::{Layout, Need};
+pub(crate) use self::rebalancing::CopyHolders;
 use self::round_robin::Turns;
 
-/// A node that is merely restarting returns within this time, so its copies need not be replaced.
-const LOSS_GRACE_MS: u64 = 3_000;
 /// The interval between rounds when no change is signalled.
 const ROUND_INTERVAL: Duration = Duration::from_secs(1);
 /// The number of rounds that do a full scan after a membership change. A returning node only gradually learns about the files that arrived
@@ -50,6 +60,8 @@ const COPIES_A_ROUND: usize = 256;
 /// The maximum number of lost copies that are reported in one proposal or between two scans.
 const STRUCK_AT_ONCE: usize = 512;
 const STRUCK_A_ROUND: usize = 16_384;
+/// The maximum number of unlisted copies that one sweep passes on for deletion. The next sweep finds the rest.
+const STRAYS_A_SWEEP: usize = 1024;
 
 /// Replication counters for the node's status.
 #[derive(Default)]
@@ -58,8 +70,15 @@ pub(crate) struct ReplicationCounters {
     unusable: AtomicU64,
     pub(crate) repaired: AtomicU64,
     pub(crate) failed: AtomicU64,
-    /// Held while a blob is copied, or small files are written, so that an erasure can wait for the work in progress.
-    copying: tokio::sync::Mutex<()>,
+    moved_bytes: AtomicU64,
+    dropped: AtomicU64,
+    /// Why the last round could not replace a missing copy.
+    repair_failure: Mutex<Option<String>>,
+    rebalancing: Mutex<RebalancingStatus>,
+    /// Copies on this disk that the last sweep found unlisted.
+    strays: Mutex<Vec<BlobId>>,
+    busy: BusyBlobs,
+    /// Held while small files are written, so that an erasure can wait for the work in progress.
     writing: tokio::sync::Mutex<()>,
     pub(crate) fetching: crate::reserve::RunningFetches,
 }
@@ -69,6 +88,18 @@ impl ReplicationCounters {
     pub(crate) fn under_replicated(&self, state: &State) -> u64 {
         state.contents_short_of_copies() + self.unusable.load(Ordering::Relaxed)
     }
+
+    pub(crate) fn repair_failure(&self, state: &State) -> Option<String> {
+        self.repair_failure.lock().clone().filter(|_| self.under_replicated(state) > 0)
+    }
+
+    pub(crate) fn rebalancing(&self) -> RebalancingStatus {
+        RebalancingStatus {
+            moved_bytes_total: self.moved_bytes.load(Ordering::Relaxed),
+            dropped_total: self.dropped.load(Ordering::Relaxed),
+            ..self.rebalancing.lock().clone()
+        }
+    }
 }
 
 /// The background work on this node's contents.
@@ -77,34 +108,16 @@ pub(crate) struct Replication {
     pub(crate) files: Files,
     pub(crate) consensus: Consensus,
     pub(crate) counters: Arc<ReplicationCounters>,
+    peers: Arc<dyn CopyHolders>,
+    rates: CopyRates,
 }
 
-/// The full members that are running, or were lost so recently that they may return. The log's time is used as well, because a node whose
-/// clock is behind would otherwise wait for them until its clock catches up.
-fn present(state: &State, now_ms: u64) -> BTreeSet<NodeId> {
-    let now_ms = now_ms.max(state.clock_ms());
-    let counts = |member: &flotilla_model::Member| {
-        member.is_full() && (member.is_up() || member.changed_ms.saturating_add(LOSS_GRACE_MS) > now_ms)
-    };
-    state.members.values().filter(|member| counts(member)).map(|member| member.id).collect()
+fn parameters(state: &State) -> Parameters<impl Fn(&str) -> Option<String> + '_> {
+    Parameters(move |name: &str| state.parameter(name, None).map(|row| row.value.clone()))
 }
 
-/// The nodes whose copies count towards the required number. A node that is about to be removed hands over its contents and receives no new
-/// ones.
-fn keepers(state: &State, present: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
-    present.iter().copied().filter(|node| state.keeps_contents(*node)).collect()
-}
-
-/// The nodes that should copy a blob: one per missing copy, chosen by the blob's id.
-fn helpers(blob: BlobId, record: &BlobRecord, keepers: &BTreeSet<NodeId>, needed: usize) -> Vec<NodeId> {
-    let copies = record.holders.iter().filter(|node| keepers.contains(node)).count();
-    let mut others: Vec<NodeId> = keepers.iter().copied().filter(|node| !record.holders.contains(node)).collect();
-    if !others.is_empty() {
-        let first = (blob.0 % others.len() as u128) as usize;
-        others.rotate_left(first);
-    }
-    others.truncate(needed.saturating_sub(copies));
-    others
+fn layout_of(state: &State) -> Layout {
+    Layout::of(state, now_ms(), parameters(state).files_zone_repair_delay().as_millis() as u64)
 }
 
 /// The pause after verifying a blob. Blobs are read whole, so a large one is followed by a longer pause.
@@ -113,6 +126,16 @@ fn pause_after(read_bytes: u64) -> Duration {
 }
 
 impl Replication {
+    pub(crate) fn new(
+        node: NodeId,
+        files: Files,
+        consensus: Consensus,
+        peers: Arc<dyn CopyHolders>,
+        counters: Arc<ReplicationCounters>,
+    ) -> Self {
+        Self { node, files, rates: CopyRates::new(&consensus), consensus, counters, peers }
+    }
+
     /// Creates missing copies. Never returns.
     pub(crate) async fn keep_copies(&self) {
         // A stale view may list blobs that have since been removed and swept here. These must not count as missing.
@@ -122,7 +145,7 @@ impl Replication {
         let (mut turns, mut is_stuck) = (Turns::default(), false);
         let mut round = tokio::time::interval(ROUND_INTERVAL);
         round.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let (mut last, mut damaged) = ((BTreeSet::new(), 0), BTreeSet::new());
+        let (mut last, mut damaged) = (None, BTreeSet::new());
         let mut looks_left = 0_u32;
         let mut looked: Option<Instant> = None;
         loop {
@@ -132,26 +155,29 @@ impl Replication {
             if view.state.is_reserve(self.node) {
                 continue;
             }
-            let present = present(&view.state, now_ms());
+            let layout = layout_of(&view.state);
             let due = looked.is_none_or(|at| at.elapsed() >= FULL_LOOK_INTERVAL);
             let rests = is_stuck && looked.is_some_and(|at| at.elapsed() < RETRY_INTERVAL);
-            let unfinished = self.counters.under_replicated(&view.state) > 0 && !rests;
+            // The copies of a lost zone count as too few, but they are not this loop's work.
+            let is_missing =
+                view.state.blobs.by_holders().any(|(holders, _)| layout.needs(holders).contains(&Need::Missing));
+            let unfinished = (is_missing || self.counters.unusable.load(Ordering::Relaxed) > 0) && !rests;
             // The required number of copies may change without a membership change, through a parameter or a node's restart.
-            let now = (keepers(&view.state, &present), view.state.needed_replicas());
-            if now != last {
-                last = now;
+            if last.as_ref() != Some(&layout) {
+                last = Some(layout.clone());
                 looks_left = LOOKS_AFTER_CHANGE;
             }
             let found = self.files.store().damaged();
             if found != damaged {
                 self.tell(found.difference(&damaged));
                 damaged = found;
-                looks_left = looks_left.max(1);
+                // The first look reports the copy, and the second can delete it.
+                looks_left = looks_left.max(2);
             }
             if looks_left > 0 || due || unfinished {
                 looks_left = looks_left.saturating_sub(1);
                 looked = Some(Instant::now());
-                is_stuck = !self.replicate(&view.state, &present, &mut turns).await;
+                is_stuck = !self.replicate(&view.state, &layout, &mut turns).await;
             }
         }
     }
@@ -188,9 +214,7 @@ impl Replication {
     }
 
     /// Returns whether any progress was made.
-    async fn replicate(&self, state: &State, present: &BTreeSet<NodeId>, turns: &mut Turns) -> bool {
-        let keepers = keepers(state, present);
-        let needed = state.needed_replicas().min(keepers.len());
+    async fn replicate(&self, state: &State, layout: &Layout, turns: &mut Turns) -> bool {
         let (mut lost, mut surplus, mut is_hopeless) = (Vec::new(), Vec::new(), false);
         let (mut unusable, mut unusable_for_good) = (0, 0);
         for (blob, record) in state.blobs.iter() {
@@ -200,10 +224,11 @@ impl Replication {
             if record.holders.is_empty() || state.blobs.carried().contains(blob) {
                 continue;
             }
-            let helpers = helpers(*blob, record, &keepers, needed);
+            let helpers = layout.helpers(*blob, &record.holders);
             let is_lacking = self.lacks(*blob, record);
             if helpers.is_empty() && !is_lacking {
-                if !record.holders.contains(&self.node) && self.files.store().is_damaged(*blob) {
+                let is_unneeded = !record.holders.contains(&self.node) && !layout.awaits_zone(&record.holders);
+                if is_unneeded && self.files.store().is_damaged(*blob) {
                     surplus.push(*blob);
                 }
                 continue;
@@ -219,12 +244,16 @@ impl Replication {
                 if record.holders.len() > 1 && lost.len() < STRUCK_A_ROUND {
                     lost.push(*blob);
                 }
-            } else if helpers.contains(&self.node) {
+            } else if helpers.contains(&(self.node, Need::Missing)) {
                 turns.offer(*blob);
             }
         }
         self.counters.unusable.store(unusable, Ordering::Relaxed);
         for blob in surplus {
+            // A move may be replacing the damaged copy.
+            let Some(_busy) = self.counters.busy.claim(blob).filter(|_| self.files.store().is_damaged(blob)) else {
+                continue;
+            };
             if let Err(error) = self.files.store().delete(blob).await {
                 tracing::warn!(%blob, %error, "a damaged copy that is no longer needed cannot be removed");
             }
@@ -236,9 +265,23 @@ impl Replication {
             self.counters.unusable.store(unusable_for_good, Ordering::Relaxed);
         }
         let mut has_advanced = has_told || (mine.is_empty() && !is_hopeless);
-        for blob in mine {
-            has_advanced |= self.copy_if_needed(blob).await;
+        has_advanced |= self.replace_missing(mine).await;
+        has_advanced
+    }
+
+    /// Returns whether any of the blobs no longer needs a copy on this node.
+    async fn replace_missing(&self, blobs: Vec<BlobId>) -> bool {
+        let (mut has_advanced, mut failure) = (false, None);
+        for blob in blobs {
+            match self.copy_if_needed(blob, CopyPurpose::Repair).await {
+                Ok(_) => has_advanced = true,
+                Err(error) => {
+                    tracing::warn!(%blob, %error, "a copy could not be made and will be retried");
+                    failure = Some(error);
+                }
+            }
         }
+        *self.counters.repair_failure.lock() = failure;
         has_advanced
     }
 
@@ -272,48 +315,21 @@ impl Replication {
         record.holders.contains(&self.node) && (!store.contains(blob) || store.is_damaged(blob))
     }
 
-    /// Copies a blob if that is still necessary. Earlier copies may have taken a long time, during which a node may have returned or the
-    /// file may have been deleted.
-    async fn copy_if_needed(&self, blob: BlobId) -> bool {
-        let _copying = self.counters.copying.lock().await;
-        let view = self.consensus.view();
-        let present = present(&view.state, now_ms());
-        let keepers = keepers(&view.state, &present);
-        let needed = view.state.needed_replicas().min(keepers.len());
-        let Some(record) = view.state.blobs.get(&blob).filter(|row| !row.holders.is_empty()) else { return true };
-        let is_needed = helpers(blob, record, &keepers, needed).contains(&self.node);
-        !is_needed || self.copy(blob, record, &present).await
-    }
-
-    async fn copy(&self, blob: BlobId, record: &BlobRecord, present: &BTreeSet<NodeId>) -> bool {
-        let expected = BlobDigest { sha256: record.sha256, length: record.length };
-        let store = self.files.store();
-        let holders: Vec<NodeId> = record.holders.iter().copied().filter(|node| present.contains(node)).collect();
-        // A copy may already be here, from an earlier attempt whose command was lost or from before this node was down.
-        let is_here = !store.is_damaged(blob)
-            && store.contains(blob)
-            && store.verify(blob).await.is_ok_and(|digest| digest == expected);
-        let copied = if is_here { Ok(()) } else { self.files.repair(blob, expected, &holders).await.map(drop) };
-        if let Err(error) = copied {
-            self.counters.failed.fetch_add(1, Ordering::Relaxed);
-            tracing::warn!(%blob, %error, "a copy could not be made and will be retried");
-            return false;
-        }
-        match self.consensus.propose(Command::ReplicaAdded { blob, node: self.node }).await {
-            Ok(_) => {
-                self.counters.repaired.fetch_add(1, Ordering::Relaxed);
-            }
-            Err(error) => tracing::debug!(%blob, %error, "a copy is not recorded yet"),
-        }
-        true
-    }
-
     async fn sweep(&self) {
         // Only a view that is known to be current can prove that a blob is unreferenced.
         let Ok(view) = self.consensus.linearizable_view().await else { return };
         // A reserve also keeps the contents that the other nodes have moved to an object store.
         let is_reserve = view.state.is_reserve(self.node);
-        let known = |blob: BlobId| view.state.blobs.get(&blob).is_some_and(|row| is_reserve || !row.holders.is_empty());
+        let (removes_surplus, strays) = (rebalancing::removes_surplus(&view.state, self.node), Mutex::new(Vec::new()));
+        let known = |blob: BlobId| {
+            if removes_surplus
+                && rebalancing::is_stray(&view.state, self.node, blob)
+                && strays.lock().len() < STRAYS_A_SWEEP
+            {
+                strays.lock().push(blob);
+            }
+            view.state.blobs.get(&blob).is_some_and(|row| is_reserve || !row.holders.is_empty())
+        };
         match self.files.sweep(known, SWEEP_GRACE_MS, now_ms()).await {
             Ok(report) if report.removed_blobs > 0 => {
                 tracing::info!(
@@ -325,6 +341,7 @@ impl Replication {
             Ok(_) => {}
             Err(error) => tracing::warn!(%error, "the sweep was interrupted"),
         }
+        *self.counters.strays.lock() = strays.into_inner();
         if let Err(error) = self.files.store().compact(COPIES_A_ROUND).await {
             tracing::warn!(%error, "compaction was interrupted");
         }

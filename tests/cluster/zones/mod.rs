@@ -7,12 +7,14 @@
 //! | `placement` | where new contents are stored and read, also while a zone is lost |
 //! | `outlook` | the prediction of what the loss of a zone would do |
 //! | `votes` | the voters follow the zones |
+//! | `repair` | repair across zones, and rebalancing |
 
 mod demo;
 mod members;
 mod outlook;
 mod placement;
 mod votes;
+mod repair;
 
 use anyhow::Result;
 use flotilla_local_cluster::{Place, wait_until};

@@ -191,7 +191,7 @@ pub use ssh::{PartnerFactorEnrolment, SshHostKeyRequest, SshHostKeyView, SshKeyV
 pub use statistics::{EventCounts, Statistics, StatisticsQuery, StatisticsView, TransferStatistics};
 pub use status::{
     ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GatewayStatus, GmpStatus,
-    NodeStatus, PortCertificate, ProcessStatus, ReadyStatus,
+    NodeStatus, PortCertificate, ProcessStatus, ReadyStatus, RebalancingStatus,
 };
 pub use step::{ChecksumStep, CommandStep, LogStep, PublishStep, StepChange, StepView, WebhookStep};
 pub use sync::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verification};

@@ -176,6 +176,31 @@ pub struct FilesStatus {
     /// Why the node could not encrypt some contents under the current data key. It keeps trying.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conversion_failure: Option<String>,
+    /// Why the node could not replace a missing copy. It keeps trying.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repair_failure: Option<String>,
+    #[serde(default)]
+    pub rebalancing: RebalancingStatus,
+}
+
+/// The progress of copies between zones and of moves between nodes, as one node sees it.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct RebalancingStatus {
+    /// Contents in the cluster that are being copied into a second zone, or rebuilt after the loss of a zone.
+    pub contents_to_copy: u64,
+    /// Contents in the cluster with a copy that is to be dropped.
+    pub contents_with_surplus: u64,
+    /// An estimate of the bytes that new members and this node still take from fuller nodes.
+    pub bytes_to_move: u64,
+    /// The bytes that this node has taken from fuller nodes since it started.
+    pub moved_bytes_total: u64,
+    /// The surplus copies that this node has deleted since it started.
+    pub dropped_total: u64,
+    /// The reasons for which work is put off, such as a lost zone that may return.
+    pub waits: Vec<String>,
+    /// Why this node's work fails. It keeps trying.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub obstacle: Option<String>,
 }
 
 /// One node's traffic with partners.

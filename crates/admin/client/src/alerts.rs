@@ -180,6 +180,9 @@ fn of_managers(cluster: &ClusterStatus) -> Option<Alert> {
 fn of_status(cluster: &ClusterStatus, status: &NodeStatus, now: Timestamp) -> Vec<Alert> {
     let (name, mut alerts) = (cluster.label(status.node), Vec::new());
     let page = format!("cluster/nodes/{}", status.node);
+    if let Some(reason) = &status.files.rebalancing.obstacle {
+        alerts.push(alert(Warning, format!("{name} cannot rebalance files: {reason}."), "It keeps trying.", &page));
+    }
     let free = status.files.disk_free_bytes;
     if status.files.disk_size_bytes > 0 && free < FREE_WARNING_BYTES {
         let text = format!("{name} has {} MB of disk space left.", free / 1_000_000);

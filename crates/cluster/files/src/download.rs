@@ -41,6 +41,8 @@ struct State {
     range: Range<u64>,
     position: u64,
     untried: VecDeque<Origin>,
+    /// The holders that have been among the sources.
+    holders: Vec<NodeId>,
     current: ChunkStream,
     origin: Origin,
     /// The offset at which the current source started.
@@ -74,7 +76,9 @@ pub(crate) async fn read(files: &Files, request: ReadRequest, checks: Checks) ->
     if files.store.contains(request.blob) {
         untried.push_back(Origin::Local);
     }
-    untried.extend(request.holders.iter().filter(|node| **node != files.node).map(|node| Origin::Node(*node)));
+    let mut holders = request.holders;
+    untried.extend(holders.iter().filter(|node| **node != files.node).map(|node| Origin::Node(*node)));
+    add_new_holders(files, request.blob, &mut holders, &mut untried);
     if files.config.objects.as_ref().is_some_and(|objects| objects.has(request.blob)) {
         untried.push_back(Origin::ObjectStore);
     }
@@ -90,6 +94,7 @@ pub(crate) async fn read(files: &Files, request: ReadRequest, checks: Checks) ->
         digest: request.digest,
         position: range.start,
         untried,
+        holders,
         current,
         origin,
         begun_at: range.start,
@@ -98,6 +103,20 @@ pub(crate) async fn read(files: &Files, request: ReadRequest, checks: Checks) ->
         range: range.clone(),
     };
     Ok(Download { length: range.end - range.start, chunks: Box::pin(stream::unfold(state, next_chunk)) })
+}
+
+/// Rebalancing may have moved the copies since the reader looked them up. For a backup, that can be hours ago.
+fn add_new_holders(files: &Files, blob: BlobId, known: &mut Vec<NodeId>, untried: &mut VecDeque<Origin>) {
+    let Some(state) = files.config.keyring.latest_state() else { return };
+    for node in state.blobs.get(&blob).map_or(&[][..], |row| &row.holders) {
+        if !known.contains(node) {
+            known.push(*node);
+            let origin = if *node == files.node { Origin::Local } else { Origin::Node(*node) };
+            if !untried.contains(&origin) {
+                untried.push_back(origin);
+            }
+        }
+    }
 }
 
 /// Reads a range of contents that are carried in the log.
@@ -153,6 +172,7 @@ impl State {
             if self.position > self.begun_at {
                 self.untried.push_back(self.origin);
             }
+            add_new_holders(&self.files, self.blob, &mut self.holders, &mut self.untried);
             let rest = self.position..self.range.end;
             let Some((next, origin)) = open_next(&self.files, self.blob, rest, &mut self.untried).await else {
                 return Err(error);

@@ -108,7 +108,29 @@ impl Files {
         expected: BlobDigest,
         holders: &[NodeId],
     ) -> Result<Repaired, RepairError> {
-        repair::repair(self, blob, expected, holders).await
+        let sources: Vec<_> = holders.iter().map(|node| (*node, Vec::new())).collect();
+        repair::repair(self, blob, expected, &sources).await
+    }
+
+    /// Like [`Files::repair`], but each holder comes with further rate limits for the bytes from it.
+    pub async fn repair_within(
+        &self,
+        blob: BlobId,
+        expected: BlobDigest,
+        sources: &[(NodeId, Vec<&RateLimiter>)],
+    ) -> Result<Repaired, RepairError> {
+        repair::repair(self, blob, expected, sources).await
+    }
+
+    /// Reads local copies in full, at the background rate, and returns those that have the given digest.
+    pub async fn verify_copies(&self, copies: &[(BlobId, BlobDigest)]) -> Vec<BlobId> {
+        let mut intact = Vec::new();
+        for (blob, expected) in copies {
+            if scrub::verify(self, *blob).await.is_ok_and(|digest| digest == *expected) {
+                intact.push(*blob);
+            }
+        }
+        intact
     }
 
     /// Sends an additional copy of a local blob to another node, and returns once that node has it on disk.

@@ -6,7 +6,7 @@ use flotilla_model::{BlobId, NodeId};
 use futures::StreamExt;
 use tokio::time::timeout;
 
-use crate::{BlobDigest, ByteRange, Counters, Files, RepairError, ReplicaError, StoreError, StreamError};
+use crate::{BlobDigest, ByteRange, Counters, Files, RateLimiter, RepairError, ReplicaError, StoreError, StreamError};
 
 /// A repaired copy that is durable on this node and has the correct checksum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,11 +19,15 @@ pub(crate) async fn repair(
     files: &Files,
     blob: BlobId,
     expected: BlobDigest,
-    holders: &[NodeId],
+    sources: &[(NodeId, Vec<&RateLimiter>)],
 ) -> Result<Repaired, RepairError> {
     let mut last = RepairError::NoCandidate;
-    for &node in holders.iter().filter(|node| **node != files.node) {
-        match fetch(files, blob, expected, node).await {
+    for (node, limits) in sources {
+        let node = *node;
+        if node == files.node {
+            continue;
+        }
+        match fetch(files, blob, expected, node, limits).await {
             Ok(digest) => {
                 let counters = files.store.counters();
                 Counters::add(&counters.repaired_blobs, 1);
@@ -41,7 +45,13 @@ pub(crate) async fn repair(
     Err(last)
 }
 
-async fn fetch(files: &Files, blob: BlobId, expected: BlobDigest, node: NodeId) -> Result<BlobDigest, StreamError> {
+async fn fetch(
+    files: &Files,
+    blob: BlobId,
+    expected: BlobDigest,
+    node: NodeId,
+    limits: &[&RateLimiter],
+) -> Result<BlobDigest, StreamError> {
     let stall_timeout = files.config.replica_stall_timeout;
     let opening = files.replicator.get(node, blob, ByteRange::ALL);
     let mut chunks = timeout(stall_timeout, opening).await.map_err(|_| ReplicaError::Stalled)??;
@@ -54,6 +64,9 @@ async fn fetch(files: &Files, blob: BlobId, expected: BlobDigest, node: NodeId) 
         length += chunk.len() as u64;
         if length > expected.length {
             return Err(ReplicaError::Mismatch.into());
+        }
+        for limit in limits {
+            limit.acquire(chunk.len() as u64).await;
         }
         limiter.acquire(chunk.len() as u64).await;
         writer.write(chunk).await?;

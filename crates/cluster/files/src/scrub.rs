@@ -54,7 +54,7 @@ pub(crate) async fn scrub(files: &Files, mut after: Option<BlobId>, limit_bytes:
 
 /// Verifies a blob. It counts as lost only if a second read fails too, as it would with a bad sector. Other failures, such as too many open
 /// files, do not indicate damage to the blob.
-async fn verify(files: &Files, blob: BlobId) -> Result<BlobDigest, StoreError> {
+pub(crate) async fn verify(files: &Files, blob: BlobId) -> Result<BlobDigest, StoreError> {
     let pace = Some(&*files.background);
     match files.store.verify_at(blob, pace).await {
         Err(error) if error.is_loss() => match files.store.verify_at(blob, pace).await {

@@ -149,9 +149,9 @@ impl Parts {
     pub(super) fn start_loops(&self) -> Vec<JoinHandle<()>> {
         let Self { core, facts, files, .. } = self;
         let (node, loops) = (facts.node, &facts.loops);
-        let counters = Arc::clone(&facts.replication);
+        let (counters, peers) = (Arc::clone(&facts.replication), Arc::new(Replicas(core.mesh.clone())));
         let background = Background {
-            replication: Replication { node, files: files.clone(), consensus: core.consensus.clone(), counters },
+            replication: Replication::new(node, files.clone(), core.consensus.clone(), peers, counters),
             health: Arc::clone(&facts.health),
             disk: DiskProbe::new(&facts.store),
             history: self.history.clone(),
@@ -265,6 +265,7 @@ fn open_files(ground: &Ground, core: &Core, loops: &Loops) -> Result<(BlobStore,
     let files = Files::new(node, store.clone(), Arc::new(Replicas(core.mesh.clone())), config, Handle::current());
     let (remains, rescues) = Rescues::new();
     let _ = core.handler.files.set(FileService::new(store.clone()).with_remains(remains));
+    let _ = core.handler.copies.set(files.clone());
     Ok((store, files, rescues))
 }
 

@@ -38,6 +38,7 @@ const KNOWN: [&str; 32] = [
     "old-site",
     "peer-addresses",
     "proposals",
+    "rebalancing",
     "replica-repair",
     "rescues",
     "reserve-contents",

@@ -152,7 +152,10 @@ impl Replication {
 
     async fn unlisted_blobs(&self) -> Vec<BlobId> {
         // Contents that are being copied may have been deleted in the meantime.
-        drop(self.counters.copying.lock().await);
+        let deleted = self.counters.busy.deleted(&self.consensus.view().state);
+        while !self.counters.busy.deleted(&self.consensus.view().state).is_disjoint(&deleted) {
+            sleep(LOOK_EVERY).await;
+        }
         drop(self.counters.writing.lock().await);
         self.counters.fetching.settle(&self.consensus.view().state).await;
         let (view, mut unlisted, mut after) = (self.consensus.view(), Vec::new(), None);

@@ -1,17 +1,16 @@
 //! Writes the small files that the log carries to this node's disk. Many files share one sync and are reported in one command.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_clock::now_ms;
 use flotilla_consensus::Consensus;
 use flotilla_files::{BlobDigest, ByteRange, ReadRequest, collect};
-use flotilla_model::{BlobId, BlobRecord, CarriedContent, Command, NodeId, Payload, State};
+use flotilla_model::{BlobId, CarriedContent, Command, NodeId, Payload, State};
 use futures::{StreamExt, stream};
 use tokio::time::MissedTickBehavior;
 
-use super::{Replication, helpers, keepers, present};
+use super::layout::Layout;
+use super::{Replication, layout_of};
 
 /// Files that arrive within this time share syncs. With a longer interval, snapshots would grow.
 const INTERVAL: Duration = Duration::from_millis(250);
@@ -27,21 +26,19 @@ pub(crate) fn carried(consensus: Consensus) -> Arc<dyn Fn(BlobId) -> Option<Payl
 }
 
 /// Whether this node has to write or report a carried blob.
-fn is_due(state: &State, node: NodeId, present: &BTreeSet<NodeId>, blob: BlobId, content: &CarriedContent) -> bool {
+fn is_due(state: &State, node: NodeId, layout: &Layout, blob: BlobId, content: &CarriedContent) -> bool {
     let Some(record) = state.blobs.get(&blob) else { return false };
     if content.awaited.contains(&node) {
         return true;
     }
     let has_written = record.holders.contains(&node);
-    if state.written_copies(blob) >= state.needed_replicas() {
+    if state.is_written_enough(blob) {
         // `Files.replicas` was lowered after the last report. Another report lets the contents leave the state.
         return has_written;
     }
-    // Other nodes write the copies of holders that are down.
-    let holders = record.holders.iter().copied().filter(|holder| present.contains(holder)).collect();
-    let record = BlobRecord { holders, ..record.clone() };
-    let keepers = keepers(state, present);
-    !has_written && helpers(blob, &record, &keepers, state.needed_replicas().min(keepers.len())).contains(&node)
+    // Other nodes write the copies of holders that are down. They do not wait for a lost zone, because the state would grow meanwhile.
+    let holders: Vec<NodeId> = record.holders.iter().copied().filter(|holder| layout.is_present(*holder)).collect();
+    !has_written && layout.need_of(node, blob, &holders).is_some()
 }
 
 impl Replication {
@@ -65,11 +62,11 @@ impl Replication {
         if state.blobs.carried().is_empty() {
             return true;
         }
-        let present = present(state, now_ms());
+        let layout = layout_of(state);
         let mut due = Vec::new();
         for (blob, content) in state.blobs.carried().iter() {
             tokio::task::consume_budget().await;
-            if is_due(state, self.node, &present, *blob, content) {
+            if is_due(state, self.node, &layout, *blob, content) {
                 due.push(*blob);
             }
             if due.len() == ROUND_MAX {

@@ -9,7 +9,8 @@ use bytes::Bytes;
 use flotilla_consensus::disk::DirectoryDisk;
 use flotilla_consensus::{Config, PeerAddress, TrafficClass, Transport, TransportError};
 use flotilla_files::{
-    BlobStore, BlobStoreConfig, ByteRange, ChunkStream, FileService, FilesConfig, ReplicaError, Replicator, Seal,
+    BlobDigest, BlobStore, BlobStoreConfig, ByteRange, ChunkStream, FileService, FilesConfig, ReplicaError, Replicator,
+    Seal,
 };
 use flotilla_model::{
     AccountName, AdmitMember, Authority, EncodedCommand, FilePath, FileStored, MemberRole, NodeStarted, Password,
@@ -23,7 +24,7 @@ use super::*;
 
 const HERE: NodeId = NodeId(1);
 const OTHER: NodeId = NodeId(2);
-const LONG_AGO_MS: u64 = 1_000_000;
+pub(super) const LONG_AGO_MS: u64 = 1_000_000;
 
 struct NoPeers;
 
@@ -69,6 +70,22 @@ impl Replicator for Peer {
     }
 }
 
+#[async_trait]
+impl CopyHolders for Peer {
+    async fn disk_size_bytes(&self, _: NodeId) -> Result<u64, String> {
+        self.store.disk_size_bytes().map_err(|error| error.to_string())
+    }
+
+    async fn verify(&self, _: NodeId, copies: &[(BlobId, BlobDigest)], _: Duration) -> Result<Vec<BlobId>, String> {
+        if !self.is_up.load(Ordering::Relaxed) {
+            return Err("it is down".to_owned());
+        }
+        let itself = Arc::new(Self { store: self.store.clone(), is_up: AtomicBool::new(false) });
+        let files = Files::new(OTHER, self.store.clone(), itself, FilesConfig::default(), Handle::current());
+        Ok(files.verify_copies(copies).await)
+    }
+}
+
 struct Scene {
     replication: Replication,
     peer: Arc<Peer>,
@@ -81,7 +98,7 @@ async fn put(store: &BlobStore, bytes: &[u8], blob: BlobId) -> BlobDigest {
     writer.finish(None).await.unwrap()
 }
 
-fn admitted(node: NodeId, token: Option<Sha256>) -> Command {
+pub(super) fn admitted(node: NodeId, token: Option<Sha256>) -> Command {
     let authority = Authority {
         fingerprint: format!("ca{node}"),
         certificate_pem: "PEM".to_owned(),
@@ -100,7 +117,7 @@ fn admitted(node: NodeId, token: Option<Sha256>) -> Command {
     })
 }
 
-fn started(node: NodeId) -> Command {
+pub(super) fn started(node: NodeId) -> Command {
     Command::NodeStarted(NodeStarted {
         node,
         session: SessionId(node.0),
@@ -112,7 +129,7 @@ fn started(node: NodeId) -> Command {
     })
 }
 
-fn stored(blob: BlobId, digest: BlobDigest) -> Command {
+pub(super) fn stored(blob: BlobId, digest: BlobDigest) -> Command {
     Command::FileStored(FileStored {
         account: AccountName::parse("ann").unwrap(),
         path: FilePath::parse(&blob.to_string()).unwrap(),
@@ -139,7 +156,7 @@ impl Scene {
         let peer = Arc::new(Peer { store: open("peer"), is_up: AtomicBool::new(true) });
         let config = FilesConfig { carried: small_files::carried(consensus.clone()), ..FilesConfig::default() };
         let files = Files::new(HERE, open("here"), peer.clone(), config, Handle::current());
-        let replication = Replication { node: HERE, files, consensus, counters: Arc::default() };
+        let replication = Replication::new(HERE, files, consensus, peer.clone(), Arc::default());
         let scene = Self { replication, peer, dir };
         scene.replication.consensus.initialize(PeerAddress::default()).await.unwrap();
         let token = Sha256([7; 32]);
@@ -193,7 +210,7 @@ impl Scene {
         let mut turns = Turns::default();
         for _ in 0..3 {
             let view = self.replication.consensus.view();
-            self.replication.replicate(&view.state, &present(&view.state, now_ms()), &mut turns).await;
+            self.replication.replicate(&view.state, &layout_of(&view.state), &mut turns).await;
         }
         self.replication.counters.under_replicated(&self.replication.consensus.view().state)
     }
@@ -351,28 +368,8 @@ async fn contents_carried_by_the_log_are_written_without_waiting_for_a_lost_node
 }
 
 #[test]
-fn one_node_is_chosen_for_each_missing_copy() {
-    let nodes = |ids: &[u64]| ids.iter().copied().map(NodeId).collect::<Vec<_>>();
-    let present: BTreeSet<NodeId> = nodes(&[1, 2, 3]).into_iter().collect();
-    for (holders, needed, count) in [(&[1, 2][..], 2, 0), (&[1], 2, 1), (&[4, 5], 2, 2), (&[1, 4], 3, 2), (&[], 0, 0)] {
-        let record = BlobRecord { length: 1, sha256: Sha256([0; 32]), holders: nodes(holders), references: 1 };
-        let helpers = helpers(BlobId(7), &record, &present, needed);
-        assert_eq!(helpers.len(), count, "{holders:?}");
-        assert!(helpers.iter().all(|node| present.contains(node) && !record.holders.contains(node)));
-    }
-}
-
-#[test]
 fn verifying_a_large_blob_is_followed_by_a_longer_pause() {
     assert_eq!([0, SCRUB_BYTES, 16 * SCRUB_BYTES].map(|bytes| pause_after(bytes).as_secs()), [60, 60, 960]);
-}
-
-#[test]
-fn copy_work_is_spread_across_nodes() {
-    let present: BTreeSet<NodeId> = [NodeId(2), NodeId(3)].into();
-    let record = BlobRecord { length: 1, sha256: Sha256([0; 32]), holders: vec![NodeId(1)], references: 1 };
-    let chosen: BTreeSet<NodeId> = (0..8).flat_map(|blob| helpers(BlobId(blob), &record, &present, 1)).collect();
-    assert_eq!(chosen, present);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -395,4 +392,52 @@ async fn an_erasure_waits_for_an_upload_that_is_not_committed() {
     scene.propose(&[stored(uploading, digest)]).await;
     scene.replication.erase_blobs(&mut doubtful).await.unwrap();
     assert_eq!(store.verify(uploading).await.unwrap(), digest);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_surplus_or_unlisted_copy_is_deleted_only_if_the_remaining_one_is_intact() {
+    let scene = Scene::start().await;
+    let (replication, store) = (&scene.replication, scene.replication.files.store());
+    let set = |name: &str, value: &str| Command::SetParameter {
+        name: name.to_owned(),
+        node: None,
+        value: Some(value.to_owned()),
+        expected_version: None,
+        changed_by: "ada".to_owned(),
+        now_ms: LONG_AGO_MS,
+    };
+    // In each half, the other node's copies are intact, different and missing.
+    let blobs = [1, 2, 3, 4, 5, 6].map(BlobId);
+    for (blob, other) in blobs.into_iter().zip([Some(b"right"), Some(b"wrong"), None].into_iter().cycle()) {
+        let digest = put(store, b"right", blob).await;
+        if let Some(bytes) = other {
+            put(&scene.peer.store, bytes, blob).await;
+        }
+        scene.propose(&[stored(blob, digest)]).await;
+    }
+    let (listed, unlisted) = blobs.split_at(3);
+    scene
+        .propose(&unlisted.iter().map(|blob| Command::ReplicaLost { blob: *blob, node: HERE }).collect::<Vec<_>>())
+        .await;
+    let formats = replication.consensus.view().state.use_formats(Release::newest(), "ada", LONG_AGO_MS);
+    scene.propose(&[formats, set("Files.replicas", "1")]).await;
+    replication.sweep().await;
+    assert!(replication.counters.strays.lock().is_empty(), "without zones or a new member, nothing is removed");
+    scene.propose(&[set("Files.rebalance", "always")]).await;
+    replication.sweep().await;
+    assert_eq!(*replication.counters.strays.lock(), unlisted);
+
+    let sizes = std::collections::BTreeMap::from([(HERE, 1), (OTHER, 1)]);
+    for (is_up, cause, are_here) in [
+        (false, "node 2 cannot verify", [true; 6]),
+        (true, "node 2 lacks an intact copy", [false, true, true, false, true, true]),
+    ] {
+        scene.peer.is_up.store(is_up, Ordering::Relaxed);
+        let obstacle = replication.drop_surplus(listed).await.obstacle.unwrap();
+        assert!(obstacle.contains(cause), "{obstacle}");
+        replication.delete_strays(&blobs, &sizes).await;
+        assert_eq!(blobs.map(|blob| store.contains(blob)), are_here);
+    }
+    assert_eq!([0, 1, 2].map(|at| scene.holders(blobs[at]).len()), [1, 2, 2]);
+    replication.consensus.shutdown().await;
 }

@@ -9,7 +9,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use flotilla_actors::ports::Heartbeat;
 use flotilla_consensus::Consensus;
-use flotilla_files::{ByteRange, FileService, Seal, StreamError};
+use flotilla_files::{BlobDigest, ByteRange, FileService, Files, Seal, StreamError};
 use flotilla_mesh::{ChunkReader, ChunkWriter, Handler, Refusal, TrafficClass};
 use flotilla_model::{BlobId, NodeId};
 use futures::StreamExt;
@@ -25,6 +25,8 @@ pub(super) const CONSENSUS: u8 = 1;
 pub(super) const REMOVE_BLOB: u8 = 2;
 /// Followed by JSON: see [`flotilla_api::nodes`].
 pub(super) const OPERATION: u8 = 3;
+pub(super) const VERIFY_BLOBS: u8 = 4;
+pub(super) const DISK_SIZE: u8 = 5;
 /// The first byte of a stream's header.
 const FORMAT_VERSION: u8 = 1;
 
@@ -66,6 +68,8 @@ pub(crate) type HeartbeatSink = Box<dyn Fn(NodeId, Heartbeat) + Send + Sync>;
 pub(crate) struct MeshHandler {
     pub(crate) consensus: OnceLock<Consensus>,
     pub(crate) files: OnceLock<FileService>,
+    /// Verifies copies within the node's background rate.
+    pub(crate) copies: OnceLock<Files>,
     pub(crate) heartbeats: OnceLock<HeartbeatSink>,
     pub(crate) operations: OnceLock<Arc<Operations>>,
     pub(crate) succession: OnceLock<Arc<Succession>>,
@@ -178,6 +182,16 @@ impl MeshHandler {
                 let blob: BlobId = decode(&body[1..], "the blob's id")?;
                 files.handle_remove(blob).await.map_err(|error| Refusal::new(CODE_FAILED, error.to_string()))?;
                 Ok(Bytes::new())
+            }
+            Some(&VERIFY_BLOBS) => {
+                let files = self.copies.get().ok_or_else(starting)?;
+                let copies: Vec<(BlobId, BlobDigest)> = decode(&body[1..], "the list of blobs")?;
+                encode(&files.verify_copies(&copies).await).map_err(|_| malformed("the list of blobs"))
+            }
+            Some(&DISK_SIZE) => {
+                let size = self.copies.get().ok_or_else(starting)?.store().disk_size_bytes();
+                let size = size.map_err(|error| Refusal::new(CODE_FAILED, error.to_string()))?;
+                encode(&size).map_err(|_| malformed("the size of the disk"))
             }
             Some(&OPERATION) => {
                 let operations = self.operations.get().ok_or_else(starting)?;

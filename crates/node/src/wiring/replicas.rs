@@ -10,10 +10,12 @@ use futures::StreamExt;
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-use super::mesh_handler::{GetHeader, PutHeader, REMOVE_BLOB, decode, encode};
+use super::mesh_handler::{DISK_SIZE, GetHeader, PutHeader, REMOVE_BLOB, VERIFY_BLOBS, decode, encode};
 use super::transport::tagged;
+use crate::replication::CopyHolders;
 
 const REMOVE_DEADLINE: Duration = Duration::from_secs(5);
+const DISK_SIZE_DEADLINE: Duration = Duration::from_secs(2);
 /// Chunks that arrive within this time of each other are sent together; a longer pause flushes the stream.
 const TOGETHER: Duration = Duration::from_millis(20);
 const CODE_ABANDONED: u16 = 499;
@@ -91,6 +93,25 @@ impl Replicator for Replicas {
     async fn remove(&self, node: NodeId, blob: BlobId) -> Result<(), ReplicaError> {
         let request = tagged(REMOVE_BLOB, &encode(&blob).map_err(unreadable)?);
         self.0.call(node, TrafficClass::Control, request, REMOVE_DEADLINE).await.map(|_| ()).map_err(failure)
+    }
+}
+
+#[async_trait]
+impl CopyHolders for Replicas {
+    async fn disk_size_bytes(&self, node: NodeId) -> Result<u64, String> {
+        let answer = self.0.call(node, TrafficClass::Control, tagged(DISK_SIZE, &[]), DISK_SIZE_DEADLINE).await;
+        decode(&answer.map_err(|error| error.to_string())?, "the size of the disk").map_err(|refusal| refusal.text)
+    }
+
+    async fn verify(
+        &self,
+        node: NodeId,
+        copies: &[(BlobId, BlobDigest)],
+        deadline: Duration,
+    ) -> Result<Vec<BlobId>, String> {
+        let request = tagged(VERIFY_BLOBS, &encode(&copies).map_err(|error| error.to_string())?);
+        let answer = self.0.call(node, TrafficClass::Control, request, deadline).await;
+        decode(&answer.map_err(|error| error.to_string())?, "the list of blobs").map_err(|refusal| refusal.text)
     }
 }
 

@@ -164,6 +164,30 @@ fn pool(registry: &mut Registry, pool: &GmpStatus) {
     counter(registry, "gmp_leaked", "GMP workers replaced because a step left processes running", pool.leaked_total);
 }
 
+fn rebalancing(registry: &mut Registry, status: &flotilla_api::RebalancingStatus) {
+    gauge(
+        registry,
+        "rebalancing_contents_to_copy",
+        "Contents that are being copied for zones",
+        status.contents_to_copy,
+    );
+    gauge(registry, "rebalancing_contents_with_surplus", "Contents with a copy to drop", status.contents_with_surplus);
+    gauge(
+        registry,
+        "rebalancing_remaining_bytes",
+        "Bytes that new members and this node still take",
+        status.bytes_to_move,
+    );
+    gauge(registry, "rebalancing_stalled", "1 if this node's rebalancing fails", u64::from(status.obstacle.is_some()));
+    counter(
+        registry,
+        "rebalancing_moved_bytes",
+        "Bytes that this node took from fuller nodes",
+        status.moved_bytes_total,
+    );
+    counter(registry, "rebalancing_dropped", "Surplus copies deleted on this node", status.dropped_total);
+}
+
 fn transfers(registry: &mut Registry, status: &NodeStatus) {
     let (files, gateway) = (&status.files, &status.gateway);
     gauge(registry, "files_blobs", "File contents stored on this node", files.blobs);
@@ -178,6 +202,7 @@ fn transfers(registry: &mut Registry, status: &NodeStatus) {
     gauge(registry, "disk_size_bytes", "Size of the data folder's disk", files.disk_size_bytes);
     counter(registry, "files_repaired", "Copies made by this node to replace lost ones", files.repaired_total);
     counter(registry, "files_damaged", "Copies found damaged on this node", files.damaged_total);
+    rebalancing(registry, &files.rebalancing);
     gauge(registry, "gateway_connections", "Partner connections", gateway.connections);
     gauge(registry, "gateway_uploads_active", "Uploads in progress", gateway.uploads);
     gauge(registry, "gateway_downloads_active", "Downloads in progress", gateway.downloads);

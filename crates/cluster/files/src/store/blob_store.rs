@@ -255,6 +255,12 @@ impl BlobStore {
         self.parts.shared.space.measure()
     }
 
+    pub fn disk_size_bytes(&self) -> Result<u64, StoreError> {
+        let figures = rustix::fs::statvfs(self.directory())
+            .map_err(|error| StoreError::io("query the size of the disk")(error.into()))?;
+        Ok(figures.f_blocks * figures.f_frsize)
+    }
+
     pub fn counters(&self) -> &Arc<Counters> {
         &self.parts.shared.counters
     }

@@ -1,0 +1,110 @@
+//! Makes one copy on this node: from the nearest holder, within the rate limits, and never while the same blob is being dropped.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+use flotilla_consensus::Consensus;
+use flotilla_files::{BlobDigest, RateLimiter};
+use flotilla_model::{BlobId, Command, NodeId, State};
+use parking_lot::Mutex;
+
+use super::{Replication, layout_of, parameters};
+
+/// The limits that apply in addition to `Files.repairRate`.
+pub(super) struct CopyRates {
+    between_zones: RateLimiter,
+    moves: RateLimiter,
+}
+
+impl CopyRates {
+    pub(super) fn new(consensus: &Consensus) -> Self {
+        let limiter = |rate: fn(&State) -> u64| {
+            let consensus = consensus.clone();
+            RateLimiter::new(Arc::new(move || rate(&consensus.view().state)))
+        };
+        Self {
+            between_zones: limiter(|state| parameters(state).files_zone_rate()),
+            moves: limiter(|state| parameters(state).files_rebalance_rate()),
+        }
+    }
+}
+
+/// The blobs that this node is copying or dropping. Without this exclusion, a deletion could remove a copy that was just recorded.
+#[derive(Default)]
+pub(super) struct BusyBlobs(Mutex<BTreeSet<BlobId>>);
+
+pub(super) struct BusyBlob<'a> {
+    all: &'a BusyBlobs,
+    pub(super) blob: BlobId,
+}
+
+impl BusyBlobs {
+    /// `None` if other work on the blob is in progress.
+    pub(super) fn claim(&self, blob: BlobId) -> Option<BusyBlob<'_>> {
+        let is_free = self.0.lock().insert(blob);
+        is_free.then(|| BusyBlob { all: self, blob })
+    }
+
+    /// The blobs that were deleted while they were being worked on.
+    pub(super) fn deleted(&self, state: &State) -> BTreeSet<BlobId> {
+        self.0.lock().iter().copied().filter(|blob| !state.blobs.contains(blob)).collect()
+    }
+}
+
+impl Drop for BusyBlob<'_> {
+    fn drop(&mut self) {
+        self.all.0.lock().remove(&self.blob);
+    }
+}
+
+/// Why this node copies a blob.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum CopyPurpose {
+    Repair,
+    Move,
+}
+
+impl Replication {
+    /// Copies a blob if that is still necessary, and returns whether it did. Earlier copies may have taken a long time, during which a node
+    /// may have returned or the file may have been deleted.
+    pub(super) async fn copy_if_needed(&self, blob: BlobId, purpose: CopyPurpose) -> Result<bool, String> {
+        let Some(_busy) = self.counters.busy.claim(blob) else { return Ok(false) };
+        let state = Arc::clone(&self.consensus.view().state);
+        let layout = layout_of(&state);
+        let Some(record) = state.blobs.get(&blob).filter(|row| !row.holders.is_empty()) else { return Ok(false) };
+        let need = layout.need_of(self.node, blob, &record.holders);
+        if record.holders.contains(&self.node) || (purpose == CopyPurpose::Repair && need.is_none()) {
+            return Ok(false);
+        }
+        let expected = BlobDigest { sha256: record.sha256, length: record.length };
+        let mut holders: Vec<NodeId> = record.holders.iter().copied().filter(|node| layout.is_present(*node)).collect();
+        state.sort_for_reading(self.node, &mut holders);
+        let sources: Vec<_> = holders.into_iter().map(|node| (node, self.limits(&state, node, purpose))).collect();
+        drop(state);
+        let store = self.files.store();
+        // A copy may already be here, from an earlier attempt whose command was lost or from before this node was down.
+        let is_here = !store.is_damaged(blob)
+            && store.contains(blob)
+            && store.verify(blob).await.is_ok_and(|digest| digest == expected);
+        if !is_here && let Err(error) = self.files.repair_within(blob, expected, &sources).await {
+            self.counters.failed.fetch_add(1, Ordering::Relaxed);
+            return Err(error.to_string());
+        }
+        if let Err(error) = self.consensus.propose(Command::ReplicaAdded { blob, node: self.node }).await {
+            tracing::debug!(%blob, %error, "a copy is not recorded yet");
+            return Ok(false);
+        }
+        match purpose {
+            CopyPurpose::Repair => self.counters.repaired.fetch_add(1, Ordering::Relaxed),
+            CopyPurpose::Move => self.counters.moved_bytes.fetch_add(expected.length, Ordering::Relaxed),
+        };
+        Ok(true)
+    }
+
+    fn limits(&self, state: &State, source: NodeId, purpose: CopyPurpose) -> Vec<&RateLimiter> {
+        let is_far = state.zone_of(self.node).zip(state.zone_of(source)).is_some_and(|(own, other)| own != other);
+        let limits = [(is_far, &self.rates.between_zones), (purpose == CopyPurpose::Move, &self.rates.moves)];
+        limits.into_iter().filter(|(applies, _)| *applies).map(|(_, limit)| limit).collect()
+    }
+}
