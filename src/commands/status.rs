@@ -128,18 +128,22 @@ fn text(status: &Status, with_actors: bool) -> String {
     );
     text.extend(cluster.reserve.as_ref().map(super::reserve::summary));
     if with_actors {
-        let rows = node.actors.iter().map(|actor| {
-            [
-                actor.name.clone(),
-                actor.state.clone(),
-                actor.restarts.to_string(),
-                actor.waiting.to_string(),
-                or_dash(actor.last_failure.as_ref()),
-            ]
-        });
-        text.push_str(&format!("\n\n{}", table(["actor", "state", "restarts", "waiting", "last failure"], rows)));
+        text.push_str(&format!("\n\n{}", actor_table(node)));
     }
     text
+}
+
+fn actor_table(node: &NodeStatus) -> String {
+    let rows = node.actors.iter().map(|actor| {
+        [
+            actor.name.clone(),
+            actor.state.clone(),
+            actor.restarts.to_string(),
+            actor.waiting.to_string(),
+            or_dash(actor.last_failure.as_ref()),
+        ]
+    });
+    table(["actor", "state", "restarts", "waiting", "last failure"], rows)
 }
 
 fn isolation_warning(cluster: &ClusterStatus) -> &'static str {

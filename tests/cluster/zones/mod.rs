@@ -13,8 +13,8 @@ mod demo;
 mod members;
 mod outlook;
 mod placement;
-mod votes;
 mod repair;
+mod votes;
 
 use anyhow::Result;
 use flotilla_local_cluster::{Place, wait_until};

@@ -115,7 +115,7 @@ async fn setting_zones_never_drops_the_last_intact_copy_in_a_zone() -> Result<()
     wait_for_line(&scene, 0, "waiting: Files.rebalance is off").await?;
     assert_eq!(holders(&scene).await?, [[1, 2, 3]]);
 
-    // Of two equally full nodes, the one with the higher number drops its copy. So the other one's copy is damaged.
+    // The nodes are equally full, so the one with the higher number would drop its copy and leave this damaged one.
     let folder = scene.cluster.nodes[pair[0] as usize - 1].dir.join("blobs/large");
     let path = fs::read_dir(folder)?.next().context("the node has no copy")??.path();
     let flipped = !fs::read(&path)?[500_000];

@@ -59,13 +59,13 @@ mod join;
 pub mod join_token;
 mod login_state;
 pub mod nodes;
+mod old_site;
 mod page;
 mod parameter;
 mod partner_access;
 mod problem;
 mod queue;
 mod report;
-mod old_site;
 mod reserve;
 mod route;
 mod route_test;
@@ -159,6 +159,7 @@ pub use integration::{
 pub use integration_change::{IntegrationPatch, SecretChanges, SecretPart};
 pub use join::{JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};
 pub use login_state::{LoginSource, LoginState, SourceKind};
+pub use old_site::{OldNodeView, OldSite};
 pub use page::Page;
 pub use parameter::{
     BulkParameterChange, NodeParameterView, ParameterChange, ParameterQuery, ParameterVersionView, ParameterView,
@@ -168,7 +169,6 @@ pub use partner_access::{AccessView, FolderRightsView, SharedFolderView};
 pub use problem::Problem;
 pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, RoomStatus};
 pub use report::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote};
-pub use old_site::{OldNodeView, OldSite};
 pub use reserve::{ReserveStatus, ReserveView, RunningEvent, SiteHandOver, SiteHandOverPhase, SiteHandOverRequest};
 pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery};
 pub use route_test::{

@@ -107,7 +107,7 @@ pub(crate) async fn read(files: &Files, request: ReadRequest, checks: Checks) ->
 
 /// Rebalancing may have moved the copies since the reader looked them up. For a backup, that can be hours ago.
 fn add_new_holders(files: &Files, blob: BlobId, known: &mut Vec<NodeId>, untried: &mut VecDeque<Origin>) {
-    let Some(state) = files.config.keyring.latest_state() else { return };
+    let Some(state) = (files.config.state)() else { return };
     for node in state.blobs.get(&blob).map_or(&[][..], |row| &row.holders) {
         if !known.contains(node) {
             known.push(*node);

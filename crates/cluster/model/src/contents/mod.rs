@@ -246,17 +246,12 @@ impl CopyRequirement {
 }
 
 impl State {
-    /// The number of holders that have written the carried contents to disk, excluding holders that are leaving.
-    pub fn written_copies(&self, id: BlobId) -> usize {
-        self.written_holders(id).len()
-    }
-
     /// Whether carried contents are on enough disks, in enough zones, to leave the state.
     pub fn is_written_enough(&self, id: BlobId) -> bool {
         self.check_copies(&self.written_holders(id)).is_ok()
     }
 
-    /// The holders that [`State::written_copies`] counts.
+    /// The holders that have written the carried contents to disk, excluding holders that are leaving.
     pub fn written_holders(&self, id: BlobId) -> Vec<NodeId> {
         let awaited = self.blobs.carried.get(&id).map_or(&[][..], |content| &content.awaited);
         let holders = self.blobs.get(&id).map_or(&[][..], |row| &row.holders);

@@ -5,7 +5,7 @@
 //! | `common`, `drawn` | predefined and random states and commands |
 //! | `properties`, `golden`, `named_fields`, `snapshots`, `formats`, `restored`, `promoted` | invariants, stored formats, upgrades, restores and promotions |
 //! | `limits`, `drawn_limits`, `backlog`, `deep_trees` | limits, work that is spread over commands, and states from before the limits |
-//! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `placement`, `carried`, `encryption` | files and contents |
+//! | `files`, `folders`, `shared_folders`, `uploads`, `attempts`, `copies`, `placement`, `rebalancing`, `carried`, `encryption` | files and contents |
 //! | `queue`, `lanes`, `ordering`, `times`, `publishing`, `deduplication`, `journal`, `listing`, `event_encryption` | the event queue |
 //! | `operators`, `resubmission`, `current_route`, `work_areas`, `automation` | what operators and routes do with events |
 //! | `shared_routes` | routes for many accounts, and versions of routes |

@@ -17,7 +17,7 @@ const REST_AFTER_FAILURE: Duration = Duration::from_secs(5);
 
 const NO_ROOM: &str = "the disk has no room for more copies above Files.diskHeadroom: free some space, or add a node";
 
-/// What a search does with a blob.
+/// A search's decision on one blob.
 pub(super) enum Pick {
     Skip,
     Take,
