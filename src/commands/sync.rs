@@ -8,7 +8,7 @@ use super::call;
 use crate::cli::{ConnectionArguments, WatchArguments, exit_codes};
 use crate::connection::connect;
 use crate::exit::{CHECK_FAILED, coded};
-use crate::output::{Format, answer, list, or_dash, table};
+use crate::output::{Format, answer, list, or_dash, remark, table};
 use crate::watch;
 
 #[derive(Debug, Subcommand)]
@@ -48,6 +48,9 @@ pub(super) async fn run(command: SyncCommand, format: Format) -> Result<()> {
         }
         SyncCommand::Repair { connection, node } => {
             let done = call(connect(&connection)?.repair_sync(NodeId(node)).await)?;
+            if let Some(warning) = &done.warning {
+                remark(&format!("warning: {warning}"));
+            }
             answer(format, &done, |done| {
                 format!(
                     "node {} has replaced its state with that of node {}: digest {} at index {}",

@@ -87,7 +87,7 @@ async fn a_node_with_a_damaged_state_is_found_and_repaired_under_load() -> Resul
 
     let done = scene.cluster.command(leader, &["sync", "repair", &victim_id]).await?;
     let done: Repaired = serde_json::from_value(done)?;
-    assert_eq!((done.node.0, done.from.0), (victim as u64 + 1, leader as u64 + 1));
+    assert_eq!((done.node.0, done.from.0, done.warning), (victim as u64 + 1, leader as u64 + 1, None));
     let found = verify(&scene, victim).await?;
     assert!(found.is_equal, "{found:?}");
     load.more(5).await?;
@@ -98,7 +98,8 @@ async fn a_node_with_a_damaged_state_is_found_and_repaired_under_load() -> Resul
     scene.cluster.nodes[victim].kill()?;
     scene.cluster.start_node(victim)?;
     scene.cluster.wait_ready(victim).await?;
-    assert!(verify(&scene, victim).await?.is_equal);
+    let found = wait_until("all states are known", DEADLINE, async || verify(&scene, victim).await.map(Some)).await?;
+    assert!(found.is_equal, "{found:?}");
     let rows = scene.cluster.command(0, &["audit", "list", "--operation", "sync.repair"]).await?;
     assert_eq!(rows["items"].as_array().map(Vec::len), Some(2), "{rows}");
     Ok(())

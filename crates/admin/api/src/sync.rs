@@ -80,4 +80,7 @@ pub struct Repaired {
     /// The log index of the rebuilt state.
     pub index: u64,
     pub digest: String,
+    /// Set if the rebuilt state is not on disk yet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub warning: Option<String>,
 }

@@ -113,14 +113,19 @@ impl Consensus {
     }
 
     /// Replaces this node's state with another node's state at `index`, and returns the index that the new state was advanced to. This
-    /// neither writes to the log nor depends on a write. A snapshot is taken immediately, because the one on disk may be as wrong as the
-    /// old state.
+    /// neither writes to the log nor depends on a write. A snapshot is started immediately, because the one on disk may be as wrong as the
+    /// old state; see [`Consensus::replacement_saved`].
     pub async fn replace_state(&self, index: u64, state: State) -> Result<u64, ReplaceError> {
         let inner = &self.inner;
         let reached = timeout(REPLACE_TIMEOUT, inner.published.view_at(index)).await;
         reached.map_err(|_| ReplaceError::Behind { index, applied: inner.published.view().index })?;
         let replaced = inner.raft.with_state_machine(move |machine| Box::pin(machine.replace(index, state))).await;
         replaced.map_err(|_| ReplaceError::Shutdown)?
+    }
+
+    /// Waits until the state from [`Consensus::replace_state`] survives a restart, or returns the reason why its snapshot has failed.
+    pub async fn replacement_saved(&self) -> Result<(), String> {
+        self.inner.published.replacements.saved().await
     }
 
     /// Reads the state that another node wrote, for [`Consensus::replace_state`]. This call blocks.

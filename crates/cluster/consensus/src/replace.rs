@@ -8,6 +8,7 @@ use std::ops::RangeInclusive;
 
 use flotilla_model::State;
 use openraft::RaftLogReader;
+use tokio::sync::watch;
 
 use crate::log::LogReader;
 use crate::machine::Machine;
@@ -32,6 +33,45 @@ pub enum ReplaceError {
     },
     #[error("this node is being stopped")]
     Shutdown,
+}
+
+/// Tracks whether the last replacement is in a snapshot. The snapshot's index does not show that, because a replacement keeps the index.
+#[derive(Default)]
+pub(crate) struct Replacements(watch::Sender<Progress>);
+
+#[derive(Default)]
+struct Progress {
+    count: u64,
+    /// The result of the first snapshot that was started after the last replacement.
+    snapshot: Option<Result<(), String>>,
+}
+
+impl Replacements {
+    pub(crate) fn count(&self) -> u64 {
+        self.0.borrow().count
+    }
+
+    pub(crate) fn count_one(&self) {
+        self.0.send_modify(|progress| *progress = Progress { count: progress.count + 1, snapshot: None });
+    }
+
+    /// `count` is the number of replacements when the snapshot was started.
+    pub(crate) fn note_snapshot(&self, count: u64, result: Result<(), String>) {
+        self.0.send_modify(|progress| {
+            if progress.count == count {
+                progress.snapshot.get_or_insert(result);
+            }
+        });
+    }
+
+    pub(crate) async fn saved(&self) -> Result<(), String> {
+        let mut changes = self.0.subscribe();
+        let progress = changes.wait_for(|progress| progress.snapshot.is_some()).await;
+        progress
+            .ok()
+            .and_then(|progress| progress.snapshot.clone())
+            .unwrap_or_else(|| Err("the log has stopped".into()))
+    }
 }
 
 /// Advances the new state to the index of the old one.

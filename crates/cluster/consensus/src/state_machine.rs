@@ -17,7 +17,7 @@ use crate::disk::{run_blocking, run_giving_way};
 use crate::log::LogReader;
 use crate::machine::{Checkpoint, Machine};
 use crate::payloads::PayloadStore;
-use crate::replace::{self, ReplaceError};
+use crate::replace::{self, ReplaceError, Replacements};
 use crate::snapshot::{Failure, SnapshotFile, SnapshotStore};
 use crate::types::{Entry, EntryPayload, LogId, SnapshotMeta, StoredMembership, TypeConfig};
 
@@ -42,6 +42,7 @@ pub(crate) struct PublishedState {
     snapshots: SnapshotStore,
     /// Why the primary's last snapshot was refused, and the index applied at that time.
     refused_snapshot: Mutex<Option<(u64, String)>>,
+    pub(crate) replacements: Replacements,
     /// Notified after each apply step. Unlike a watch channel, it wakes this crate's waiters in order.
     moved: Notify,
     /// Like `moved`, but for the task that schedules snapshots.
@@ -61,6 +62,7 @@ impl PublishedState {
             snapshot_ordered: Mutex::new(snapshots.failure().map(|_| Instant::now())),
             snapshots,
             refused_snapshot: Mutex::default(),
+            replacements: Replacements::default(),
             moved: Notify::new(),
             applied: Notify::new(),
         }
@@ -203,6 +205,7 @@ impl StateMachine {
     /// taken as soon as possible, because the snapshot on disk and any snapshot in progress may be as wrong as the old state.
     pub(crate) async fn replace(&mut self, index: u64, state: State) -> Result<u64, ReplaceError> {
         self.machine = replace::caught_up(&self.machine, index, state, &mut self.log, &self.payloads).await?;
+        self.published.replacements.count_one();
         self.published.order_snapshot(Instant::now());
         self.published.publish(&self.machine);
         Ok(self.machine.applied().map_or(0, |id| id.index))
@@ -251,7 +254,8 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
         self.published.count_from_zero();
         let published = Arc::clone(&self.published);
-        SnapshotBuilder { machine: self.machine.clone(), snapshots: self.snapshots.clone(), published }
+        let replacements = published.replacements.count();
+        SnapshotBuilder { machine: self.machine.clone(), snapshots: self.snapshots.clone(), published, replacements }
     }
 
     async fn install_snapshot(&mut self, meta: &SnapshotMeta, snapshot: SnapshotFile) -> Result<(), io::Error> {
@@ -260,6 +264,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
         let install = move || snapshots.install(&copy, snapshot).map_err(io::Error::other);
         let state = run_blocking(self.snapshots.disk().as_ref(), install).await?;
         self.machine = Machine::from_snapshot(meta, state);
+        self.published.replacements.note_snapshot(self.published.replacements.count(), Ok(()));
         self.published.count_from_zero();
         self.published.keep_trying();
         if let Some((_, snapshot)) = self.snapshots.current() {
@@ -279,6 +284,8 @@ pub(crate) struct SnapshotBuilder {
     machine: Machine,
     snapshots: SnapshotStore,
     published: Arc<PublishedState>,
+    /// How often the state had been replaced when the builder was created.
+    replacements: u64,
 }
 
 impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
@@ -293,7 +300,10 @@ impl RaftSnapshotBuilder<TypeConfig> for SnapshotBuilder {
         };
         self.published.is_writing_snapshot.store(true, Ordering::Relaxed);
         let built = match run_giving_way(self.snapshots.disk().as_ref(), "snapshot", build).await {
-            Ok(Ok(snapshot)) => Ok(Snapshot { meta: self.machine.meta(), snapshot }),
+            Ok(Ok(snapshot)) => {
+                self.published.replacements.note_snapshot(self.replacements, Ok(()));
+                Ok(Snapshot { meta: self.machine.meta(), snapshot })
+            }
             Ok(Err(error)) => self.keep_former(error.reason(), error.is_full()).await,
             Err(error) => self.keep_former(format!("cannot write a snapshot: {error}"), false).await,
         };
@@ -318,6 +328,7 @@ impl SnapshotBuilder {
             "a snapshot failed; the previous snapshot and the log are kept"
         );
         self.published.order_snapshot(Instant::now() + pause);
+        self.published.replacements.note_snapshot(self.replacements, Err(failure.reason.clone()));
         let (meta, snapshot) =
             self.snapshots.current().unwrap_or_else(|| (SnapshotMeta::default(), SnapshotFile::none()));
         Ok(Snapshot { meta, snapshot })

@@ -1,16 +1,21 @@
 //! Repairs a diverged state by rebuilding it from another node's state.
 
 use std::io::BufReader;
+use std::time::Duration;
 
 use flotilla_api::nodes::{NodeAnswer, NodeProblem};
 use flotilla_consensus::{ReplaceError, Role};
 use flotilla_model::{NodeId, State};
 use futures::stream;
 use tokio::runtime::Handle;
+use tokio::time::{Instant, timeout_at};
 use tokio_util::io::{StreamReader, SyncIoBridge};
 
 use super::Operations;
 use crate::wiring::{StateHeader, state_request};
+
+/// A repair answers after this time even if its snapshot is not finished, because the asking node does not wait much longer.
+const PATIENCE: Duration = Duration::from_secs(15);
 
 impl Operations {
     pub(super) async fn rebuild(&self, from: NodeId) -> Result<NodeAnswer, NodeProblem> {
@@ -18,6 +23,7 @@ impl Operations {
             return Err(NodeProblem::wrong_state(format!("node {} is the primary", self.node))
                 .remedy("make another node primary first: flotilla primary handover"));
         }
+        let until = Instant::now() + PATIENCE;
         let (index, state) = self.fetch(from).await?;
         let at = self.consensus.replace_state(index, state).await.map_err(|error| match error {
             ReplaceError::Purged(_) | ReplaceError::Behind { .. } | ReplaceError::Shutdown => {
@@ -27,7 +33,14 @@ impl Operations {
         })?;
         let digest = self.consensus.view().digest;
         tracing::warn!(%from, index = at, "rebuilt this node's state from another node");
-        Ok(NodeAnswer::Rebuilt { from, index: at, digest: format!("{digest:016x}") })
+        let warning = match timeout_at(until, self.consensus.replacement_saved()).await {
+            Ok(Ok(())) => None,
+            Ok(Err(reason)) => Some(format!("a restart would undo the repair, because its snapshot failed: {reason}")),
+            Err(_) => {
+                Some("the repaired state is still being written to disk; a restart now would undo the repair".into())
+            }
+        };
+        Ok(NodeAnswer::Rebuilt { from, index: at, digest: format!("{digest:016x}"), warning })
     }
 
     async fn fetch(&self, from: NodeId) -> Result<(u64, State), NodeProblem> {

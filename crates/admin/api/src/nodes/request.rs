@@ -70,6 +70,8 @@ pub enum NodeAnswer {
         from: NodeId,
         index: u64,
         digest: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        warning: Option<String>,
     },
     Pki(PkiAnswer),
     LogLines(LogLines),

@@ -193,8 +193,8 @@ pub async fn repair(
     // Record the operation first, so that nothing happens without a majority.
     admin.change(&caller, noted).await?;
     let outcome = match admin.ask(node, NodeRequest::Rebuild { from }).await {
-        Ok(NodeAnswer::Rebuilt { from, index, digest }) => {
-            return Ok(web::Json(Repaired { node, from, index, digest }));
+        Ok(NodeAnswer::Rebuilt { from, index, digest, warning }) => {
+            return Ok(web::Json(Repaired { node, from, index, digest, warning }));
         }
         Ok(_) => ApiError::internal("unexpected response from the node"),
         Err(error) => error,

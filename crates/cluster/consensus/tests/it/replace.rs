@@ -93,6 +93,23 @@ async fn a_snapshot_started_before_the_repair_is_superseded() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_saved_repair_survives_an_immediate_crash_on_a_slow_disk() {
+    let mut cluster = Cluster::formed(|_| {}).await;
+    damage(&cluster).await;
+    let slow = DiskFaults { latency_max: Duration::from_secs(1), ..DiskFaults::default() };
+    cluster.disks[&NodeId(3)].set_faults(slow);
+    // A snapshot of the wrong state, at the same index as the repair, must not count.
+    cluster.node(3).trigger_snapshot().await.unwrap();
+    let good = cluster.node(1).view();
+    cluster.node(3).replace_state(good.index, State::clone(&good.state)).await.unwrap();
+    cluster.node(3).replacement_saved().await.unwrap();
+    cluster.crash(NodeId(3)).await;
+    cluster.disks[&NodeId(3)].set_faults(DiskFaults::default());
+    cluster.start(NodeId(3)).await;
+    assert_eq!(value(cluster.node(3), "damage"), None);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_node_in_an_idle_cluster_is_repaired_immediately() {
     let cluster = Cluster::formed(|_| {}).await;
     damage(&cluster).await;
