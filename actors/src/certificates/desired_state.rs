@@ -8,7 +8,7 @@ use crate::ports::Trust;
 
 /// The alias of the certificate that a node should present on a port.
 pub fn alias_in_force(state: &State, node: NodeId, port: TlsPort) -> String {
-    let is_witness = state.members.get(&node).is_some_and(|member| !member.is_full());
+    let is_witness = state.members.get(&node).is_some_and(|member| member.is_witness());
     stored(state, node).crypto_alias(port, is_witness)
 }
 

@@ -121,7 +121,7 @@ pub(super) fn alias_of(state: &State, node: NodeId, port: TlsPort) -> String {
 
 /// Like [`alias_of`], but takes the parameter values from `value` instead of using the current ones.
 pub(super) fn alias_by(state: &State, node: NodeId, port: TlsPort, value: impl Fn(&str) -> Option<String>) -> String {
-    let is_witness = state.members.get(&node).is_some_and(|member| !member.is_full());
+    let is_witness = state.members.get(&node).is_some_and(|member| member.is_witness());
     Parameters(value).crypto_alias(port, is_witness)
 }
 
