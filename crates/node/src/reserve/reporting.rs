@@ -90,7 +90,8 @@ impl Reserve {
         for (blob, row) in state.blobs.iter() {
             // There may be millions of blobs.
             tokio::task::consume_budget().await;
-            if self.lacks(*blob) {
+            // Contents that an earlier promotion has lost can never be fetched.
+            if self.lacks(*blob) && !flotilla_files::is_nowhere(state, *blob) {
                 inventory.count(&mut shortfall, state, *blob, row.length);
                 self.queue.lock().offer(*blob, BlobKind::of(row));
             }

@@ -27,7 +27,7 @@ pub struct NewMainSite {
     pub absent: BTreeSet<BlobId>,
     /// The operating system's user who promotes the node.
     pub operator: String,
-    /// What was lost, for the audit log.
+    /// The losses, for the audit log.
     pub summary: String,
 }
 

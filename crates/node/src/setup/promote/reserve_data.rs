@@ -1,4 +1,4 @@
-//! What a reserve has on its disk, and the state that a promotion makes of it.
+//! The data on a reserve's disk, and the state that a promotion makes of it.
 
 use flotilla_clock::now_ms;
 use flotilla_consensus::Replayed;
