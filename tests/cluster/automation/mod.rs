@@ -110,7 +110,7 @@ impl Scene {
     }
 }
 
-async fn object_keys(scene: &Scene, moto: &Moto) -> Result<Vec<String>> {
+pub(crate) async fn object_keys(scene: &Scene, moto: &Moto) -> Result<Vec<String>> {
     let listing = scene
         .cluster
         .client()

@@ -21,7 +21,7 @@ const ACCOUNT: &str = "bank";
 /// A host in its own network namespace. `None` is this machine.
 type Host = Option<(Arc<Namespaces>, u16)>;
 
-struct Edge {
+pub(crate) struct Edge {
     host: Host,
     process: Child,
     folder: TempDir,
@@ -62,7 +62,7 @@ impl Edge {
     }
 
     /// Sets up an Edge as an administrator would, with one command in the DMZ and one in the cluster.
-    async fn start_on(host: Host, scene: &Scene, name: &str, [nodes, https, sftp]: [u16; 3]) -> Result<Self> {
+    pub(crate) async fn start_on(host: Host, scene: &Scene, name: &str, [nodes, https, sftp]: [u16; 3]) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let ip =
             host.as_ref().map_or(std::net::Ipv4Addr::LOCALHOST, |(network, number)| network.address((*number).into()));

@@ -5,10 +5,20 @@
 //! | `following` | the reserve's contents, and its possible loss |
 //! | `distance` | a reserve behind a long link |
 //! | `hand_over` | closing the main site for a planned switch |
+//! | `promotion` | helpers for the next files |
+//! | `planned_switch`, `objects` | a switch there and back; files in an object store |
+//! | `forced`, `cut_off` | a forced promotion, and an old site that returns or never stopped |
+//! | `rehearsal` | an isolated copy |
 
 mod distance;
 mod following;
 mod hand_over;
+mod cut_off;
+mod forced;
+mod objects;
+mod planned_switch;
+mod promotion;
+mod rehearsal;
 
 use anyhow::{Context, Result};
 use flotilla_api::{ReserveStatus, ReserveView};

@@ -25,6 +25,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "automation::scanning::",
                 "files::real_curl_uploads_and_downloads",
                 "procedure::tutorial::each_tutorial_command_prints_the_documented_output",
+                "reserve::cut_off::",
                 "sftp::programs::curl_appends_and_lftp_resumes",
                 "zones::placement::an_upload_outlives_a_silent_zone_and_later_ones_can_be_refused",
             ])
@@ -399,6 +400,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
                 "automation::object_store::",
                 "automation::recover::",
                 "automation::restored::the_previous_clusters_objects_are_kept",
+                "reserve::objects::",
                 "automation::routes::a_route_waits_for_its_trigger_and_reports_a_failure_by_mail",
                 "automation::sites::each_of_200_firings_delivers_once_while_nodes_die",
                 "encryption::marker::",
@@ -587,6 +589,7 @@ const CABLES: Tests = cluster(&[
     "directory::samba::",
     "edge::firewall::",
     "failover::a_primary_whose_cable_is_pulled_does_no_harm_after_reconnecting",
+    "reserve::cut_off::",
     "reserve::distance::",
     "ordering::a_node_whose_cable_is_pulled_stops_before_other_nodes_take_over",
 ]);

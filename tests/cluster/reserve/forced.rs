@@ -1,0 +1,86 @@
+//! A forced promotion after the main site has died, and the return of that site.
+
+use anyhow::Result;
+use flotilla_local_cluster::{Place, Role};
+use reqwest::StatusCode;
+use serde_json::{Value, json};
+
+use super::promotion::{
+    column, contents, is_refused, run_on, start_promoted, stops_for_good, unconfirmed_are, upload_out_of_reach,
+};
+use super::{RESERVE, reserve_where, with_reserve};
+use crate::common::{Scene, flotilla};
+use crate::receiver::{Behaviour, Receiver};
+
+fn doctor(scene: &Scene) -> Result<String> {
+    let config = scene.cluster.nodes[RESERVE].config_file().display().to_string();
+    Ok(String::from_utf8(flotilla(&["doctor", "--config", &config])?.stdout)?)
+}
+
+#[tokio::test]
+async fn a_forced_promotion_names_its_losses_and_the_old_site_gives_them_back() -> Result<()> {
+    let (mut scene, receiver) = (with_reserve(&[]).await?, Receiver::start(0, Behaviour::Answer("200 OK"))?);
+    scene.upload(0, "alice", "safe", contents(500_000)).await?;
+    scene.partner("bob", &[&format!("webhook={}", receiver.url)]).await?;
+    scene.run("schedule set bob tidy --every 1h --step 'select folder=old' --step delete").await?;
+    scene.run("tm stop 1").await?;
+    scene.run("tm stop 2").await?;
+    scene.upload(0, "bob", "payment", contents(100)).await?;
+    let slow = upload_out_of_reach(&scene, RESERVE, "slow").await?;
+    scene.cluster.nodes[RESERVE].kill()?;
+    is_refused(&scene, RESERVE, "reserve promote", "has not handed over").await?;
+    is_refused(&scene, RESERVE, "reserve promote --force --yes", "a primary of the old site answers").await?;
+    scene.upload(0, "alice", "in/late", contents(200)).await?;
+    scene.cluster.nodes[0].kill()?;
+    scene.cluster.nodes[1].kill()?;
+
+    for words in ["NO FENCE", "alice  slow", "possible loss  whatever", "add --yes"] {
+        is_refused(&scene, RESERVE, "reserve promote --force", words).await?;
+    }
+    let findings = run_on(&scene, RESERVE, "reserve promote --force --yes").await?["findings"].take();
+    assert_eq!(column(&findings["missing"], "path"), ["slow"]);
+    assert_eq!((&findings["held_events"], &findings["suspended_schedules"]), (&json!(1), &json!(1)), "{findings}");
+    start_promoted(&mut scene, RESERVE).await?;
+    assert!(scene.get(RESERVE, "alice", "safe").await? == (StatusCode::OK, contents(500_000)));
+    assert!(scene.get(RESERVE, "alice", "slow").await?.0.is_server_error());
+    let unavailable = run_on(&scene, RESERVE, "files list --unavailable").await?;
+    assert_eq!(column(&unavailable["items"], "path"), ["slow"]);
+    let held = run_on(&scene, RESERVE, "queue list --state outcome-unknown").await?;
+    assert!(held.to_string().contains("the old site may have carried out the step"), "{held}");
+    assert!(run_on(&scene, RESERVE, "audit list").await?.to_string().contains("reserve.promote-forced"));
+    assert_eq!(doctor(&scene)?.matches("has not confirmed that it has stopped").count(), 2);
+
+    scene.cluster.start_node(0)?;
+    stops_for_good(&mut scene, 0).await?;
+    unconfirmed_are(&scene, RESERVE, &[2]).await?;
+    exports_late_files(&scene, &slow)?;
+    a_new_reserve_takes_an_old_address(&mut scene).await?;
+    assert_eq!(receiver.requests(), Vec::<String>::new());
+    Ok(())
+}
+
+fn exports_late_files(scene: &Scene, slow: &[u8]) -> Result<()> {
+    let target = tempfile::tempdir()?;
+    let [old, export] = [scene.cluster.nodes[0].dir.as_path(), target.path()].map(|path| path.display().to_string());
+    let output = flotilla(&["--json", "reserve", "late-files", &old, "--export", &export])?;
+    assert!(output.status.success(), "{output:?}");
+    let found: Value = serde_json::from_slice(&output.stdout)?;
+    assert_eq!(column(&found["items"], "path"), ["in/late", "slow"]);
+    assert_eq!(column(&found["items"], "reason"), ["unknown", "maybe-unavailable"]);
+    assert_eq!(std::fs::read(target.path().join("files/alice/in/late"))?, contents(200));
+    assert!(std::fs::read(target.path().join("files/alice/slow"))? == slow);
+    assert!(!flotilla(&["reserve", "late-files", &old, "--export", &export])?.status.success(), "it is not empty");
+    Ok(())
+}
+
+/// The second old node never confirms, so its address still gets notices. The lost file must not keep the new reserve from catching up.
+async fn a_new_reserve_takes_an_old_address(scene: &mut Scene) -> Result<()> {
+    std::fs::remove_dir_all(&scene.cluster.nodes[1].dir)?;
+    scene.cluster.nodes[1].place = Place::of_role(Role::Reserve);
+    scene.cluster.join_through(1, RESERVE).await?;
+    scene.cluster.start_node(1)?;
+    reserve_where(scene, RESERVE, "the new reserve has everything", |view| view.possible_loss_ms == 0).await?;
+    unconfirmed_are(scene, RESERVE, &[]).await?;
+    assert_eq!(scene.cluster.nodes[1].has_ended()?, None);
+    Ok(())
+}
