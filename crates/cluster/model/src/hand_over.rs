@@ -94,7 +94,7 @@ impl State {
     }
 
     /// Rejects a command that a closed site may not apply. The command inside an `Attributed` is checked when it is unwrapped.
-    pub(crate) fn check_open(&self, command: &Command) -> Result<(), Rejection> {
+    pub(crate) fn check_site_open(&self, command: &Command) -> Result<(), Rejection> {
         match self.hand_over() {
             Some(row) if !row.allows(command) => Err(Rejection::HandedOver { reserve: row.reserve }),
             _ => Ok(()),

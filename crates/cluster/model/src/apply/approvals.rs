@@ -49,7 +49,7 @@ fn values_in_words(differences: &[Difference], side: fn(&ChangedValue) -> Option
 impl State {
     /// Applies a user's command, unless it has to wait for an approval.
     pub(super) fn gated(&mut self, by: Author<'_>, command: &Command, now_ms: u64) -> Result<Outcome, Rejection> {
-        self.check_open(command)?;
+        self.check_site_open(command)?;
         let Some((kind, change)) = self.held_change(by, command) else { return self.carried_out(by, command, now_ms) };
         let mut after = self.clone();
         // A command that would be rejected is not worth an approver's time.

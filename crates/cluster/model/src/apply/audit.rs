@@ -82,7 +82,7 @@ impl State {
 
     pub(super) fn carried_out(&mut self, by: Author<'_>, command: &Command, now_ms: u64) -> Result<Outcome, Rejection> {
         // An approval carries out a command that was requested before the hand-over.
-        self.check_open(command)?;
+        self.check_site_open(command)?;
         if let Command::ChangeApprovals(change) = command {
             self.check_formats(command)?;
             return self.change_approvals(by, change, now_ms);

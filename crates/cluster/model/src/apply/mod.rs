@@ -104,7 +104,7 @@ pub const CLOCK_TOLERANCE_MS: u64 = 60_000;
 impl State {
     /// Applies one command. Deterministic: the result and the new state depend only on the old state and the command.
     pub fn apply(&mut self, command: &Command) -> Result<Outcome, Rejection> {
-        let answer = self.check_open(command).and_then(|()| self.dispatch(command));
+        let answer = self.check_site_open(command).and_then(|()| self.dispatch(command));
         if answer.is_ok() {
             self.work_off_backlog(matches!(command, Command::Tick { .. }));
         }
