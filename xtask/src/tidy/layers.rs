@@ -30,7 +30,7 @@ const LAYERS: &[(&str, &[&str])] = &[
     (BASE, &[BASE, MODEL]),
     (SECURITY, &["config", BASE, MODEL, LOG, SECURITY]),
     ("actors", &["config", BASE, MODEL, LOG]),
-    ("crates/cluster/actor-ports", &["actors", "crates/cluster/"]),
+    ("actors/adapters", &["actors", "crates/cluster/"]),
     ("crates/cluster/", &[BASE, "crates/cluster/", "crates/security/pki", CIPHER]),
     (
         "crates/protocols/",
@@ -42,7 +42,7 @@ const LAYERS: &[(&str, &[&str])] = &[
             SECURITY,
             "crates/cluster/files",
             "crates/protocols/file-space",
-            "crates/automation/archives",
+            "crates/base/archives",
         ],
     ),
     (
@@ -83,7 +83,7 @@ const LAYERS: &[(&str, &[&str])] = &[
 
 /// The LDAP client, and the only crates that may depend on it: those that log people in, and the node, which creates it.
 const LDAP: (&str, &[&str]) =
-    ("crates/security/ldap", &["crates/security/oidc", "crates/protocols/file-space", REST, NODE]);
+    ("crates/identity/ldap", &["crates/identity/oidc", "crates/protocols/file-space", REST, NODE]);
 
 /// The crates of the admin server, and the only folder of the node that may use them.
 const ADMINISTRATION: ([&str; 2], &str) =
@@ -147,7 +147,7 @@ mod tests {
 
     #[test]
     fn only_crates_that_log_people_in_may_depend_on_the_ldap_client() {
-        let count = |folder| breaches(folder, ["crates/security/ldap"].into_iter()).len();
+        let count = |folder| breaches(folder, ["crates/identity/ldap"].into_iter()).len();
         assert_eq!(count("crates/protocols/file-space"), 0);
         assert_eq!(count("crates/protocols/edge"), 1);
         assert_eq!(count("crates/automation/integrations"), 1);
