@@ -58,7 +58,7 @@ mod manual_join;
 mod ordering;
 mod parameters;
 mod partner;
-#[path = "../../crates/security/acme/tests/pebble_server.rs"]
+#[path = "../../crates/security/acme/tests/it/pebble_server.rs"]
 mod pebble_server;
 mod port_certificates;
 mod primary;

@@ -200,14 +200,19 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             CLIENT_CERTIFICATES,
             KEY_FILES,
             Tests::of("flotilla-as2", &["openssl::", "bouncy_castle::its_messages_are_opened"]),
-            Tests::of("flotilla-loadtest", &["openssl_is_compared_with_as2"]),
+            Tests::of("flotilla-loadtest", &["compare::openssl_is_compared_with_as2"]),
             Tests::of("flotilla-receipts", &["openssl::"]),
             Tests::of("flotilla-sites", &[OLD_CERTIFICATES]),
             Tests::of(
                 "flotilla-pki",
-                &["forms::", "openssl::", "requests::", "ber::files_exported_by_nss_can_be_read"],
+                &[
+                    "interop::forms::",
+                    "interop::openssl::",
+                    "interop::requests::",
+                    "interop::ber::files_exported_by_nss_can_be_read",
+                ],
             )
-            .except(&["forms::ber::", "openssl::containers_modified_by_text_tools_can_be_read"]),
+            .except(&["interop::openssl::containers_modified_by_text_tools_can_be_read"]),
         ],
     },
     Need {
@@ -216,16 +221,16 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         tests: &[Tests::of(
             "flotilla-pki",
             &[
-                "keytool::",
-                "forms::the_error_for_an_unsupported_format_names_the_conversion_command",
-                "ber::files_exported_by_bouncy_castle_can_be_read",
+                "interop::keytool::",
+                "interop::forms::the_error_for_an_unsupported_format_names_the_conversion_command",
+                "interop::ber::files_exported_by_bouncy_castle_can_be_read",
             ],
         )],
     },
     Need {
         name: "Bouncy Castle",
         source: Source::Debian(&[file("/usr/share/java/bcprov.jar", "libbcprov-java")]),
-        tests: &[Tests::of("flotilla-pki", &["ber::files_exported_by_bouncy_castle_can_be_read"])],
+        tests: &[Tests::of("flotilla-pki", &["interop::ber::files_exported_by_bouncy_castle_can_be_read"])],
     },
     Need {
         name: "Bouncy Castle's S/MIME",
@@ -251,7 +256,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
     Need {
         name: "NSS",
         source: Source::Debian(&[program("pk12util", "libnss3-tools"), program("certutil", "libnss3-tools")]),
-        tests: &[Tests::of("flotilla-pki", &["ber::files_exported_by_nss_can_be_read"])],
+        tests: &[Tests::of("flotilla-pki", &["interop::ber::files_exported_by_nss_can_be_read"])],
     },
     Need {
         name: "Pebble",
@@ -261,9 +266,9 @@ pub(super) const NEEDS: &[Need<'static>] = &[
             Tests::of(
                 "flotilla-acme",
                 &[
-                    "a_certificate_can_be_ordered_with_each_challenge_type",
-                    "an_account_is_reused_until_the_ca_no_longer_has_it",
-                    "failures_include_the_ca_error_message",
+                    "pebble::a_certificate_can_be_ordered_with_each_challenge_type",
+                    "pebble::an_account_is_reused_until_the_ca_no_longer_has_it",
+                    "pebble::failures_include_the_ca_error_message",
                 ],
             ),
         ],
@@ -688,16 +693,19 @@ const CABLES: Tests = cluster(&[
     "reserve::distance::",
     "ordering::a_node_whose_cable_is_pulled_stops_before_other_nodes_take_over",
 ]);
-const CHAOS: Tests = Tests::of("flotilla-loadtest", &["chaos_rounds_with_cable_faults_pass"]);
-const DRILL: Tests = Tests::of("flotilla-loadtest", &["a_drill_with_each_cable_fault_loses_nothing"]);
+const CHAOS: Tests = Tests::of("flotilla-loadtest", &["faults::chaos_rounds_with_cable_faults_pass"]);
+const DRILL: Tests = Tests::of("flotilla-loadtest", &["faults::a_drill_with_each_cable_fault_loses_nothing"]);
 const COMPARED_OPENSSH: Tests = Tests::of(
     "flotilla-loadtest",
-    &["openssh_is_compared_with_the_sftp_port", "openssh_is_the_site_for_sends_fetches_and_schedules"],
+    &[
+        "compare::openssh_is_compared_with_the_sftp_port",
+        "compare::openssh_is_the_site_for_sends_fetches_and_schedules",
+    ],
 );
-const COMPARED_STEPS: Tests = Tests::of("flotilla-loadtest", &["gpg_and_zip_are_compared_with_steps"]);
+const COMPARED_STEPS: Tests = Tests::of("flotilla-loadtest", &["compare::gpg_and_zip_are_compared_with_steps"]);
 const LINKS: Tests = Tests::of("flotilla-local-cluster", &["links::tests::cables_between_groups_are_delayed_and_cut"]);
 const DIFFERENCES: Tests = cluster(&["differences::"]);
-const COMPARED_LFTP: Tests = Tests::of("flotilla-loadtest", &["lftp_is_compared_with_a_site_over_ftps"]);
+const COMPARED_LFTP: Tests = Tests::of("flotilla-loadtest", &["compare::lftp_is_compared_with_a_site_over_ftps"]);
 const OLD_CERTIFICATES: &str = "ftps::vsftpd_is_trusted_by_the_pin_of_an_old_certificate";
 const FTPS_BY_PROXY: &str = "ftps::vsftpd_conforms_with_implicit_tls_behind_nat_and_a_proxy";
 const VSFTPD: &[Tests] = &[

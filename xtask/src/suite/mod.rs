@@ -10,11 +10,9 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow};
 use clap::Args;
 
-use crate::build::{self, checked_cargo};
 use crate::cargo_tools::{DENY, NEXTEST};
 use crate::needs::{self, Scope, UnmetNeed};
-use crate::step::run;
-use crate::{demo, deny, distribution, docs, format, parts, scripts, tidy};
+use crate::{build, demo, deny, distribution, docs, format, parts, scripts, tidy};
 use record::Record;
 use runner::Runner;
 
@@ -70,8 +68,6 @@ fn workspace(record: &mut Record, is_quick: bool) -> Result<()> {
         record.step("packages", distribution::check_quickly)?;
         record.step("parts", || parts::measure(parts::Run::Short))?;
         record.step("test filters", || needs::check_filters(runner.command("list")))?;
-        let examples = checked_cargo(&["test", "--locked", "--workspace", "--doc", "--quiet"]);
-        record.step("doctests", || run("doctests", examples))?;
     }
     record.print_times();
     runner.run(if is_quick { QUICK } else { "all()" }, None, &unmet)

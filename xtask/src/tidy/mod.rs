@@ -8,7 +8,7 @@
 //! | `functions` | long functions, and public ones that only tests use |
 //! | `layers` | the direction of dependencies between crates |
 //! | `profiles` | exceptions in Cargo's profiles |
-//! | `skipped_tests` | unit tests in a crate that has no test program |
+//! | `skipped_tests` | unit tests and examples that never run |
 //! | `source` | the tokens of a Rust file |
 
 mod claims;
@@ -75,6 +75,7 @@ pub(crate) fn check() -> Result<()> {
         layers::wrong_directions()?,
         layers::stray_administration(&files),
         profiles::too_many_exceptions(&std::fs::read_to_string("Cargo.toml")?)?,
+        skipped_tests::examples(&files),
         skipped_tests::never_run(&files, |path| std::fs::read_to_string(path))?,
     ];
     let lines: Vec<_> =

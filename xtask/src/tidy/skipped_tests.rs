@@ -1,4 +1,4 @@
-//! Finds unit tests that Cargo skips in silence, because their crate's manifest says `test = false`.
+//! Finds tests that would never run: unit tests in a crate whose manifest says `test = false`, and Rust examples in doc comments.
 
 use anyhow::{Context, Result};
 use toml::{Table, Value};
@@ -22,6 +22,22 @@ pub(super) fn never_run(
     Ok(findings)
 }
 
+/// The suite has no step for doctests, because it would read every crate once more.
+pub(super) fn examples(files: &[SourceFile<'_>]) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for file in files.iter().filter(|file| !file.is_test) {
+        let fences = file.source.lines().zip(1..).filter_map(|(text, line)| {
+            let comment = ["///", "//!"].iter().find_map(|start| text.trim_start().strip_prefix(start))?;
+            Some((comment.trim().strip_prefix("```")?, line))
+        });
+        for (_, line) in fences.step_by(2).filter(|(language, _)| matches!(*language, "" | "rust")) {
+            let text = "this example never runs: make it a test, or name its language, such as `text`".to_owned();
+            findings.push(Finding { path: file.path.clone(), line, text });
+        }
+    }
+    findings
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -33,5 +49,12 @@ mod tests {
         let files = sources.map(|(path, source)| SourceFile::new(path, source));
         let findings = never_run(&files, |path| Ok(format!("[lib]\ntest = {}\n", path.starts_with("on/")))).unwrap();
         assert_eq!(findings.iter().map(|finding| finding.path.as_str()).collect::<Vec<_>>(), ["off/src/a.rs"]);
+    }
+
+    #[test]
+    fn rust_examples_in_comments_are_reported() {
+        let source = "//! ```text\n//! a\n//! ```\n/// ```\n/// b();\n/// ```\nfn b() {}\n";
+        let findings = examples(&[SourceFile::new("src/a.rs", source)]);
+        assert_eq!(findings.iter().map(|finding| finding.line).collect::<Vec<_>>(), [4]);
     }
 }

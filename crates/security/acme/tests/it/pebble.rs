@@ -1,9 +1,5 @@
 //! Orders against Pebble, Let's Encrypt's strict test CA, running on loopback.
 
-#![allow(clippy::unwrap_used, reason = "test code")]
-
-mod pebble_server;
-
 use std::collections::BTreeSet;
 use std::net::TcpListener;
 use std::sync::Arc;
@@ -21,7 +17,7 @@ use rustls::ServerConfig;
 use tokio_rustls::TlsAcceptor;
 use zeroize::Zeroizing;
 
-use pebble_server::{EXTERNAL_KEY, EXTERNAL_KEY_ID, Options, Pebble};
+use crate::pebble_server::{EXTERNAL_KEY, EXTERNAL_KEY_ID, Options, Pebble};
 
 /// The accounts and challenge responses that a cluster would store in its log.
 #[derive(Default)]

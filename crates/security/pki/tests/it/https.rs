@@ -1,16 +1,13 @@
 //! Tests which certificates are acceptable for HTTPS ports, and which work in browsers.
 
-#![allow(clippy::unwrap_used, reason = "test code")]
-
-mod common;
-
 use std::time::Duration;
 
-use common::*;
 use flotilla_pki::{
     Authority, AuthorityParameters, Credentials, CredentialsError, HttpsChain, KeyAlgorithm, LocalCertificate,
     RevokedSerials,
 };
+
+use crate::common::*;
 
 fn authority_with(algorithm: KeyAlgorithm) -> Authority {
     Authority::generate(&AuthorityParameters { common_name: "CA".to_owned(), lifetime: DAY, algorithm }).unwrap()

@@ -1,7 +1,5 @@
 //! A folder whose secrets are wrapped under a root key.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
 use std::fs;
 use std::io::Read;
 use std::path::Path;
@@ -25,9 +23,9 @@ fn digits(secret: &ClusterSecret) -> String {
 #[test]
 fn the_golden_samples_of_both_versions_open() {
     let folder = tempfile::tempdir().unwrap();
-    write_private(&folder.path().join("local-key"), include_bytes!("golden/local-key-v1")).unwrap();
-    write_private(&folder.path().join("taeh"), include_bytes!("golden/taeh-v2")).unwrap();
-    write_private(&folder.path().join("taeh.previous"), include_bytes!("golden/taeh-v1")).unwrap();
+    write_private(&folder.path().join("local-key"), include_bytes!("../golden/local-key-v1")).unwrap();
+    write_private(&folder.path().join("taeh"), include_bytes!("../golden/taeh-v2")).unwrap();
+    write_private(&folder.path().join("taeh.previous"), include_bytes!("../golden/taeh-v1")).unwrap();
     let (store, root) = (Store::existing(folder.path()), RootKey::parse(&[1; 32]).unwrap());
     let wrapped = store.load_wrapped_keys().unwrap();
     let names: Vec<_> = wrapped.iter().map(|wrapped| wrapped.root_key_name()).collect();

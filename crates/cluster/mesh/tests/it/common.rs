@@ -1,8 +1,5 @@
 //! Meshes for tests: members of one cluster over memory or TCP, and a handler whose behaviour is selected by the request.
 
-#![allow(dead_code, reason = "each test file uses a part of it")]
-#![allow(clippy::unwrap_used, reason = "test code")]
-
 use std::collections::BTreeMap;
 use std::future::Future;
 use std::sync::Arc;

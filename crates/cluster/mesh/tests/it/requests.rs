@@ -1,16 +1,13 @@
 //! Requests: concurrency, deadlines, cancellation, limits, and the errors that callers see.
 
-#![allow(clippy::unwrap_used, reason = "test code")]
-
-mod common;
-
 use std::time::Duration;
 
 use bytes::Bytes;
-use common::*;
 use flotilla_mesh::{CallError, NotSentReason, Refusal, TrafficClass, UnknownReason};
 use flotilla_model::NodeId;
 use futures::future::join_all;
+
+use crate::common::*;
 
 const PEER: NodeId = NodeId(2);
 /// Longer than any test waits, so a call that ends earlier did not end because of its deadline.

@@ -6,11 +6,7 @@
 //! | `openssl`, `keytool`, `programs` | other programs |
 //! | `forms`, `ber`, `requests` | their files |
 
-#![allow(clippy::unwrap_used, reason = "test code")]
-
 mod ber;
-#[path = "../common/mod.rs"]
-mod common;
 mod forms;
 mod keytool;
 mod openssl;

@@ -1,7 +1,5 @@
 //! The source of the root key in the node file.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
 use std::path::Path;
 
 use flotilla_config::{NodeConfig, NodeFile, RootKeySource, replace_root_key};

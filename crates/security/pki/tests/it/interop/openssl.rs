@@ -5,7 +5,7 @@ use flotilla_pki::{
     Bundle, BundleError, EncryptedKeyError, KeyAlgorithm, LocalCertificate, Pkcs12Error, Pkcs12Profile,
 };
 
-use crate::programs::{Bench, PASSWORD, certificate, now_ms};
+use super::programs::{Bench, PASSWORD, certificate, now_ms};
 
 const KINDS: [KeyAlgorithm; 4] =
     [KeyAlgorithm::EcdsaP256, KeyAlgorithm::EcdsaP384, KeyAlgorithm::Ed25519, KeyAlgorithm::Rsa2048];

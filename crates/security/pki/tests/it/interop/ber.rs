@@ -2,7 +2,7 @@
 
 use flotilla_pki::{Bundle, KeyAlgorithm, Pkcs12Error, Pkcs12Profile};
 
-use crate::programs::{Bench, certificate, now_ms};
+use super::programs::{Bench, certificate, now_ms};
 
 const PASSWORD: &str = "changeit-7";
 const OPEN_LENGTH: u8 = 0x80;

@@ -1,16 +1,13 @@
 //! Streams: complete streams arrive intact, all others end with an error, and memory use stays bounded.
 
-#![allow(clippy::unwrap_used, reason = "test code")]
-
-mod common;
-
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
-use common::*;
 use flotilla_mesh::{CallError, Mesh, NotSentReason, Refusal, StreamError, UnknownReason};
 use flotilla_model::NodeId;
+
+use crate::common::*;
 
 const PEER: NodeId = NodeId(2);
 const MIB: usize = 1024 * 1024;

@@ -1,19 +1,16 @@
 //! Links: detection of a peer's death, silence, farewell and return, and live changes of credentials and secrets.
 
-#![allow(clippy::unwrap_used, reason = "test code")]
-
-mod common;
-
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use common::*;
 use flotilla_mesh::{ClassTraffic, LinkState, LinkStatus, PeerReachability, TrafficClass};
 use flotilla_model::NodeId;
 use flotilla_pki::{ClusterSecret, Credentials, RevokedSerials, SecretSet};
+
+use crate::common::*;
 
 const PEER: NodeId = NodeId(2);
 

@@ -1,14 +1,11 @@
 //! Tests of a node's trust in servers outside the cluster, with in-memory handshakes.
 
-#![allow(clippy::unwrap_used, reason = "test code")]
-
-mod common;
-
-use common::*;
 use flotilla_pki::{
     Authority, Credentials, CredentialsHandle, ReceiverAuthorities, ReceiverTrust, https_server_config, parse_chain_pem,
 };
 use rustls::{CertificateError, Error};
+
+use crate::common::*;
 
 /// A receiver whose certificate this CA has signed.
 fn receiver(company: &Authority) -> CredentialsHandle {

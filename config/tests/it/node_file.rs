@@ -2,8 +2,6 @@
 //!
 //! After an intended change, run `UPDATE_GOLDEN=1 cargo xtask test -p flotilla-config` and review the diff.
 
-#![allow(clippy::unwrap_used, reason = "tests fail by panicking")]
-
 use std::path::{Path, PathBuf};
 
 use flotilla_config::{HostPort, LogFormat, NodeConfig, NodeFile};

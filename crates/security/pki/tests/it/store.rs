@@ -1,17 +1,14 @@
 //! A node's PKI folder: written data can be read back, and errors name damaged files.
 
-#![allow(clippy::unwrap_used, reason = "test code")]
-
-mod common;
-
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 
-use common::*;
 use flotilla_pki::{
     AuthorityParameters, ClusterSecret, Credentials, IssueParameters, KeyAlgorithm, KeyFileError, Replace, SecretSet,
     Store, StoreError, UnusableCertificate,
 };
+
+use crate::common::*;
 
 #[test]
 fn everything_is_read_back_after_a_restart() {

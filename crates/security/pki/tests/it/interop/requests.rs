@@ -5,8 +5,8 @@ use flotilla_pki::{
     StoreError, TrustStore, UnusableCertificate,
 };
 
+use super::programs::{Bench, now_ms};
 use crate::common::alias;
-use crate::programs::{Bench, now_ms};
 
 fn make_authority(bench: &Bench) {
     bench.openssl("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout ca.key -out ca.pem -subj /CN=company -days 30");

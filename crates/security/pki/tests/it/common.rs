@@ -1,7 +1,5 @@
 //! Certificates and in-memory TLS handshakes for the tests of this crate.
 
-#![allow(dead_code, reason = "each test file uses a part of it")]
-
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;

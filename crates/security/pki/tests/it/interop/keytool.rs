@@ -2,7 +2,7 @@
 
 use flotilla_pki::{Bundle, KeyAlgorithm, Pkcs12Profile};
 
-use crate::programs::{Bench, PASSWORD, certificate, now_ms};
+use super::programs::{Bench, PASSWORD, certificate, now_ms};
 
 #[test]
 fn keytool_can_read_exported_files() {

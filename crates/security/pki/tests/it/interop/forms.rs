@@ -4,7 +4,7 @@ use flotilla_pki::{Bundle, BundleError, CERTIFICATES_MAX_BYTES, CertificateError
 
 use rustls::pki_types::CertificateDer;
 
-use crate::programs::{Bench, PASSWORD, certificate, now_ms};
+use super::programs::{Bench, PASSWORD, certificate, now_ms};
 
 fn utf16(text: &str, unit: fn(u16) -> [u8; 2], mark: &[u8]) -> Vec<u8> {
     mark.iter().copied().chain(text.encode_utf16().flat_map(unit)).collect()

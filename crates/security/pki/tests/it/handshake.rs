@@ -1,16 +1,13 @@
 //! Tests of the TLS configurations with in-memory handshakes.
 
-#![allow(clippy::unwrap_used, reason = "test code")]
-
-mod common;
-
-use common::*;
 use flotilla_pki::{
     Credentials, CredentialsHandle, Fingerprint, PeerSide, RevokedSerials, Store, crypto_provider, https_client_config,
     https_server_config, mesh_client_config, mesh_server_config, own_node_client_config, pinned_client_config,
 };
 use rustls::pki_types::UnixTime;
 use rustls::{AlertDescription, CertificateError, ClientConfig, Error, ProtocolVersion};
+
+use crate::common::*;
 
 fn mesh_pair(client: &CredentialsHandle, server: &CredentialsHandle) -> Result<Ends, Refusals> {
     handshake(mesh_client_config(client).unwrap(), mesh_server_config(server).unwrap(), "mesh.invalid")

@@ -1,7 +1,5 @@
 //! Runs the harness against real nodes: good scenarios pass and leave reports, and bad ones fail.
 
-#![expect(clippy::unwrap_used, reason = "only tests")]
-
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 

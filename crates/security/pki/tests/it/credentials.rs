@@ -1,18 +1,15 @@
 //! Checks that unusable credentials cannot be created.
 
-#![allow(clippy::unwrap_used, reason = "test code")]
-
-mod common;
-
 use std::time::{Duration, SystemTime};
 
-use common::*;
 use flotilla_pki::{
     Authority, AuthorityError, AuthorityParameters, CertificateError, CertificateInfo, Credentials, CredentialsError,
     CredentialsHandle, KeyAlgorithm, PeerCertificateError, RevokedSerials, TrustStore, mesh_client_config,
     mesh_server_config,
 };
 use rustls::pki_types::UnixTime;
+
+use crate::common::*;
 
 fn later(duration: Duration) -> UnixTime {
     UnixTime::since_unix_epoch(
@@ -45,7 +42,7 @@ fn every_key_type_yields_working_credentials() {
 fn a_key_that_belongs_to_another_certificate_is_refused() {
     let authority = authority("a");
     let mut local = local(&authority, 1);
-    local.key = common::local(&authority, 1).key;
+    local.key = crate::common::local(&authority, 1).key;
     assert!(matches!(Credentials::new(parts(local, &[&authority])), Err(CredentialsError::KeyMismatch { .. })));
 }
 
@@ -147,7 +144,7 @@ fn a_trust_store_accepts_only_authorities_and_ignores_duplicates() {
     let leaf = local(&authority, 1);
     assert!(matches!(trust.add(leaf.chain[0].clone()), Err(CertificateError::NotAuthority { .. })));
     assert!(matches!(trust.add_pem(b"nothing"), Err(CertificateError::NoCertificate)));
-    let mixed = format!("{}{}", common::authority("b").certificate_pem(), leaf.chain_pem());
+    let mixed = format!("{}{}", crate::common::authority("b").certificate_pem(), leaf.chain_pem());
     assert!(trust.add_pem(mixed.as_bytes()).is_err());
     assert_eq!(trust.len(), 1, "a refused text adds nothing");
     assert!(trust.remove(fingerprint));
