@@ -6,90 +6,56 @@ use toml::{Table, Value};
 use super::{Finding, SourceFile};
 
 const BASE: &str = "crates/base/";
-const MODEL: &str = "crates/cluster/model";
-const LOG: &str = "crates/cluster/replicated-log";
 const SECURITY: &str = "crates/security/";
-const CIPHER: &str = "crates/security/cipher";
-const AUTOMATION: &str = "crates/automation/";
-const API: &str = "crates/admin/api";
-const CLIENT: &str = "crates/admin/client";
+const MODEL: &str = "crates/cluster/model";
 const REST: &str = "crates/admin/rest";
 const NODE: &str = "crates/node";
 
-/// Folders of crates, and the folders that they may depend on. The first row that matches applies.
-const LAYERS: &[(&str, &[&str])] = &[
-    // Pure crates.
+/// The groups of crates, from the bottom up. A crate may use its own group and those below it, also in its tests.
+const GROUPS: &[&str] = &[
+    BASE,
+    "config",
+    SECURITY,
+    "crates/cluster/",
+    "crates/identity/",
+    "actors",
+    "crates/protocols/",
+    "crates/automation/",
+    "crates/admin/",
+    NODE,
+];
+
+/// Crates that need even less than their group allows, and all that they may use.
+const NARROW: &[(&str, &[&str])] = &[
     ("config", &[]),
-    (CIPHER, &[]),
-    ("crates/security/as2", &[]),
-    (MODEL, &[CIPHER]),
-    (API, &["config", MODEL, "crates/security/pki", "crates/security/credentials"]),
-    ("crates/automation/routes", &[MODEL, API, "crates/automation/text", "crates/automation/timetable"]),
+    ("crates/security/cipher", &[]),
+    ("crates/security/as2", &["crates/security/ber", "crates/base/ber"]),
+    (MODEL, &["crates/security/cipher"]),
     ("crates/automation/text", &[]),
-    // The groups.
-    (BASE, &[BASE, MODEL]),
-    (SECURITY, &["config", BASE, MODEL, LOG, SECURITY]),
-    ("actors", &["config", BASE, MODEL, LOG]),
-    ("actors/adapters", &["actors", "crates/cluster/"]),
-    ("crates/cluster/", &[BASE, "crates/cluster/", "crates/security/pki", CIPHER]),
-    (
-        "crates/protocols/",
-        &[
-            "config",
-            BASE,
-            MODEL,
-            LOG,
-            SECURITY,
-            "crates/cluster/files",
-            "crates/protocols/file-space",
-            "crates/base/archives",
-        ],
-    ),
-    (
-        "crates/automation/steps",
-        &[
-            "config",
-            "actors",
-            BASE,
-            MODEL,
-            SECURITY,
-            API,
-            AUTOMATION,
-            "crates/cluster/files",
-            "crates/protocols/file-space",
-        ],
-    ),
-    (AUTOMATION, &["config", BASE, MODEL, LOG, SECURITY, API, AUTOMATION]),
-    (CLIENT, &["config", BASE, MODEL, SECURITY, API]),
-    ("crates/admin/console", &["config", MODEL, SECURITY, API, CLIENT, REST]),
-    (
-        REST,
-        &[
-            "config",
-            BASE,
-            MODEL,
-            LOG,
-            SECURITY,
-            AUTOMATION,
-            API,
-            CLIENT,
-            "crates/cluster/backup",
-            "crates/protocols/edge",
-        ],
-    ),
-    (NODE, &["config", "actors", BASE, "crates/cluster/", SECURITY, "crates/protocols/", AUTOMATION, "crates/admin/"]),
+    ("crates/automation/routes", &["config", MODEL, "crates/automation/text", "crates/automation/timetable"]),
     ("crates/local-cluster", &[]),
 ];
 
-/// The LDAP client, and the only crates that may depend on it: those that log people in, and the node, which creates it.
-const LDAP: (&str, &[&str]) =
-    ("crates/identity/ldap", &["crates/identity/oidc", "crates/protocols/file-space", REST, NODE]);
+/// Crates that others reach through a port or not at all, and the only ones beside the node that may use them.
+const RESERVED: &[(&str, &[&str])] = &[
+    ("crates/cluster/consensus", &["actors/adapters"]),
+    ("crates/cluster/mesh", &["actors/adapters"]),
+    ("crates/cluster/files", &["crates/protocols/", "crates/automation/steps"]),
+    ("crates/identity/ldap", &["crates/identity/oidc", "crates/protocols/file-space", REST]),
+    ("actors/adapters", &[]),
+    ("actors", &["actors/adapters", "crates/automation/steps"]),
+    ("crates/protocols/file-space", &["crates/protocols/", "crates/automation/steps"]),
+    ("crates/protocols/edge", &[REST]),
+    ("crates/protocols/", &[]),
+    (REST, &["crates/admin/console"]),
+    ("crates/admin/console", &[]),
+];
 
 /// The crates of the admin server, and the only folder of the node that may use them.
 const ADMINISTRATION: ([&str; 2], &str) =
     (["flotilla_rest", "flotilla_console"], "crates/node/src/assembly/administration/");
 
-/// Checks the workspace in the current folder. Dev-dependencies are not restricted.
+/// Checks the workspace in the current folder.
 pub(super) fn wrong_directions() -> Result<Vec<Finding>> {
     let read =
         |folder: &str| -> Result<Table> { Ok(std::fs::read_to_string(format!("{folder}/Cargo.toml"))?.parse()?) };
@@ -97,23 +63,41 @@ pub(super) fn wrong_directions() -> Result<Vec<Finding>> {
     let shared = root["workspace"]["dependencies"].as_table().context("the workspace has no dependencies")?;
     let folder_of = |name: &String| shared.get(name)?.get("path")?.as_str();
     let mut found = Vec::new();
-    for folder in shared.keys().filter_map(folder_of).filter(|folder| !folder.starts_with("tests/")) {
+    for folder in shared.keys().filter_map(folder_of).filter(|folder| !is_in(folder, "tests/")) {
         let manifest = read(folder)?;
-        let names = manifest.get("dependencies").and_then(Value::as_table).into_iter().flat_map(Table::keys);
-        let texts = breaches(folder, names.filter_map(folder_of));
+        let used =
+            |kind| manifest.get(kind).and_then(Value::as_table).into_iter().flat_map(Table::keys).filter_map(folder_of);
+        let texts = breaches(folder, used("dependencies"), used("dev-dependencies"));
         found.extend(texts.into_iter().map(|text| Finding { path: format!("{folder}/Cargo.toml"), line: 1, text }));
     }
     Ok(found)
 }
 
-fn breaches<'a>(folder: &str, dependencies: impl Iterator<Item = &'a str>) -> Vec<String> {
-    let is_in = |folder: &str, layer: &str| folder == layer || (layer.ends_with('/') && folder.starts_with(layer));
-    let Some((_, allowed)) = LAYERS.iter().find(|(layer, _)| is_in(folder, layer)) else {
-        return vec!["the crate is not assigned to a layer; see xtask/src/tidy/layers.rs".to_owned()];
+fn is_in(folder: &str, group: &str) -> bool {
+    folder.strip_prefix(group.trim_end_matches('/')).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+fn breaches<'a>(
+    folder: &str,
+    used: impl IntoIterator<Item = &'a str>,
+    used_by_tests: impl IntoIterator<Item = &'a str>,
+) -> Vec<String> {
+    let level = |folder: &str| GROUPS.iter().position(|group| is_in(folder, group));
+    let is_among = |folder: &str, groups: &[&str]| groups.iter().any(|group| is_in(folder, group));
+    let narrow = NARROW.iter().find(|(narrow, _)| folder == *narrow);
+    if level(folder).is_none() && narrow.is_none() {
+        return vec!["the crate belongs to no group; see xtask/src/tidy/layers.rs".to_owned()];
+    }
+    let is_above = |other: &str| level(other) > level(folder);
+    let is_allowed = |other: &str| {
+        let reserved = RESERVED.iter().find(|(reserved, _)| is_in(other, reserved));
+        level(other).is_some()
+            && !is_above(other)
+            && narrow.is_none_or(|(_, allowed)| is_among(other, allowed))
+            && reserved.is_none_or(|(_, users)| folder == NODE || is_among(folder, users))
     };
-    let is_allowed =
-        |other: &str| allowed.iter().any(|layer| is_in(other, layer)) && (other != LDAP.0 || LDAP.1.contains(&folder));
-    let forbidden = dependencies.filter(|other| !is_allowed(other));
+    let forbidden = used.into_iter().filter(|other| !is_allowed(other));
+    let forbidden = forbidden.chain(used_by_tests.into_iter().filter(|other| is_above(other)));
     forbidden.map(|other| format!("the crate must not depend on {other}")).collect()
 }
 
@@ -136,7 +120,7 @@ mod tests {
 
     #[test]
     fn upward_and_cross_protocol_dependencies_are_reported() {
-        let count = |folder, other| breaches(folder, [other].into_iter()).len();
+        let count = |folder, other| breaches(folder, [other], []).len();
         assert_eq!(count("crates/protocols/sftp", "crates/protocols/file-space"), 0);
         assert_eq!(count("crates/protocols/sftp", "crates/protocols/ftp"), 1);
         assert_eq!(count("crates/automation/routes", "crates/admin/client"), 1);
@@ -146,8 +130,24 @@ mod tests {
     }
 
     #[test]
+    fn no_group_or_its_tests_may_use_a_higher_group() {
+        let pairs = [
+            ("crates/automation/steps", "crates/admin/api"),
+            ("crates/protocols/gateway", "crates/automation/mail"),
+            ("crates/cluster/backup", "actors"),
+            ("crates/security/pki", MODEL),
+            ("crates/base/tcp", MODEL),
+        ];
+        for (lower, higher) in pairs {
+            assert_eq!(breaches(lower, [higher], []).len(), 1, "{lower}");
+            assert_eq!(breaches(lower, [], [higher]).len(), 1, "{lower}");
+            assert_eq!(breaches(higher, [], [lower, "tests/servers"]).len(), 0, "{higher}");
+        }
+    }
+
+    #[test]
     fn only_crates_that_log_people_in_may_depend_on_the_ldap_client() {
-        let count = |folder| breaches(folder, ["crates/identity/ldap"].into_iter()).len();
+        let count = |folder| breaches(folder, ["crates/identity/ldap"], []).len();
         assert_eq!(count("crates/protocols/file-space"), 0);
         assert_eq!(count("crates/protocols/edge"), 1);
         assert_eq!(count("crates/automation/integrations"), 1);

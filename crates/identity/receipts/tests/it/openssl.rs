@@ -2,10 +2,11 @@
 
 use std::process::Command as Program;
 
-use flotilla_api::new_audit_key;
-use flotilla_model::{AuditChange, Command, State};
-use flotilla_pki::{ClusterSecret, SecretSet};
+use flotilla_model::{AuditChange, AuditKey, Command, Sealed, State};
+use flotilla_pki::{ClusterSecret, Purpose, SecretSet};
 use flotilla_receipts::{Reader, Signer, SigningError};
+use ring::rand::SystemRandom;
+use ring::signature::{Ed25519KeyPair, KeyPair};
 use serde_json::Value;
 
 use crate::scene::{FIRST, NOW_MS, Scene, upload};
@@ -26,7 +27,10 @@ fn secrets() -> SecretSet {
 }
 
 fn replace_key(scene: &mut Scene, secrets: &SecretSet) -> Signer {
-    let change = AuditChange::ReplaceKey(new_audit_key(secrets, NOW_MS).unwrap());
+    let seed: [u8; 32] = ring::rand::generate(&SystemRandom::new()).unwrap().expose();
+    let public = Ed25519KeyPair::from_seed_unchecked(&seed).unwrap().public_key().as_ref().to_vec();
+    let private = secrets.current().derive(Purpose::SealedValues).seal(AuditKey::SEALING_CONTEXT, &seed).unwrap();
+    let change = AuditChange::ReplaceKey(AuditKey { public, private: Sealed(private), created_ms: NOW_MS });
     scene.apply(Command::ChangeAuditLog { change, now_ms: NOW_MS });
     Signer::open(&scene.state, secrets).unwrap()
 }
