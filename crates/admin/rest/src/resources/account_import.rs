@@ -6,12 +6,11 @@ use actix_web::web;
 use flotilla_api::{AccessView, AccountImport, AccountToImport, ImportResult, ImportedAccount, Page};
 use flotilla_credentials::{PasswordRules, random_bytes};
 use flotilla_model::{Account, Command, ConfigurationItem, NewAccount, Protocol, PutAccount, State};
-use flotilla_replicated_log::ProposalError;
 use flotilla_ssh_keys::NewKeys;
 
 use super::accounts::check_brought_hash;
 use super::configuration::manual;
-use super::{login_state, name_in_path, new_password};
+use super::{login_state, name_in_path, new_password, staging};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -74,15 +73,8 @@ async fn create(
             account.password_hash = Some(admin.parts().passwords.hash(&password).await?);
         }
     }
-    let (parts, finish) = NewAccount::commands(&accounts, u128::from_le_bytes(random_bytes()?), now_ms())?;
-    for part in parts {
-        admin.parts().log.propose(part).await.map_err(|error| match error {
-            // An incomplete import creates no accounts, so it does not matter whether this part reached the log.
-            ProposalError::Unknown { reason } => ProposalError::NotDone { reason },
-            other => other,
-        })?;
-    }
-    admin.change(caller, finish).await.map(drop)
+    let import = NewAccount::commands(&accounts, u128::from_le_bytes(random_bytes()?), now_ms())?;
+    staging::commit(admin, caller, import, "either all accounts were created or none; import the file again").await
 }
 
 fn plan(state: &State, given: &[AccountToImport], author: &str, allow_undo: &[String]) -> Result<Plan, ApiError> {
@@ -104,10 +96,8 @@ fn plan(state: &State, given: &[AccountToImport], author: &str, allow_undo: &[St
         refusals.extend(checked.err().map(|error| (index, error)));
     }
     super::settings_check::check_new_accounts(state, accounts.iter().map(|account| &account.name))?;
-    let (_, finish) = NewAccount::commands(&accounts, 0, now_ms)?;
-    if !accounts.is_empty() {
-        state.check_formats(&finish)?;
-    }
+    // A dry run also finds an import that is too large.
+    NewAccount::commands(&accounts, 0, now_ms)?;
     let (after, rejections) = state.with_accounts(&accounts, now_ms);
     refusals.extend(rejections.into_iter().map(|(new, rejection)| (indexes[new], rejection.into())));
     if !refusals.is_empty() {

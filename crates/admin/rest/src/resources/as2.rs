@@ -10,7 +10,7 @@ use flotilla_integrations::{NewSecrets, as2_partners_with, open_as2_identity};
 use flotilla_model::{AccountName, Command, Integration, IntegrationName, PutAccount, Rejection, State, StoredSetting};
 use flotilla_replicated_log::ProposalError;
 
-use super::{changed, cluster, configuration, done, integrations, typed_name};
+use super::{changed, cluster, done, integrations, staging, typed_name};
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
@@ -179,9 +179,7 @@ pub async fn add_partner(
     if !commands.is_empty() {
         commands.push(command);
         let (parts, commit) = state.batch_of(&commands, u128::from_le_bytes(random_bytes()?), now_ms())?;
-        for part in parts {
-            configuration::stage(&admin, part).await?;
-        }
+        staging::stage(&admin, parts).await?;
         command = commit;
     }
     match admin.propose(&caller, command).await {

@@ -8,6 +8,7 @@
 //! | `shared_routes`, `route_reach`, `route_versions` | routes for many accounts; the saved versions of routes |
 //! | `route_drafts`, `route_failures` | the checks, the preview and the failed events behind the console's route editor |
 //! | `settings_check` | the checks of texts and references that requests and the configuration file share |
+//! | `staging` | the proposal of a change that does not fit in one log entry |
 //! | `route_test` | the test of a route on a copy |
 //! | `expectations`, `deadlines` | expected files |
 //! | `events`, `event_filter`, `event_view`, `event_operations`, `causes`, `queue`, `lanes`, `transaction_manager` | the event queue |
@@ -101,6 +102,7 @@ pub mod site_checks;
 mod site_probe;
 pub(crate) mod ssh_host_keys;
 pub mod ssh_keys;
+mod staging;
 pub mod statistics;
 mod status;
 pub mod steps;

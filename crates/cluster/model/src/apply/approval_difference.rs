@@ -10,12 +10,11 @@ use serde_json::Value;
 
 use crate::approval::{ApprovalRefusal, Difference, name_of};
 use crate::change::{ChangeDescriber, ChangeDescription, FieldChange, Subject, details_of};
-use crate::command::{Command, EncodedCommand, NewAccount, PutAccount};
+use crate::command::{Command, EncodedCommand};
 use crate::ids::Sha256;
 use crate::legacy::{OldValues, changed_values_in_words};
 use crate::names::AccountName;
 use crate::outcome::Rejection;
-use crate::ssh::SshAccessChange;
 use crate::state::State;
 
 use super::audit::{AuditAction, Author};
@@ -33,20 +32,15 @@ pub(super) struct HeldChange {
 impl HeldChange {
     /// One command for each subject. Those of an import only name their subjects.
     pub(super) fn commands(&self) -> Vec<Command> {
-        let of_account = |account: &NewAccount| {
-            let keys = account.keys.iter().cloned().map(SshAccessChange::PutKey);
-            let keys = keys.map(|change| Command::ChangeSshAccess { account: account.name.clone(), change, now_ms: 0 });
-            std::iter::once(Command::PutAccount(PutAccount::new(account.name.clone(), 0)))
-                .chain(keys)
-                .collect::<Vec<_>>()
-        };
         let of_part = |part: &Command| -> Vec<Command> {
             match part {
                 Command::StageBatch { commands, .. } => {
                     let commands = commands.iter().filter_map(EncodedCommand::decode);
                     commands.filter(|command| !matches!(command, Command::SettleItems { .. })).collect()
                 }
-                Command::StageAccounts { accounts, .. } => accounts.iter().flat_map(of_account).collect(),
+                Command::StageAccounts { accounts, .. } => {
+                    accounts.iter().flat_map(|account| account.as_commands(None)).collect()
+                }
                 _ => Vec::new(),
             }
         };

@@ -73,11 +73,7 @@ impl State {
 
     fn held_change(&self, by: Author<'_>, command: &Command) -> Option<(ChangeKind, HeldChange)> {
         let policy = self.approvals.policy().filter(|_| !is_outsider(by.0) && !self.repeats_key(command))?;
-        let parts = match command {
-            Command::CommitBatch { batch, .. } => self.staged_batch(*batch),
-            Command::ImportAccounts { import, .. } => self.staged_import(*import),
-            _ => Vec::new(),
-        };
+        let parts = self.staging_commands_for(command);
         let change = HeldChange { parts, command: self.without_edge_keys(command).unwrap_or_else(|| command.clone()) };
         let kinds = change.commands().into_iter().flat_map(|command| self.kinds_of_change(&command, name_of(by)));
         let kind = kinds.filter(|kind| policy.holds(*kind)).min()?;
@@ -152,11 +148,7 @@ impl State {
         for (position, command) in (0..).zip(commands) {
             self.approvals.commands.insert((request, position), command);
         }
-        match change.command {
-            Command::CommitBatch { batch, .. } => self.unstage_batch(batch),
-            Command::ImportAccounts { import, .. } => self.unstage_import(import),
-            _ => {}
-        }
+        self.unstage_for(&change.command);
         self.audit_held_change(by, request, comparison);
         Ok(Outcome::AwaitsApproval { request, needs_repeat })
     }

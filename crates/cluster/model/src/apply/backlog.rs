@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use crate::command::{EncodedCommand, NewAccount};
 use crate::folder::Walk;
 use crate::ids::{BlobId, EventId, NodeId, TransferId, WorkerId};
 use crate::names::{AccountName, EventKey};
@@ -15,8 +16,7 @@ use crate::shared_folder::OwnedPath;
 use crate::state::State;
 use crate::work::StepReport;
 
-use super::account_import::ImportPart;
-use super::batches::BatchPart;
+use super::staging::StagedPart;
 use super::transfer_notes::AddressedNote;
 
 /// The number of queued reference-update rows that a tick processes while the cluster uses the formats of release 0.8.
@@ -37,17 +37,11 @@ pub(crate) enum Job {
     /// Deletes the idempotency keys of a removed account. They are ignored in the meantime.
     DropKeys { account: AccountName, up_to: EventId, after: Option<EventKey> },
     /// Waits for the command that finishes its import. Other commands skip it.
-    ImportPart(ImportPart),
+    ImportPart(StagedPart<NewAccount>),
     /// Adds notes to the transfers of a run's files, starting with the last.
     Notes(Vec<AddressedNote>),
     /// Waits for the command that commits its batch. Other commands skip it.
-    BatchPart(BatchPart),
-}
-
-impl Job {
-    pub(super) fn import_part(&self) -> Option<&ImportPart> {
-        if let Self::ImportPart(part) = self { Some(part) } else { None }
-    }
+    BatchPart(StagedPart<EncodedCommand>),
 }
 
 impl State {

@@ -68,8 +68,7 @@ impl State {
         self.forget_locks();
         self.forget_requests();
         self.expire_requests(clock_ms, None);
-        self.forget_import_parts();
-        self.forget_batch_parts();
+        self.forget_staged_parts();
         self.forget_directory_refusals();
         self.settle_erasure();
         self.expire_quarantine();

@@ -6,7 +6,7 @@
 //! | `late_files`, `late_runs` | the restore of an old site's changes after a forced promotion |
 //! | `accounts`, `administrators`, `account_import`, `partner_groups`, `partner_sessions`, `ssh`, `integrations`, `site_slots` | partners and the company's systems |
 //! | `approvals`, `approval_decisions`, `held_change`, `approval_difference` | changes that wait for a second administrator |
-//! | `batches` | many changes of the configuration in one step |
+//! | `batches`, `staging` | many changes of the configuration in one step; the parts of a change that does not fit in one log entry |
 //! | `login`, `access` | administrators |
 //! | `files`, `entries`, `locks`, `partial_uploads`, `attempts`, `carried`, `object_store`, `quarantine`, `numbering` | files and their contents |
 //! | `arrivals`, `routing`, `undelivered` | the one way in for files, the start of their routes, and files that nothing delivers |
@@ -95,6 +95,7 @@ mod selections;
 mod shared_routes;
 mod site_slots;
 mod ssh;
+mod staging;
 mod test_runs;
 mod tracking;
 mod transfer_notes;
@@ -204,10 +205,8 @@ impl State {
                 self.set_parameters(&[change], changed_by, *now_ms)
             }
             C::PutAccount(command) => self.put_account(command),
-            C::StageAccounts { import, part, accounts, now_ms } => {
-                self.stage_accounts(*import, *part, accounts, *now_ms)
-            }
-            C::StageBatch { batch, part, commands, now_ms } => self.stage_batch(*batch, *part, commands, *now_ms),
+            C::StageAccounts { import, part, accounts, now_ms } => self.stage_part(*import, *part, accounts, *now_ms),
+            C::StageBatch { batch, part, commands, now_ms } => self.stage_part(*batch, *part, commands, *now_ms),
             C::RemoveAccount { name } => self.remove_account(name),
             C::PutPartnerGroup(command) => self.put_partner_group(command),
             C::RemovePartnerGroup { name, expected_version } => self.remove_partner_group(name, *expected_version),

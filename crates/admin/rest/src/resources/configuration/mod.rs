@@ -32,23 +32,15 @@ mod stored;
 mod syntax;
 mod writer;
 
-use std::time::Duration;
-
 use actix_web::web;
 use flotilla_api::{ConfigurationExport, ConfigurationReport, ConfigurationRequest, ExportQuery};
 use flotilla_credentials::random_bytes;
-use flotilla_model::{Command, EncodedCommand, Sealed, Sha256};
-use flotilla_replicated_log::ProposalError;
 
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
-use crate::server::{Administer, Caller, LargeBody, Read, now_ms};
-
-const STAGE_ATTEMPTS_MAX: usize = 3;
-const OUTCOME_PATIENCE: Duration = Duration::from_secs(120);
-const OUTCOME_PAUSE: Duration = Duration::from_millis(500);
+use crate::server::{Administer, LargeBody, Read, now_ms};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Parameters);
@@ -92,49 +84,10 @@ async fn apply(
         Ok::<_, ApiError>((batch, report, turn))
     });
     let (batch, mut report, _turn) = planning.await.map_err(|error| ApiError::internal(error.to_string()))??;
-    if let Some((parts, commit)) = batch.filter(|_| !dry_run) {
-        for part in parts {
-            stage(&admin, part).await?;
-        }
-        commit_batch(&admin, &caller, &commit).await?;
+    if let Some(batch) = batch.filter(|_| !dry_run) {
+        super::staging::commit(&admin, &caller, batch, "either all changes were made or none; apply the file again")
+            .await?;
         report.is_applied = !report.changes.is_empty();
     }
     Ok(web::Json(report))
-}
-
-/// A large batch takes longer to apply than a proposal waits. The key shows afterwards whether it was applied.
-async fn commit_batch(admin: &Admin, caller: &Caller, commit: &Command) -> Result<(), ApiError> {
-    let key = Sha256(random_bytes()?);
-    let once = Command::Once { key, request: key, answer: Sealed(Vec::new()), command: EncodedCommand::new(commit) };
-    let unknown = match admin.change(caller, once).await {
-        Err(error) if error.code == Code::OutcomeUnknown => error,
-        known => return known.map(drop),
-    };
-    let reading = async {
-        loop {
-            match admin.fresh_view().await {
-                Ok(view) => return view.state.requests.contains(&key),
-                Err(_) => tokio::time::sleep(OUTCOME_PAUSE).await,
-            }
-        }
-    };
-    match tokio::time::timeout(OUTCOME_PATIENCE, reading).await {
-        Ok(true) => Ok(()),
-        _ => Err(unknown.remedy("either all changes were made or none; apply the file again")),
-    }
-}
-
-/// Staging a part twice does no harm, and an incomplete batch changes nothing.
-pub(super) async fn stage(admin: &Admin, part: Command) -> Result<(), ProposalError> {
-    let mut attempts = 0;
-    loop {
-        attempts += 1;
-        match admin.parts().log.propose(part.clone()).await {
-            Ok(_) => return Ok(()),
-            Err(error @ ProposalError::Rejected(_)) => return Err(error),
-            Err(_) if attempts < STAGE_ATTEMPTS_MAX => {}
-            Err(ProposalError::Unknown { reason }) => return Err(ProposalError::NotDone { reason }),
-            Err(error) => return Err(error),
-        }
-    }
 }

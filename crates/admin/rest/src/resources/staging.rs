@@ -1,0 +1,61 @@
+//! Proposes a change that does not fit in one log entry: first its parts, and then the command that applies all of them or none.
+
+use std::time::Duration;
+
+use flotilla_credentials::random_bytes;
+use flotilla_model::{Command, EncodedCommand, Sealed, Sha256};
+use flotilla_replicated_log::ProposalError;
+
+use crate::Admin;
+use crate::error::ApiError;
+use crate::problems::Code;
+use crate::server::Caller;
+
+const STAGE_ATTEMPTS_MAX: usize = 3;
+const OUTCOME_PATIENCE: Duration = Duration::from_secs(120);
+const OUTCOME_PAUSE: Duration = Duration::from_millis(500);
+
+/// Stages the parts, and proposes the final command. `remedy` is for an outcome that stays unknown.
+pub(super) async fn commit(
+    admin: &Admin,
+    caller: &Caller,
+    (parts, last): (Vec<Command>, Command),
+    remedy: &str,
+) -> Result<(), ApiError> {
+    stage(admin, parts).await?;
+    // A large change takes longer to apply than a proposal waits. The key shows afterwards whether it was applied.
+    let key = Sha256(random_bytes()?);
+    let once = Command::Once { key, request: key, answer: Sealed(Vec::new()), command: EncodedCommand::new(&last) };
+    let unknown = match admin.change(caller, once).await {
+        Err(error) if error.code == Code::OutcomeUnknown => error,
+        known => return known.map(drop),
+    };
+    let reading = async {
+        loop {
+            match admin.fresh_view().await {
+                Ok(view) => return view.state.requests.contains(&key),
+                Err(_) => tokio::time::sleep(OUTCOME_PAUSE).await,
+            }
+        }
+    };
+    match tokio::time::timeout(OUTCOME_PATIENCE, reading).await {
+        Ok(true) => Ok(()),
+        _ => Err(unknown.remedy(remedy)),
+    }
+}
+
+/// Staging a part twice does no harm, and an incomplete change has no effect.
+pub(super) async fn stage(admin: &Admin, parts: Vec<Command>) -> Result<(), ProposalError> {
+    for part in parts {
+        for attempt in 1..=STAGE_ATTEMPTS_MAX {
+            match admin.parts().log.propose(part.clone()).await {
+                Ok(_) => break,
+                Err(error @ ProposalError::Rejected(_)) => return Err(error),
+                Err(_) if attempt < STAGE_ATTEMPTS_MAX => {}
+                Err(ProposalError::Unknown { reason }) => return Err(ProposalError::NotDone { reason }),
+                Err(error) => return Err(error),
+            }
+        }
+    }
+    Ok(())
+}
