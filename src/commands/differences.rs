@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_api::settings::without_defaults;
 use flotilla_api::{IntegrationRequest, RouteChange, StepChange, from_ms};
 use flotilla_openpgp::PublicKey;
 use flotilla_pki::{CertificateInfo, read_certificates};
+use flotilla_settings::without_defaults;
 use serde_json::{Map, Value, json};
 
 /// A setting whose value differs. `None` stands for the default.

@@ -3,10 +3,11 @@
 use anyhow::{Context, Result, ensure};
 use clap::{ArgGroup, Args, Subcommand};
 use flotilla_api::{
-    Action, Deletions, DryRunRequest, RouteChange, RouteVersionsQuery, ScheduleView, SharedRouteRequest, StepChange,
+    Deletions, DryRunRequest, RouteChange, RouteVersionsQuery, ScheduleView, SharedRouteRequest, StepChange,
 };
 use flotilla_client::Client;
 use flotilla_model::KindPattern;
+use flotilla_routes::Action;
 
 use super::route::arguments::StepArguments;
 use super::route::shared::{self, PartnerArguments};

@@ -4,13 +4,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use clap::Args;
-use flotilla_api::settings::Settings;
 use flotilla_api::{
     Done, IntegrationPatch, IntegrationRequest, IntegrationView, Password, SecretChanges, SecretPart, Service,
 };
 use flotilla_client::Client;
 use flotilla_config::text;
 use flotilla_model::Integration;
+use flotilla_settings::Settings;
 
 use super::certificate::read_file;
 use super::differences::{self, ChangedValue, changed_values, settings_of, with_heading};

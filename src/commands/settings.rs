@@ -1,13 +1,14 @@
 //! `KEY=VALUE` settings of steps and services, and their help.
 
 use anyhow::{Context, Result, ensure};
-use flotilla_api::settings::{FieldKind, Settings};
+use flotilla_routes::settings_of_kind;
+use flotilla_settings::{FieldKind, Settings};
 use serde_json::{Map, Value, json};
 
 use crate::output::{Format, answer};
 
 fn of(kind: &str) -> Result<Settings> {
-    Settings::of(kind).with_context(|| format!("there is no kind {kind:?}"))
+    settings_of_kind(kind).with_context(|| format!("there is no kind {kind:?}"))
 }
 
 pub(super) fn pairs(kind: &str, words: &[String]) -> Result<Vec<(String, String)>> {
@@ -25,7 +26,7 @@ pub(super) fn explain(kinds: &[&str], wanted: Option<&str>, format: Format) -> R
     ensure!(wanted.is_none_or(|kind| kinds.contains(&kind)), "the kinds are: {}", kinds.join(", "));
     let mut rows = Vec::new();
     for kind in kinds.iter().filter(|kind| wanted.is_none_or(|wanted| wanted == **kind)) {
-        let Some(settings) = Settings::of(kind) else { continue };
+        let Some(settings) = settings_of_kind(kind) else { continue };
         rows.push(((*kind).to_owned(), settings.help));
         for field in settings.fields.into_iter().filter(|_| wanted.is_some()) {
             let value = match field.kind {

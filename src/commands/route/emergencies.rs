@@ -1,10 +1,10 @@
 //! Keeps `route import` from undoing an emergency. The cluster judges the changes in a dry run of `apply`.
 
 use anyhow::{Result, anyhow};
-use flotilla_api::settings::without_defaults;
 use flotilla_api::{ConfigurationRequest, IntegrationRequest, ManualChangeView, RouteChange, Service, StepChange};
 use flotilla_client::Client;
 use flotilla_model::KindPattern;
+use flotilla_settings::without_defaults;
 use serde_json::{Value, json};
 
 use crate::commands::configuration::send;

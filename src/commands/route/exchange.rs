@@ -5,10 +5,10 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use clap::Args;
-use flotilla_api::settings::without_defaults;
 use flotilla_api::{IntegrationRequest, IntegrationView, RouteChange, Service, StepChange};
 use flotilla_client::Client;
 use flotilla_model::KindPattern;
+use flotilla_settings::without_defaults;
 use serde::{Deserialize, Serialize};
 
 use super::emergencies::PlannedItems;

@@ -123,7 +123,7 @@ fn short_form(step: &str) -> Result<(&str, Map<String, Value>)> {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
-    use flotilla_api::settings::without_defaults;
+    use flotilla_settings::without_defaults;
 
     use super::*;
 

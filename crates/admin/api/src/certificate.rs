@@ -7,6 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use flotilla_model::NodeId;
 use flotilla_pki::KeyAlgorithm;
+use flotilla_settings::Password;
 use jiff::Timestamp;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use utoipa::openapi::schema::{ObjectBuilder, Type};
@@ -31,7 +32,7 @@ impl Hidden {
 impl From<&Hidden> for Password {
     /// Encodes the file in base64.
     fn from(file: &Hidden) -> Self {
-        Self(STANDARD.encode(file.bytes()))
+        Self::new(STANDARD.encode(file.bytes()))
     }
 }
 
@@ -64,34 +65,6 @@ impl<'de> Deserialize<'de> for Hidden {
         let text = Zeroizing::new(String::deserialize(deserializer)?);
         let bytes = STANDARD.decode(text.as_bytes()).map_err(|_| serde::de::Error::custom("base64 is expected"))?;
         Ok(Self::new(bytes))
-    }
-}
-
-/// A password, which is plain text in JSON and hidden in `Debug` output.
-#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[schema(value_type = String, format = Password)]
-#[serde(transparent)]
-pub struct Password(String);
-
-impl Password {
-    pub fn new(text: impl Into<String>) -> Self {
-        Self(text.into())
-    }
-
-    pub fn as_str(&self) -> &str {
-        &self.0
-    }
-}
-
-impl Drop for Password {
-    fn drop(&mut self) {
-        zeroize::Zeroize::zeroize(&mut self.0);
-    }
-}
-
-impl fmt::Debug for Password {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str("Password(..)")
     }
 }
 

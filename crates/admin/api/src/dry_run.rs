@@ -1,12 +1,10 @@
 //! Dry run of a route.
 
-use std::fmt;
-
 use flotilla_model::{EventId, TransferId};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::StepChange;
+use super::{Deletions, StepChange};
 
 /// Body of `POST routes/ACCOUNT/operations/dry-run`. The subject is a transfer or an event of the account, or a hypothetical file.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -51,27 +49,6 @@ pub struct DryRun {
     /// Present only for a schedule that deletes files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deletes: Option<Deletions>,
-}
-
-/// The files that a schedule would delete if it ran now, through `delete` or `deletes_original`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct Deletions {
-    pub files: u64,
-    /// Additional files that are selected but exceed the limit for one run. Later runs delete them.
-    pub files_later: u64,
-    /// The total number of files in the account.
-    pub files_total: u64,
-}
-
-impl fmt::Display for Deletions {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let noun = if self.files_total == 1 { "file" } else { "files" };
-        write!(formatter, "This deletes {} of {} {noun} now", self.files, self.files_total)?;
-        match self.files_later {
-            0 => formatter.write_str("."),
-            later => write!(formatter, ", and {later} more in the following runs."),
-        }
-    }
 }
 
 /// The action that one step would perform.

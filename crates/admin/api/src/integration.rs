@@ -1,15 +1,11 @@
 //! External services that the cluster works with.
 
-use flotilla_config::{
-    As2IdentitySettings, As2PartnerSettings, CalendarSettings, DirectorySettings, EdgeSettings, MailSettings,
-    PgpKeySettings, ScannerSettings, SignOnSettings, SiteSettings, StoreSettings, TrackingSettings,
-};
+use flotilla_config::{DirectorySettings, EdgeSettings, SignOnSettings};
 use flotilla_model::{Integration, NodeId};
 use serde::{Deserialize, Serialize};
-use utoipa::openapi::{RefOr, Schema};
-use utoipa::{PartialSchema, ToSchema};
+use utoipa::ToSchema;
 
-use super::{As2CertificateView, Password, SecretChanges};
+use super::{As2CertificateView, Password, SecretChanges, Service};
 
 /// An external service, with the settings that all nodes use to reach it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -118,75 +114,7 @@ pub struct SiteProbe {
     pub folder: String,
 }
 
-/// The behaviour of a site's server, as observed with a probe file.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct SiteHabits {
-    /// Human-readable observations.
-    pub observations: Vec<String>,
-    /// Settings that the site needs but does not have, each as `NAME=VALUE`.
-    pub settings: Vec<String>,
-}
-
 impl IntegrationCheck {
     /// The deadline is long because testing a scanner sends files of the maximum size.
     pub const DEADLINE: std::time::Duration = std::time::Duration::from_secs(600);
-}
-
-/// An integration that did not respond to a node, or a key that is about to expire.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-pub struct IntegrationProblem {
-    pub name: String,
-    pub kind: String,
-    pub problem: String,
-}
-
-/// The settings of an integration that routes or the tracking feed use.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "kebab-case")]
-pub enum Service {
-    Site(SiteSettings),
-    Scanner(ScannerSettings),
-    Mail(MailSettings),
-    Tracking(TrackingSettings),
-    Store(StoreSettings),
-    PgpKey(PgpKeySettings),
-    Calendar(CalendarSettings),
-    As2Partner(As2PartnerSettings),
-    As2Identity(As2IdentitySettings),
-}
-
-impl Service {
-    /// `None` for an integration of another kind.
-    pub fn of(row: &Integration) -> Option<Self> {
-        crate::stored_times::read_stored(&row.settings).filter(|service: &Self| service.kind() == row.kind)
-    }
-
-    pub fn kind(&self) -> &'static str {
-        match self {
-            Self::Site(_) => Integration::SITE,
-            Self::Scanner(_) => Integration::SCANNER,
-            Self::Mail(_) => Integration::MAIL,
-            Self::Tracking(_) => Integration::TRACKING,
-            Self::Store(_) => Integration::STORE,
-            Self::PgpKey(_) => Integration::PGP_KEY,
-            Self::Calendar(_) => Integration::CALENDAR,
-            Self::As2Partner(_) => Integration::AS2_PARTNER,
-            Self::As2Identity(_) => Integration::AS2_IDENTITY,
-        }
-    }
-
-    pub(crate) fn settings_schema(kind: &str) -> Option<RefOr<Schema>> {
-        match kind {
-            Integration::SITE => Some(SiteSettings::schema()),
-            Integration::SCANNER => Some(ScannerSettings::schema()),
-            Integration::MAIL => Some(MailSettings::schema()),
-            Integration::TRACKING => Some(TrackingSettings::schema()),
-            Integration::STORE => Some(StoreSettings::schema()),
-            Integration::PGP_KEY => Some(PgpKeySettings::schema()),
-            Integration::CALENDAR => Some(CalendarSettings::schema()),
-            Integration::AS2_PARTNER => Some(As2PartnerSettings::schema()),
-            Integration::AS2_IDENTITY => Some(As2IdentitySettings::schema()),
-            _ => None,
-        }
-    }
 }

@@ -1,63 +1,12 @@
 //! Changes to individual settings of an integration, and to individual parts of its secret.
 
 use std::collections::BTreeMap;
-use std::fmt;
-use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use utoipa::ToSchema;
 
-use super::{IntegrationRequest, IntegrationView, Password};
-
-/// A part of an integration's secret.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum SecretPart {
-    Password,
-    PrivateKey,
-    ProxyPassword,
-    SessionToken,
-    ClientCertificate,
-}
-
-/// New values for parts of the secret; `None` removes a part.
-pub type SecretChanges = BTreeMap<SecretPart, Option<Password>>;
-
-impl SecretPart {
-    pub const ALL: [Self; 5] =
-        [Self::Password, Self::PrivateKey, Self::ProxyPassword, Self::SessionToken, Self::ClientCertificate];
-
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::Password => "password",
-            Self::PrivateKey => "private_key",
-            Self::ProxyPassword => "proxy_password",
-            Self::SessionToken => "session_token",
-            Self::ClientCertificate => "client_certificate",
-        }
-    }
-
-    /// Whether the value is the contents of a file rather than a single line.
-    pub fn is_file(self) -> bool {
-        matches!(self, Self::PrivateKey | Self::ClientCertificate)
-    }
-}
-
-impl fmt::Display for SecretPart {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(self.name())
-    }
-}
-
-impl FromStr for SecretPart {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Self, String> {
-        let found = Self::ALL.into_iter().find(|part| part.name() == text.replace('-', "_"));
-        found.ok_or_else(|| format!("the valid parts are {}", Self::ALL.map(Self::name).join(", ")))
-    }
-}
+use super::{IntegrationRequest, IntegrationView, Password, SecretChanges};
 
 /// Body of `PATCH integrations/NAME`. Omitted settings and parts of the secret keep their values.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]

@@ -6,7 +6,7 @@
 //! | file | subject |
 //! |---|---|
 //! | `account`, `account_import`, `group`, `partner_access`, `rule_text`, `ssh`, `file` | partners and their files |
-//! | `route`, `step`, `action`, `convert_step`, `afterwards_step`, `dry_run`, `automation`, `expectation`, `integration`, `integration_change`, `as2` | file processing |
+//! | `route`, `dry_run`, `automation`, `expectation`, `integration`, `integration_change`, `as2` | file processing |
 //! | `shared_route`, `route_version` | routes for many accounts; the saved versions of routes |
 //! | `route_test` | the test of a route on a copy |
 //! | `event`, `queue`, `transaction_manager` | the event queue |
@@ -15,24 +15,19 @@
 //! | `administrator`, `session`, `api_token`, `approval` | administrators |
 //! | `certificate`, `authority`, `acme`, `secret`, `encryption` | keys and trust |
 //! | `status`, `doctor`, `zones`, `statistics`, `report`, `history` | monitoring |
-//! | `change_description`, `login_state`, `page`, `problem`, `time`, `schemas` | parts of many documents |
+//! | `change_description`, `login_state`, `page`, `problem`, `schemas` | parts of many documents |
 //! | `nodes` | requests from one node to another |
-//! | `join_token`, `sealing`, `webhook` | formats that the admin server and the rest of a node share |
+//! | `join_token`, `sealing` | formats that the admin server and the rest of a node share |
 //! | `account_settings` | the table of the settings of accounts and groups |
-//! | `settings`, `argument_lines` | settings of steps and services as users type them |
-//! | `stored_times` | times in stored settings, which release 0.8 reads differently |
 
 mod account;
 mod account_import;
 pub mod account_settings;
 mod acme;
-mod action;
 mod activity;
 mod administrator;
-mod afterwards_step;
 mod api_token;
 mod approval;
-mod argument_lines;
 mod as2;
 mod audit;
 mod audit_evidence;
@@ -46,7 +41,6 @@ mod change_description;
 mod clock;
 mod cluster;
 mod configuration;
-mod convert_step;
 mod doctor;
 mod dry_run;
 mod encryption;
@@ -80,21 +74,26 @@ mod secret;
 mod server_log;
 mod servers;
 mod session;
-pub mod settings;
 mod shared_route;
 mod ssh;
 mod statistics;
 mod status;
-mod step;
-pub mod stored_times;
 mod sync;
-mod time;
 mod transaction_manager;
 mod transfer;
-mod webhook;
 mod zones;
 
+// The parts of documents that lower crates define.
+pub use flotilla_clock::{from_ms, from_us, to_ms, to_us};
 pub use flotilla_model::NodeId;
+pub use flotilla_routes::{
+    ChecksumStep, CommandStep, Deletions, LogStep, PublishStep, RouteTest, RouteTestOutcome, StepChange, StepView,
+    TestedFile, TestedFiles, TestedStep, TestedStepOutcome, WebhookStep,
+};
+pub use flotilla_settings::{
+    As2CertificateView, As2Sheet, As2SheetLine, As2SheetSection, ExpectationSettings, ExpectedMove, IntegrationProblem,
+    Password, SecretChanges, SecretPart, Service, SiteHabits,
+};
 
 pub use account::{AccountChange, AccountView, AccountsQuery, PartnerSessionView, UploadView};
 pub use account_import::{AccountImport, AccountToImport, ImportResult, ImportedAccount};
@@ -102,23 +101,17 @@ pub use acme::{
     ACME_PROFILE_MARK, AcmeCertificateRequest, AcmeCertificateView, AcmeChallengeName, AcmeExternalAccountRequest,
     AcmeFailureView, acme_directory_and_profile,
 };
-pub use action::{
-    Action, Audience, CompressStep, CompressionFormat, DecompressStep, DecryptStep, DeleteStep, EncryptStep, FetchStep,
-    MissedRuns, NotifyStep, OnFailureStep, PlaceStep, ScanStep, ScheduleStep, SelectStep, SendStep, SignStep,
-    VerifyStep, WaitForStep, WhenStep,
-};
 pub use activity::{ActivityQuery, ActivityView};
 pub use administrator::{
     AdministratorCertificateRequest, AdministratorCertificateView, AdministratorChange, AdministratorView,
     SecondFactorConfirmation, SecondFactorEnrolment,
 };
-pub use afterwards_step::{AfterwardsStep, OriginalChoice, ResultsChoice};
 pub use api_token::{ApiTokenAnswer, ApiTokenRequest, ApiTokenView};
 pub use approval::{
     ApprovalDetail, ApprovalRejection, ApprovalView, ApprovalsQuery, EMERGENCY_HEADER, FourEyesChange, FourEyesView,
     HeldChangeView, HeldValueView,
 };
-pub use as2::{As2CertificateView, As2Sheet, As2SheetLine, As2SheetSection, NewAs2Identity};
+pub use as2::NewAs2Identity;
 pub use audit::{AuditError, AuditExportQuery, AuditQuery, AuditView};
 pub use audit_evidence::{AuditKeyView, AuditLoweringView, AuditShorteningView, AuditStatus, EarlyRemovalsView};
 pub use audit_signature::{
@@ -130,8 +123,7 @@ pub use automation::{FeedPage, FeedQuery, QuarantineView, ScheduleRunView, Sched
 pub use backup::{BackupContent, BackupContentsRequest, BackupPermission, BackupStateRequest};
 pub use certificate::{
     CertificateQuery, CertificateView, ExportCertificate, ExportFormat, ExportedCertificate, GenerateCertificate,
-    Hidden, ImportCertificate, ImportReply, Password, RequestCertificate, RequestView, RevocationView,
-    RevokeCertificate,
+    Hidden, ImportCertificate, ImportReply, RequestCertificate, RequestView, RevocationView, RevokeCertificate,
 };
 pub use change::{Change, ChangeKind, NodeStanding};
 pub use change_description::{AffectedPartnersView, ChangeView, FieldChangeView};
@@ -144,9 +136,8 @@ pub use configuration::{
     ALL_ITEMS, ConfigurationExport, ConfigurationFile, ConfigurationReport, ConfigurationRequest, ExportQuery,
     ItemAction, ItemChange, KeyChange, ManualChangeView,
 };
-pub use convert_step::{ConvertStep, LineEndings};
 pub use doctor::{Diagnosis, DoctorQuery, Finding, FindingLevel};
-pub use dry_run::{Deletions, DryRun, DryRunRequest, DryStep};
+pub use dry_run::{DryRun, DryRunRequest, DryStep};
 pub use encryption::{DataKeyState, DataKeyView, EncryptionView, StoredAmount};
 pub use erasure::{ErasureRequest, ErasureView, KeptContents, NodeErasureView};
 pub use event::{
@@ -154,16 +145,14 @@ pub use event::{
     ResolveManyRequest, ResolveRequest, RetryManyRequest,
 };
 pub use expectation::{
-    CountedFileView, DeadlineResultView, DeadlineView, DeadlinesQuery, ExpectationOwnerQuery, ExpectationSettings,
-    ExpectationView, ExpectationsQuery, ExpectedMove,
+    CountedFileView, DeadlineResultView, DeadlineView, DeadlinesQuery, ExpectationOwnerQuery, ExpectationView,
+    ExpectationsQuery,
 };
 pub use file::{FileList, FileName, FileQuery, FileView};
 pub use group::{GroupChange, GroupView};
 pub use history::{History, HistoryQuery, MachineSample, NodeHistory, ProcessSample, SAMPLE_EVERY_MS, Sample};
-pub use integration::{
-    IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Service, SiteHabits, SiteProbe,
-};
-pub use integration_change::{IntegrationPatch, SecretChanges, SecretPart};
+pub use integration::{IntegrationCheck, IntegrationRequest, IntegrationView, SiteProbe};
+pub use integration_change::IntegrationPatch;
 pub use join::{JoinAnswer, JoinMember, JoinRequest, JoinTokenAnswer, JoinTokenRequest};
 pub use login_state::{LoginSource, LoginState, SourceKind};
 pub use old_site::{
@@ -181,12 +170,9 @@ pub use queue::{EventStatistics, LaneChange, LaneQuery, LaneView, QueueStatus, R
 pub use report::{AccountReport, MonthlyReport, MonthlyReportQuery, ReportFigures, ReportNote};
 pub use reserve::{ReserveStatus, ReserveView, RunningEvent, SiteHandOver, SiteHandOverPhase, SiteHandOverRequest};
 pub use route::{RouteChange, RoutePatch, RouteQuery, RouteView, RoutesQuery};
-pub use route_test::{
-    RouteTest, RouteTestOutcome, RouteTestRequest, TestedFile, TestedFiles, TestedStep, TestedStepOutcome,
-};
+pub use route_test::RouteTestRequest;
 pub use route_version::{RouteVersionView, RouteVersionsQuery};
-pub use rule_text::check_rule_folder;
-pub use sealing::{WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
+pub use sealing::{acme_context, second_factor_context};
 pub use secret::{RotationFinish, RotationRequest, RotationView, SecretExport, SecretView};
 pub use server_log::{LogLevel, LogLineView, LogSourceView, ServerLog, ServerLogQuery, ServerLogStreamQuery};
 pub use servers::{
@@ -203,12 +189,9 @@ pub use status::{
     ActorStatus, CertificateStatus, CertificateWarning, ConsensusStatus, FilesStatus, GatewayStatus, GmpStatus,
     NodeStatus, PortCertificate, ProcessStatus, ReadyStatus, RebalancingStatus,
 };
-pub use step::{ChecksumStep, CommandStep, LogStep, PublishStep, StepChange, StepView, WebhookStep};
 pub use sync::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verification};
-pub use time::{from_ms, from_us, to_ms, to_us};
 pub use transaction_manager::{ManagerOperation, ManagerState, ManagerView};
 pub use transfer::{As2MessageView, DeliveryView, NameView, Resubmitted, StepRunView, TransferQuery, TransferView};
-pub use webhook::webhook_notice;
 pub use zones::{LossOutlook, Prediction, UploadOutlook, ZoneProblem, ZoneProblemKind, ZoneView, ZonesView};
 
 use serde::{Deserialize, Deserializer, Serialize};

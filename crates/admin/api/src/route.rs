@@ -79,11 +79,11 @@ pub struct RoutePatch {
 
 #[cfg(test)]
 mod tests {
+    use flotilla_settings::without_defaults;
     use serde::de::DeserializeOwned;
     use serde_json::{Value, json};
     use utoipa::PartialSchema;
 
-    use crate::settings::without_defaults;
     use crate::{StepChange, StepView};
 
     fn rewritten<T: serde::Serialize + DeserializeOwned>(step: &Value) -> Value {

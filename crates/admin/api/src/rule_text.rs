@@ -7,41 +7,14 @@ use std::fmt;
 use std::str::FromStr;
 
 use flotilla_model::Right;
+use flotilla_settings::{RIGHT_SETS, contains_rule, right_named, right_set_named};
 
 use super::{FolderRightsView, SharedFolderView};
 
-/// Names for common sets of rights.
-const SETS: [(&str, &[Right]); 4] = [
-    ("all", &Right::ALL),
-    ("none", &[]),
-    ("download-only", &[Right::List, Right::Read]),
-    ("upload-only", &[Right::List, Right::Write]),
-];
 const RULE_EXAMPLE: &str = "out=list,read";
 const SHARE_EXAMPLE: &str = "prices=bank/out/prices=download-only";
 const ADVICE: &str =
     "give each folder its own rule, separate rules with ';', and put a name with ',', ';' or '=' in double quotes";
-
-fn set_named(word: &str) -> Option<&'static [Right]> {
-    SETS.into_iter().find(|(name, _)| name.eq_ignore_ascii_case(word)).map(|(_, rights)| rights)
-}
-
-fn right_named(word: &str) -> Option<Right> {
-    Right::ALL.into_iter().find(|right| right.name().eq_ignore_ascii_case(word))
-}
-
-/// Whether the name contains an `=` followed by rights.
-fn contains_rule(name: &str) -> bool {
-    name.split('=').skip(1).any(|rest| {
-        let word = rest.trim_start().split(|c: char| !c.is_alphanumeric() && c != '-').next().unwrap_or_default();
-        set_named(word).is_some() || right_named(word).is_some()
-    })
-}
-
-/// Rejects a folder name that is a misread list of rules, regardless of how the rule was entered.
-pub fn check_rule_folder(folder: &str) -> Result<(), &'static str> {
-    if contains_rule(folder) { Err("contains another rule: give each folder its own rule") } else { Ok(()) }
-}
 
 /// The positions of the `wanted` characters outside double quotes.
 fn unquoted<'a>(text: &'a str, wanted: &'a [char]) -> impl Iterator<Item = usize> + 'a {
@@ -75,7 +48,7 @@ fn statements<'a>(text: &'a str, example: &str) -> Result<Vec<Statement<'a>>, St
             (Some(at), open) => {
                 let subject = piece[..at].trim();
                 // `in=list,read out=none` is ambiguous: a separator may be missing, or the folder may be named `read out`.
-                let may_continue = open.is_some_and(|rule| set_named(rule.words[0]).is_none());
+                let may_continue = open.is_some_and(|rule| right_set_named(rule.words[0]).is_none());
                 let first = subject.split('=').next().unwrap_or_default().trim();
                 if may_continue && !first.starts_with(['/', '"']) && first.contains(char::is_whitespace) {
                     return Err(format!("{piece:?} is ambiguous after a list of rights: {ADVICE}"));
@@ -92,12 +65,12 @@ fn statements<'a>(text: &'a str, example: &str) -> Result<Vec<Statement<'a>>, St
 
 fn rights(words: &[&str]) -> Result<Vec<Right>, String> {
     if let [word] = words
-        && let Some(set) = set_named(word)
+        && let Some(set) = right_set_named(word)
     {
         return Ok(set.to_vec());
     }
     let all = Right::ALL.map(Right::name).join(", ");
-    let wrong = |word: &str| match words.iter().find(|word| set_named(word).is_some()) {
+    let wrong = |word: &str| match words.iter().find(|word| right_set_named(word).is_some()) {
         Some(set) => {
             format!("{set} cannot be combined with other rights, but the rights are {:?}: {ADVICE}", words.join(","))
         }
@@ -135,7 +108,7 @@ fn written(prefix: &str, name: &str) -> String {
 }
 
 fn names(rights: &[Right]) -> String {
-    match SETS.into_iter().find(|(_, set)| *set == rights) {
+    match RIGHT_SETS.into_iter().find(|(_, set)| *set == rights) {
         Some((name, _)) => name.to_owned(),
         None => rights.iter().map(|right| right.name()).collect::<Vec<_>>().join(","),
     }
@@ -253,8 +226,8 @@ mod tests {
             let error = FolderRightsView::parse_list(text).unwrap_err();
             assert!(error.contains(named), "{text}: {error}");
         }
-        assert!(check_rule_folder("in=upload-only, out").is_err());
-        assert_eq!(check_rule_folder("Lee, Ann/year=2026"), Ok(()));
+        assert!(flotilla_settings::check_rule_folder("in=upload-only, out").is_err());
+        assert_eq!(flotilla_settings::check_rule_folder("Lee, Ann/year=2026"), Ok(()));
     }
 
     #[test]

@@ -2,10 +2,6 @@
 
 use flotilla_model::AccountName;
 
-/// The context for sealing a webhook's key. The node that runs the step passes the same context to [`flotilla_pki::Key::open`], with
-/// [`flotilla_pki::Purpose::SealedValues`].
-pub const WEBHOOK_KEY_CONTEXT: &[u8] = b"flotilla v1 webhook key";
-
 /// The context for sealing the values in a certificate's row. A value that is moved to another row can no longer be unsealed.
 pub fn acme_context(alias: &str) -> Vec<u8> {
     [b"flotilla v1 acme certificate ", alias.as_bytes()].concat()

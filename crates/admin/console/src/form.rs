@@ -9,10 +9,11 @@ use actix_web::http::header::CONTENT_TYPE;
 use actix_web::web::{self, Bytes};
 use actix_web::{FromRequest, HttpMessage, HttpRequest};
 use askama::Template;
-use flotilla_api::settings::{Field, FieldKind, Settings};
 use flotilla_config::text::{self, SecretTextError};
 use flotilla_config::{Mismatch, parse_seconds};
 use flotilla_credentials::random_bytes;
+use flotilla_routes::settings_of_kind;
+use flotilla_settings::{Field, FieldKind, Settings};
 use multer::{Multipart, parse_boundary};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
@@ -201,7 +202,7 @@ pub(super) struct SettingsForm<'a> {
 
 impl<'a> SettingsForm<'a> {
     pub(super) fn new(kind: &str, values: &'a [(String, String)], suffix: String) -> Self {
-        Self { settings: Settings::of(kind), values, suffix }
+        Self { settings: settings_of_kind(kind), values, suffix }
     }
 
     /// Keeps only some of the fields.

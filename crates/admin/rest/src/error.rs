@@ -202,8 +202,8 @@ fn code_of_refusal(refusal: &ApprovalRefusal) -> Code {
     }
 }
 
-impl From<flotilla_api::settings::SettingError> for ApiError {
-    fn from(error: flotilla_api::settings::SettingError) -> Self {
+impl From<flotilla_settings::SettingError> for ApiError {
+    fn from(error: flotilla_settings::SettingError) -> Self {
         Self::invalid(error.field, error.message)
     }
 }

@@ -1,13 +1,13 @@
 //! Reads the certificates and keys of AS2 from the files that people supply, and describes the stored ones.
 
-use flotilla_api::settings::SettingError;
-use flotilla_api::{As2CertificateView, Password, Service, from_ms};
 use flotilla_as2::{Certificate, Identity};
+use flotilla_clock::from_ms;
 use flotilla_config::As2IdentitySettings;
 use flotilla_model::Integration;
 use flotilla_pki::{
     Bundle, BundleError, CertificateInfo, EncryptedKeyError, Pkcs12Error, certificates_to_pem, read_certificates,
 };
+use flotilla_settings::{As2CertificateView, Password, Service, SettingError};
 use zeroize::Zeroizing;
 
 /// The certificates of a partner or, for an identity, its own one. Empty for other integrations.

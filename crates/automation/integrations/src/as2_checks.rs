@@ -3,16 +3,15 @@
 use std::str::FromStr;
 use std::time::Duration;
 
-use flotilla_api::settings::SettingError;
-use flotilla_api::{Service, from_ms};
 use flotilla_as2::{
     As2Name, Certificate, Cipher, Compression, DigestAlgorithm, Heading, KeyTransport, MessageId, MicRule, SealError,
     Sealer, Sealing, SignatureScheme, UnknownAlgorithm,
 };
-use flotilla_clock::now_ms;
+use flotilla_clock::{from_ms, now_ms};
 use flotilla_config::{As2IdentitySettings, As2PartnerSettings, ReceiptMode};
 use flotilla_model::{AccountName, Feature, FilePath, Integration, IntegrationName, State};
 use flotilla_pki::{Fingerprint, certificates_to_pem, read_certificates};
+use flotilla_settings::{Service, SettingError};
 use flotilla_sites::proxy_errors;
 use reqwest::Url;
 

@@ -11,10 +11,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use flotilla_api::SecretPart;
 use flotilla_as2::{Document, Headers, RECEIPT_MAX_BYTES};
 use flotilla_config::TimeSpan;
 use flotilla_model::Integration;
+use flotilla_settings::SecretPart;
 use flotilla_sites::{Chunks, HttpProxy, ProxyError, destination_of_url};
 use futures::future::{BoxFuture, Fuse};
 use futures::{FutureExt, TryStreamExt};

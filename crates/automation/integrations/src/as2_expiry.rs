@@ -4,8 +4,9 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use flotilla_api::{IntegrationProblem, Service, from_ms, to_ms};
+use flotilla_clock::{from_ms, to_ms};
 use flotilla_model::{Integration, IntegrationName, State};
+use flotilla_settings::{IntegrationProblem, Service};
 use parking_lot::Mutex;
 
 use crate::Services;

@@ -6,13 +6,13 @@ use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_api::{SecretPart, Service};
 use flotilla_as2::{
     As2Name, Certificate, Cipher, Compression, DigestAlgorithm, Identity, KeyError, KeyTransport, Keys, MicRule,
     Policy, SignatureScheme,
 };
 use flotilla_config::{As2PartnerSettings, TimeSpan};
 use flotilla_model::{AccountName, Integration, IntegrationName, State};
+use flotilla_settings::{SecretPart, Service};
 use parking_lot::Mutex;
 use reqwest::Url;
 

@@ -1,8 +1,9 @@
 //! Writes the sheet that tells an AS2 partner what to configure. "We" is the cluster, and "you" is the partner.
 
-use flotilla_api::{As2CertificateView, As2Sheet, As2SheetLine, As2SheetSection, Service, to_ms};
+use flotilla_clock::to_ms;
 use flotilla_config::ReceiptMode;
 use flotilla_model::{IntegrationName, State};
+use flotilla_settings::{As2CertificateView, As2Sheet, As2SheetLine, As2SheetSection, Service};
 
 use crate::as2_certificates::as2_certificates;
 use crate::as2_partners::As2Partner;

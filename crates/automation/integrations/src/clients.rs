@@ -6,7 +6,6 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Instant;
 
-use flotilla_api::{SecretPart, Service};
 use flotilla_config::SiteSettings;
 use flotilla_integration_core::HealthOfAll;
 use flotilla_mail::Mailer;
@@ -15,6 +14,7 @@ use flotilla_openpgp::{PrivateKey, PublicKey};
 use flotilla_pki::{ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;
 use flotilla_scanner::Scanner;
+use flotilla_settings::{SecretPart, Service};
 use flotilla_sites::{FurtherSecrets, Site, SiteConfig};
 use flotilla_tracking::Tracker;
 use parking_lot::Mutex;

@@ -6,10 +6,9 @@ use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flotilla_api::Service;
-use flotilla_api::settings::SettingError;
 use flotilla_config::{As2PartnerSettings, EdgeDestination};
 use flotilla_model::{Integration, IntegrationName, State};
+use flotilla_settings::{Service, SettingError};
 use flotilla_sites::{destination_of_url, destinations_of_site};
 use flotilla_tcp::{EdgeDialler, EdgePath};
 use tokio::net::TcpStream;

@@ -6,10 +6,10 @@ use std::error::Error;
 use std::fmt::Display;
 use std::time::{Duration, Instant};
 
-use flotilla_api::{Service, from_ms};
-use flotilla_clock::now_ms;
+use flotilla_clock::{from_ms, now_ms};
 use flotilla_integration_core::{Check, Health};
 use flotilla_model::{Feature, Integration, IntegrationName};
+use flotilla_settings::Service;
 use futures::future::join_all;
 
 use crate::site_logins::trouble;

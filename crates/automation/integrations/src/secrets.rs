@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_api::settings::SettingError;
-use flotilla_api::{Password, SecretChanges, SecretPart, Service, from_ms};
+use flotilla_clock::from_ms;
 use flotilla_integration_core::secret_context;
 use flotilla_model::{Integration, IntegrationName};
 use flotilla_pki::{ClientIdentity, ClientIdentityError, Purpose, SecretSet};
+use flotilla_settings::{Password, SecretChanges, SecretPart, Service, SettingError};
 use flotilla_ssh_keys::{is_private_key, unlock_private_key};
 use zeroize::Zeroizing;
 

@@ -1,11 +1,9 @@
 //! Validates service settings before they are stored, and describes them for display.
 
-use flotilla_api::settings::SettingError;
-use flotilla_api::stored_times::check_months;
-use flotilla_api::{Action, Service, from_ms};
-use flotilla_clock::now_ms;
-use flotilla_model::{Feature, Integration, IntegrationName, State};
+use flotilla_clock::{from_ms, now_ms};
+use flotilla_model::{Feature, Integration, IntegrationName, Reference, State};
 use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};
+use flotilla_settings::{Service, SettingError};
 use flotilla_timetable::Holidays;
 
 use crate::as2_certificates::as2_certificates;
@@ -67,7 +65,6 @@ pub fn check_service(
                 .ok_or(("site", format!("{:?} is not a site with one s3:// address", settings.site)))
         }
     };
-    check_months(&service.pairs(), state.formats())?;
     checked.map_err(|(field, message)| SettingError::new(field, message))
 }
 
@@ -129,19 +126,18 @@ fn why_unusable(key: &PublicKey, error: &PgpError) -> String {
     }
 }
 
-/// Checks that a step's encryption and signing keys are currently usable.
-pub fn check_keys(state: &State, action: &Action) -> Result<(), SettingError> {
-    let key = |name: &String| public_key(state.integrations.get(&IntegrationName::parse(name).ok()?)?);
-    let (recipients, field, signer) = match action {
-        Action::Encrypt(step) => (step.to.as_slice(), "sign_with", step.sign_with.as_ref()),
-        Action::Sign(step) => (&[][..], "key", Some(&step.key)),
-        _ => return Ok(()),
-    };
-    for recipient in recipients.iter().filter_map(key) {
-        recipient.check_encrypts(now_ms()).map_err(|error| SettingError::new("to", error))?;
+/// Checks that the keys with which a step encrypts or signs are currently usable. `references` are those of the step.
+pub fn check_keys(state: &State, references: &[Reference]) -> Result<(), SettingError> {
+    let key_named = |name: &str| public_key(state.integrations.get(&IntegrationName::parse(name).ok()?)?);
+    for Reference { field, name, .. } in references {
+        let checked = match *field {
+            "to" => key_named(name).map(|key| key.check_encrypts(now_ms())),
+            "sign_with" | "key" => key_named(name).map(|key| key.check_signs(now_ms())),
+            _ => None,
+        };
+        checked.transpose().map_err(|error| SettingError::new(field, error))?;
     }
-    let signs = signer.and_then(key).map_or(Ok(()), |signer| signer.check_signs(now_ms()));
-    signs.map_err(|error| SettingError::new(field, error))
+    Ok(())
 }
 
 /// Facts about a service that its settings do not show.

@@ -3,8 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flotilla_api::from_ms;
-use flotilla_clock::now_ms;
+use flotilla_clock::{from_ms, now_ms};
 use flotilla_model::{Command, Feature, Integration, IntegrationName, Rejection, SiteNews, SiteState};
 use flotilla_replicated_log::ProposalError;
 use flotilla_sites::SiteError;

@@ -5,8 +5,8 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use flotilla_api::Service;
 use flotilla_model::{Feature, IntegrationName, SessionId, State};
+use flotilla_settings::Service;
 use flotilla_sites::{CONNECTIONS_DEFAULT, ConnectionPool, PoolUsage, Site, Slot};
 use futures::FutureExt;
 use parking_lot::Mutex;

@@ -1,8 +1,8 @@
 //! Connects to sites: a slot from the pool, then its idle connection or a new login.
 
-use flotilla_api::{Service, SiteHabits};
 use flotilla_clock::now_ms;
 use flotilla_model::{Integration, IntegrationName};
+use flotilla_settings::{Service, SiteHabits};
 use flotilla_sites::{Session, SiteError, Slot};
 
 use crate::site_logins::{Login, is_held_back, trouble};

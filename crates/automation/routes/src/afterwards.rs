@@ -1,12 +1,11 @@
 //! The rules for routes with a work area, and the words for what stays after a run.
 
-use flotilla_api::settings::SettingError;
-use flotilla_api::{Action, AfterwardsStep, SelectStep};
 use flotilla_model::{BlobId, FilePath, FileSubject, Original, Sha256, Step, TransferId, WorkFile};
+use flotilla_settings::SettingError;
 
 use crate::check::example;
 use crate::retention::makes_files;
-use crate::{Naming, Placeholders, action_of};
+use crate::{Action, AfterwardsStep, Naming, Placeholders, SelectStep, action_of};
 
 /// The default of `max_size`.
 const WORK_AREA_BYTES_MAX: u64 = 10_000_000_000;

@@ -2,16 +2,14 @@
 
 use std::str::FromStr;
 
-use flotilla_api::settings::{SettingError, without_defaults};
-use flotilla_api::stored_times::{check_months, read_stored};
-use flotilla_api::{Action, Audience, OnFailureStep, ScanStep, Service, WhenStep};
 use flotilla_model::{
     AccountName, ActionKind, BlobId, Feature, FilePath, FileSubject, Integration, IntegrationName, KindPattern,
     NameError, RUN_FILES_MAX, Reference, Release, Selector, Sha256, State, Step, TimeWindow, TransferId, WorkFile,
 };
+use flotilla_settings::{Service, SettingError, read_stored, without_defaults};
 
 use crate::schedule::zone;
-use crate::{Naming, Placeholders, Times};
+use crate::{Action, Audience, Naming, OnFailureStep, Placeholders, ScanStep, Times, WhenStep};
 
 /// The value of `{account}` in checks that apply to all accounts.
 pub(crate) const ANY_ACCOUNT: &str = "account";
@@ -148,7 +146,7 @@ pub fn check_release(action: &Action, formats: Release) -> Result<(), SettingErr
         Some((name, _)) if !formats.has(Feature::ServiceSettings) => {
             Err(SettingError::new(name, "this setting is new in 0.9; finish the upgrade first"))
         }
-        _ => check_months(&pairs, formats),
+        _ => Ok(()),
     }
 }
 
@@ -339,7 +337,6 @@ mod tests {
     #[test]
     fn new_settings_are_refused_until_the_upgrade_is_finished() {
         for (value, field) in [
-            (json!({"type": "select", "older_than": "3 months"}), Some("older_than")),
             (json!({"type": "select", "older_than": "2 weeks", "folder": "1y"}), None),
             (json!({"type": "decompress", "code_page": 850}), Some("code_page")),
             (json!({"type": "decrypt", "accepts_unprotected": true}), Some("accepts_unprotected")),

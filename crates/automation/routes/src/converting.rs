@@ -1,12 +1,11 @@
 //! The settings of `convert`, and the rules that keep a file from being converted twice.
 
-use flotilla_api::settings::SettingError;
-use flotilla_api::{Action, ConvertStep, LineEndings, SelectStep};
 use flotilla_model::Step;
+use flotilla_settings::SettingError;
 use flotilla_text::{Charset, Conversion, LineEnding};
 
 use crate::check::example;
-use crate::{Placeholders, action_of, matches_any};
+use crate::{Action, ConvertStep, LineEndings, Placeholders, SelectStep, action_of, matches_any};
 
 /// Validates the step's settings, and returns them in the converter's form.
 pub fn conversion_of(step: &ConvertStep) -> Result<Conversion, SettingError> {
@@ -100,7 +99,7 @@ fn takes_away(step: &Step) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use flotilla_api::settings::Settings;
+    use crate::settings_of_kind;
     use flotilla_model::{KindPattern, Release};
 
     use super::*;
@@ -108,7 +107,7 @@ mod tests {
 
     fn step(line: &str) -> Result<Step, SettingError> {
         let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        let settings = Settings::of(&words[0]).unwrap();
+        let settings = settings_of_kind(&words[0]).unwrap();
         let mut fields = settings.patch(&settings.pairs(&words[1..])?, &[])?;
         fields.insert("type".to_owned(), words[0].as_str().into());
         step_of(&serde_json::from_value(fields.into()).unwrap())

@@ -2,13 +2,12 @@
 //!
 //! An earlier release accepted ambiguous lines. Their schedules keep their times, and can still be paused and edited.
 
-use flotilla_api::settings::SettingError;
-use flotilla_api::{Action, ScheduleStep};
 use flotilla_model::{Feature, Release, Step};
+use flotilla_settings::SettingError;
 use flotilla_timetable::{CronAmbiguity, Holidays, Timetable};
 
-use crate::action_of;
 use crate::schedule::zone;
+use crate::{Action, ScheduleStep, action_of};
 
 fn times_of(steps: &[Step]) -> Option<ScheduleStep> {
     if let Action::Schedule(times) = action_of(steps.first()?)? { Some(times) } else { None }

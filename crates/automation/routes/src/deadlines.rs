@@ -2,12 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_api::Service;
-use flotilla_api::settings::SettingError;
 use flotilla_model::{
     AccountName, Command, DeadlinePlan, DeadlineRule, DeadlineTimes, DeadlineWatch, Expectation, ExpectationKey,
     NodeId, State, Table, WatchKey,
 };
+use flotilla_settings::{Service, SettingError};
 use flotilla_timetable::{Holidays, Timetable, Zone};
 
 use crate::schedule::zone;
@@ -71,7 +70,7 @@ pub fn next_deadlines(
     let local = zone(rule.time_zone.as_deref())?;
     let (time_zone, table) = (local.time_zone(), timetable(rule, local, holidays(state, rule)?)?);
     let times = std::iter::successors(table.next_after(now_ms), |due_ms| table.next_after(*due_ms));
-    Ok(times.take(count).map(|due_ms| flotilla_api::from_ms(due_ms).to_zoned(time_zone.clone())).collect())
+    Ok(times.take(count).map(|due_ms| flotilla_clock::from_ms(due_ms).to_zoned(time_zone.clone())).collect())
 }
 
 /// The first deadline after `after_ms`.

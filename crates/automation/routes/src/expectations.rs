@@ -1,11 +1,10 @@
 //! Checks the settings of an expectation, and converts them to and from the stored row.
 
-use flotilla_api::ExpectationSettings;
-use flotilla_api::settings::SettingError;
 use flotilla_model::{
     DeadlineMail, DeadlineRule, DeadlineState, Expectation, ExpectationKind, ExpectedFiles, Integration,
     IntegrationName, State,
 };
+use flotilla_settings::{ExpectationSettings, SettingError};
 use flotilla_timetable::CronAmbiguity;
 
 use crate::deadlines::{holidays, timetable};

@@ -1,7 +1,8 @@
 //! The `fetch` settings that refer to names on the site: marker files, and the folder to which fetched files are moved.
 
-use flotilla_api::FetchStep;
-use flotilla_api::settings::SettingError;
+use flotilla_settings::SettingError;
+
+use crate::FetchStep;
 
 const PLACEHOLDERS: [&str; 2] = ["{name}", "{stem}"];
 

@@ -2,6 +2,7 @@
 //!
 //! | file | subject |
 //! |---|---|
+//! | `steps` | the settings of each kind of step |
 //! | `check` | settings, order and references of steps |
 //! | `checker` | the patterns, paths and placeholders in all settings |
 //! | `recipients` | the addresses that belong to partners |
@@ -19,7 +20,7 @@
 //! | `cron_lines` | new and ambiguous cron lines |
 //! | `afterwards` | the rules for routes with a work area |
 //! | `plan`, `plan_ending` | the dry run |
-//! | `test_order` | the input of a test on a copy |
+//! | `test_order`, `test_report` | the input and the result of a test on a copy |
 //! | `test_states` | states for this crate's tests |
 
 mod afterwards;
@@ -43,7 +44,9 @@ mod schedule;
 mod selection;
 mod send_order;
 mod sharing;
+mod steps;
 mod test_order;
+mod test_report;
 #[cfg(test)]
 mod test_states;
 
@@ -68,9 +71,11 @@ pub use partner::{
 pub use placeholders::Placeholders;
 pub use plan::Plan;
 pub use recipients::{audience_warnings, is_partner_address};
-pub use retention::deletions;
+pub use retention::{Deletions, deletions};
 pub use schedule::{Times, repeats_files};
 pub use selection::{SELECTED_MAX, Selection, awaited, matches_any, selected};
 pub use send_order::{SendWait, wait_before_send};
 pub use sharing::{colliding_partners, hiding_warning, replaces_across_partners, takes_all_files_of};
+pub use steps::*;
 pub use test_order::{TestInput, TestOrder};
+pub use test_report::{RouteTest, RouteTestOutcome, TestedFile, TestedFiles, TestedStep, TestedStepOutcome};

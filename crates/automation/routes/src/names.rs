@@ -1,9 +1,8 @@
 //! Computes the paths of a step's results.
 
-use flotilla_api::{Action, CompressionFormat};
 use flotilla_model::FilePath;
 
-use crate::Placeholders;
+use crate::{Action, CompressionFormat, Placeholders};
 
 const SAME_FOLDER: &str = "{folder}";
 const PGP_EXTENSIONS: [&str; 3] = ["pgp", "gpg", "asc"];

@@ -3,13 +3,12 @@
 //! A value replaces its placeholder within one parsed setting, and is never expanded again. It therefore cannot add a setting, a
 //! placeholder or a list entry. The checks in [`Place`] keep it from adding a folder, a wildcard or a line.
 
-use flotilla_api::Action;
-use flotilla_api::settings::{SettingError, without_defaults};
 use flotilla_model::{AccountName, AccountSettings, ActionKind, IntegrationName, Reference, State, Step};
+use flotilla_settings::{SettingError, without_defaults};
 use serde_json::Value;
 
 use crate::check::{ANY_ACCOUNT, check_flow_of_files};
-use crate::{Syntax, action_of, check_action_references};
+use crate::{Action, Syntax, action_of, check_action_references};
 
 /// The start of every placeholder for a partner's value.
 pub(crate) const PARTNER: &str = "{partner.";
@@ -78,7 +77,7 @@ fn replace_in_text(text: &str, place: Option<Place>, lookup: &mut Lookup<'_>) ->
         };
         let place = place.ok_or("a partner's value cannot be used in this setting")?;
         let (name, behind) = behind.split_once('}').ok_or("a placeholder is not closed with }")?;
-        if !flotilla_api::account_settings::is_variable_name(name) {
+        if !flotilla_settings::is_variable_name(name) {
             return Err(format!("{{partner.{name}}} is not a valid name: use lower-case letters, digits and '_'"));
         }
         if place.is_whole() && text.len() != PARTNER.len() + name.len() + 1 {

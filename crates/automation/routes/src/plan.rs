@@ -1,10 +1,9 @@
 //! The dry run: which files each action would process, and how it would name the results.
 
-use flotilla_api::Action;
 use flotilla_model::{AccountName, FileSubject, State, Step, WorkFile};
 
 use crate::plan_ending::Ending;
-use crate::{Naming, Placeholders, Selection, awaited, selected};
+use crate::{Action, Naming, Placeholders, Selection, awaited, selected};
 
 /// A run that changes nothing.
 pub struct Plan<'a> {

@@ -1,10 +1,9 @@
 //! The part of the dry run that says where a run's files are, and which of them stay.
 
-use flotilla_api::{Action, AfterwardsStep};
 use flotilla_model::WorkFile;
 
 use crate::afterwards::{paths_of_originals, transforms};
-use crate::{Naming, Placeholders};
+use crate::{Action, AfterwardsStep, Naming, Placeholders};
 
 /// Follows the originals through a dry run.
 #[derive(Default)]

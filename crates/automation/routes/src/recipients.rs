@@ -1,10 +1,10 @@
 //! Decides whether a mail goes to a partner, who must not read the reasons that are written for operators.
 
-use flotilla_api::{Action, Audience, NotifyStep, Service};
 use flotilla_model::{AccountName, IntegrationName, State, Step};
+use flotilla_settings::Service;
 
-use crate::action_of;
 use crate::partner::PARTNER;
+use crate::{Action, Audience, NotifyStep, action_of};
 
 /// The addresses in a text such as `Ann Lee <ann@example.org>`, in lower case.
 fn addresses_in(text: &str) -> impl Iterator<Item = String> {

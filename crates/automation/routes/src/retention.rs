@@ -3,11 +3,34 @@
 //! This file counts the files that a schedule would delete if it ran now, so that a wrong age or folder is noticed before the files are gone.
 
 use std::collections::BTreeSet;
+use std::fmt;
 
-use flotilla_api::{Action, Deletions};
 use flotilla_model::{AccountName, State, Step};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
-use crate::{Plan, action_of};
+use crate::{Action, Plan, action_of};
+
+/// The files that a schedule would delete if it ran now, through `delete` or `deletes_original`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Deletions {
+    pub files: u64,
+    /// Additional files that are selected but exceed the limit for one run. Later runs delete them.
+    pub files_later: u64,
+    /// The total number of files in the account.
+    pub files_total: u64,
+}
+
+impl fmt::Display for Deletions {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let noun = if self.files_total == 1 { "file" } else { "files" };
+        write!(formatter, "This deletes {} of {} {noun} now", self.files, self.files_total)?;
+        match self.files_later {
+            0 => formatter.write_str("."),
+            later => write!(formatter, ", and {later} more in the following runs."),
+        }
+    }
+}
 
 pub(crate) fn deletes(action: &Action) -> bool {
     matches!(action, Action::Delete(_)) || action.pairs().iter().any(|(name, _)| name == "deletes_original")

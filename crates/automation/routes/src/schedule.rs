@@ -1,11 +1,10 @@
 //! When a schedule runs, and how missed runs are handled.
 
-use flotilla_api::settings::SettingError;
-use flotilla_api::{Action, MissedRuns, ScheduleStep, Service};
 use flotilla_model::{Firing, IntegrationName, Route, State, Step};
+use flotilla_settings::{Service, SettingError};
 use flotilla_timetable::{Holidays, Timetable, Zone};
 
-use crate::action_of;
+use crate::{Action, MissedRuns, ScheduleStep, action_of};
 
 /// A run that starts within this time does not count as missed. An election takes far less.
 pub(crate) const LATE_MS: u64 = 60_000;

@@ -3,11 +3,10 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_api::{SelectStep, WaitForStep};
 use flotilla_model::{AccountName, BlobId, Entry, FilePath, FileRecord, State, WorkFile, matches_pattern};
 
-use crate::Placeholders;
 use crate::names::abridged;
+use crate::{Placeholders, SelectStep, WaitForStep};
 
 /// The maximum number of files that one run selects, oldest first; the next run gets the rest. Their names must fit into one log entry.
 pub const SELECTED_MAX: usize = 2000;

@@ -5,10 +5,9 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use flotilla_api::Action;
 use flotilla_model::{EventId, EventRecord, EventState, State, Step};
 
-use crate::{action_of, for_partner};
+use crate::{Action, action_of, for_partner};
 
 /// An event checks again after this time for each event ahead of it, so that the events of a line become due in their order.
 const DELAY_PER_EVENT_MS: u64 = 100;

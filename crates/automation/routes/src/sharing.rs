@@ -2,11 +2,10 @@
 
 use std::collections::HashMap;
 
-use flotilla_api::Action;
 use flotilla_model::{AccountName, KindPattern, Selector, State, Step};
 
 use crate::partner::PARTNER;
-use crate::{action_of, may_use_partner, steps_for_partner};
+use crate::{Action, action_of, may_use_partner, steps_for_partner};
 
 /// Placeholders whose values differ between accounts. `{counter}` is not among them: each account counts from 1.
 const DISTINCT: [&str; 5] = ["{account}", PARTNER, "{event}", "{transfer}", "{sha256}"];

@@ -9,9 +9,13 @@
 //!
 //! The clock is global to the process, like the machine's clock. If there were two instances, the wrong one would be used sooner or later.
 
+mod timestamps;
+
 use std::sync::LazyLock;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+pub use timestamps::{from_ms, from_us, to_ms, to_us};
 
 /// The accuracy of the clock comparison. Applying smaller corrections would only distort measurements of short durations.
 const INEXACTNESS_US: u64 = 5_000;

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use flotilla_actors::ports::SecretStore;
-use flotilla_api::{AUDIT_KEY_CONTEXT, WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
+use flotilla_api::{AUDIT_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
 use flotilla_integration_core::secret_context;
 use flotilla_model::{
@@ -10,6 +10,7 @@ use flotilla_model::{
     SecretRotation, SharedRouteChange, SshAccessChange, SshHostKeyChange, State, Step, Webhook,
 };
 use flotilla_pki::{ClusterSecret, Purpose, SecretHandle, SecretSet, Store};
+use flotilla_routes::WEBHOOK_KEY_CONTEXT;
 use flotilla_ssh_keys::{host_key_context, partner_factor_context};
 
 use super::{SecretSource, in_store};

@@ -1,7 +1,8 @@
 //! Rights on folders and shared folders, converted between their JSON form and the model.
 
 use flotilla_model::{AccountName, FilePath, FolderRights, SharedFolder, State, StoredSetting};
-use icu_normalizer::{ComposingNormalizerBorrowed, DecomposingNormalizerBorrowed};
+use flotilla_settings::composed;
+use icu_normalizer::DecomposingNormalizerBorrowed;
 
 use super::check::{InvalidSetting, listed_name};
 use crate::{FolderRightsView, SharedFolderView};
@@ -81,11 +82,6 @@ fn as_stored(state: &State, owner: &AccountName, path: &str) -> String {
         names.push(stored.unwrap_or_else(|| composed(name)));
     }
     names.join("/")
-}
-
-/// Normalises a name to NFC, the form in which new names are stored.
-pub fn composed(name: &str) -> String {
-    ComposingNormalizerBorrowed::new_nfc().normalize(name).into_owned()
 }
 
 fn path(text: &str) -> Result<FilePath, InvalidSetting> {

@@ -26,13 +26,12 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 pub use check::InvalidSetting;
-pub use folders::{composed, use_stored_spelling};
+pub use folders::use_stored_spelling;
 pub use kind::{PROTOCOLS, ValueKind, yes_or_no};
 pub(crate) use macros::{change, changed_value, view};
 pub use reference::reference_page;
 pub use table::ALL;
 pub(crate) use table::{load, store, with_settings};
-pub use variables::is_variable_name;
 
 /// An entry of the table.
 #[derive(Debug)]
@@ -84,5 +83,31 @@ pub trait HasSettings: Serialize + DeserializeOwned {
     /// Builds a document that has only these settings.
     fn from_values(values: impl IntoIterator<Item = (&'static AccountSetting, Value)>) -> serde_json::Result<Self> {
         serde_json::from_value(values.into_iter().map(|(setting, value)| (setting.name, value)).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flotilla_routes::Checker;
+
+    use super::*;
+    use crate::{AccountChange, GroupChange};
+
+    #[test]
+    fn no_setting_of_an_account_takes_a_foreign_variable() {
+        for setting in ALL.iter().filter(|setting| setting.kind != ValueKind::Paragraph) {
+            let text = match setting.kind {
+                ValueKind::Rights => "%DATE%=none",
+                ValueKind::Shares => "a=bank/%DATE%=all",
+                ValueKind::Variables => "a=%DATE%",
+                _ => "%DATE%",
+            };
+            let stored = setting.kind.parse(text).ok().and_then(|value| match setting.accounts {
+                true => AccountChange::from_values([(setting, value)]).ok()?.stored_settings().ok(),
+                false => GroupChange::from_values([(setting, value)]).ok()?.stored_settings().ok(),
+            });
+            let fields = stored.map(|stored| Checker::default().account(&stored, &[]).pop().map(|error| error.field));
+            assert!(fields.is_none_or(|field| field.as_deref() == Some(setting.name)), "{}", setting.name);
+        }
     }
 }

@@ -1,17 +1,12 @@
 //! A partner's variables, which steps use as `{partner.NAME}`.
 
+use flotilla_settings::{VARIABLE_NAME_BYTES_MAX, is_variable_name};
+
 use super::InvalidSetting;
 
 /// These placeholders have account settings of their own.
 const RESERVED: [&str; 3] = ["site", "key", "contact"];
-const NAME_BYTES_MAX: usize = 32;
 const VALUE_BYTES_MAX: usize = 255;
-
-/// Whether the text can follow `partner.` in a placeholder.
-pub fn is_variable_name(name: &str) -> bool {
-    let is_allowed = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_';
-    (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(is_allowed)
-}
 
 /// Splits the text of a flag, a cell or a form field into entries.
 pub(super) fn parse_list(text: &str) -> Result<Vec<&str>, String> {
@@ -27,7 +22,7 @@ pub(super) fn check_variables(entries: Vec<String>) -> Result<Vec<String>, Inval
         let problem = if value.is_empty() {
             "use the form NAME=VALUE".to_owned()
         } else if !is_variable_name(name) {
-            format!("a name has 1 to {NAME_BYTES_MAX} lower-case letters, digits or '_'")
+            format!("a name has 1 to {VARIABLE_NAME_BYTES_MAX} lower-case letters, digits or '_'")
         } else if RESERVED.contains(&name) {
             format!("the account's {name} is a setting of its own")
         } else if value.len() > VALUE_BYTES_MAX || value.contains(char::is_control) || value.contains(';') {

@@ -306,7 +306,7 @@ impl Client {
     /// Runs a route's steps on a private copy. Nothing is delivered or changed.
     pub async fn test_route(&self, account: &str, test: &RouteTestRequest) -> Result<RouteTest, ClientError> {
         let request = self.request(Method::POST, &format!("routes/{}/operations/test", segment(account)));
-        self.read(request.json(test).timeout(RouteTestRequest::DEADLINE + self.patience)).await
+        self.read(request.json(test).timeout(RouteTest::DEADLINE + self.patience)).await
     }
 
     /// Lists partner activity, newest first.

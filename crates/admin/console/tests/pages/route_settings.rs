@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_api::settings::Settings;
 use flotilla_api::{IntegrationRequest, Service, StepChange};
+use flotilla_routes::settings_of_kind;
 use serde_json::{Value, json};
 
 use crate::harness::authority;
@@ -70,7 +70,7 @@ fn the_routes_have_every_setting_of_every_kind() {
     let steps: Vec<_> = routes().into_values().flatten().collect();
     let mut lacking = BTreeSet::new();
     for kind in StepChange::kinds() {
-        let fields = Settings::of(kind).unwrap().fields.into_iter().map(|field| field.name);
+        let fields = settings_of_kind(kind).unwrap().fields.into_iter().map(|field| field.name);
         for name in fields.chain(["type".to_owned()]) {
             if !steps.iter().any(|step| step["type"] == kind && step.get(&name).is_some()) {
                 lacking.insert(format!("{kind} {name}"));

@@ -1,9 +1,9 @@
 //! Finds stored settings that the checker would refuse today, and references to items that an earlier release has removed.
 
-use flotilla_api::settings::SettingError;
 use flotilla_api::{Finding, Service};
 use flotilla_model::{NodeId, Route, State};
 use flotilla_routes::{Checker, EXPECTATION, colliding_partners, expectation_problem, expectation_settings};
+use flotilla_settings::SettingError;
 use serde_json::json;
 
 use super::warning;

@@ -4,13 +4,12 @@
 use std::sync::Arc;
 
 use actix_web::web;
-use flotilla_api::webhook_notice;
 use flotilla_api::{DryRun, DryRunRequest, DryStep};
 use flotilla_model::{
     AccountName, BlobId, DataKeySource, EventId, EventKind, FilePath, FileSubject, KindPattern, LaneName, Protocol,
     Route, RouteInput, Sha256, State, Step, TransferId, Webhook,
 };
-use flotilla_routes::{Plan, action_of, deletions};
+use flotilla_routes::{Plan, action_of, deletions, webhook_notice};
 
 use super::{name_in_path, steps};
 use crate::Admin;

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use actix_web::web;
-use flotilla_api::settings::SettingError;
 use flotilla_api::{
     Done, IntegrationCheck, IntegrationProblem, IntegrationRequest, IntegrationView, Page, Password, SecretPart,
     Service,
@@ -15,6 +14,7 @@ use flotilla_model::{Command, Feature, Integration, IntegrationName, NodeId, Sta
 use flotilla_oidc::KIND as SIGN_ON;
 use flotilla_pki::{Fingerprint, ReceiverAuthorities, SecretSet};
 use flotilla_routes::Checker;
+use flotilla_settings::SettingError;
 use futures::future::join_all;
 
 use super::{changed, done, edge_keys, integration_changes, mappings, settings_check, typed_name};
@@ -133,7 +133,7 @@ pub(super) async fn checked(
             let secret = new.unnamed.as_ref().map(Password::as_str);
             flotilla_integrations::check_service(state, &mut service, &urls, secret, former)?;
             check_endpoint(state, name, &service).await?;
-            (service.kind(), urls, serde_json::to_string(&flotilla_api::settings::without_defaults(&service)))
+            (service.kind(), urls, serde_json::to_string(&flotilla_settings::without_defaults(&service)))
         }
         _ => {
             return Err(ApiError::invalid(

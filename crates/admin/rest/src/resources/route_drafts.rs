@@ -4,12 +4,12 @@
 use std::sync::Arc;
 
 use actix_web::web;
-use flotilla_api::{Action, Deletions, RouteQuery, RouteReach, RouteVersionView, StepChange};
+use flotilla_api::{Deletions, RouteQuery, RouteReach, RouteVersionView, StepChange};
 use flotilla_model::{
     AccountName, BlobId, FilePath, FileSubject, KindPattern, Route, RouteVersion, Sha256, SharedRoute, State, Step,
     TransferId, WorkFile,
 };
-use flotilla_routes::{Placeholders, Times};
+use flotilla_routes::{Action, Placeholders, Times};
 
 use super::route_reach::{reach, total_deletions};
 use super::shared_routes::{self, name_at};

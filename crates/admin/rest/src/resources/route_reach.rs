@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flotilla_api::{Action, Deletions, PartnerProblem, RouteReach};
+use flotilla_api::{Deletions, PartnerProblem, RouteReach};
 use flotilla_model::{AccountName, KindPattern, Route, State, Step};
-use flotilla_routes::{action_of, checked_for_partner, deletions, may_use_partner, takes_all_files_of};
+use flotilla_routes::{Action, action_of, checked_for_partner, deletions, may_use_partner, takes_all_files_of};
 
 use crate::server::now_ms;
 
@@ -56,7 +56,11 @@ pub(super) fn reach(
         }
         let problem = |action| {
             let own = partner_step(state, account, action);
-            own.and_then(|own| flotilla_integrations::check_keys(state, &own).map_err(|error| error.message)).err()
+            own.and_then(|own| {
+                flotilla_integrations::check_keys(state, &flotilla_routes::references(&own))
+                    .map_err(|error| error.message)
+            })
+            .err()
         };
         let mut problems: Vec<_> = actions.iter().filter_map(problem).collect();
         problems.dedup();

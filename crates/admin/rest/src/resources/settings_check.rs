@@ -2,10 +2,10 @@
 //!
 //! The state machine refuses most of these removals too, but only after an upgrade is finished, and it cannot search the queue.
 
-use flotilla_api::settings::SettingError;
 use flotilla_config::parameters::{self, Kind};
 use flotilla_model::{AccountName, Command, Rejection, State, Users};
 use flotilla_routes::Checker;
+use flotilla_settings::SettingError;
 
 use crate::error::ApiError;
 

@@ -1,13 +1,14 @@
 //! Converts route steps from the API form to the stored form, and back without their secrets.
 
-use flotilla_api::settings::{SettingError, without_defaults};
-use flotilla_api::{Action, ChecksumStep, CommandStep, LogStep, PublishStep, StepChange, StepView, WebhookStep};
+use flotilla_api::{ChecksumStep, CommandStep, LogStep, PublishStep, StepChange, StepView, WebhookStep};
 use flotilla_model::{AccountName, Sealed, State, Step, Webhook};
 use flotilla_pki::{Purpose, ReceiverAuthorities, SecretHandle};
-use flotilla_routes::{Checker, action_of, check_action_references, check_release, step_of};
+use flotilla_routes::{
+    Action, Checker, WEBHOOK_KEY_CONTEXT, action_of, check_action_references, check_release, step_of,
+};
+use flotilla_settings::{SettingError, without_defaults};
 
 use crate::error::ApiError;
-use flotilla_api::WEBHOOK_KEY_CONTEXT;
 
 const URL_BYTES_MAX: usize = 2048;
 const KEY_BYTES_MAX: usize = 1024;
@@ -113,7 +114,7 @@ fn read_action(action: &Action) -> Result<Step, SettingError> {
 
 /// Each recipient is one address, or one of the partner's values.
 pub(super) fn check_addresses(to: &[String]) -> Result<(), SettingError> {
-    let mail = Action::Notify(flotilla_api::NotifyStep { to: to.to_vec(), ..Default::default() });
+    let mail = Action::Notify(flotilla_routes::NotifyStep { to: to.to_vec(), ..Default::default() });
     let Action::Notify(example) = flotilla_routes::with_example_values(&mail)? else { return Ok(()) };
     example.to.iter().try_for_each(|address| {
         let advice = || Checker::default().text("to", flotilla_routes::Syntax::MailAddress, address);
@@ -143,7 +144,7 @@ pub(super) fn check_new(state: &State, step: &Step, former: &[Step]) -> Result<(
     super::settings_check::first(text_errors(Checker::of(state), step, former))?;
     let Some(action) = action_of(step) else { return Ok(()) };
     check_release(&action, state.formats())?;
-    flotilla_integrations::check_keys(state, &action)?;
+    flotilla_integrations::check_keys(state, &flotilla_routes::references(&action))?;
     check_action_references(state, &action)
 }
 

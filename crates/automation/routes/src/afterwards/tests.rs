@@ -1,10 +1,9 @@
 //! The settings and the place of `afterwards`, and its dry run.
 
-use flotilla_api::settings::Settings;
 use flotilla_model::{AccountName, KindPattern, Route, State};
 
 use super::*;
-use crate::{Plan, check_order, repeats_files, step_of};
+use crate::{Plan, check_order, repeats_files, settings_of_kind, step_of};
 
 /// `program` stands for a command that returns files.
 fn step(line: &str) -> Result<Step, SettingError> {
@@ -17,7 +16,7 @@ fn step(line: &str) -> Result<Step, SettingError> {
         _ => {}
     }
     let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-    let settings = Settings::of(&words[0]).unwrap();
+    let settings = settings_of_kind(&words[0]).unwrap();
     let mut fields = settings.patch(&settings.pairs(&words[1..])?, &[])?;
     fields.insert("type".to_owned(), words[0].as_str().into());
     step_of(&serde_json::from_value(fields.into()).unwrap())

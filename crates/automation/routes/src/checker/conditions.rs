@@ -1,9 +1,10 @@
 //! Finds conditions of `when` that no file can meet, although each of their texts is well formed.
 
-use flotilla_api::Action;
-use flotilla_api::settings::SettingError;
 use flotilla_model::{Protocol, State, matches_pattern};
+use flotilla_settings::SettingError;
 use serde_json::Value;
+
+use crate::Action;
 
 /// The protocols that transfers record. WebDAV counts as HTTPS, and SCP as SFTP.
 const PROTOCOLS: [Protocol; 6] =

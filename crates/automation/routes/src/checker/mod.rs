@@ -21,9 +21,8 @@ mod templates;
 #[cfg(test)]
 mod tests;
 
-use flotilla_api::account_settings::composed;
-use flotilla_api::settings::SettingError;
 use flotilla_model::{Entry, Integration, Reference, State, StoredSetting};
+use flotilla_settings::{SettingError, composed};
 use serde_json::Value;
 
 pub use syntax::{EXPECTATION, Syntax};

@@ -1,8 +1,7 @@
 //! The rules for each kind of text. Each message says what to write instead, and how to write a name that really is so.
 
-use flotilla_api::account_settings::composed;
-use flotilla_api::check_rule_folder;
 use flotilla_model::FilePath;
+use flotilla_settings::{check_rule_folder, composed};
 
 use super::templates::{Template, placeholder_in};
 use super::{Problem, Syntax, foreign};

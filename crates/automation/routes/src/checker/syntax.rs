@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use flotilla_api::StepChange;
-use flotilla_api::settings::Settings;
 use flotilla_model::{Integration, StoredSetting};
+use flotilla_settings::Settings;
+
+use crate::{StepChange, settings_of_kind};
 
 /// The subject of an expectation's settings, beside the kinds of steps and integrations.
 pub const EXPECTATION: &str = "expectation";
@@ -73,7 +74,7 @@ static DECLARED: LazyLock<BTreeMap<&str, BTreeMap<String, Syntax>>> = LazyLock::
 /// Every kind of step and service, and expectations.
 pub(super) fn subjects() -> Vec<(&'static str, Settings)> {
     let kinds = StepChange::kinds().into_iter().chain(Integration::SERVICES);
-    let kinds = kinds.filter_map(|kind| Some((kind, Settings::of(kind)?)));
+    let kinds = kinds.filter_map(|kind| Some((kind, settings_of_kind(kind)?)));
     kinds.chain([(EXPECTATION, Settings::of_expectation())]).collect()
 }
 

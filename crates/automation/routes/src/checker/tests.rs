@@ -1,9 +1,7 @@
 //! Every field has a syntax, and every syntax refuses what other products write.
 
-use flotilla_api::account_settings::{ALL, HasSettings, ValueKind};
-use flotilla_api::settings::FieldKind;
-use flotilla_api::{AccountChange, GroupChange};
 use flotilla_model::{Command, FolderRights, PutAccount, PutPartnerGroup, SharedFolder};
+use flotilla_settings::FieldKind;
 use serde_json::json;
 
 use super::*;
@@ -49,24 +47,6 @@ fn no_text_field_takes_a_foreign_variable_or_an_unknown_placeholder() {
                 assert!(matches!(&errors[..], [one] if one.field == field.name), "{subject} {}={text}", field.name);
             }
         }
-    }
-}
-
-#[test]
-fn no_setting_of_an_account_takes_a_foreign_variable() {
-    for setting in ALL.iter().filter(|setting| setting.kind != ValueKind::Paragraph) {
-        let text = match setting.kind {
-            ValueKind::Rights => "%DATE%=none",
-            ValueKind::Shares => "a=bank/%DATE%=all",
-            ValueKind::Variables => "a=%DATE%",
-            _ => "%DATE%",
-        };
-        let stored = setting.kind.parse(text).ok().and_then(|value| match setting.accounts {
-            true => AccountChange::from_values([(setting, value)]).ok()?.stored_settings().ok(),
-            false => GroupChange::from_values([(setting, value)]).ok()?.stored_settings().ok(),
-        });
-        let fields = stored.map(|stored| Checker::default().account(&stored, &[]).pop().map(|error| error.field));
-        assert!(fields.is_none_or(|field| field.as_deref() == Some(setting.name)), "{}", setting.name);
     }
 }
 

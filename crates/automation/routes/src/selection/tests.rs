@@ -1,7 +1,5 @@
 //! Selection in a state with the 0.8 formats, where a move can create paths of any length.
 
-use flotilla_api::StepChange;
-use flotilla_api::settings::Settings;
 use flotilla_model::{
     AdmitMember, Authority, Command, FileStored, MemberRole, MoveEntry, NodeId, Password, Protocol, PutAccount,
     PutCondition, Replaces, Sha256, parameter_names,
@@ -9,6 +7,7 @@ use flotilla_model::{
 use serde_json::json;
 
 use super::*;
+use crate::{StepChange, settings_of_kind};
 
 fn ann() -> AccountName {
     AccountName::parse("ann").unwrap()
@@ -101,7 +100,7 @@ fn each_awaited_file_is_found_once_and_missing_names_keep_their_order() {
 fn deleted(state: &State, steps: &str) -> Option<String> {
     let step = |text: &str| {
         let words: Vec<_> = text.split(' ').map(str::to_owned).collect();
-        let pairs = Settings::of(&words[0]).unwrap().pairs(&words[1..]).unwrap();
+        let pairs = settings_of_kind(&words[0]).unwrap().pairs(&words[1..]).unwrap();
         let Ok(StepChange::Action(action)) = StepChange::from_pairs(&words[0], &pairs) else { panic!("{words:?}") };
         crate::step_of(&action).unwrap()
     };

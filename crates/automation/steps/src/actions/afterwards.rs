@@ -1,8 +1,7 @@
 //! The steps that remove files from folders, `afterwards` and `delete`. Both name the files that they leave.
 
-use flotilla_api::{Action, AfterwardsStep};
 use flotilla_model::{Conclusion, FilePath, OriginalFate, RunChange, State, WorkFile};
-use flotilla_routes::{Naming, original_file, paths_of_originals};
+use flotilla_routes::{Action, AfterwardsStep, Naming, original_file, paths_of_originals};
 
 use super::file_space::at;
 use super::{Report, StepFailure, StepRun, listed};

@@ -1,8 +1,7 @@
 //! The step that converts text.
 
-use flotilla_api::ConvertStep;
 use flotilla_model::{FilePath, Inputs};
-use flotilla_routes::conversion_of;
+use flotilla_routes::{ConvertStep, conversion_of};
 use flotilla_text::{TextError, TextProblem};
 
 use super::faults::Classified;

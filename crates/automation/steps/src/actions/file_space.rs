@@ -1,9 +1,8 @@
 //! Steps that change only file names, not contents. Each is a single command.
 
-use flotilla_api::{PlaceStep, SelectStep, WaitForStep};
 use flotilla_clock::now_ms;
 use flotilla_model::{AccountName, FileFault, FilePath, Rejection, RunChange, WorkFile};
-use flotilla_routes::{Selection, awaited, selected};
+use flotilla_routes::{PlaceStep, SelectStep, Selection, WaitForStep, awaited, selected};
 
 use super::{Report, StepFailure, StepRun, listed};
 

@@ -33,13 +33,12 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use flotilla_actors::ports::{Progress, ProposalError};
-use flotilla_api::{Action, PlaceStep};
 use flotilla_clock::now_ms;
 use flotilla_model::{
     ActionKind, ChangeRun, Command, EventRecord, FilePath, Rejection, RunChange, State, Step, StepProgress, Subject,
     WorkFile, WorkItem,
 };
-use flotilla_routes::{Naming, Placeholders, action_of};
+use flotilla_routes::{Action, Naming, PlaceStep, Placeholders, action_of};
 
 pub(crate) use self::tested::{Tested, reads_contents};
 use super::instrumentation::StepWatch;

@@ -5,9 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_api::{Action, NotifyStep};
 use flotilla_model::{FileFault, FileSubject, Original, RunChange, RunFailure, State, Step, WorkFile};
-use flotilla_routes::{Placeholders, action_of, checked_for_partner, is_partner_address, original_file};
+use flotilla_routes::{
+    Action, NotifyStep, Placeholders, action_of, checked_for_partner, is_partner_address, original_file,
+};
 
 use super::{Report, StepFailure, StepRun};
 

@@ -1,8 +1,7 @@
 //! Inserts the partner's values into a step. Each attempt reads them again, so a retry sees a corrected account.
 
-use flotilla_api::Action;
 use flotilla_model::Step;
-use flotilla_routes::{action_of, check_folders_for_partner, checked_for_partner, may_use_partner};
+use flotilla_routes::{Action, action_of, check_folders_for_partner, checked_for_partner, may_use_partner};
 
 use super::{StepFailure, StepRun};
 

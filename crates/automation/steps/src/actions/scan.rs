@@ -1,9 +1,9 @@
 //! The `scan` step. A file is clean only if the scanner has read its last byte. The scanner's settings decide all other cases.
 
-use flotilla_api::Service;
 use flotilla_config::ScannerSettings;
 use flotilla_model::{FileFault, FileSubject, IntegrationName, RunChange};
 use flotilla_scanner::{ScanError, Verdict};
+use flotilla_settings::Service;
 use flotilla_sites::Source;
 
 use super::{Report, StepFailure, StepRun, listed};

@@ -1,8 +1,7 @@
 //! Decides what a test on a copy does with each kind of step. The matches have no catch-all arm, so a new step needs a decision here.
 
-use flotilla_api::{Action, FetchStep, SendStep, TestedFile, TestedFiles, TestedStepOutcome};
 use flotilla_model::{FilePath, Step};
-use flotilla_routes::{Naming, action_of};
+use flotilla_routes::{Action, FetchStep, Naming, SendStep, TestedFile, TestedFiles, TestedStepOutcome, action_of};
 use flotilla_sites::{Session, SiteError};
 
 use super::send::check_distinct;

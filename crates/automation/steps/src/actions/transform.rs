@@ -4,12 +4,13 @@ use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use flotilla_api::{CompressStep, CompressionFormat, DecompressStep, DecryptStep, EncryptStep, SignStep, VerifyStep};
 use flotilla_archives::{Format, Input, Limits};
 use flotilla_clock::now_ms;
 use flotilla_model::{FilePath, Inputs, RUN_FILES_MAX};
 use flotilla_openpgp::{Opened, PrivateKey, PublicKey, ReadOptions};
-use flotilla_routes::Naming;
+use flotilla_routes::{
+    CompressStep, CompressionFormat, DecompressStep, DecryptStep, EncryptStep, Naming, SignStep, VerifyStep,
+};
 
 use super::results::{BlockingResult, InputFile, Results};
 use super::{Report, StepFailure, StepRun, listed};

@@ -18,11 +18,10 @@ use std::sync::Arc;
 use std::{future, io};
 
 use bytes::Bytes;
-use flotilla_api::{RouteTest, TestedFile};
 use flotilla_clock::now_ms;
 use flotilla_file_space::new_id;
 use flotilla_model::{AccountName, BlobId, FilePath, FileSubject, Rejection, State, TestSubject, TransferId};
-use flotilla_routes::{TestInput, TestOrder};
+use flotilla_routes::{RouteTest, TestInput, TestOrder, TestedFile};
 use futures::StreamExt;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flotilla_api::TestedFiles;
 use flotilla_model::{AccountName, BlobId, EventRecord, FilePath, State};
+use flotilla_routes::TestedFiles;
 
 use super::shown;
 

@@ -4,9 +4,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use flotilla_actors::ports::{Progress, ReplicatedLog};
-use flotilla_api::{RouteTest, RouteTestOutcome, RouteTestRequest, TestedFiles, TestedStep, TestedStepOutcome};
 use flotilla_model::{BlobId, State, Step, WorkItem, WorkerId};
-use flotilla_routes::{action_of, checked_for_partner, may_use_partner};
+use flotilla_routes::{
+    RouteTest, RouteTestOutcome, TestedFiles, TestedStep, TestedStepOutcome, action_of, checked_for_partner,
+    may_use_partner,
+};
 use tokio::time::{Instant, timeout_at};
 
 use super::private_log::PrivateLog;
@@ -57,7 +59,7 @@ impl<'a> TestRun<'a> {
             ..RouteTest::default()
         };
         let (blobs, before) = (file.iter().map(|file| file.blob).collect(), log.view().state);
-        let deadline = Instant::now() + RouteTestRequest::DEADLINE;
+        let deadline = Instant::now() + RouteTest::DEADLINE;
         Self {
             steps,
             real,
@@ -169,7 +171,7 @@ impl<'a> TestRun<'a> {
         let (progress, watch) = (Progress::unwatched(), self.steps.watch.run(&self.work, WorkerId(0)));
         let (run, seen) = (StepRun::new(self.steps, &self.work, index, &progress), watch.step(index, step.kind()));
         let tested = timeout_at(self.deadline, Box::pin(run.test(step, &seen))).await;
-        let seconds = RouteTestRequest::DEADLINE.as_secs();
+        let seconds = RouteTest::DEADLINE.as_secs();
         let tested = tested.map_err(|_| stopped(format!("the test has reached its limit of {seconds} s")))?;
         tested.map_err(|failure| self.setback(failure))
     }

@@ -17,10 +17,10 @@ mod verdict;
 use std::time::Duration;
 
 use bytes::Bytes;
-use flotilla_api::{WEBHOOK_KEY_CONTEXT, webhook_notice};
 use flotilla_clock::now_ms;
 use flotilla_model::{EventRecord, Sealed, Subject, Webhook};
 use flotilla_pki::Purpose;
+use flotilla_routes::{WEBHOOK_KEY_CONTEXT, webhook_notice};
 use reqwest::Response;
 use ring::hmac;
 

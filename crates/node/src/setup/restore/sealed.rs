@@ -1,9 +1,10 @@
 //! Checks whether an archive's secrets decrypt the sealed values in its state.
 
-use flotilla_api::{AUDIT_KEY_CONTEXT, WEBHOOK_KEY_CONTEXT, acme_context, second_factor_context};
+use flotilla_api::{AUDIT_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_integration_core::secret_context;
 use flotilla_model::{DataKeyRow, Route, Sealed, State};
 use flotilla_pki::{ClusterSecret, Key, Purpose};
+use flotilla_routes::WEBHOOK_KEY_CONTEXT;
 
 /// Describes each sealed value in the state that none of `secrets` can decrypt, apart from data keys. These values can be set again.
 pub(in crate::setup) fn unopened(state: &State, secrets: &[ClusterSecret]) -> Vec<String> {

@@ -2,10 +2,9 @@
 
 use actix_web::web;
 use askama::Template;
-use flotilla_api::{
-    Action, Deletions, DryRunRequest, RouteChange, RouteQuery, RouteView, RoutesQuery, SelectStep, StepChange, StepView,
-};
+use flotilla_api::{Deletions, DryRunRequest, RouteChange, RouteQuery, RouteView, RoutesQuery, StepChange, StepView};
 use flotilla_model::{AccountName, FilePath, KindPattern};
+use flotilla_routes::{Action, SelectStep};
 use serde::Deserialize;
 
 use super::PATH;

@@ -2,9 +2,9 @@
 
 use actix_web::{HttpResponse, web};
 use askama::Template;
-use flotilla_api::settings::Field;
 use flotilla_api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password, SecretPart, Service};
 use flotilla_model::Integration;
+use flotilla_settings::Field;
 
 use super::{find, pem_of};
 use crate::error::ApiError;

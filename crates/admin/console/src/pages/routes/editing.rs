@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use flotilla_api::StepChange;
-use flotilla_api::settings::{FieldKind, Settings};
 use flotilla_model::{State, Step};
+use flotilla_routes::settings_of_kind;
+use flotilla_settings::FieldKind;
 use serde_json::{Value, json};
 
 use super::draft::{Draft, names_in};
@@ -43,7 +44,8 @@ fn stand_in(kind: &str, name: &str) -> Option<(&'static str, Value)> {
     };
     let named = ["to", "url", "name", "folder", "names", "account", "program", "message", "site", "mail", "scanner"];
     let name = named.into_iter().chain(["key", "keys", "signed_by"]).find(|known| *known == name)?;
-    let is_list = Settings::of(kind)?.fields.iter().any(|field| field.name == name && field.kind == FieldKind::List);
+    let is_list =
+        settings_of_kind(kind)?.fields.iter().any(|field| field.name == name && field.kind == FieldKind::List);
     Some((name, if is_list { json!([text]) } else { json!(text) }))
 }
 

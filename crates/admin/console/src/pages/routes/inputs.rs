@@ -1,7 +1,8 @@
 //! The form fields of one step. They follow from the step's settings, so a new setting appears behind *More options* automatically.
 
 use askama::Template;
-use flotilla_api::settings::{FieldKind, Settings};
+use flotilla_routes::settings_of_kind;
+use flotilla_settings::FieldKind;
 
 use super::choices::{Choices, NameList, OPTIONS_MAX, ZONES};
 use super::draft::LISTED_MAX;
@@ -92,7 +93,7 @@ fn list<'a>(empty: &str, options: impl Iterator<Item = &'a str>, chosen: &str) -
 impl StepInput {
     /// `account` is used in examples.
     pub(super) fn all(step: &DraftStep, place: usize, choices: &Choices, account: &str) -> Vec<Self> {
-        let fields = Settings::of(&step.kind).into_iter().flat_map(|settings| settings.fields);
+        let fields = settings_of_kind(&step.kind).into_iter().flat_map(|settings| settings.fields);
         let of_form = ["repeat", "days", "at"].into_iter().filter(|_| step.kind == SCHEDULE);
         let of_form = of_form.map(|name| (name.to_owned(), String::new(), FieldKind::Text));
         let mut inputs = Vec::new();

@@ -150,7 +150,7 @@ pub(in crate::pages) fn steps_text(steps: &[StepView]) -> String {
 #[cfg(test)]
 mod tests {
     use flotilla_api::StepChange;
-    use flotilla_api::settings::Settings;
+    use flotilla_routes::settings_of_kind;
     use serde_json::json;
 
     use super::*;
@@ -159,7 +159,7 @@ mod tests {
     fn every_kind_has_a_sentence_that_names_only_its_settings() {
         for kind in StepChange::kinds() {
             let (.., pattern) = PATTERNS.iter().find(|(known, ..)| *known == kind).expect(kind);
-            let fields = Settings::of(kind).unwrap().fields;
+            let fields = settings_of_kind(kind).unwrap().fields;
             for name in pattern.split('[').skip(1).map(|choice| choice.split(':').next().unwrap()) {
                 assert!(fields.iter().any(|field| field.name == name), "{kind} has no {name}");
             }

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use flotilla_api::StepView;
-use flotilla_api::settings::{SettingError, Settings, without_defaults};
+use flotilla_routes::settings_of_kind;
+use flotilla_settings::{SettingError, without_defaults};
 use serde_json::{Map, Value};
 
 use super::weekly::{Weekdays, WeeklyTime, clock_time};
@@ -126,7 +127,7 @@ impl DraftStep {
             ];
             missing.extend(checks.iter().filter(|check| check.0).map(|(_, name, text)| SettingError::new(name, text)));
         }
-        let fields = Settings::of(&self.kind).into_iter().flat_map(|settings| settings.fields);
+        let fields = settings_of_kind(&self.kind).into_iter().flat_map(|settings| settings.fields);
         let required = fields.filter(|field| field.help.starts_with("Required") && is_empty(&field.name));
         missing.extend(required.map(|field| SettingError::new(&field.name, "a value is required")));
         missing
@@ -138,7 +139,7 @@ impl DraftStep {
     /// value from `origin`, the saved step.
     pub(super) fn values(&self, origin: Option<&StepView>) -> (Map<String, Value>, Vec<SettingError>) {
         let (mut values, mut errors) = (Map::new(), self.missing());
-        let Some(known) = Settings::of(&self.kind) else { return (values, errors) };
+        let Some(known) = settings_of_kind(&self.kind) else { return (values, errors) };
         let shown = origin.map(|view| Self::of_view(view, 0).settings()).unwrap_or_default();
         let saved = origin.map(|view| without_defaults(view.as_change())).unwrap_or_default();
         for (name, text) in self.settings() {

@@ -184,8 +184,8 @@ pub(super) fn groups(protocols: &[SiteProtocol], view: &IntegrationView) -> Vec<
 #[cfg(test)]
 mod tests {
     use flotilla_api::SecretPart;
-    use flotilla_api::settings::Settings;
     use flotilla_config::SiteSettings;
+    use flotilla_settings::Settings;
 
     use super::*;
 
@@ -196,7 +196,7 @@ mod tests {
     #[test]
     fn every_setting_and_secret_of_a_site_has_one_field() {
         let shown = names(ALL, &IntegrationView::default());
-        let settings = Settings::of("site").unwrap().fields;
+        let settings = Settings::of_integration("site").unwrap().fields;
         for name in settings.iter().map(|field| field.name.as_str()).chain(SecretPart::ALL.map(SecretPart::name)) {
             assert_eq!(shown.iter().filter(|one| **one == name).count(), 1, "{name}");
         }

@@ -3,9 +3,10 @@
 use std::slice::from_ref;
 use std::sync::Arc;
 
-use flotilla_api::{ExpectationSettings, KeyChange, Password, StepChange, WEBHOOK_KEY_CONTEXT};
+use flotilla_api::{ExpectationSettings, KeyChange, Password, StepChange};
 use flotilla_model::{Command, Route, RouteVersion, Sealed, SharedRouteChange, Step};
 use flotilla_pki::Purpose;
+use flotilla_routes::WEBHOOK_KEY_CONTEXT;
 use serde::Deserialize;
 use serde_json::Value;
 

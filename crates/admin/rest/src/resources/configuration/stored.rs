@@ -1,13 +1,13 @@
 //! The state as the file describes it. The export, and the comparison of old and new values, both use this form.
 
 use flotilla_api::account_settings::HasSettings;
-use flotilla_api::settings::without_defaults;
 use flotilla_api::{AccountView, GroupView, Service, from_ms};
 use flotilla_config::parameters::{self, CATALOGUE};
 use flotilla_integrations::SecretParts;
 use flotilla_model::{AccountName, EventKind, Integration, IntegrationName, State};
 use flotilla_pki::SecretHandle;
 use flotilla_routes::expectation_settings;
+use flotilla_settings::without_defaults;
 use serde_json::{Value, json};
 
 use super::item::{Fields, Item, Section};

@@ -8,13 +8,14 @@ mod sealing;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flotilla_api::{SendStep, Service, TestedFile, TestedStepOutcome};
 use flotilla_clock::now_ms;
 use flotilla_integrations::As2Partner;
 use flotilla_model::{
     As2Change, As2Dispatch, As2DispatchId, As2Next, As2Result, DELIVERIES_MAX, FilePath, IntegrationName, RunChange,
     State,
 };
+use flotilla_routes::{SendStep, TestedFile, TestedStepOutcome};
+use flotilla_settings::Service;
 
 use self::posting::Poster;
 use super::{Report, StepFailure, StepRun, Tested, listed};

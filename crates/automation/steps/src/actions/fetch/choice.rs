@@ -2,9 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flotilla_api::FetchStep;
 use flotilla_model::TemporaryNames;
-use flotilla_routes::{Marker, matches_any};
+use flotilla_routes::{FetchStep, Marker, matches_any};
 use flotilla_sites::{Listing, RemoteFile, SiteError, readable};
 
 use super::known::FetchedFiles;

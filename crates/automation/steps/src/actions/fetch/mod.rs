@@ -26,11 +26,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use flotilla_api::FetchStep;
 use flotilla_clock::now_ms;
 use flotilla_integrations::LoginPurpose;
 use flotilla_model::{EventId, EventKind, EventRecord, EventState};
-use flotilla_routes::{Naming, Times, archive_of};
+use flotilla_routes::{FetchStep, Naming, Times, archive_of};
 use flotilla_sites::{Listing, Session, readable};
 use parking_lot::Mutex;
 

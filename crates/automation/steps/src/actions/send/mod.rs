@@ -8,13 +8,13 @@ mod wave;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flotilla_api::{SendStep, Service};
 use flotilla_clock::now_ms;
 use flotilla_integrations::{ConnectError, LoginPurpose};
 use flotilla_model::{
     DELIVERIES_MAX, Deliveries, DeliveryState, Feature, FilePath, IntegrationName, RunChange, StepResult,
 };
-use flotilla_routes::{SendWait, wait_before_send};
+use flotilla_routes::{SendStep, SendWait, wait_before_send};
+use flotilla_settings::Service;
 use flotilla_sites::{Delivery, Session, SiteError};
 
 use self::wave::{WaveEnd, wave_length};

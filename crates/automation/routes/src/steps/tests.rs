@@ -1,8 +1,7 @@
+use flotilla_settings::{Field, FieldKind, Password};
 use serde_json::json;
 
 use super::*;
-use crate::Password;
-use crate::settings::{Field, FieldKind, Settings};
 
 /// Text that sets the field to something other than its default.
 fn sample(field: &Field) -> &str {
@@ -26,7 +25,7 @@ fn pairs(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
 #[test]
 fn every_setting_of_every_kind_round_trips_through_pairs_and_json() {
     for kind in StepChange::kinds() {
-        let fields = Settings::of(kind).unwrap().fields;
+        let fields = settings_of_kind(kind).unwrap().fields;
         let mut given: Vec<_> = fields.iter().map(|field| (field.name.clone(), sample(field).to_owned())).collect();
         let step = StepChange::from_pairs(kind, &given).unwrap();
         let view = StepView::from(step.clone());

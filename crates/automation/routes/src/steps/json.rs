@@ -1,12 +1,12 @@
 //! Steps in JSON. Actions appear beside the basic kinds; an untagged variant could do that too, but would lose the details of parse errors.
 
+use flotilla_settings::without_defaults;
 use serde::de::{Error, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::{Map, Value};
 
 use super::{StepChange, StepView, WebhookStep};
-use crate::Action;
-use crate::settings::{Settings, without_defaults};
+use crate::{Action, settings_of_kind};
 
 impl StepChange {
     /// Builds a step from its `type` and its settings. The basic kinds ignore unknown fields.
@@ -69,7 +69,7 @@ fn kind_of(fields: &Map<String, Value>) -> Option<&str> {
 /// Refuses unknown fields of the basic kinds, in the words that serde uses for actions.
 fn refuse_unknown(fields: &Map<String, Value>) -> Result<(), String> {
     let basic_kind = kind_of(fields).filter(|kind| StepChange::BASIC_KINDS.contains(kind));
-    let Some(settings) = basic_kind.and_then(Settings::of) else { return Ok(()) };
+    let Some(settings) = basic_kind.and_then(settings_of_kind) else { return Ok(()) };
     let known = settings.names();
     match fields.keys().find(|name| *name != "type" && !known.contains(&name.as_str())) {
         Some(name) => Err(format!("unknown field `{name}`, expected one of `{}`", known.join("`, `"))),

@@ -1,18 +1,33 @@
 //! A step of a route in requests and in responses. Both forms hold the settings struct of the step's kind, and differ only in the key of
 //! a webhook.
+//!
+//! | file | subject |
+//! |---|---|
+//! | `basic`, `action`, `convert`, `afterwards` | the settings of each kind |
+//! | `json`, `schema`, `pairs` | steps in JSON, in the OpenAPI document and as users type them |
+//! | `webhook` | the request that a webhook sends |
 
+mod action;
+mod afterwards;
 mod basic;
+mod convert;
 mod json;
+mod pairs;
 mod schema;
 #[cfg(test)]
 mod tests;
+mod webhook;
 
 use serde::{Deserialize, Serialize};
 use utoipa::PartialSchema;
 use utoipa::openapi::{RefOr, Schema};
 
-use crate::Action;
+pub use action::*;
+pub use afterwards::*;
 pub use basic::{ChecksumStep, CommandStep, LogStep, PublishStep, WebhookStep};
+pub use convert::*;
+pub use pairs::settings_of_kind;
+pub use webhook::*;
 
 /// A step in a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

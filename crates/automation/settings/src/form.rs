@@ -1,14 +1,13 @@
 //! Settings of steps and services as users enter them: `KEY=VALUE` on the command line, or the fields of a form.
 //!
-//! Both are derived from the REST schemas, so a new setting appears everywhere automatically.
+//! Both are derived from the schemas of the settings, so a new setting appears everywhere automatically.
 
 use flotilla_config::{DirectorySettings, Mismatch, PartnerMapping, RoleMapping, SignOnSettings, parse_milliseconds};
-use serde::Serialize;
 use serde_json::{Map, Value, json};
 use utoipa::PartialSchema;
 use utoipa::openapi::{RefOr, Schema};
 
-use crate::{Action, Service, StepChange, StepView, argument_lines};
+use crate::{Service, argument_lines};
 
 /// The settings of one kind of step or service.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -59,11 +58,21 @@ pub enum FieldKind {
 pub struct SettingError {
     pub field: String,
     pub message: String,
+    /// Advice that the REST API shows apart from the message.
+    pub remedy: Option<&'static str>,
 }
 
 impl SettingError {
     pub fn new(field: &str, message: impl ToString) -> Self {
-        Self { field: field.to_owned(), message: message.to_string() }
+        Self { field: field.to_owned(), message: message.to_string(), remedy: None }
+    }
+
+    pub fn with_remedy(self, remedy: &'static str) -> Self {
+        Self { remedy: Some(remedy), ..self }
+    }
+
+    pub fn unknown_kind(kind: &str) -> Self {
+        Self::new("type", format!("{kind:?} does not exist"))
     }
 }
 
@@ -141,8 +150,8 @@ impl Field {
         }
     }
 
-    /// The text that [`Field::read`] turns into this value.
-    fn write(&self, value: &Value) -> String {
+    /// The text that a form shows for this value.
+    pub fn write(&self, value: &Value) -> String {
         match (&self.kind, value) {
             (FieldKind::Arguments, Value::Array(values)) => {
                 argument_lines::write(&values.iter().map(text_of).collect::<Vec<_>>())
@@ -152,14 +161,15 @@ impl Field {
     }
 
     /// Converts the text after `=` in a word of the command line, or its absence, into the text of a form field.
-    fn text_of_word(&self, text: Option<&str>) -> Result<String, String> {
+    fn text_of_word(&self, name: &str, text: Option<&str>) -> Result<String, SettingError> {
+        let wrong = |message: &str| Err(SettingError::new(name, message));
         match (&self.kind, text) {
-            (FieldKind::Secret, _) => Err("a secret must be given on standard input; see --help".to_owned()),
+            (FieldKind::Secret, _) => wrong("a secret must be given on standard input; see --help"),
             (FieldKind::Switch | FieldKind::KeepSecret(_), None) => Ok("true".to_owned()),
-            (_, None) => Err(format!("the value is missing: write {}=VALUE", self.name)),
+            (_, None) => wrong(&format!("the value is missing: write {}=VALUE", self.name)),
             (FieldKind::Arguments, Some(text)) => Ok(argument_lines::write(&[text.to_owned()])),
             // An unset shell variable must not turn `folder=$DIR` into the top folder.
-            (_, Some(text)) if text.trim().is_empty() => Err("the value is empty".to_owned()),
+            (_, Some(text)) if text.trim().is_empty() => wrong("the value is empty"),
             (_, Some(text)) => Ok(text.to_owned()),
         }
     }
@@ -171,13 +181,6 @@ fn word(name: &str, text: &str) -> String {
 }
 
 impl Settings {
-    /// The settings of a kind of step or [`Service`]. The two never share a kind name.
-    pub fn of(kind: &str) -> Option<Self> {
-        StepChange::settings_schema(kind)
-            .or_else(|| Service::settings_schema(kind))
-            .map(|schema| Self::described_by(&schema))
-    }
-
     /// The settings of a service, a directory or a provider.
     pub fn of_integration(kind: &str) -> Option<Self> {
         let schema = match kind {
@@ -192,7 +195,7 @@ impl Settings {
         Self::described_by(&crate::ExpectationSettings::schema())
     }
 
-    fn described_by(schema: &RefOr<Schema>) -> Self {
+    pub fn described_by(schema: &RefOr<Schema>) -> Self {
         let schema = json!(schema);
         let properties = schema["properties"].as_object().into_iter().flatten();
         let field = |(name, property): (&String, &Value)| Field {
@@ -235,13 +238,12 @@ impl Settings {
     pub fn pairs(&self, words: &[String]) -> Result<Vec<(String, String)>, SettingError> {
         let pair = |word: &String| {
             let (name, text) = word.split_once('=').map_or((word.as_str(), None), |(name, text)| (name, Some(text)));
-            let text = self.field(name)?.text_of_word(text).map_err(|message| SettingError::new(name, message))?;
-            Ok((name.to_owned(), text))
+            Ok((name.to_owned(), self.field(name)?.text_of_word(name, text)?))
         };
         words.iter().map(pair).collect()
     }
 
-    pub(crate) fn names(&self) -> Vec<&str> {
+    pub fn names(&self) -> Vec<&str> {
         self.fields.iter().map(|field| field.name.as_str()).collect()
     }
 
@@ -253,12 +255,8 @@ impl Settings {
         })
     }
 
-    fn of_known(kind: &str) -> Result<Self, SettingError> {
-        Self::of(kind).ok_or_else(|| SettingError::new("type", format!("{kind:?} does not exist")))
-    }
-
     /// Reads the pairs as JSON values. Empty values and the hidden fields of a form are skipped.
-    fn values(&self, pairs: &[(String, String)]) -> Result<Map<String, Value>, SettingError> {
+    pub fn values(&self, pairs: &[(String, String)]) -> Result<Map<String, Value>, SettingError> {
         let is_hidden = |name: &String| {
             self.fields.iter().any(|field| matches!(&field.kind, FieldKind::KeepSecret(hidden) if hidden == name))
         };
@@ -269,7 +267,7 @@ impl Settings {
     }
 
     /// Calls `build` with the required values, and again after adding each other value, so that an error names the setting that caused it.
-    fn build<T>(
+    pub fn build<T>(
         &self,
         mut values: Map<String, Value>,
         build: impl Fn(Map<String, Value>) -> serde_json::Result<T>,
@@ -288,124 +286,13 @@ impl Settings {
     }
 }
 
-/// JSON without the fields that are unset, off or empty.
-pub fn without_defaults(value: &impl Serialize) -> Value {
-    fn prune(value: &mut Value) {
-        match value {
-            Value::Array(values) => values.iter_mut().for_each(prune),
-            Value::Object(fields) => {
-                fields.retain(|_, value| ![Value::Null, json!(false), json!(""), json!([])].contains(value));
-                fields.values_mut().for_each(prune);
-            }
-            _ => {}
-        }
-    }
-    let mut value = json!(value);
-    prune(&mut value);
-    value
-}
-
-fn pairs_of(value: &Value) -> Vec<(String, String)> {
+/// The fields of a JSON object as text, without its `type`.
+pub fn pairs_of(value: &Value) -> Vec<(String, String)> {
     let fields = value.as_object().into_iter().flatten().filter(|(name, _)| *name != "type");
     fields.map(|(name, value)| (name.clone(), text_of(value))).collect()
 }
 
-impl StepChange {
-    pub fn from_pairs(kind: &str, pairs: &[(String, String)]) -> Result<Self, SettingError> {
-        Self::from_values(kind, Settings::of_known(kind)?.values(pairs)?)
-    }
-
-    /// Builds a step from the JSON values of its settings.
-    pub fn from_values(kind: &str, values: Map<String, Value>) -> Result<Self, SettingError> {
-        Settings::of_known(kind)?.build(values, |mut fields| {
-            fields.insert("type".to_owned(), kind.into());
-            Self::from_fields(fields)
-        })
-    }
-}
-
-impl StepView {
-    /// The settings that are not unset, off or empty, in the order of the form.
-    fn values(&self) -> impl Iterator<Item = (Field, Value)> {
-        let values = without_defaults(self.as_change());
-        let fields = Settings::of(self.as_change().kind()).into_iter().flat_map(|settings| settings.fields);
-        fields.filter_map(move |field| values.get(&field.name).cloned().map(|value| (field, value)))
-    }
-
-    /// The settings as the fields of a form.
-    pub fn pairs(&self) -> Vec<(String, String)> {
-        self.values().map(|(field, value)| (field.name.clone(), field.write(&value))).collect()
-    }
-}
-
-impl Action {
-    /// The settings that differ from their defaults.
-    pub fn pairs(&self) -> Vec<(String, String)> {
-        pairs_of(&without_defaults(self))
-    }
-
-    /// The settings as they are written on the command line.
-    pub fn in_words(&self) -> String {
-        self.pairs().iter().map(|(name, text)| word(name, text)).collect::<Vec<_>>().join(" ")
-    }
-}
-
-impl Service {
-    pub fn from_pairs(kind: &str, pairs: &[(String, String)]) -> Result<Self, SettingError> {
-        let settings = Settings::of_known(kind)?;
-        settings.build(settings.values(pairs)?, |values| serde_json::from_value(json!({ kind: values })))
-    }
-
-    /// The settings that differ from their defaults.
-    pub fn pairs(&self) -> Vec<(String, String)> {
-        pairs_of(&without_defaults(self)[self.kind()])
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn read(line: &str) -> Result<StepChange, SettingError> {
-        let words: Vec<String> = line.split(' ').map(str::to_owned).collect();
-        StepChange::from_pairs(&words[0], &Settings::of(&words[0]).unwrap().pairs(&words[1..])?)
-    }
-
-    #[test]
-    fn settings_round_trip_through_text() {
-        let step = read("fetch site=bank names=*.csv names=*.xml stable-for=2m deletes").unwrap();
-        let expected =
-            json!({"type": "fetch", "site": "bank", "names": ["*.csv", "*.xml"], "stable_for": "2m", "deletes": true});
-        assert_eq!(without_defaults(&step), expected);
-        assert_eq!(read(&format!("fetch {}", StepView::from(step.clone()).in_words())), Ok(step));
-    }
-
-    #[test]
-    fn an_error_names_its_setting() {
-        for (line, field) in [
-            ("select older_than=soon", "older_than"),
-            ("select folder", "folder"),
-            ("select folder=", "folder"),
-            ("select folder=a folder=b", "folder"),
-            ("select olderthan=1d", "olderthan"),
-            ("select recursive=maybe", "recursive"),
-            ("compress format=rar", "format"),
-            ("decompress max_files=-1", "max_files"),
-            ("webhook url=http://a/ key=hush", "key"),
-            ("webhook idempotent", "url"),
-        ] {
-            assert_eq!(read(line).unwrap_err().field, field, "{line}");
-        }
-    }
-
-    #[test]
-    fn every_setting_has_help() {
-        for kind in StepChange::kinds().iter().chain(&flotilla_model::Integration::SERVICES) {
-            let settings = Settings::of(kind).unwrap();
-            assert!(
-                !settings.help.is_empty() && settings.fields.iter().all(|field| !field.help.is_empty()),
-                "{settings:?}"
-            );
-        }
-    }
+/// The pairs as they are written on the command line.
+pub fn pairs_in_words(pairs: &[(String, String)]) -> String {
+    pairs.iter().map(|(name, text)| word(name, text)).collect::<Vec<_>>().join(" ")
 }

@@ -3,6 +3,9 @@
 use flotilla_model::{AccountName, EventKind, FileSubject};
 use serde::Serialize;
 
+/// The context for sealing a webhook's key. The admin server seals the key, and the node that runs the step opens it.
+pub const WEBHOOK_KEY_CONTEXT: &[u8] = b"flotilla v1 webhook key";
+
 /// The request body of the webhook.
 #[derive(Serialize)]
 struct Notice<'a> {

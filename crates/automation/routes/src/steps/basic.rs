@@ -5,10 +5,9 @@
 
 use std::ops::Not;
 
+use flotilla_settings::Password;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-
-use crate::Password;
 
 /// Reports the SHA-256 that was computed during the upload.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
