@@ -12,7 +12,7 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_config::parameters::{self, Scope};
+use flotilla_config::parameters::{self, ParameterError, Scope};
 use flotilla_config::{TomlProblem, parse_toml};
 use flotilla_model::NodeId;
 use serde::Serialize;
@@ -42,6 +42,19 @@ pub struct PlannedParameter {
     /// The current version of the row to change; 0 if the row does not exist.
     #[serde(skip)]
     pub expected_version: u64,
+}
+
+/// A value of a file that cannot be imported.
+#[derive(Debug, thiserror::Error)]
+enum ValueProblem {
+    #[error(transparent)]
+    Invalid(#[from] ParameterError),
+    #[error("[node.{0}]: {0:?} is not a valid node id")]
+    NodeId(String),
+    #[error("{0}: this parameter has one value for the whole cluster (put it under [cluster])")]
+    NotForNodes(String),
+    #[error("{0}: the cluster's version does not have this parameter")]
+    UnknownToCluster(String),
 }
 
 impl PlannedParameter {
@@ -116,7 +129,7 @@ impl ParameterFile {
         for (node, name, value) in of_cluster.chain(of_nodes) {
             match planned(node, name, value, rows) {
                 Ok(row) => plan.extend(row),
-                Err(problem) => problems.push(problem),
+                Err(problem) => problems.push(problem.to_string()),
             }
         }
         (plan, problems)
@@ -156,19 +169,14 @@ fn planned(
     name: &str,
     value: &str,
     rows: &[ParameterView],
-) -> Result<Option<PlannedParameter>, String> {
-    let after = parameters::validate(name, value).map_err(|error| error.to_string())?.to_string();
-    let node = match node {
-        Some(node) => {
-            Some(NodeId(node.parse().map_err(|_| format!("[node.{node}]: {node:?} is not a valid node id"))?))
-        }
-        None => None,
-    };
+) -> Result<Option<PlannedParameter>, ValueProblem> {
+    let after = parameters::validate(name, value)?.to_string();
+    let node = node.map(|node| node.parse().map(NodeId).map_err(|_| ValueProblem::NodeId(node.clone()))).transpose()?;
     if node.is_some() && parameters::find(name).is_none_or(|parameter| parameter.scope != Scope::ClusterOrNode) {
-        return Err(format!("{name}: this parameter has one value for the whole cluster (put it under [cluster])"));
+        return Err(ValueProblem::NotForNodes(name.to_owned()));
     }
     let row = rows.iter().find(|row| row.name == name);
-    let row = row.ok_or_else(|| format!("{name}: the cluster's version does not have this parameter"))?;
+    let row = row.ok_or_else(|| ValueProblem::UnknownToCluster(name.to_owned()))?;
     let own = node.and_then(|node| row.nodes.iter().find(|own| own.node == node));
     let (before, version) = match (node, own) {
         (None, _) => (row.value.clone(), row.version),

@@ -10,6 +10,7 @@ use flotilla_routes::WEBHOOK_KEY_CONTEXT;
 use serde::Deserialize;
 use serde_json::Value;
 
+use super::errors::KeyError;
 use super::item::Fields;
 use super::keys::{Secret, parse};
 use super::plan::{Planner, new_secret};
@@ -28,19 +29,16 @@ struct RouteFields {
     priority: Option<u8>,
 }
 
-fn route_of(fields: Fields) -> Result<RouteVersion, String> {
+fn route_of(fields: Fields) -> Result<RouteVersion, KeyError> {
     let RouteFields { groups, accounts, lane, priority } = parse(fields)?;
-    let checked = || {
-        let lane = lane.as_deref().map(routes::lane_of).transpose()?;
-        let route = Route { lane, priority: priority.map(routes::priority).transpose()?, ..Route::default() };
-        Ok::<_, ApiError>(RouteVersion {
-            route: Arc::new(route),
-            groups: groups.iter().map(|name| name_at("groups", name)).collect::<Result<_, _>>()?,
-            accounts: accounts.iter().map(|name| name_at("accounts", name)).collect::<Result<_, _>>()?,
-            ..RouteVersion::default()
-        })
-    };
-    checked().map_err(super::plan::in_words)
+    let lane = lane.as_deref().map(routes::lane_of).transpose()?;
+    let route = Route { lane, priority: priority.map(routes::priority).transpose()?, ..Route::default() };
+    Ok(RouteVersion {
+        route: Arc::new(route),
+        groups: groups.iter().map(|name| name_at("groups", name)).collect::<Result<_, _>>()?,
+        accounts: accounts.iter().map(|name| name_at("accounts", name)).collect::<Result<_, _>>()?,
+        ..RouteVersion::default()
+    })
 }
 
 /// The steps of a route so far.

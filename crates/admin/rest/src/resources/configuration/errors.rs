@@ -24,6 +24,44 @@ const REMEDIES: [(&str, &str); 11] = [
     ("expected struct SharedFolderView", "expected a share such as \"prices=bank/out=download-only\""),
 ];
 
+/// A value that cannot be read, whatever its key.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub(super) enum ValueError {
+    #[error("the number is negative or too large")]
+    OutOfRange,
+    #[error("write a whole number without a dot; only a text, such as \"1.5 GB\", is put in quotes")]
+    Fraction,
+    #[error("a table is not expected here; if this is part of a name with a dot, put the whole name in quotes")]
+    Table,
+    /// The text is the start of the reference.
+    #[error("write {0}NAME}}, with a name of letters, digits and '_'")]
+    MalformedReference(&'static str),
+    #[error("a secret must be the whole value")]
+    SecretInText,
+    #[error("{0:.200} is not given: put it into a values file, or set FLOTILLA_VALUE_{0:.200}")]
+    NotGiven(String),
+    #[error("{0} cannot be part of a text")]
+    NotScalar(String),
+}
+
+/// A value that does not suit its key.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum KeyError {
+    #[error(transparent)]
+    WrongForm(#[from] serde_json::Error),
+    #[error("{0:?} is not a size: write a whole number, or a text such as \"10 GB\"")]
+    NotASize(String),
+    /// The words of a check that single requests have too.
+    #[error("{0}")]
+    Refused(String),
+}
+
+impl From<ApiError> for KeyError {
+    fn from(error: ApiError) -> Self {
+        Self::Refused(super::plan::in_words(error))
+    }
+}
+
 /// A line of one of the request's files. Files count from 0, and lines from 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Place {

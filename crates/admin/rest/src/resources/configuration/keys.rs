@@ -5,10 +5,11 @@ use flotilla_config::parse_size;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
+use super::errors::{KeyError, ValueError};
 use super::item::Fields;
 use super::plan::Planner;
 use super::reader::Entry;
-use super::references::{not_given, secret_name};
+use super::references::secret_name;
 
 /// A longer text from the environment is not read as a list.
 const LIST_BYTES_MAX: usize = 128 << 10;
@@ -21,8 +22,8 @@ pub(super) enum Secret {
     Removed,
 }
 
-pub(super) fn parse<T: DeserializeOwned>(fields: Fields) -> Result<T, String> {
-    serde_json::from_value(Value::Object(fields)).map_err(|error| error.to_string())
+pub(super) fn parse<T: DeserializeOwned>(fields: Fields) -> Result<T, KeyError> {
+    Ok(serde_json::from_value(Value::Object(fields))?)
 }
 
 /// The environment has only text, and a values file may have a number where a text is needed.
@@ -37,11 +38,10 @@ fn with_other_type(value: &Value) -> Option<Value> {
 }
 
 /// Reads a size, rights or shares as the command line writes them. `None` if the value has no such spelling.
-fn from_shorthand(key: &str, value: &Value) -> Option<Result<Value, String>> {
+fn from_shorthand(key: &str, value: &Value) -> Option<Result<Value, KeyError>> {
     let kind = match (key, value) {
         ("quota_bytes" | "bytes_per_second" | "min_bytes" | "max_bytes", Value::String(text)) => {
-            let unclear = |_| format!("{text:?} is not a size: write a whole number, or a text such as \"10 GB\"");
-            return Some(parse_size(text).map(Value::from).map_err(unclear));
+            return Some(parse_size(text).map(Value::from).map_err(|_| KeyError::NotASize(text.clone())));
         }
         ("rights", Value::Array(_)) => ValueKind::Rights,
         ("shared_folders", Value::Array(_)) => ValueKind::Shares,
@@ -52,7 +52,8 @@ fn from_shorthand(key: &str, value: &Value) -> Option<Result<Value, String>> {
         Value::String(text) => kind.parse(text).map(|list| list.as_array().cloned().unwrap_or_default()),
         table => Ok(vec![table.clone()]),
     });
-    Some(read.collect::<Result<Vec<_>, _>>().map(|lists| Value::Array(lists.concat())))
+    let lists = read.collect::<Result<Vec<_>, _>>().map_err(|error| KeyError::Refused(error.to_string()));
+    Some(lists.map(|lists| Value::Array(lists.concat())))
 }
 
 impl Planner<'_> {
@@ -62,7 +63,7 @@ impl Planner<'_> {
         entry: &Entry,
         prefix: &str,
         mut fields: Fields,
-        read: impl Fn(Fields) -> Result<T, String>,
+        read: impl Fn(Fields) -> Result<T, KeyError>,
     ) -> Option<T> {
         if let Ok(value) = read(fields.clone()) {
             return Some(value);
@@ -70,7 +71,7 @@ impl Planner<'_> {
         let kind: Fields = fields.clone().into_iter().filter(|(key, _)| key == "type").collect();
         let error_of = |key: &str, value: Value| {
             let alone = kind.clone().into_iter().chain([(key.to_owned(), value)]).collect();
-            read(alone).err().filter(|message| !message.starts_with("missing field"))
+            read(alone).err().map(|error| error.to_string()).filter(|message| !message.starts_with("missing field"))
         };
         if let Some(message) = kind.get("type").and_then(|value| error_of("type", value.clone())) {
             return self.fail(entry, &format!("{prefix}type"), message);
@@ -85,7 +86,7 @@ impl Planner<'_> {
                         Some(own) => message = own,
                         None => other = Some(long),
                     },
-                    Some(Err(own)) => message = own,
+                    Some(Err(own)) => message = own.to_string(),
                     None => {}
                 }
             }
@@ -101,7 +102,7 @@ impl Planner<'_> {
         }
         match read(fields) {
             Ok(value) => Some(value),
-            Err(message) if is_valid => self.fail(entry, prefix.trim_end_matches('.'), message),
+            Err(error) if is_valid => self.fail(entry, prefix.trim_end_matches('.'), error.to_string()),
             Err(_) => None,
         }
     }
@@ -129,7 +130,10 @@ impl Planner<'_> {
             // A number has lost its spelling: 1_000 and +1000 would both become the password 1000.
             Some(_) => self.fail(entry, path, format!("the secret {name} is not a text: put it in quotes")),
             None if is_stored => Some(Secret::Kept),
-            None => self.fail(entry, path, format!("the cluster has no secret to keep, and {}", not_given(name))),
+            None => {
+                let not_given = ValueError::NotGiven(name.to_owned());
+                self.fail(entry, path, format!("the cluster has no secret to keep, and {not_given}"))
+            }
         }
     }
 

@@ -62,6 +62,15 @@ impl Amount {
     }
 }
 
+/// Each variant names the limit.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum BudgetError {
+    #[error("one item can have at most {0}")]
+    Item(String),
+    #[error("a configuration can have at most {0}: apply it in parts")]
+    All(String),
+}
+
 /// Counts the contents that have been read.
 #[derive(Default)]
 pub(super) struct Budget {
@@ -74,12 +83,11 @@ impl Budget {
         self.item = Amount::default();
     }
 
-    pub(super) fn spend(&mut self, amount: Amount) -> Result<(), String> {
+    pub(super) fn spend(&mut self, amount: Amount) -> Result<(), BudgetError> {
         (self.all, self.item) = (self.all.plus(amount), self.item.plus(amount));
         if let Some(limit) = self.item.excess(ITEM_MAX) {
-            return Err(format!("one item can have at most {limit}"));
+            return Err(BudgetError::Item(limit));
         }
-        let excess = self.all.excess(ALL_MAX);
-        excess.map_or(Ok(()), |limit| Err(format!("a configuration can have at most {limit}: apply it in parts")))
+        self.all.excess(ALL_MAX).map_or(Ok(()), |limit| Err(BudgetError::All(limit)))
     }
 }

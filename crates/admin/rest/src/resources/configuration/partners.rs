@@ -15,6 +15,7 @@ use super::item::{Fields, Item, Section};
 use super::keys::{Secret, parse};
 use super::plan::{Planner, in_words, new_secret, wait};
 use super::reader::Entry;
+use crate::error::ApiError;
 use crate::resources::{new_password, typed_name};
 use crate::server::now_ms;
 
@@ -53,7 +54,7 @@ impl Planner<'_> {
         let fields = with_removals::<GroupChange>(entry.fields.clone(), self.fields(&entry.item));
         let read = self.typed(entry, "", fields, |fields| {
             let change: GroupChange = parse(fields)?;
-            Ok((change.stored_settings().map_err(|error| in_words(error.into()))?, change))
+            Ok((change.stored_settings().map_err(ApiError::from)?, change))
         });
         let (settings, change) = read.filter(|_| entry.unread.is_empty())?;
         let (shares, settings) = settings.into_iter().partition(|one| matches!(one, StoredSetting::SharedFolders(_)));
@@ -79,7 +80,7 @@ impl Planner<'_> {
         let hash = self.password(entry, &name, &mut fields);
         let read = self.typed(entry, "", fields, |fields| {
             let change: AccountChange = parse(fields)?;
-            Ok((change.stored_settings().map_err(|error| in_words(error.into()))?, change))
+            Ok((change.stored_settings().map_err(ApiError::from)?, change))
         });
         let (hash, (settings, change)) = hash.zip(read).filter(|_| entry.unread.is_empty())?;
         let had_password = self.state.accounts.get(&name).is_some_and(|row| row.password.hash().is_some());

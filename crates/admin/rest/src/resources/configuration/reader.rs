@@ -8,7 +8,7 @@ use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-use super::errors::{ERRORS_MAX, FileError, Place};
+use super::errors::{ERRORS_MAX, FileError, Place, ValueError};
 use super::item::{FORMAT_VERSION, Fields, Item, KEEP_PARTNER_KEYS, SECTIONS, Section};
 use super::limits::{Amount, Budget, FILES_MAX, KEY_BYTES_MAX, PATH_BYTES_MAX, TEXT_BYTES_MAX};
 use super::pieces::pieces;
@@ -123,7 +123,7 @@ impl Reader<'_> {
     }
 
     fn spend(&mut self, entry: &Entry, path: &str, amount: Amount) -> Result<(), Fatal> {
-        self.budget.spend(amount).map_err(|message| vec![entry.error(path, message)])
+        self.budget.spend(amount).map_err(|error| vec![entry.error(path, error.to_string())])
     }
 
     fn parse<'i>(&self, text: &'i str) -> Result<DeTable<'i>, Fatal> {
@@ -245,10 +245,8 @@ impl Reader<'_> {
             DeValue::String(text) => resolve(text, self.values, &mut used),
             DeValue::Integer(number) => u64::from_str_radix(number.as_str(), number.radix())
                 .map(Value::from)
-                .map_err(|_| "the number is negative or too large".to_owned()),
-            DeValue::Float(_) => {
-                Err("write a whole number without a dot; only a text, such as \"1.5 GB\", is put in quotes".to_owned())
-            }
+                .map_err(|_| ValueError::OutOfRange),
+            DeValue::Float(_) => Err(ValueError::Fraction),
             DeValue::Boolean(switch) => Ok(Value::Bool(*switch)),
             DeValue::Datetime(time) => Ok(Value::String(time.to_string())),
             DeValue::Array(nodes) => {
@@ -260,10 +258,7 @@ impl Reader<'_> {
                 return Ok(Value::Array(values));
             }
             // Items have tables only in lists.
-            DeValue::Table(_) if !path.contains('[') => {
-                Err("a table is not expected here; if this is part of a name with a dot, put the whole name in quotes"
-                    .to_owned())
-            }
+            DeValue::Table(_) if !path.contains('[') => Err(ValueError::Table),
             DeValue::Table(_) => {
                 self.spend(entry, path, Amount::TABLE)?;
                 let keys = self.children(path, node)?;
@@ -283,9 +278,9 @@ impl Reader<'_> {
                 entry.secrets.extend(secret_name(&value).map(str::to_owned));
                 Ok(value)
             }
-            Err(message) => {
+            Err(error) => {
                 entry.unread.push(path.to_owned());
-                self.report(entry.error(path, format!("{message:.1000}"))).map(|()| Value::Null)
+                self.report(entry.error(path, format!("{:.1000}", error.to_string()))).map(|()| Value::Null)
             }
         }
     }

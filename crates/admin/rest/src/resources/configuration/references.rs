@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use flotilla_model::Sha256;
 use serde_json::{Value, json};
 
+use super::errors::ValueError;
 use super::item::Fields;
 use super::limits::ITEM_MAX;
 
@@ -44,10 +45,6 @@ pub(super) fn escaped(text: &str) -> String {
     text.replace(VALUE, &format!("${VALUE}")).replace(SECRET, &format!("${SECRET}"))
 }
 
-pub(super) fn not_given(name: &str) -> String {
-    format!("{name:.200} is not given: put it into a values file, or set FLOTILLA_VALUE_{name:.200}")
-}
-
 /// The text of a string, a number or a switch.
 pub(super) fn scalar_text(value: &Value) -> Option<String> {
     match value {
@@ -59,7 +56,7 @@ pub(super) fn scalar_text(value: &Value) -> Option<String> {
 
 /// Replaces the references in a string, and adds the names of their values to `used`. A string that is one reference gets the type of its
 /// value. Values are not searched again. A result that is too long for an item is returned unfinished, for the caller to refuse.
-pub(super) fn resolve<'t>(text: &'t str, values: &Fields, used: &mut BTreeSet<&'t str>) -> Result<Value, String> {
+pub(super) fn resolve<'t>(text: &'t str, values: &Fields, used: &mut BTreeSet<&'t str>) -> Result<Value, ValueError> {
     let (mut resolved, mut rest) = (String::new(), text);
     while let Some(start) = rest.find("${").filter(|_| resolved.len() <= ITEM_MAX.bytes) {
         let (before, from) = rest.split_at(start);
@@ -73,19 +70,19 @@ pub(super) fn resolve<'t>(text: &'t str, values: &Fields, used: &mut BTreeSet<&'
         let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
         let found = from[marker.len()..].split_once('}');
         let found = found.filter(|(name, _)| !name.is_empty() && name.bytes().all(is_allowed));
-        let (name, after) =
-            found.ok_or_else(|| format!("write {marker}NAME}}, with a name of letters, digits and '_'"))?;
+        let (name, after) = found.ok_or(ValueError::MalformedReference(marker))?;
         let is_whole = from.len() == text.len() && after.is_empty();
         if marker == SECRET {
-            return if is_whole { Ok(secret(name)) } else { Err("a secret must be the whole value".to_owned()) };
+            return if is_whole { Ok(secret(name)) } else { Err(ValueError::SecretInText) };
         }
-        let value = values.get(name).filter(|value| !value.is_null()).ok_or_else(|| not_given(name))?;
+        let value =
+            values.get(name).filter(|value| !value.is_null()).ok_or_else(|| ValueError::NotGiven(name.to_owned()))?;
         used.insert(name);
         if is_whole {
             return Ok(value.clone());
         }
         resolved += before;
-        resolved += &scalar_text(value).ok_or_else(|| format!("{name} cannot be part of a text"))?;
+        resolved += &scalar_text(value).ok_or_else(|| ValueError::NotScalar(name.to_owned()))?;
         rest = after;
     }
     Ok(Value::String(resolved + rest))

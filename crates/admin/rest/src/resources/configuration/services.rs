@@ -9,6 +9,7 @@ use flotilla_integrations::SecretParts;
 use flotilla_model::{Command, Integration, IntegrationName, ParameterChange, parameter_names};
 use serde_json::{Value, json};
 
+use super::errors::KeyError;
 use super::item::{Fields, Item};
 use super::keys::{Secret, parse};
 use super::plan::{Planner, new_secret, wait};
@@ -20,7 +21,7 @@ use crate::resources::{integrations, typed_name};
 use crate::server::now_ms;
 
 /// The file has the settings of a service beside its addresses, but a request nests them.
-fn request_of(kind: &str, mut settings: Fields) -> Result<IntegrationRequest, String> {
+fn request_of(kind: &str, mut settings: Fields) -> Result<IntegrationRequest, KeyError> {
     let common = ["urls", "authorities_pem"].into_iter().filter_map(|key| settings.remove_entry(key));
     let mut request: Fields = common.collect();
     request.insert("service".to_owned(), json!({ kind: settings }));
