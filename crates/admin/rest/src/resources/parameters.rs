@@ -68,13 +68,8 @@ pub async fn change(
     Precondition(expected_version): Precondition,
     Body(change): Body<flotilla_api::ParameterChange>,
 ) -> Result<Versioned<Done>, ApiError> {
-    let parameter = find(&name)?;
-    check_node(parameter, query.node)?;
-    let value = match &change.value {
-        Some(text) => Some(parameters::validate(parameter.name, text)?.to_string()),
-        None => None,
-    };
-    let change = ParameterChange { name: parameter.name.to_owned(), node: query.node, value, expected_version };
+    let (name, node, value) = (name.into_inner(), query.node, change.value);
+    let change = read_change(BulkParameterChange { name, node, value, expected_version })?;
     check(&admin, std::slice::from_ref(&change)).await?;
     let ParameterChange { name, node, value, expected_version } = change;
     let command = Command::SetParameter {
