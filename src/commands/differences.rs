@@ -1,26 +1,19 @@
-//! Describes changes to integrations and routes as text. Secrets are named but never shown.
+//! The lines in which `route import` and `integration change` show old and new values. The model compares the values, as it does for
+//! `apply` and the audit log. Secrets are named but never shown.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use flotilla_api::{IntegrationRequest, RouteChange, StepChange, from_ms};
+use flotilla_model::{FieldChange, aligned, compare_fields};
 use flotilla_openpgp::PublicKey;
 use flotilla_pki::{CertificateInfo, read_certificates};
 use flotilla_settings::without_defaults;
 use serde_json::{Map, Value, json};
 
-/// A setting whose value differs. `None` stands for the default.
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct ChangedValue {
-    pub(super) name: String,
-    pub(super) old: Option<String>,
-    pub(super) new: Option<String>,
-}
-
-impl ChangedValue {
-    pub(super) fn in_words(&self) -> String {
-        let [old, new] = [&self.old, &self.new].map(|value| value.as_deref().unwrap_or("(not set)"));
-        format!("{}: {old} -> {new}", self.name)
-    }
+/// `None` stands for the default.
+pub(super) fn in_words(change: &FieldChange) -> String {
+    let [old, new] = [&change.old, &change.new].map(|value| value.as_deref().unwrap_or("(not set)"));
+    format!("{}: {old} -> {new}", change.field)
 }
 
 /// Returns addresses, CAs and settings by name, omitting those that have their default value.
@@ -46,33 +39,39 @@ fn certificates_in_words(pem: &str) -> Option<String> {
     Some(all.iter().map(|der| one(der)).collect::<Option<Vec<_>>>()?.join(", "))
 }
 
-fn value_in_words(name: &str, value: &Value) -> String {
-    let unreadable = || "(unreadable)".to_owned();
-    match (name, value) {
-        ("public_key", Value::String(text)) => key_in_words(text).unwrap_or_else(unreadable),
-        ("authorities_pem" | "ca_pem", Value::String(text)) => certificates_in_words(text).unwrap_or_else(unreadable),
-        ("certificate" | "certificates", Value::String(text)) if text.contains("-----BEGIN") => {
-            certificates_in_words(text).unwrap_or_else(unreadable)
-        }
-        (_, Value::String(text)) if !text.contains('\n') => text.clone(),
-        (_, Value::Array(values)) => values.iter().map(|one| value_in_words(name, one)).collect::<Vec<_>>().join(","),
-        (_, other) => other.to_string(),
+fn value_in_words(value: &Value) -> String {
+    match value {
+        Value::String(text) if !text.contains('\n') => text.clone(),
+        Value::Array(values) => values.iter().map(value_in_words).collect::<Vec<_>>().join(","),
+        other => other.to_string(),
     }
 }
 
-pub(super) fn changed_values(old: &Map<String, Value>, new: &Map<String, Value>) -> Vec<ChangedValue> {
-    let names: BTreeSet<_> = old.keys().chain(new.keys()).filter(|name| old.get(*name) != new.get(*name)).collect();
-    let changed = |name: &String| {
-        let [old, new] = [old, new].map(|values| values.get(name).map(|value| value_in_words(name, value)));
-        ChangedValue { name: name.clone(), old, new }
+/// Armoured text is never shown, because it may be a private key in the wrong place.
+fn setting_in_words(value: &Value) -> String {
+    match value {
+        Value::String(text) if text.contains("-----BEGIN") => {
+            key_in_words(text).or_else(|| certificates_in_words(text)).unwrap_or_else(|| "(unreadable)".to_owned())
+        }
+        Value::Array(values) => values.iter().map(setting_in_words).collect::<Vec<_>>().join(","),
+        other => value_in_words(other),
+    }
+}
+
+/// The settings that differ, each with its whole value.
+pub(super) fn changed_values(old: &Map<String, Value>, new: &Map<String, Value>) -> Vec<FieldChange> {
+    let whole = |(name, value): (&String, &Value)| match value {
+        Value::Array(_) | Value::Object(_) => (name.clone(), Value::String(setting_in_words(value))),
+        _ => (name.clone(), value.clone()),
     };
-    names.into_iter().map(changed).collect()
+    let [old, new] = [old, new].map(|values| values.iter().map(whole).collect::<Map<_, _>>());
+    compare_fields(&old, &new, &setting_in_words)
 }
 
 /// Returns a line for each setting that differs, and for each secret in the new request.
 pub(super) fn of_integration(old: Option<&IntegrationRequest>, new: Option<&IntegrationRequest>) -> Vec<String> {
     let [before, after] = [old, new].map(|request| request.map(settings_of).unwrap_or_default());
-    let mut lines: Vec<_> = changed_values(&before, &after).iter().map(ChangedValue::in_words).collect();
+    let mut lines: Vec<_> = changed_values(&before, &after).iter().map(in_words).collect();
     if let Some(new) = new {
         lines.extend(new.password.iter().map(|_| "secret: a new value".to_owned()));
         let fate = |is_set: bool| if is_set { "a new value" } else { "removed" };
@@ -86,26 +85,25 @@ fn step_in_words(step: &StepChange) -> String {
     if step.webhook().is_some_and(|webhook| webhook.key.is_some()) {
         fields.insert("key".to_owned(), "(secret)".into());
     }
-    let kind = fields.remove("type").map(|kind| value_in_words("type", &kind));
-    let settings = fields.iter().map(|(name, value)| format!("{name}={}", value_in_words(name, value)));
+    let kind = fields.remove("type").map(|kind| value_in_words(&kind));
+    let settings = fields.iter().map(|(name, value)| format!("{name}={}", value_in_words(value)));
     kind.into_iter().chain(settings).collect::<Vec<_>>().join(" ")
 }
 
-/// Returns the old and new steps from the first difference to the last, plus changes of lane and priority.
+/// Returns the old and new steps that differ, plus changes of lane and priority.
 pub(super) fn of_route(old: Option<&RouteChange>, new: Option<&RouteChange>) -> Vec<String> {
     let [before, after] = [old, new].map(|route| route.map_or(&[][..], |route| route.steps.as_slice()));
-    let head = before.iter().zip(after).take_while(|(old, new)| old == new).count();
-    let tail = before[head..].iter().rev().zip(after[head..].iter().rev()).take_while(|(old, new)| old == new).count();
-    let mut lines = Vec::new();
-    for (age, steps) in [("old", before), ("new", after)] {
-        let numbered = (head + 1..).zip(&steps[head..steps.len() - tail]);
-        lines.extend(numbered.map(|(number, step)| format!("{age} step {number}: {}", step_in_words(step))));
-    }
+    let pairs = aligned(before, after);
+    let line =
+        |age: &str, steps: &[StepChange], at: usize| format!("{age} step {}: {}", at + 1, step_in_words(&steps[at]));
+    let removed = pairs.iter().filter(|pair| pair.1.is_none()).filter_map(|pair| Some(line("old", before, pair.0?)));
+    let added = pairs.iter().filter(|pair| pair.0.is_none()).filter_map(|pair| Some(line("new", after, pair.1?)));
+    let mut lines: Vec<String> = removed.chain(added).collect();
     let [before, after] = [old, new].map(|route| {
         let values = route.map(|route| json!({"lane": route.lane, "priority": route.priority}));
         without_defaults(&values).as_object().cloned().unwrap_or_default()
     });
-    lines.extend(changed_values(&before, &after).iter().map(ChangedValue::in_words));
+    lines.extend(changed_values(&before, &after).iter().map(in_words));
     lines
 }
 
@@ -135,6 +133,9 @@ mod tests {
                 "private_key: removed"
             ]
         );
+        let keys = |keys: Value| json!({"host_keys": keys}).as_object().cloned().unwrap();
+        let changes = changed_values(&keys(json!(["a"])), &keys(json!(["a", "-----BEGIN PRIVATE KEY-----\nhush"])));
+        assert_eq!(changes.iter().map(in_words).collect::<Vec<_>>(), ["host_keys: a -> a,(unreadable)"]);
         let route = |middle: Value, lane: Value| {
             from_value(json!({"steps": [{"type": "checksum"}, middle, {"type": "delete"}], "lane": lane})).unwrap()
         };

@@ -9,11 +9,11 @@ use flotilla_api::{
 };
 use flotilla_client::Client;
 use flotilla_config::text;
-use flotilla_model::Integration;
+use flotilla_model::{FieldChange, Integration};
 use flotilla_settings::Settings;
 
 use super::certificate::read_file;
-use super::differences::{self, ChangedValue, changed_values, settings_of, with_heading};
+use super::differences::{self, changed_values, settings_of, with_heading};
 use super::integration::read_authorities;
 use super::{call, settings};
 use crate::cli::ConnectionArguments;
@@ -149,7 +149,9 @@ pub(super) async fn replace(client: &Client, name: &str, request: &IntegrationRe
         found => Some(settings_of(&call(found)?.into())),
     };
     let done = call(client.put_integration(name, request).await)?;
-    for ChangedValue { name: setting, old, new } in changed_values(&former.unwrap_or_default(), &settings_of(request)) {
+    for FieldChange { field: setting, old, new, .. } in
+        changed_values(&former.unwrap_or_default(), &settings_of(request))
+    {
         match (old, new) {
             (Some(old), Some(new)) if setting == "public_key" && old != new => {
                 remark(&format!("{name} was the key {old}, and is now {new}"));

@@ -16,7 +16,7 @@ use super::protected;
 use crate::cli::ConnectionArguments;
 use crate::commands::call;
 use crate::commands::configuration::UndoArguments;
-use crate::commands::differences::{ChangedValue, of_integration, of_route, with_heading};
+use crate::commands::differences::{in_words, of_integration, of_route, with_heading};
 use crate::connection::connect;
 use crate::output::{Format, answer, print, remark};
 use crate::saved_text::read_text;
@@ -138,7 +138,7 @@ impl RoutesFile {
             let is_protected = !arguments.overwrite_all && !arguments.overwrite.contains(name);
             let Some(present) = present.integrations.get(name).filter(|_| is_protected) else { continue };
             let had_secret = wanted.password.is_some() || !wanted.secrets.is_empty();
-            let mut lines: Vec<_> = protected::keep(present, wanted)?.iter().map(ChangedValue::in_words).collect();
+            let mut lines: Vec<_> = protected::keep(present, wanted)?.iter().map(in_words).collect();
             if !lines.is_empty() {
                 lines.extend(had_secret.then(|| "secret: a new value".to_owned()));
                 notes.push(with_heading(format!("left out for {name}, unless you add --overwrite {name}:"), &lines));

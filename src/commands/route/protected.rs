@@ -4,10 +4,11 @@
 
 use anyhow::Result;
 use flotilla_api::{IntegrationRequest, Service};
+use flotilla_model::FieldChange;
 use flotilla_openpgp::PublicKey;
 use serde_json::json;
 
-use crate::commands::differences::{ChangedValue, changed_values, settings_of};
+use crate::commands::differences::{changed_values, settings_of};
 
 /// Protected site settings, in addition to the addresses and CAs.
 const OF_SITES: &[&str] = &[
@@ -32,7 +33,7 @@ fn is_renewal(old: &str, new: &str) -> bool {
 }
 
 /// Puts the protected values of `present` into `wanted`, and returns those that differed.
-pub(super) fn keep(present: &IntegrationRequest, wanted: &mut IntegrationRequest) -> Result<Vec<ChangedValue>> {
+pub(super) fn keep(present: &IntegrationRequest, wanted: &mut IntegrationRequest) -> Result<Vec<FieldChange>> {
     let asked = settings_of(wanted);
     match (&present.service, &mut wanted.service) {
         (Some(Service::Site(old)), Some(Service::Site(new))) => {
@@ -93,7 +94,7 @@ mod tests {
         let live = key();
         let mut other = of(&key());
         let kept = keep(&of(&live), &mut other).unwrap();
-        assert!(kept[0].name == "public_key" && kept[0].old != kept[0].new, "{kept:?}");
+        assert!(kept[0].field == "public_key" && kept[0].old != kept[0].new, "{kept:?}");
         assert_eq!(other, of(&live));
         assert_eq!(keep(&of(&live), &mut of(&format!("{live}\n"))).unwrap(), []);
     }
