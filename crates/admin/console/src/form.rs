@@ -14,6 +14,8 @@ use flotilla_config::{Mismatch, parse_seconds};
 use flotilla_credentials::random_bytes;
 use flotilla_routes::settings_of_kind;
 use flotilla_settings::{Field, FieldKind, Settings};
+use futures::FutureExt;
+use futures::future::LocalBoxFuture;
 use multer::{Multipart, parse_boundary};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::Deserialize;
@@ -42,14 +44,32 @@ impl<T: DeserializeOwned + 'static> FromRequest for Form<T> {
     type Future = Pin<Box<dyn Future<Output = Result<Self, Refusal>>>>;
 
     fn from_request(request: &HttpRequest, payload: &mut Payload) -> Self::Future {
-        let (request, body) = (request.clone(), fields_of(request, payload));
-        Box::pin(async move {
-            let text = body.await?;
-            let form = Self { visitor: visitor_of(&request, &text).await?, fields: read(&text)? };
-            request.extensions_mut().insert(SentFields(read(&text)?));
-            Ok(form)
-        })
+        let (request, sent) = (request.clone(), verified(request, payload));
+        Box::pin(sent.map(move |sent| {
+            let (visitor, text) = sent?;
+            let fields = read(&text)?;
+            remember(&request, &text)?;
+            Ok(Self { visitor, fields })
+        }))
     }
+}
+
+/// The sender and the text of a form. This part of [`Form`] is not generic, so that it is compiled only once.
+fn verified(
+    request: &HttpRequest,
+    payload: &mut Payload,
+) -> LocalBoxFuture<'static, Result<(Visitor, String), Refusal>> {
+    let (request, body) = (request.clone(), fields_of(request, payload));
+    Box::pin(async move {
+        let text = body.await?;
+        Ok((visitor_of(&request, &text).await?, text))
+    })
+}
+
+/// Keeps the fields for the page that shows a refusal.
+fn remember(request: &HttpRequest, text: &str) -> Result<(), ApiError> {
+    request.extensions_mut().insert(SentFields(read(text)?));
+    Ok(())
 }
 
 /// The visitor who submitted the form, provided that the fields carry the right CSRF token.

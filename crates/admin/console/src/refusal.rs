@@ -140,7 +140,11 @@ fn problem(errors: &[ApiError]) -> HttpResponse {
 
 /// Renders a page, falling back to a line of plain text if rendering fails.
 pub(super) fn html(status: StatusCode, template: &impl Template) -> HttpResponse {
-    match template.render() {
+    rendered(status, template.render())
+}
+
+fn rendered(status: StatusCode, page: askama::Result<String>) -> HttpResponse {
+    match page {
         Ok(body) => HttpResponse::build(status).content_type("text/html; charset=utf-8").body(body),
         Err(error) => {
             tracing::error!(%error, "a page could not be rendered");

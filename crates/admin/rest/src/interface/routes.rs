@@ -1,15 +1,21 @@
 //! The route table. An operation cannot be registered without a description.
 
 use std::collections::BTreeMap;
+use std::rc::Rc;
 
+use actix_web::dev::Payload;
 use actix_web::http::Method;
 use actix_web::http::header::{ALLOW, HeaderValue};
 use actix_web::{FromRequest, Handler, HttpRequest, HttpResponse, Responder, ResponseError, Route, web};
 use flotilla_api::BASE_PATH;
+use futures::future::LocalBoxFuture;
 
 use super::{Answer, Input, Operation, Tag};
 use crate::error::ApiError;
 use crate::problems::Code;
+
+/// A handler without its types, so that actix's services are compiled once and not for each of the operations.
+type Answering = Rc<dyn Fn(HttpRequest, Payload) -> LocalBoxFuture<'static, HttpResponse>>;
 
 /// All operations, in the order in which requests are matched against them.
 pub(crate) struct Routes {
@@ -102,7 +108,27 @@ impl Routes {
         A: FromRequest + Input + 'static,
         F::Output: Responder + Answer + 'static,
     {
+        let answer: Answering = Rc::new(move |request, mut payload| {
+            let handler = handler.clone();
+            Box::pin(async move {
+                match A::from_request(&request, &mut payload).await {
+                    Ok(input) => handler.call(input).await.respond_to(&request).map_into_boxed_body(),
+                    Err(error) => HttpResponse::from_error(error),
+                }
+            })
+        });
+        self.add_answering(method, path, answer, [A::describe, F::Output::describe])
+    }
+
+    fn add_answering(
+        &mut self,
+        method: Method,
+        path: &str,
+        answer: Answering,
+        descriptions: [fn(&mut Operation); 2],
+    ) -> &mut Operation {
         let path = format!("{}{path}", self.prefix);
+        let handler = move |request: HttpRequest, payload: web::Payload| answer(request, payload.into_inner());
         // Every GET route also answers HEAD; the server omits the body.
         let head = (method == Method::GET).then(|| (Method::HEAD, web::head().to(handler.clone())));
         let route = (method.clone(), web::method(method.clone()).to(handler));
@@ -113,8 +139,9 @@ impl Routes {
         }
         let mut operation = Operation::new(method, path, self.tag, self.is_described);
         if self.is_described {
-            A::describe(&mut operation);
-            F::Output::describe(&mut operation);
+            for describe in descriptions {
+                describe(&mut operation);
+            }
         }
         self.operations.push(operation);
         let last = self.operations.len() - 1;
