@@ -22,12 +22,6 @@ use std::sync::Arc;
 pub(crate) use iteration::Iter;
 pub(crate) use set::OrderedSet;
 
-/// The maximum number of entries per node. A change copies one node per level, because a view shares the nodes. Tests use small nodes to
-/// get deep trees.
-const NODE_MAX: usize = if cfg!(test) { 4 } else { 16 };
-/// A node is merged with a neighbour when a removal leaves it with fewer entries than this.
-const NODE_MIN: usize = NODE_MAX / 2;
-
 #[derive(Clone)]
 enum Node<K, V> {
     Leaf(Vec<(K, V)>),
@@ -35,13 +29,15 @@ enum Node<K, V> {
     Branch(Vec<(K, Arc<Node<K, V>>)>),
 }
 
+/// `NODE_MAX` is the maximum number of entries per node. A change copies one node per level, because a view shares the nodes. A node is
+/// merged with a neighbour when a removal leaves it less than half full.
 #[derive(Clone)]
-pub(crate) struct OrderedMap<K, V> {
+pub(crate) struct OrderedMap<K, V, const NODE_MAX: usize = 16> {
     root: Arc<Node<K, V>>,
     length: usize,
 }
 
-impl<K, V> Default for OrderedMap<K, V> {
+impl<K, V, const NODE_MAX: usize> Default for OrderedMap<K, V, NODE_MAX> {
     fn default() -> Self {
         Self { root: Arc::new(Node::Leaf(Vec::new())), length: 0 }
     }
@@ -58,7 +54,12 @@ fn position<K: Borrow<Q>, Q: Ord + ?Sized, T>(entries: &[(K, T)], key: &Q) -> Re
 
 /// Inserts an entry. A full node is split, and its upper half is returned. Keys often arrive in order, so an insert after the last entry
 /// leaves the node almost full: only `taken_along` of its entries move to the new node.
-fn insert_at<K, T>(entries: &mut Vec<(K, T)>, at: usize, entry: (K, T), taken_along: usize) -> Option<Vec<(K, T)>> {
+fn insert_at<K, T, const NODE_MAX: usize>(
+    entries: &mut Vec<(K, T)>,
+    at: usize,
+    entry: (K, T),
+    taken_along: usize,
+) -> Option<Vec<(K, T)>> {
     if entries.len() < NODE_MAX {
         if entries.len() == entries.capacity() {
             entries.reserve_exact(NODE_MAX / 4);
@@ -77,7 +78,7 @@ fn insert_at<K, T>(entries: &mut Vec<(K, T)>, at: usize, entry: (K, T), taken_al
 }
 
 /// Splits off the upper half if there are too many entries for one node.
-fn surplus<K: Clone, T>(entries: &mut Vec<(K, T)>) -> Option<Vec<(K, T)>> {
+fn surplus<K: Clone, T, const NODE_MAX: usize>(entries: &mut Vec<(K, T)>) -> Option<Vec<(K, T)>> {
     let upper = (entries.len() > NODE_MAX).then(|| entries.split_off(entries.len() / 2));
     entries.shrink_to(NODE_MAX);
     upper
@@ -100,25 +101,25 @@ impl<K: Ord + Clone, V: Clone> Node<K, V> {
     }
 
     /// Returns the previous value and, after a split, the new node to insert after this one.
-    fn insert(&mut self, key: K, value: V) -> (Option<V>, Option<(K, Arc<Self>)>) {
+    fn insert<const NODE_MAX: usize>(&mut self, key: K, value: V) -> (Option<V>, Option<(K, Arc<Self>)>) {
         match self {
             Self::Leaf(entries) => match position(entries, &key) {
                 Ok(at) => (Some(std::mem::replace(&mut entries[at].1, value)), None),
                 Err(at) => {
-                    let upper = insert_at(entries, at, (key, value), 0);
+                    let upper = insert_at::<_, _, NODE_MAX>(entries, at, (key, value), 0);
                     (None, upper.map(Self::upper_leaf))
                 }
             },
             Self::Branch(children) => {
                 let at = child_of(children, &key);
-                let (former, behind) = Arc::make_mut(&mut children[at].1).insert(key, value);
-                let upper = behind.and_then(|behind| insert_at(children, at + 1, behind, 1));
+                let (former, behind) = Arc::make_mut(&mut children[at].1).insert::<NODE_MAX>(key, value);
+                let upper = behind.and_then(|behind| insert_at::<_, _, NODE_MAX>(children, at + 1, behind, 1));
                 (former, upper.map(Self::upper_branch))
             }
         }
     }
 
-    fn remove<Q: Ord + ?Sized>(&mut self, key: &Q) -> Option<(K, V)>
+    fn remove<Q: Ord + ?Sized, const NODE_MAX: usize>(&mut self, key: &Q) -> Option<(K, V)>
     where
         K: Borrow<Q>,
     {
@@ -127,9 +128,9 @@ impl<K: Ord + Clone, V: Clone> Node<K, V> {
             Self::Branch(children) => {
                 let at = child_of(children, key);
                 let child = Arc::make_mut(&mut children[at].1);
-                let removed = child.remove(key)?;
-                if child.length() < NODE_MIN {
-                    join(children, at);
+                let removed = child.remove::<Q, NODE_MAX>(key)?;
+                if child.length() < NODE_MAX / 2 {
+                    join::<_, _, NODE_MAX>(children, at);
                 }
                 Some(removed)
             }
@@ -137,17 +138,17 @@ impl<K: Ord + Clone, V: Clone> Node<K, V> {
     }
 
     /// Appends the entries of the next node, whose keys start at `low`. Returns any that do not fit as a new node.
-    fn append(&mut self, low: K, other: Self) -> Option<(K, Arc<Self>)> {
+    fn append<const NODE_MAX: usize>(&mut self, low: K, other: Self) -> Option<(K, Arc<Self>)> {
         match (self, other) {
             (Self::Leaf(entries), Self::Leaf(mut others)) => {
                 entries.append(&mut others);
-                surplus(entries).map(Self::upper_leaf)
+                surplus::<_, _, NODE_MAX>(entries).map(Self::upper_leaf)
             }
             (Self::Branch(children), Self::Branch(mut others)) => {
                 // This child is no longer first, so its key must be a valid bound.
                 others[0].0 = low;
                 children.append(&mut others);
-                surplus(children).map(Self::upper_branch)
+                surplus::<_, _, NODE_MAX>(children).map(Self::upper_branch)
             }
             _ => unreachable!("neighbours have the same height"),
         }
@@ -155,18 +156,18 @@ impl<K: Ord + Clone, V: Clone> Node<K, V> {
 }
 
 /// Merges an underfull child with a neighbour, or distributes their entries evenly between them.
-fn join<K: Ord + Clone, V: Clone>(children: &mut Vec<(K, Arc<Node<K, V>>)>, at: usize) {
+fn join<K: Ord + Clone, V: Clone, const NODE_MAX: usize>(children: &mut Vec<(K, Arc<Node<K, V>>)>, at: usize) {
     let lower = if at + 1 < children.len() { at } else { at - 1 };
     let (low, upper) = children.remove(lower + 1);
-    if let Some(rest) = Arc::make_mut(&mut children[lower].1).append(low, Arc::unwrap_or_clone(upper)) {
+    if let Some(rest) = Arc::make_mut(&mut children[lower].1).append::<NODE_MAX>(low, Arc::unwrap_or_clone(upper)) {
         children.insert(lower + 1, rest);
     }
 }
 
-impl<K: Ord + Clone, V: Clone> OrderedMap<K, V> {
+impl<K: Ord + Clone, V: Clone, const NODE_MAX: usize> OrderedMap<K, V, NODE_MAX> {
     /// Inserts a value, and returns the previous value for the key.
     pub(crate) fn insert(&mut self, key: K, value: V) -> Option<V> {
-        let (former, behind) = Arc::make_mut(&mut self.root).insert(key, value);
+        let (former, behind) = Arc::make_mut(&mut self.root).insert::<NODE_MAX>(key, value);
         if let Some((low, upper)) = behind {
             let lower = Arc::clone(&self.root);
             self.root = Arc::new(Node::Branch(vec![(low.clone(), lower), (low, upper)]));
@@ -195,7 +196,7 @@ impl<K: Ord + Clone, V: Clone> OrderedMap<K, V> {
         K: Borrow<Q>,
     {
         let root = Arc::make_mut(&mut self.root);
-        let removed = root.remove(key)?;
+        let removed = root.remove::<Q, NODE_MAX>(key)?;
         if let Node::Branch(children) = root
             && children.len() == 1
             && let Some((_, only)) = children.pop()
@@ -223,7 +224,7 @@ impl<K: Ord + Clone, V: Clone> OrderedMap<K, V> {
     }
 }
 
-impl<K: Ord + Clone, V: Clone + Default> OrderedMap<K, V> {
+impl<K: Ord + Clone, V: Clone + Default, const NODE_MAX: usize> OrderedMap<K, V, NODE_MAX> {
     /// The value for a key. Inserts the default if there is none.
     pub(crate) fn get_or_default(&mut self, key: &K) -> &mut V {
         if !self.contains(key) {
@@ -233,7 +234,7 @@ impl<K: Ord + Clone, V: Clone + Default> OrderedMap<K, V> {
     }
 }
 
-impl<K: Ord, V> OrderedMap<K, V> {
+impl<K: Ord, V, const NODE_MAX: usize> OrderedMap<K, V, NODE_MAX> {
     pub(crate) fn get<Q: Ord + ?Sized>(&self, key: &Q) -> Option<&V>
     where
         K: Borrow<Q>,
@@ -278,7 +279,7 @@ impl<K, V> Node<K, V> {
     }
 }
 
-impl<K, V> OrderedMap<K, V> {
+impl<K, V, const NODE_MAX: usize> OrderedMap<K, V, NODE_MAX> {
     /// Drops the map, passing the values that no clone shares to `take`.
     pub(crate) fn drain_unshared(self, take: &mut dyn FnMut(V)) {
         Node::drain_unshared(self.root, take);
@@ -360,7 +361,7 @@ impl<K, V> OrderedMap<K, V> {
     }
 }
 
-impl<K: Ord + Clone, V: Clone> FromIterator<(K, V)> for OrderedMap<K, V> {
+impl<K: Ord + Clone, V: Clone, const NODE_MAX: usize> FromIterator<(K, V)> for OrderedMap<K, V, NODE_MAX> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
         let mut map = Self::default();
         entries.into_iter().for_each(|(key, value)| drop(map.insert(key, value)));
@@ -368,15 +369,15 @@ impl<K: Ord + Clone, V: Clone> FromIterator<(K, V)> for OrderedMap<K, V> {
     }
 }
 
-impl<K: PartialEq, V: PartialEq> PartialEq for OrderedMap<K, V> {
+impl<K: PartialEq, V: PartialEq, const NODE_MAX: usize> PartialEq for OrderedMap<K, V, NODE_MAX> {
     fn eq(&self, other: &Self) -> bool {
         self.length == other.length && self.iter().eq(other.iter())
     }
 }
 
-impl<K: Eq, V: Eq> Eq for OrderedMap<K, V> {}
+impl<K: Eq, V: Eq, const NODE_MAX: usize> Eq for OrderedMap<K, V, NODE_MAX> {}
 
-impl<K: fmt::Debug, V: fmt::Debug> fmt::Debug for OrderedMap<K, V> {
+impl<K: fmt::Debug, V: fmt::Debug, const NODE_MAX: usize> fmt::Debug for OrderedMap<K, V, NODE_MAX> {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_map().entries(self.iter()).finish()
     }

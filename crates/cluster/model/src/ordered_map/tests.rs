@@ -5,6 +5,11 @@ use proptest::prelude::*;
 
 use super::*;
 
+/// Small nodes give deep trees.
+const NODE_MAX: usize = 4;
+
+type SmallMap = OrderedMap<u16, u32, NODE_MAX>;
+
 #[derive(Clone, Debug)]
 enum Change {
     Insert(u16),
@@ -67,7 +72,7 @@ proptest! {
         end in bound(),
         taken in prop::collection::vec(any::<bool>(), 0..60),
     ) {
-        let (mut map, mut model) = (OrderedMap::default(), BTreeMap::new());
+        let (mut map, mut model) = (SmallMap::default(), BTreeMap::new());
         let mut kept = Vec::new();
         for (number, (change, value)) in changes.into_iter().enumerate() {
             if number % 50 == 0 {
@@ -104,7 +109,7 @@ proptest! {
             let in_range: Vec<_> = model.iter().filter(|(key, _)| (start, end).contains(*key)).collect();
             let found = map.range((start, end));
             prop_assert_eq!(from_both_ends(found, &taken), from_both_ends(in_range.into_iter(), &taken));
-            let again: OrderedMap<_, _> = model.iter().map(|(key, value)| (*key, *value)).collect();
+            let again: SmallMap = model.iter().map(|(key, value)| (*key, *value)).collect();
             prop_assert_eq!(map, &again);
         }
     }
@@ -112,7 +117,7 @@ proptest! {
 
 #[test]
 fn a_comparison_with_a_clone_visits_only_the_changed_leaves() {
-    let earlier: OrderedMap<u16, u32> = (0..10_000).map(|key| (key, 0)).collect();
+    let earlier: SmallMap = (0..10_000).map(|key| (key, 0)).collect();
     let mut map = earlier.clone();
     map.insert(5000, 1);
     map.insert(10_000, 1);
@@ -124,7 +129,7 @@ fn a_comparison_with_a_clone_visits_only_the_changed_leaves() {
 
 #[test]
 fn keys_inserted_in_order_fill_the_nodes() {
-    let map: OrderedMap<u16, u32> = (0..256).map(|key| (key, 0)).collect();
+    let map: SmallMap = (0..256).map(|key| (key, 0)).collect();
     let mut node = &map.root;
     while let Node::Branch(children) = &**node {
         assert!(children.len() >= NODE_MAX - 1 || node.length() == map.root.length(), "{} children", children.len());
