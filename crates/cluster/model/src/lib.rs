@@ -26,7 +26,7 @@
 //! | `work`, `route_run`, `deliveries`, `work_area`, `action`, `selector` | steps and their runs |
 //! | `transfer`, `transfer_status`, `file_names`, `activity`, `audit`, `audit_chain`, `audit_evidence`, `feed`, `report` | logs and monthly figures |
 //! | `references` | the settings that name an account, a group or an integration |
-//! | `file_fault` | the failures that a partner may learn of |
+//! | `file_fault`, `failure_text` | the failures that a partner may learn of; the message of a stored or sent failure |
 //! | `manual` | changes by hand, which a configuration file must not undo |
 //! | `approval` | changes that wait for a second administrator |
 //! | `expectation` | expected files and their deadlines |
@@ -58,6 +58,7 @@ mod deliveries;
 mod erasure;
 mod event;
 mod expectation;
+mod failure_text;
 mod feed;
 mod file;
 mod file_fault;
@@ -184,6 +185,7 @@ pub use expectation::{
     DeadlineTimes, DeadlineWatch, Expectation, ExpectationKey, ExpectationKind, ExpectationOwner, ExpectedFiles,
     WatchKey,
 };
+pub use failure_text::FailureText;
 pub use feed::{FeedEntry, FeedFact, SentFile, TransferChange};
 pub use file::{BlobRecord, FileRecord, Properties, TIME_MAX_MS, Usage};
 pub use file_fault::FileFault;

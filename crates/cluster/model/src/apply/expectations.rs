@@ -7,6 +7,7 @@ use crate::expectation::{
     Deadline, DeadlineChange, DeadlinePlan, DeadlineState, DeadlineWatch, Expectation, ExpectationKey,
     ExpectationOwner, ExpectedFiles, WatchKey,
 };
+use crate::failure_text::FailureText;
 use crate::feed::FeedFact;
 use crate::ids::{EventId, NodeId};
 use crate::names::{AccountName, KindPattern, LaneName};
@@ -158,11 +159,11 @@ impl State {
         data: String,
         route: Route,
         node: NodeId,
-    ) -> Result<EventId, String> {
-        let kind = KindPattern::parse(MAIL_KIND).map_err(|error| error.to_string())?;
-        let lane = LaneName::parse(MAIL_LANE).map_err(|error| error.to_string())?;
+    ) -> Result<EventId, FailureText> {
+        let kind = KindPattern::parse(MAIL_KIND).map_err(FailureText::of)?;
+        let lane = LaneName::parse(MAIL_LANE).map_err(FailureText::of)?;
         let room = self.check_room(self.queue_bounds(), 0, data.len() as u64).and_then(|()| self.check_lane(&lane));
-        room.map_err(|rejection| rejection.to_string())?;
+        room.map_err(FailureText::of)?;
         let subject = (EventKind::Scheduled { kind, due_ms }, Subject::Data(bytes::Bytes::from(data).into()));
         Ok(self.announce(account, subject, (node, None), Arc::new(route), &lane))
     }

@@ -4,6 +4,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
 use super::{Expectation, ExpectationKey, ExpectationKind, ExpectedFiles};
 use crate::added::{Added, OptionWith};
+use crate::failure_text::FailureText;
 use crate::ids::{EventId, TransferId};
 use crate::names::{AccountName, FilePath};
 
@@ -134,7 +135,7 @@ pub struct Deadline {
     pub needed: u32,
     pub files: Vec<CountedFile>,
     /// The event that sends the latest mail, or why it could not be queued.
-    pub mail: Option<Result<EventId, String>>,
+    pub mail: Option<Result<EventId, FailureText>>,
 }
 
 impl Deadline {
@@ -170,7 +171,7 @@ pub struct DeadlineChange {
     pub counted: u32,
     pub needed: u32,
     /// The event that sends the mail, or why it could not be queued.
-    pub mail: Option<Result<EventId, String>>,
+    pub mail: Option<Result<EventId, FailureText>>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]

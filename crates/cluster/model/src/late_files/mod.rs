@@ -11,6 +11,7 @@
 //! | `both_sites` | steps that have run at both sites, or at neither |
 //! | `plan` | the comparison, and the change for each transfer |
 //! | `names`, `runs` | its parts: files and folders, and events |
+//! | `omission` | the reasons why an item is left out |
 //! | `change`, `tables` | the commands, and the rows that they leave |
 
 mod both_sites;
@@ -18,6 +19,7 @@ mod change;
 mod names;
 mod new_site;
 mod old_site;
+mod omission;
 mod plan;
 mod progress;
 mod runs;

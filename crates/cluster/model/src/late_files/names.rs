@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::LateRemark;
 use super::change::{LateEffect, PlacedFile};
 use super::new_site::Sites;
+use super::omission::Omission;
 use crate::file::FileRecord;
 use crate::folder::{Entry, Folder, Walk};
 use crate::ids::{BlobId, EventId, TransferId};
@@ -123,7 +124,7 @@ impl<'a> Names<'a> {
         sites: &Sites<'a>,
         transfer: TransferId,
         (is_repeated, keeps_both): (bool, bool),
-    ) -> Result<NameEffects, String> {
+    ) -> Result<NameEffects, Omission> {
         let mut found = NameEffects::default();
         let Some(difference) = self.by_transfer.get(&transfer) else { return Ok(found) };
         for NamedFile { owner, path, file } in &difference.outdated {
@@ -181,20 +182,18 @@ impl<'a> Names<'a> {
         one: &NamedFile<'a>,
         keeps_both: bool,
         found: &mut NameEffects,
-    ) -> Result<(), String> {
+    ) -> Result<(), Omission> {
         let NamedFile { owner, path, file } = one;
         sites.check_account(owner)?;
         if sites.new.quarantine.contains(&file.blob) {
-            return Err(
-                "the new site has quarantined the file: release or delete it, and repeat the command".to_owned()
-            );
+            return Err(Omission::Quarantined);
         }
         let is_in_the_way = |folder: &&str| {
             let folder = FilePath::unchecked((*folder).to_owned());
             sites.new.own_file(owner, &folder).is_some() && !self.outdated.contains_key(&(*owner, folder))
         };
         if let Some(folder) = path.folders().find(is_in_the_way) {
-            return Err(format!("{folder} is a file at the new site: rename it, and repeat the command"));
+            return Err(Omission::FolderIsFile { folder: folder.to_owned() });
         }
         let outdated = self.outdated.get(&(*owner, path.clone()));
         let mut placed = PlacedFile {
@@ -207,11 +206,10 @@ impl<'a> Names<'a> {
         if outdated.is_none() && sites.new.entry(owner, path.as_str()).is_some() {
             if !keeps_both {
                 let other = if has_folder(sites.new, owner, path.as_str()) { "a folder" } else { "another file" };
-                return Err(format!(
-                    "the new site has {other} named {path} in {owner}: add --keep-both to restore this one under a numbered name"
-                ));
+                return Err(Omission::NameTaken { owner: (*owner).clone(), path: path.clone(), other });
             }
-            placed.path = sites.new.free_name(owner, path).map_err(|error| error.to_string())?;
+            placed.path =
+                sites.new.free_name(owner, path).map_err(|rejection| Omission::NoFreeName(Box::new(rejection)))?;
             found.numbered.push(((*owner).clone(), path.clone(), placed.path.clone()));
             found.remarks.push(LateRemark::Numbered);
         }

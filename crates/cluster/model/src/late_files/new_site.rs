@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::OldSiteState;
 use super::old_site::{NamedPlaces, RunsOfTransfers};
+use super::omission::Omission;
 use crate::event::{EventRecord, EventState};
 use crate::file::FileRecord;
 use crate::file_names::{KnownName, NameScope};
@@ -185,21 +186,19 @@ impl<'a> Sites<'a> {
     }
 
     /// Why the old site's account has no counterpart here.
-    pub(super) fn check_account(&self, name: &AccountName) -> Result<(), String> {
+    pub(super) fn check_account(&self, name: &AccountName) -> Result<(), Omission> {
         let Some(new) = self.new.accounts.get(name) else {
-            return Err(format!("the new site has no account {name}: create it, and repeat the command"));
+            return Err(Omission::AccountMissing(name.clone()));
         };
         let Some(old) = self.old.state.accounts.get(name) else {
-            return Err(format!("the old site has removed the account {name}"));
+            return Err(Omission::AccountRemoved(name.clone()));
         };
         // An administrator has repeated a creation that the reserve had missed.
         let is_repeated = old.created_ms >= self.old.promotion.left_ms && new.created_ms >= self.promoted_ms();
         if old.incarnation() == new.incarnation() || is_repeated {
             return Ok(());
         }
-        Err(format!(
-            "the account {name} was removed and created again, so it may belong to another partner: export the file"
-        ))
+        Err(Omission::AccountReplaced(name.clone()))
     }
 
     /// The time from which an event of the old site counts, so that it does not belong to a former account.

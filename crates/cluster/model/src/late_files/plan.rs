@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::change::{LateChange, LateEffect, LateTransfer};
 use super::names::Names;
 use super::new_site::Sites;
+use super::omission::Omission;
 use super::progress::deliveries_from;
 use super::runs::RunMerge;
 use super::{LateKey, LateRecord, LateRemark, OldSiteState};
@@ -85,7 +86,7 @@ impl<'a> Planner<'a> {
         &self,
         (key, source): (LateKey, u64),
         (account, path): (&AccountName, &str),
-        draft: impl FnOnce() -> Result<Draft, String>,
+        draft: impl FnOnce() -> Result<Draft, Omission>,
     ) -> Option<LateItem> {
         let verdict = match self.sites.new.late.restored.get(&key) {
             Some(record) if record.source == source => LateVerdict::Done(record.clone()),
@@ -103,7 +104,7 @@ impl<'a> Planner<'a> {
                         LateVerdict::Pending(change)
                     }
                 }
-                Err(reason) => LateVerdict::Omitted(reason),
+                Err(omission) => LateVerdict::Omitted(omission.to_string()),
             },
         };
         Some(LateItem { key, account: account.to_string(), path: path.to_owned(), verdict })
@@ -120,8 +121,7 @@ impl<'a> Planner<'a> {
             let draft = || match &merge {
                 Some(merge) => Ok((sites.run_effects(merge)?, Vec::new())),
                 None if matches!(event.kind, EventKind::Own(_)) && sites.is_late_event(id) => {
-                    Err("an application published this event, and the old site had not finished it: publish it again"
-                        .to_owned())
+                    Err(Omission::UnfinishedEvent)
                 }
                 None => Ok(Draft::default()),
             };
@@ -152,10 +152,7 @@ impl<'a> Planner<'a> {
                 .into_iter()
                 .find(|id| open.contains(&LateKey::Transfer(*id)))
             {
-                Some(id) => Err(format!(
-                    "the run waits for transfer {id}; 'flotilla queue retry {}' continues it regardless",
-                    event.id
-                )),
+                Some(transfer) => Err(Omission::AwaitsTransfer { run: event.id, transfer }),
                 None => Ok((vec![self.sites.start_of(event)], Vec::new())),
             };
             self.item((LateKey::Start(event.id), 0), (&event.account, event.kind.name()), draft)
@@ -207,13 +204,10 @@ impl<'a> Planner<'a> {
         sites.repetitions.get(&id).copied().or((has_own_event && has_late_event).then_some(id))
     }
 
-    fn draft(&self, id: TransferId, old_row: Option<&Transfer>) -> Result<Draft, String> {
+    fn draft(&self, id: TransferId, old_row: Option<&Transfer>) -> Result<Draft, Omission> {
         let (sites, successor) = (self.sites, self.successor_of(id, old_row));
         if old_row.is_some_and(|row| sites.is_released_late(row)) {
-            return Err(
-                "the old site has released it from the quarantine: release it here too, and repeat the command"
-                    .to_owned(),
-            );
+            return Err(Omission::ReleasedLate);
         }
         let names = self.names.effects(sites, id, (successor.is_some(), self.keeps_both))?;
         let (mut effects, mut remarks) = (Vec::new(), names.remarks);
@@ -268,7 +262,7 @@ impl<'a> Planner<'a> {
         id: TransferId,
         merges: &[RunMerge<'_>],
         effects: &mut Vec<LateEffect>,
-    ) -> Result<(), String> {
+    ) -> Result<(), Omission> {
         let (sites, old) = (self.sites, &self.sites.old.state);
         let mut scanning = Vec::new();
         let mut contents = BTreeSet::new();
@@ -341,7 +335,7 @@ impl<'a> Planner<'a> {
     }
 
     /// The row for the transfer log; `None` if the new site's row has everything.
-    fn log(&self, old_row: &Transfer, successor: Option<TransferId>) -> Result<Option<LateEffect>, String> {
+    fn log(&self, old_row: &Transfer, successor: Option<TransferId>) -> Result<Option<LateEffect>, Omission> {
         let (sites, old) = (self.sites, &self.sites.old.state);
         let has_late_event = old_row.event.is_some_and(|event| sites.is_late_event(event));
         let mut row = match sites.new.transfers.get(&old_row.id) {

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use super::change::{LateEffect, LateRun, RunStart};
 use super::new_site::Sites;
+use super::omission::Omission;
 use super::progress::{OldProgress, deliveries_from};
 use crate::action::ActionKind;
 use crate::deliveries::DeliveryState;
@@ -64,7 +65,7 @@ impl<'a> Sites<'a> {
     }
 
     /// The effects on an event. A run with files of several transfers is not started, because it has to wait for them.
-    pub(super) fn run_effects(&self, merge: &RunMerge<'_>) -> Result<Vec<LateEffect>, String> {
+    pub(super) fn run_effects(&self, merge: &RunMerge<'_>) -> Result<Vec<LateEffect>, Omission> {
         Ok(match *merge {
             RunMerge::End(new) => vec![self.end_of(new)],
             RunMerge::Keep { old, new } => self.doubts_of_kept(old, new),
@@ -155,7 +156,7 @@ impl<'a> Sites<'a> {
         [LateEffect::Doubt { event: new.id, steps }].into_iter().chain(start).collect()
     }
 
-    fn run_of(&self, old: &EventRecord, progress: &OldProgress) -> Result<LateRun, String> {
+    fn run_of(&self, old: &EventRecord, progress: &OldProgress) -> Result<LateRun, Omission> {
         let state = &self.old.state;
         let mut run = state.runs.get(&old.id).cloned();
         let rows = state.run_deliveries.range((old.id, 0)..=(old.id, u32::MAX));
@@ -193,12 +194,9 @@ impl<'a> Sites<'a> {
             kind: old.kind.clone(),
             account: old.account.clone(),
             lane,
-            route: crate::named::encode(&*old.route).map_err(|error| error.to_string())?,
+            route: crate::named::encode(&*old.route)?,
             file: old.file().cloned(),
-            data: data
-                .map_err(|error| format!("the event's data cannot be read: {error}"))?
-                .unwrap_or_default()
-                .to_vec(),
+            data: data.map_err(Omission::UnreadableData)?.unwrap_or_default().to_vec(),
             created_ms: self.since_creation_of(&old.account, old.created_ms),
             next_step: progress.step,
             attempt: old.attempt,

@@ -278,7 +278,7 @@ fn a_full_queue_delays_no_state_and_is_named() {
     published(&mut state, "a", 1, vec![new_event("order.paid")]);
     at(&mut state, DAY + 1);
     let passed = judge_for(&mut state, "b", "b").passed.unwrap();
-    assert_eq!((passed.state, passed.mail), (Missing, Some(Err(Rejection::QueueFull { limit: 1 }.to_string()))));
+    assert_eq!((passed.state, passed.mail), (Missing, Some(Err(Rejection::QueueFull { limit: 1 }.to_string().into()))));
 }
 
 #[test]

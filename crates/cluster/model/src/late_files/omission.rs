@@ -1,0 +1,38 @@
+//! The reasons why a restore leaves an item out, each with its remedy.
+
+use std::io;
+
+use crate::ids::{EventId, TransferId};
+use crate::named::NamedError;
+use crate::names::{AccountName, FilePath};
+use crate::outcome::Rejection;
+
+#[derive(Debug, thiserror::Error)]
+pub(super) enum Omission {
+    #[error("the new site has no account {0}: create it, and repeat the command")]
+    AccountMissing(AccountName),
+    #[error("the old site has removed the account {0}")]
+    AccountRemoved(AccountName),
+    #[error("the account {0} was removed and created again, so it may belong to another partner: export the file")]
+    AccountReplaced(AccountName),
+    #[error("the new site has quarantined the file: release or delete it, and repeat the command")]
+    Quarantined,
+    #[error("the old site has released it from the quarantine: release it here too, and repeat the command")]
+    ReleasedLate,
+    #[error("{folder} is a file at the new site: rename it, and repeat the command")]
+    FolderIsFile { folder: String },
+    #[error(
+        "the new site has {other} named {path} in {owner}: add --keep-both to restore this one under a numbered name"
+    )]
+    NameTaken { owner: AccountName, path: FilePath, other: &'static str },
+    #[error(transparent)]
+    NoFreeName(Box<Rejection>),
+    #[error("an application published this event, and the old site had not finished it: publish it again")]
+    UnfinishedEvent,
+    #[error("the run waits for transfer {transfer}; 'flotilla queue retry {run}' continues it regardless")]
+    AwaitsTransfer { run: EventId, transfer: TransferId },
+    #[error("the event's data cannot be read: {0}")]
+    UnreadableData(io::Error),
+    #[error(transparent)]
+    Route(#[from] NamedError),
+}
