@@ -2,12 +2,7 @@
 //!
 //! There are no signed attributes, so the signature covers the content itself. The content has the time.
 
-const OCTET_STRING: u8 = 0x04;
-const SEQUENCE: u8 = 0x30;
-const SET: u8 = 0x31;
-/// The tag `[0]`, of a primitive and of a constructed element.
-const PRIMITIVE_0: u8 = 0x80;
-const CONSTRUCTED_0: u8 = 0xa0;
+use flotilla_ber::der::{OCTET_STRING, SEQUENCE, SET, context, element, primitive_context, sorted};
 
 /// The version that a signer with a key identifier requires.
 const VERSION_3: &[u8] = b"\x02\x01\x03";
@@ -21,56 +16,20 @@ const ECDSA_WITH_SHA_256: &[u8] = b"\x30\x0a\x06\x08\x2a\x86\x48\xce\x3d\x04\x03
 /// `key_identifier` names the signer's certificate among the `certificates`. All arguments except the content are in DER.
 pub(crate) fn signed_data(
     content: &[u8],
-    mut certificates: [&[u8]; 2],
+    certificates: [&[u8]; 2],
     key_identifier: &[u8],
     signature: &[u8],
 ) -> Vec<u8> {
-    let (signer, signature) = (element(PRIMITIVE_0, &[key_identifier]), element(OCTET_STRING, &[signature]));
+    let (signer, signature) = (element(primitive_context(0), &[key_identifier]), element(OCTET_STRING, &[signature]));
     let signer = element(SEQUENCE, &[VERSION_3, &signer, SHA_256, ECDSA_WITH_SHA_256, &signature]);
-    let enclosed = element(CONSTRUCTED_0, &[&element(OCTET_STRING, &[content])]);
-    // DER prescribes this order for a set.
-    certificates.sort_unstable();
+    let enclosed = element(context(0), &[&element(OCTET_STRING, &[content])]);
     let fields = [
         VERSION_3.to_vec(),
         element(SET, &[SHA_256]),
         element(SEQUENCE, &[DATA, &enclosed]),
-        element(CONSTRUCTED_0, &certificates),
+        sorted(context(0), &certificates),
         element(SET, &[&signer]),
     ];
-    let body = element(CONSTRUCTED_0, &[&element(SEQUENCE, &[&fields.concat()])]);
+    let body = element(context(0), &[&element(SEQUENCE, &[&fields.concat()])]);
     element(SEQUENCE, &[SIGNED_DATA, &body])
-}
-
-fn element(tag: u8, parts: &[&[u8]]) -> Vec<u8> {
-    let contents = parts.concat();
-    let mut bytes = vec![tag];
-    if contents.len() < 0x80 {
-        bytes.push(contents.len() as u8);
-    } else {
-        let digits: Vec<u8> = contents.len().to_be_bytes().into_iter().skip_while(|digit| *digit == 0).collect();
-        bytes.push(0x80 | digits.len() as u8);
-        bytes.extend(digits);
-    }
-    bytes.extend(contents);
-    bytes
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn lengths_are_written_in_their_shortest_form() {
-        let cases = [
-            (0, vec![4, 0]),
-            (127, vec![4, 127]),
-            (128, vec![4, 0x81, 128]),
-            (256, vec![4, 0x82, 1, 0]),
-            (65_536, vec![4, 0x83, 1, 0, 0]),
-        ];
-        for (length, header) in cases {
-            let contents = vec![7_u8; length];
-            assert_eq!(element(OCTET_STRING, &[&contents]), [header, contents].concat(), "{length}");
-        }
-    }
 }

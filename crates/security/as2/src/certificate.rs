@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use flotilla_ber::Element;
+use flotilla_ber::der::{self, INTEGER, SEQUENCE};
 use rsa::pkcs1::DecodeRsaPublicKey;
 use x509_parser::extensions::ParsedExtension;
 use x509_parser::oid_registry::{OID_EC_P256, OID_NIST_EC_P384, OID_PKCS1_RSAENCRYPTION, OID_PKCS1_RSASSAPSS};
@@ -10,8 +12,6 @@ use x509_parser::prelude::{FromDer, SubjectPublicKeyInfo, X509Name};
 use x509_parser::time::ASN1Time;
 
 use crate::algorithms::DigestAlgorithm;
-use crate::cms::ber::Element;
-use crate::cms::der::{self, INTEGER, SEQUENCE};
 use crate::error::KeyError;
 use crate::headers::one_line;
 

@@ -16,7 +16,6 @@
 //! | `secret`, `secret_file`, `key`, `rotation`, `next_secret` | the cluster secret, and keys derived from it |
 //! | `root_key` | the keys that protect the cluster secret on disk |
 //! | `store`, `atomic`, `file_permissions` | the folder on disk |
-//! | `fuzzing` | entry points for the fuzz targets |
 
 mod acme;
 mod algorithm;
@@ -30,7 +29,6 @@ mod credentials;
 mod file_permissions;
 mod fingerprint;
 mod forms;
-pub mod fuzzing;
 mod handle;
 mod handshake;
 mod key;

@@ -1,6 +1,6 @@
 //! Fuzzes BER, as found in PKCS#7 and PKCS#12 files.
 
-use flotilla_pki::fuzzing::ber_to_der;
+use flotilla_ber::to_der;
 use flotilla_pki::read_certificates;
 
 use super::assert_stable;
@@ -22,14 +22,14 @@ pub(super) fn seeds() -> Vec<Vec<u8>> {
 /// certificates.
 pub(super) fn check(input: &[u8]) -> bool {
     let certificates = read_certificates(input).ok();
-    let Some(der) = ber_to_der(input) else { return false };
+    let Some(der) = to_der(input) else { return false };
     assert!(der.len() <= input.len() + input.len() / 4);
     assert_eq!(der_bytes(&der), Some(der.len()), "the result is not DER");
     // PEM text may happen to be valid BER too.
     if certificates.is_some() && !input.windows(5).any(|mark| mark == b"-----") {
         assert_eq!(read_certificates(&der).map(|found| found.len()).ok(), certificates.map(|found| found.len()));
     }
-    assert_stable(input, ber_to_der)
+    assert_stable(input, to_der)
 }
 
 /// The length of the first element, provided that it and all nested elements use definite lengths in the shortest form.

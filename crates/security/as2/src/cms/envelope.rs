@@ -3,13 +3,14 @@
 //! A sender must not learn whether a key could be decrypted, or it could use this node to decrypt the keys of other messages. Decryption
 //! is therefore blinded, and a key that cannot be decrypted is replaced, so that the message fails later like any damaged one.
 
+use flotilla_ber::der::{self, NULL, OCTET_STRING, SEQUENCE, SET, context};
+use flotilla_ber::{Element, Head};
 use ring::hmac;
 use rsa::Oaep;
 use zeroize::Zeroizing;
 
-use super::ber::{Element, Head, UNEXPECTED};
+use super::UNEXPECTED;
 use super::cipher::{ContentCipher, NONCE_BYTES, TAG_BYTES};
-use super::der::{self, NULL, OCTET_STRING, SEQUENCE, SET, context};
 use super::oid;
 use crate::algorithms::{Cipher, DigestAlgorithm, KeyTransport, with_digest};
 use crate::certificate::{Certificate, PublicKey, describe_reference};

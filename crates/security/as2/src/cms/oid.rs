@@ -1,9 +1,9 @@
 //! The object identifiers of CMS in their encoded form, and the parameters that RSA's paddings share (RFC 4055).
 
+use flotilla_ber::Element;
+use flotilla_ber::der::{self, NULL, context};
 use x509_parser::asn1_rs::Oid;
 
-use super::ber::Element;
-use super::der::{self, NULL, context};
 use crate::algorithms::{Cipher, DigestAlgorithm};
 use crate::error::Cause;
 use crate::headers::one_line;

@@ -1,11 +1,11 @@
 //! Writes `SignedData`. The signed attributes are the content type, the time and the hash. The attribute that protects the algorithms
 //! (RFC 6211) is left out, because some products refuse a signature that has it.
 
+use flotilla_ber::der::{self, GENERALIZED_TIME, NULL, OCTET_STRING, SEQUENCE, SET, UTC_TIME, context};
 use ring::rand::SystemRandom;
 use ring::signature::{self, RsaEncoding};
 use x509_parser::time::ASN1Time;
 
-use super::der::{self, GENERALIZED_TIME, NULL, OCTET_STRING, SEQUENCE, SET, UTC_TIME, context};
 use super::oid;
 use crate::algorithms::{DigestAlgorithm, SignatureScheme};
 use crate::error::SealError;

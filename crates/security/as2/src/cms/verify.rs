@@ -3,11 +3,12 @@
 //! ring verifies wherever it can. The `rsa` crate covers two cases that ring lacks: PSS with any length of salt, and a signature that
 //! has no attributes, for which only the hash of the streamed content is left.
 
+use flotilla_ber::Element;
+use flotilla_ber::der::{self, NULL, OCTET_STRING, SEQUENCE, SET, context};
 use ring::signature::{self, UnparsedPublicKey, VerificationAlgorithm};
 use rsa::{Pkcs1v15Sign, Pss};
 
-use super::ber::{Element, UNEXPECTED};
-use super::der::{self, NULL, OCTET_STRING, SEQUENCE, SET, context};
+use super::UNEXPECTED;
 use super::oid;
 use crate::algorithms::{DigestAlgorithm, SignatureScheme, with_digest};
 use crate::certificate::{Certificate, PublicKey, describe_reference};

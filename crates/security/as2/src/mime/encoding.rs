@@ -3,8 +3,8 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use flotilla_ber::der::SEQUENCE;
 
-use crate::cms::der::SEQUENCE;
 use crate::error::Cause;
 use crate::headers::{Headers, one_line};
 

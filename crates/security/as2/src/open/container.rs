@@ -1,12 +1,12 @@
 //! The layers that are CMS containers. The container's own type selects the layer, because `smime-type` is often missing or wrong.
 
 use flate2::{Decompress, FlushDecompress, Status};
+use flotilla_ber::{Decoder, Element, Event, Head};
 
 use super::entity::Entity;
 use super::signed::SignedEntity;
 use super::{Stage, State};
 use crate::algorithms::Compression;
-use crate::cms::ber::{Decoder, Element, Event, Head};
 use crate::cms::envelope::Envelope;
 use crate::cms::oid;
 use crate::error::Cause;
@@ -59,7 +59,7 @@ impl Stage for Container {
 
 impl Structure {
     fn push(&mut self, mut bytes: &[u8], state: &mut State) -> Result<(), Cause> {
-        while let Some(event) = self.decoder.next(&mut bytes)? {
+        while let Some(event) = self.decoder.next_event(&mut bytes)? {
             match (event, &mut self.layer) {
                 (Event::Content(bytes), Some(Layer::Encrypted(decryption))) => decryption.push(bytes, state)?,
                 (Event::Content(bytes), Some(Layer::Compressed(inflation))) => inflation.push(bytes, state)?,

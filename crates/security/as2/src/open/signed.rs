@@ -1,10 +1,12 @@
 //! The signed layer: content that is hashed as it passes, and the signature that follows it.
 
+use flotilla_ber::Element;
+
 use super::entity::{Entity, check_unsigned_text};
 use super::hashes::Hashes;
 use super::{Stage, State};
 use crate::algorithms::{Compression, DigestAlgorithm};
-use crate::cms::ber::{Element, UNEXPECTED};
+use crate::cms::UNEXPECTED;
 use crate::cms::oid;
 use crate::cms::verify::{SignedContent, verify};
 use crate::error::Cause;

@@ -3,10 +3,10 @@
 use std::io::Write;
 
 use flate2::write::ZlibEncoder;
+use flotilla_ber::der::{self, CONSTRUCTED, END, INDEFINITE, OCTET_STRING};
 use ring::digest::Context;
 
 use crate::cms::cipher::ContentCipher;
-use crate::cms::der::{self, CONSTRUCTED, END, INDEFINITE, OCTET_STRING};
 use crate::cms::{Encryption, Signing, oid};
 use crate::error::SealError;
 use crate::headers::Headers;

@@ -1,11 +1,11 @@
 //! Reads the certificates in a file from a CA or an administrator: PEM, DER, or PKCS#7 (`.p7b`, `.p7c`) in either encoding.
 
+use flotilla_ber::to_der;
 use pkcs8::ObjectIdentifier;
 use pkcs8::der::asn1::AnyRef;
 use pkcs8::der::{Decode, Encode, Reader, SliceReader, Tag, Tagged};
 use rustls_pki_types::CertificateDer;
 
-use super::ber::to_der;
 use super::content::Content;
 use super::unsupported::ForeignForm;
 use crate::certificate::{CHAIN_LENGTH_MAX, CertificateError, CertificateInfo, to_pem};

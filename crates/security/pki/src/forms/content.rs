@@ -2,9 +2,9 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
+use flotilla_ber::to_der;
 use zeroize::Zeroizing;
 
-use super::ber::to_der;
 use crate::certificate::CertificateError;
 
 const BEGIN: &str = "-----BEGIN ";

@@ -6,9 +6,7 @@
 //! | `certificates` | the certificates of a file: PEM, DER, PKCS#7 |
 //! | `unsupported` | formats that are recognised but not supported, with the command that converts them |
 //! | `old_keys` | private key formats that predate PKCS#8 |
-//! | `ber` | the looser encoding that some programs write for PKCS#7 and PKCS#12 |
 
-pub(crate) mod ber;
 mod certificates;
 pub(crate) mod content;
 pub(crate) mod old_keys;

@@ -4,13 +4,13 @@
 //! supplies the file also supplies its password, so a valid MAC does not make the file trustworthy. The estimate walks the whole file and
 //! decrypts containers along the way.
 
+use flotilla_ber::to_der;
 use pkcs8::ObjectIdentifier;
 use pkcs8::der::asn1::{AnyRef, OctetStringRef, UintRef};
 use pkcs8::der::{Decode, Encode, Reader, SliceReader, Tag, Tagged};
 use zeroize::Zeroizing;
 
 use super::{Pkcs12Error, container};
-use crate::forms::ber::to_der;
 
 /// The limit on iterations for the whole file. This many iterations take a few seconds. OpenSSL uses 2048 to 600,000 for each of three
 /// items, and keytool uses 10,000.

@@ -5,6 +5,7 @@
 //! be BER. Keys stay encrypted, and the parser decrypts them.
 
 use cms::encrypted_data::EncryptedData;
+use flotilla_ber::to_der;
 use pkcs8::ObjectIdentifier;
 use pkcs8::der::asn1::{Any, AnyRef, OctetStringRef};
 use pkcs8::der::{Decode, Encode, Tag};
@@ -14,7 +15,6 @@ use zeroize::Zeroizing;
 
 use super::cost::{self, Container};
 use super::{Pkcs12Error, container, mac, of_der};
-use crate::forms::ber::to_der;
 
 const DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.1");
 const ENCRYPTED_DATA: ObjectIdentifier = ObjectIdentifier::new_unwrap("1.2.840.113549.1.7.6");

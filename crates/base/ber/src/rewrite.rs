@@ -1,29 +1,30 @@
 //! Rewrites BER (X.690) as DER.
 //!
 //! PKCS#7 and PKCS#12 allow BER, and streaming writers such as NSS and Bouncy Castle use it. They write indefinite lengths and split octet
-//! strings into pieces. The parsers that this crate uses read only DER. The `der` crate accepts indefinite lengths, but leaves them in the
+//! strings into pieces. The parsers of these formats read only DER. The `der` crate accepts indefinite lengths, but leaves them in the
 //! data that it passes on undecoded.
 //!
 //! Input that is already DER is preserved byte for byte, so signatures over it stay valid.
 
 use std::borrow::Cow;
 
+use crate::der::{self, CONSTRUCTED, END};
+use crate::length;
+
 /// The nesting limit, which bounds recursion and copying. No real file is nested this deeply.
 const DEPTH_MAX: usize = 32;
 
-const CONSTRUCTED: u8 = 0x20;
-const OCTET_STRING: &[u8] = &[0x04];
-const OBJECT_IDENTIFIER: &[u8] = &[0x06];
-const SEQUENCE: &[u8] = &[0x30];
+const OCTET_STRING: &[u8] = &[der::OCTET_STRING];
+const OBJECT_IDENTIFIER: &[u8] = &[der::OBJECT_IDENTIFIER];
+const SEQUENCE: &[u8] = &[der::SEQUENCE];
 /// A constructed `[0]`, which contains further elements.
-const CONTEXT_0: &[u8] = &[0xa0];
+const CONTEXT_0: &[u8] = &[der::context(0)];
 /// A primitive `[0]`, which represents an octet string.
-const CONTEXT_0_PRIMITIVE: &[u8] = &[0x80];
-const END_OF_CONTENTS: [u8; 2] = [0, 0];
+const CONTEXT_0_PRIMITIVE: &[u8] = &[der::primitive_context(0)];
 
 /// The DER form of `bytes`; `None` unless they are exactly one element.
-pub(crate) fn to_der(mut bytes: &[u8]) -> Option<Vec<u8>> {
-    let element = Element::read(&mut bytes, 0)?;
+pub fn to_der(mut bytes: &[u8]) -> Option<Vec<u8>> {
+    let element = Rewritten::read(&mut bytes, 0)?;
     bytes.is_empty().then(|| {
         let mut der = Vec::new();
         element.write(&mut der);
@@ -31,15 +32,16 @@ pub(crate) fn to_der(mut bytes: &[u8]) -> Option<Vec<u8>> {
     })
 }
 
-struct Element<'a> {
+/// An element whose contents are DER.
+struct Rewritten<'a> {
     tag: &'a [u8],
     contents: Cow<'a, [u8]>,
 }
 
-impl<'a> Element<'a> {
+impl<'a> Rewritten<'a> {
     fn read(input: &mut &'a [u8], depth: usize) -> Option<Self> {
         let tag = take_tag(input)?;
-        let length = take_length(input)?;
+        let length = length::take(input)?;
         if tag[0] & CONSTRUCTED == 0 {
             return Some(Self { tag, contents: Cow::Borrowed(take(input, length?)?) });
         }
@@ -55,10 +57,10 @@ impl<'a> Element<'a> {
                 }
             }
             None => {
-                while !input.starts_with(&END_OF_CONTENTS) {
+                while !input.starts_with(END) {
                     parts.push(Self::read(input, depth + 1)?);
                 }
-                take(input, END_OF_CONTENTS.len())?;
+                input.split_off(..END.len())?;
             }
         }
         Some(Self::joined(tag, parts))
@@ -86,25 +88,16 @@ impl<'a> Element<'a> {
 
     fn write(&self, der: &mut Vec<u8>) {
         der.extend_from_slice(self.tag);
-        let length = self.contents.len();
-        match u8::try_from(length) {
-            Ok(length) if length < 0x80 => der.push(length),
-            _ => {
-                let bytes = length.to_be_bytes();
-                let bytes = &bytes[(length.leading_zeros() / 8) as usize..];
-                der.push(0x80 | bytes.len() as u8);
-                der.extend_from_slice(bytes);
-            }
-        }
+        length::write(self.contents.len(), der);
         der.extend_from_slice(&self.contents);
     }
 }
 
-fn are_octets(parts: &[Element<'_>]) -> bool {
+fn are_octets(parts: &[Rewritten<'_>]) -> bool {
     parts.iter().all(|part| part.tag == OCTET_STRING)
 }
 
-fn concatenated<'a>(parts: &[Element<'_>]) -> Cow<'a, [u8]> {
+fn concatenated<'a>(parts: &[Rewritten<'_>]) -> Cow<'a, [u8]> {
     Cow::Owned(parts.iter().flat_map(|part| part.contents.iter().copied()).collect())
 }
 
@@ -112,15 +105,13 @@ fn concatenated<'a>(parts: &[Element<'_>]) -> Cow<'a, [u8]> {
 fn octets_in(mut contents: &[u8]) -> Option<Vec<u8>> {
     let mut pieces = Vec::new();
     while !contents.is_empty() {
-        pieces.push(Element::read(&mut contents, DEPTH_MAX)?);
+        pieces.push(Rewritten::read(&mut contents, DEPTH_MAX)?);
     }
     are_octets(&pieces).then(|| concatenated(&pieces).into_owned())
 }
 
-fn take<'a>(input: &mut &'a [u8], length: usize) -> Option<&'a [u8]> {
-    let (taken, rest) = input.split_at_checked(length)?;
-    *input = rest;
-    Some(taken)
+fn take<'a>(input: &mut &'a [u8], length: u64) -> Option<&'a [u8]> {
+    input.split_off(..usize::try_from(length).ok()?)
 }
 
 fn take_tag<'a>(input: &mut &'a [u8]) -> Option<&'a [u8]> {
@@ -130,20 +121,7 @@ fn take_tag<'a>(input: &mut &'a [u8]) -> Option<&'a [u8]> {
         // A high tag number is written in groups of seven bits; the last group has its top bit clear.
         length += 1 + input[1..].iter().position(|byte| byte & 0x80 == 0)?;
     }
-    take(input, length)
-}
-
-/// Returns `Some(None)` for an indefinite length.
-fn take_length(input: &mut &[u8]) -> Option<Option<usize>> {
-    match take(input, 1)?[0] {
-        0x80 => Some(None),
-        short @ 0..0x80 => Some(Some(usize::from(short))),
-        long => {
-            let bytes = take(input, usize::from(long & 0x7f))?;
-            let length = bytes.iter().try_fold(0_usize, |sum, byte| Some(sum.checked_mul(256)? + usize::from(*byte)));
-            length.map(Some)
-        }
-    }
+    input.split_off(..length)
 }
 
 #[cfg(test)]
