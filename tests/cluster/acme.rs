@@ -62,6 +62,7 @@ impl Stage {
     async fn shown(&self, index: usize) -> Result<String> {
         // Install the only crypto provider. This fails only if it is already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
+        #[expect(clippy::disallowed_methods, reason = "a client for tests")]
         let client = reqwest::Client::builder().danger_accept_invalid_certs(true).tls_info(true).no_proxy().build()?;
         let answer = client.get(self.scene.cluster.nodes[index].transfer_url()).send().await?;
         let shown = answer.extensions().get::<TlsInfo>().and_then(TlsInfo::peer_certificate);

@@ -65,7 +65,9 @@ impl Pair {
             trust.add_pem(&std::fs::read(node.authority_file())?)?;
         }
         let tls = shown_client_config(&trust, &std::fs::read(&self.certificate)?, &std::fs::read(&self.key)?)?;
-        Ok(reqwest::Client::builder().tls_backend_preconfigured(tls).no_proxy().build()?)
+        #[expect(clippy::disallowed_methods, reason = "a client for tests")]
+        let builder = reqwest::Client::builder();
+        Ok(builder.tls_backend_preconfigured(tls).no_proxy().build()?)
     }
 }
 

@@ -33,6 +33,7 @@ fn issue(files: &CertificateFiles, name: &str, names: &str) -> Result<String> {
 /// The certificate seen by a partner that trusts only the mock public CA.
 async fn seen_by_partner(scene: &Scene, files: &CertificateFiles, path: &str) -> Result<(StatusCode, String)> {
     let port = scene.cluster.nodes[0].ports.transfer;
+    #[expect(clippy::disallowed_methods, reason = "a client for tests")]
     let client = reqwest::Client::builder()
         .tls_backend_preconfigured(tls_client_config(&[files.path("company.pem")])?)
         .tls_info(true)

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use flotilla_http_client::HttpPeer;
 
 /// A TLS client configuration that trusts only the CAs in the given PEM files.
 pub fn tls_client_config(authorities: &[impl AsRef<Path>]) -> Result<rustls::ClientConfig> {
@@ -26,13 +27,11 @@ pub fn tls_client_config(authorities: &[impl AsRef<Path>]) -> Result<rustls::Cli
     Ok(config)
 }
 
-/// A client with [`tls_client_config`].
+/// A client with [`tls_client_config`] that follows redirects, as a browser does.
 pub fn https_client(authorities: &[impl AsRef<Path>]) -> Result<reqwest::Client> {
-    let client = reqwest::Client::builder()
-        .tls_backend_preconfigured(tls_client_config(authorities)?)
-        .no_proxy()
+    let client = flotilla_http_client::builder(HttpPeer::Node, tls_client_config(authorities)?)
+        .redirect(reqwest::redirect::Policy::default())
         .connect_timeout(Duration::from_secs(2))
-        .pool_idle_timeout(Duration::from_secs(60))
-        .tcp_nodelay(true);
+        .pool_idle_timeout(Duration::from_secs(60));
     Ok(client.build()?)
 }

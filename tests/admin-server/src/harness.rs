@@ -266,7 +266,9 @@ impl Harness {
     /// A plain HTTP client, for requests that the typed client cannot make.
     pub fn raw(&self) -> reqwest::Client {
         let tls = flotilla_pki::https_client_config(&self.credentials).unwrap();
-        reqwest::Client::builder().tls_backend_preconfigured(tls).no_proxy().build().unwrap()
+        #[expect(clippy::disallowed_methods, reason = "a client for tests")]
+        let builder = reqwest::Client::builder();
+        builder.tls_backend_preconfigured(tls).no_proxy().build().unwrap()
     }
 
     /// The same session cookie, backdated by `earlier_ms`.

@@ -124,6 +124,7 @@ async fn a_node_presents_the_cluster_certificate_from_its_first_connection() -> 
     for _ in 0..3 {
         scene.cluster.nodes[0].kill()?;
         scene.cluster.start_node(0)?;
+        #[expect(clippy::disallowed_methods, reason = "a client for tests")]
         let client = reqwest::Client::builder().tls_backend_preconfigured(tls.clone()).tls_info(true).build()?;
         let url = scene.cluster.nodes[0].transfer_url();
         let deadline = Instant::now() + DEADLINE;

@@ -124,6 +124,7 @@ async fn a_running_cluster_needs_no_root_key_and_a_start_needs_the_right_one() -
 async fn with_token_from(node: &LocalNode, address: Ipv4Addr) -> Result<StatusCode> {
     let mut trust = TrustStore::new();
     trust.add_file(&fs::read(node.authority_file())?)?;
+    #[expect(clippy::disallowed_methods, reason = "a client for tests")]
     let builder = reqwest::Client::builder().tls_backend_preconfigured(trusting_client_config(&trust)?);
     let client = builder.no_proxy().local_address(IpAddr::V4(address)).build()?;
     let token = fs::read_to_string(node.dir.join("admin.token"))?;

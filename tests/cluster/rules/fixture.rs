@@ -52,6 +52,7 @@ impl Server {
         let scene = Scene::start(1).await?;
         let node = &scene.cluster.nodes[0];
         let tls = tls_client_config(&[node.authority_file()])?;
+        #[expect(clippy::disallowed_methods, reason = "a client for tests")]
         let http = reqwest::Client::builder().tls_backend_preconfigured(tls.clone()).no_proxy();
         let http = http.redirect(reqwest::redirect::Policy::none()).build()?;
         let token = std::fs::read_to_string(node.dir.join("admin.token"))?.trim().to_owned();

@@ -468,6 +468,7 @@ pub(super) const NEEDS: &[Need<'static>] = &[
         source: Source::Debian(&[program("tinyproxy", "tinyproxy-bin")]),
         tests: &[
             cluster(&[SECRET_PARTS, "as2_sending::proxies::"]),
+            Tests::of("flotilla-http-client", &["only_services_use_the_proxy_of_the_environment"]),
             Tests::of(
                 "flotilla-sites",
                 &[

@@ -29,11 +29,11 @@ const GROUPS: &[&str] = &[
 const NARROW: &[(&str, &[&str])] = &[
     ("config", &[]),
     ("crates/security/cipher", &[]),
-    ("crates/security/as2", &["crates/security/ber", "crates/base/ber"]),
+    ("crates/security/as2", &["crates/base/ber"]),
     (MODEL, &["crates/security/cipher"]),
     ("crates/automation/text", &[]),
     ("crates/automation/routes", &["config", MODEL, "crates/automation/text", "crates/automation/timetable"]),
-    ("crates/local-cluster", &[]),
+    ("crates/local-cluster", &["crates/base/http-client"]),
 ];
 
 /// Crates that others reach through a port or not at all, and the only ones beside the node that may use them.

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use flotilla_config::MailSettings;
-use reqwest::redirect::Policy;
+use flotilla_http_client::HttpPeer;
 use reqwest::{Client, StatusCode};
 use serde_json::Value;
 use tokio::sync::Mutex;
@@ -86,8 +86,7 @@ impl TokenSource {
         let secret = OauthSecret::parse(secret)?;
         let scope =
             settings.oauth_scope.clone().or_else(|| secret.refresh_token.is_none().then(|| MICROSOFT_SCOPE.to_owned()));
-        // Following a redirect would send the secret to another server.
-        let http = Client::builder().tls_backend_preconfigured(tls).redirect(Policy::none()).https_only(true).build();
+        let http = flotilla_http_client::builder(HttpPeer::Service, tls).https_only(true).build();
         let http = http.map_err(|error| error.to_string())?;
         Ok(Some(Self { http, url, client_id, scope, secret, timeout, kept: Mutex::default() }))
     }

@@ -44,6 +44,8 @@ impl EdgeRoute {
         let name = format!("flotilla-edge-{}", hex::encode(random));
         let listener = net::UnixListener::bind_addr(&net::SocketAddr::from_abstract_name(&name)?)?;
         listener.set_nonblocking(true)?;
+        // Each Edge has its own time limit, and a limit on their sum could end before the last Edge is tried.
+        let builder = builder.connect_timeout(Duration::MAX);
         Ok(builder.no_proxy().unix_socket(format!("\0{name}")).connector_layer(EdgeLayer(Arc::new((self, listener)))))
     }
 }

@@ -1,4 +1,4 @@
-//! The HTTP client for WebDAV and S3. Ignores redirects and proxy environment variables.
+//! The HTTP client for WebDAV and S3.
 
 use std::error::Error;
 use std::io;
@@ -8,11 +8,12 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use flotilla_config::EdgeDestination;
+use flotilla_http_client::HttpPeer;
 use flotilla_supervised_tasks::WorkPermit;
 use futures::{StreamExt, stream};
 use parking_lot::Mutex;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use reqwest::{Body, Client, ClientBuilder, RequestBuilder, Response, StatusCode, redirect};
+use reqwest::{Body, Client, ClientBuilder, RequestBuilder, Response, StatusCode};
 use roxmltree::Node;
 
 use crate::edge_http::EdgeRoute;
@@ -84,10 +85,7 @@ impl Http {
         if !config.settings.certificates.is_empty() {
             pinning::pin(&mut tls, &config.settings.certificates);
         }
-        let mut builder = Client::builder()
-            .tls_backend_preconfigured(tls)
-            .no_proxy()
-            .redirect(redirect::Policy::none())
+        let mut builder = flotilla_http_client::builder(HttpPeer::Site, tls)
             .user_agent("Flotilla")
             .pool_idle_timeout(IDLE_TIME)
             .pool_max_idle_per_host(connections);

@@ -1,15 +1,13 @@
 //! The HTTP clients for webhooks. Only a failure to connect proves that the receiver has not acted, so the connect timeout must expire
 //! before the call's own timeout. Both the connect timeout and the trusted CAs are settings of the client, not of the request.
-//!
-//! reqwest reads the proxies from the environment (`HTTP_PROXY`, `HTTPS_PROXY`, `NO_PROXY`).
 
 use std::collections::BTreeMap;
 use std::error::Error;
 use std::time::Duration;
 
+use flotilla_http_client::HttpPeer;
 use flotilla_pki::{ReceiverAuthorities, ReceiverTrust};
 use parking_lot::Mutex;
-use reqwest::redirect::Policy;
 use reqwest::{Client, ClientBuilder};
 use rustls::CertificateError;
 
@@ -66,11 +64,11 @@ impl HttpClients {
         Ok(client)
     }
 
-    /// A builder with the settings that all HTTP clients share.
+    /// A builder with the settings that all webhooks share.
     pub fn builder(&self, authorities_pem: Option<&str>) -> Result<ClientBuilder, ClientError> {
         let authorities = authorities_pem.map(|pem| ReceiverAuthorities::parse(pem.as_bytes())).transpose()?;
         let tls = self.trust.client_config(&authorities.unwrap_or_default())?;
-        Ok(Client::builder().tls_backend_preconfigured(tls).redirect(Policy::none()).user_agent(USER_AGENT))
+        Ok(flotilla_http_client::builder(HttpPeer::Service, tls).user_agent(USER_AGENT))
     }
 
     /// Describes an error with its causes, and adds a hint if a CA is missing. The URL is omitted because it may contain a password.

@@ -1,7 +1,7 @@
 //! The batched mode of CloudEvents over HTTP. Only a 2xx status counts as delivered.
 
+use flotilla_http_client::HttpPeer;
 use reqwest::Client;
-use reqwest::redirect::Policy;
 use serde_json::Value;
 
 use crate::settings::ReaderAddress;
@@ -9,7 +9,7 @@ use crate::tracker::ReaderAccess;
 use crate::{Cause, within};
 
 pub(crate) fn client(tls: rustls::ClientConfig) -> reqwest::Result<Client> {
-    Client::builder().tls_backend_preconfigured(tls).redirect(Policy::none()).no_proxy().user_agent("Flotilla").build()
+    flotilla_http_client::builder(HttpPeer::FeedReader, tls).user_agent("Flotilla").build()
 }
 
 pub(crate) async fn send(access: &ReaderAccess, address: &ReaderAddress, mut events: &[Value]) -> Result<(), Cause> {

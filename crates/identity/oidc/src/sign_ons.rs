@@ -6,14 +6,13 @@ use std::time::Duration;
 
 use flotilla_clock::now_ms;
 use flotilla_config::SignOnSettings;
+use flotilla_http_client::HttpPeer;
 use flotilla_integration_core::{Health, HealthOfAll, secret_context};
 use flotilla_ldap::{AdmissionError, Person, Refusal, Side, Source};
 use flotilla_model::{AccountName, Command, DirectoryPerson, Integration, IntegrationName, Password, Rejection, State};
 use flotilla_pki::{Purpose, ReceiverAuthorities, ReceiverTrust, SecretHandle};
 use flotilla_replicated_log::{ProposalError, ReplicatedLog};
 use parking_lot::Mutex;
-use reqwest::Client;
-use reqwest::redirect::Policy;
 use serde::Deserialize;
 use zeroize::Zeroizing;
 
@@ -140,7 +139,7 @@ impl SignOns {
             pem => ReceiverAuthorities::parse(pem.as_bytes()).map_err(|error| wrong(error.to_string()))?,
         };
         let tls = self.trust.client_config(&authorities).map_err(|error| wrong(error.to_string()))?;
-        let http = Client::builder().tls_backend_preconfigured(tls).redirect(Policy::none());
+        let http = flotilla_http_client::builder(HttpPeer::Service, tls);
         let http = http.connect_timeout(CONNECT_TIMEOUT).build().map_err(|error| wrong(error.to_string()))?;
         Ok(Provider::new(issuer, settings, Zeroizing::new(secret), http))
     }

@@ -3,10 +3,10 @@
 use std::error::Error;
 
 use flotilla_config::VaultTransit;
+use flotilla_http_client::HttpPeer;
 use flotilla_pki::{LocalKeys, TrustStore, WrappedKeys, system_client_config, trusting_client_config};
+use reqwest::StatusCode;
 use reqwest::header::HeaderValue;
-use reqwest::redirect::Policy;
-use reqwest::{Client, StatusCode};
 use rustls::ClientConfig;
 use serde_json::{Value, json};
 use zeroize::Zeroizing;
@@ -85,9 +85,8 @@ impl Transit {
     }
 
     async fn send(&self, path: &str, body: &Value) -> Result<(StatusCode, Zeroizing<Vec<u8>>), BoxedError> {
-        // A redirect would pass the token on to a server that the node file does not name.
-        let builder = Client::builder().tls_backend_preconfigured(self.tls.clone()).redirect(Policy::none());
-        let builder = if self.settings.is_loopback() { builder.no_proxy() } else { builder };
+        let peer = if self.settings.is_loopback() { HttpPeer::LocalVault } else { HttpPeer::Service };
+        let builder = flotilla_http_client::builder(peer, self.tls.clone());
         let request = builder.timeout(PATIENCE).build()?.post(format!("{}/v1/{path}", self.settings.url));
         // Vault's agent and proxy can be set to require the second header.
         let mut request = request.header("X-Vault-Token", self.token.clone()).header("X-Vault-Request", "true");

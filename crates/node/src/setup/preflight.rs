@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
+use flotilla_http_client::HttpPeer;
 use flotilla_tcp::{Dialler, listen, look_up};
 use reqwest::Url;
 
@@ -127,7 +128,7 @@ async fn primary_answers(primary: &str, tls: &rustls::ClientConfig) -> Option<Ob
         Ok(address) => address,
         Err(error) => return unreached(error.to_string()),
     };
-    let client = reqwest::Client::builder().tls_backend_preconfigured(tls.clone()).no_proxy().timeout(ANSWER_DEADLINE);
+    let client = flotilla_http_client::builder(HttpPeer::Node, tls.clone()).timeout(ANSWER_DEADLINE);
     // Reuse the resolved address instead of looking it up again.
     let client = client.resolve(&host, SocketAddr::new(address.ip(), 0));
     let asked = async { client.build()?.get(format!("{}/livez", primary.trim_end_matches('/'))).send().await };

@@ -104,8 +104,7 @@ impl AcmeProtocol {
             external_account: external.as_ref().map(|(key_id, key)| ExternalAccount { key_id, key }),
         };
         let keeping = KeptInLog { protocol: self, alias, version: wanted.version };
-        // As with webhooks, the server is verified against the host's system CAs.
-        let http = flotilla_acme::http_client(reqwest::Client::builder()).map_err(refusal)?;
+        let http = flotilla_acme::http_client(flotilla_pki::system_authorities()).map_err(refusal)?;
         let issued = flotilla_acme::order(&http, &request, &keeping).await.map_err(refusal)?;
         let issue = self.issue(alias, wanted, &issued).map_err(refused)?;
         let change = AcmeChange::Issued { version: wanted.version, issue: Box::new(issue) };

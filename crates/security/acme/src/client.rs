@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::{Bytes, BytesMut};
+use flotilla_http_client::HttpPeer;
 use http_1::Request;
 use http_1::header::{CONTENT_TYPE, HeaderMap, RETRY_AFTER};
 use instant_acme::{BodyWrapper, BytesResponse, Error, HttpClient};
 use parking_lot::Mutex;
-use reqwest::redirect::Policy;
+use rustls::{ClientConfig, RootCertStore};
 
 use crate::failure::{OrderFailure, with_causes};
 
@@ -34,10 +35,15 @@ pub(crate) struct Client {
     pause: RequestedPause,
 }
 
-/// Builds the HTTP client for orders. The caller configures the trusted CAs on `builder`.
-pub fn http_client(builder: reqwest::ClientBuilder) -> Result<reqwest::Client, OrderFailure> {
-    // A request's signature covers its URL, so redirects cannot be followed.
-    let builder = builder.redirect(Policy::none()).timeout(REQUEST_TIMEOUT).https_only(true);
+/// Builds the HTTP client for orders. `roots` are the host's CAs, against which the ACME server is verified.
+pub fn http_client(roots: RootCertStore) -> Result<reqwest::Client, OrderFailure> {
+    if roots.is_empty() {
+        return Err(OrderFailure::new("this host has no CA certificates: install the package ca-certificates"));
+    }
+    let tls = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+    let tls = tls.with_safe_default_protocol_versions().map_err(|error| OrderFailure::new(error.to_string()))?;
+    let tls = tls.with_root_certificates(roots).with_no_client_auth();
+    let builder = flotilla_http_client::builder(HttpPeer::Service, tls).timeout(REQUEST_TIMEOUT).https_only(true);
     builder.build().map_err(|error| OrderFailure::new(with_causes(&error)))
 }
 

@@ -110,10 +110,15 @@ pub fn trusting_client_config(trust: &TrustStore) -> Result<ClientConfig, rustls
 
 /// Like [`trusting_client_config`], with the operating system's CAs.
 pub fn system_client_config() -> Result<ClientConfig, rustls::Error> {
+    let builder = ClientConfig::builder_with_provider(crypto_provider()).with_safe_default_protocol_versions()?;
+    Ok(builder.with_root_certificates(system_authorities()).with_no_client_auth())
+}
+
+/// Reads the CAs of the operating system.
+pub fn system_authorities() -> rustls::RootCertStore {
     let mut roots = rustls::RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    let builder = ClientConfig::builder_with_provider(crypto_provider()).with_safe_default_protocol_versions()?;
-    Ok(builder.with_root_certificates(roots).with_no_client_auth())
+    roots
 }
 
 /// Like [`trusting_client_config`], but presents this certificate on request.

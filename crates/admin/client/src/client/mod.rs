@@ -34,6 +34,7 @@ mod shared_routes;
 use std::sync::Arc;
 use std::time::Duration;
 
+use flotilla_http_client::HttpPeer;
 use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderValue, IF_MATCH};
 use reqwest::{Method, Request, RequestBuilder, Response, StatusCode};
 use serde::Serialize;
@@ -98,12 +99,8 @@ impl Client {
     /// Creates a client that uses the first of these nodes that responds.
     pub fn through(endpoints: &Endpoints, tls: rustls::ClientConfig, login: Login) -> Result<Self, ClientError> {
         let nodes = Nodes::of(endpoints)?;
-        let http = reqwest::Client::builder()
-            .tls_backend_preconfigured(tls)
+        let http = flotilla_http_client::builder(HttpPeer::Node, tls)
             .https_only(true)
-            // Nodes are reached directly; a proxy from the environment is meant for other hosts.
-            .no_proxy()
-            .redirect(reqwest::redirect::Policy::none())
             .dns_resolver(nodes.finder.clone())
             .connect_timeout(endpoints.connect_timeout)
             .timeout(endpoints.request_timeout)

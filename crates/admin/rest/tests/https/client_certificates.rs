@@ -35,7 +35,9 @@ pub(crate) fn client(harness: &Harness, shown: &LocalCertificate) -> Client {
 }
 
 fn raw(harness: &Harness, shown: &LocalCertificate) -> reqwest::Client {
-    reqwest::Client::builder().tls_backend_preconfigured(tls(harness, shown)).no_proxy().build().unwrap()
+    #[expect(clippy::disallowed_methods, reason = "a client for tests")]
+    let builder = reqwest::Client::builder();
+    builder.tls_backend_preconfigured(tls(harness, shown)).no_proxy().build().unwrap()
 }
 
 fn request(shown: &LocalCertificate) -> AdministratorCertificateRequest {
@@ -155,6 +157,7 @@ async fn cross_site_requests_with_a_client_certificate_are_refused() {
     assert_eq!(ask(&[("sec-fetch-site", "same-origin"), ("origin", &own)]).await, StatusCode::OK);
     assert_eq!(ask(&[]).await, StatusCode::OK, "a program");
     // The console requires a session, so a certificate alone is redirected to the login page.
+    #[expect(clippy::disallowed_methods, reason = "a client for tests")]
     let builder = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
     let page = builder.tls_backend_preconfigured(tls(&harness, &shown)).no_proxy().build().unwrap();
     let page = page.get(format!("{}/console/cluster", harness.url())).send().await.unwrap();

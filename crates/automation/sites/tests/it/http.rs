@@ -97,6 +97,7 @@ async fn moto_conforms_and_transfers_resume() -> Result<()> {
     fails(test(site(Moto::BUCKET, "wrong")).await, "SignatureDoesNotMatch");
     let elsewhere = changed(site(Moto::BUCKET, Moto::SECRET), |site| site.settings.region = Some("eu-west-1".into()));
     fails(test(elsewhere).await, "SignatureDoesNotMatch");
+    #[expect(clippy::disallowed_methods, reason = "a client for tests")]
     let client = reqwest::Client::builder().no_proxy().tls_backend_preconfigured(site("", "").tls).build()?;
     let put = async |key: &str| {
         client.put(format!("{endpoint}/{}/in/box/{key}", Moto::BUCKET)).body("x").send().await?.error_for_status()

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use flotilla_http_client::HttpPeer;
 use opentelemetry::KeyValue;
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
 use opentelemetry_otlp::{Protocol, SpanExporter, WithExportConfig, WithHttpConfig};
@@ -33,11 +34,9 @@ pub(crate) struct Otlp {
 impl Otlp {
     /// `tls` sets the trusted CAs for HTTPS.
     pub(crate) fn new(config: &ExportConfig, tls: ClientConfig) -> Result<Self, StartError> {
-        let client = reqwest::Client::builder()
-            .tls_backend_preconfigured(tls)
+        let client = flotilla_http_client::builder(HttpPeer::Service, tls)
             .connect_timeout(CONNECT_TIMEOUT)
             .timeout(REQUEST_TIMEOUT)
-            .redirect(reqwest::redirect::Policy::none())
             .build()
             .map_err(StartError::Client)?;
         let failure = Arc::new(Mutex::new(None));

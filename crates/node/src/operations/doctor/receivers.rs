@@ -6,7 +6,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
-use hyper_util::client::proxy::matcher::Matcher;
+use flotilla_http_client::HttpPeer;
 use tower::{BoxError, Layer, Service};
 
 use flotilla_steps::{ClientError, HttpClients, causes, refused_certificate};
@@ -37,10 +37,7 @@ impl From<ClientError> for ConnectFailure {
 impl Receiver {
     /// The host and port of the proxy that the environment configures for this receiver.
     pub(super) fn proxy(&self) -> Option<(String, u16)> {
-        let proxy = Matcher::from_system().intercept(&self.url.parse().ok()?)?;
-        let uri = proxy.uri();
-        let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
-        Some((uri.host()?.trim_matches(['[', ']']).to_owned(), port))
+        HttpPeer::Service.proxy_for(&self.url)
     }
 
     /// Connects, and returns the time taken in microseconds.

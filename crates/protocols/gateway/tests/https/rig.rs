@@ -111,6 +111,7 @@ pub(crate) async fn second(
         .with_single_cert(vec![certificate.clone()], key.into())
         .unwrap();
     let gateway = Gateway::start(settings.gateway, tls, dependencies).await.unwrap();
+    #[expect(clippy::disallowed_methods, reason = "a client for tests")]
     let client = Client::builder()
         .tls_certs_only([reqwest::Certificate::from_der(&certificate).unwrap()])
         .redirect(reqwest::redirect::Policy::none())

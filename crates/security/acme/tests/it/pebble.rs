@@ -41,11 +41,9 @@ impl OrderStorage for Kept {
 
 /// Builds a client that trusts Pebble, as if its CA were in the system trust store.
 fn client(pebble: &Pebble) -> reqwest::Client {
-    // Installing the crypto provider fails only if it is already installed.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    let certificate = std::fs::read(pebble.certificate_file()).unwrap();
-    let certificate = reqwest::Certificate::from_pem(&certificate).unwrap();
-    http_client(reqwest::Client::builder().tls_certs_only([certificate])).unwrap()
+    let mut roots = rustls::RootCertStore::empty();
+    roots.add_parsable_certificates(read_certificates(&std::fs::read(pebble.certificate_file()).unwrap()).unwrap());
+    http_client(roots).unwrap()
 }
 
 fn request<'a>(pebble: &'a Pebble, names: &'a [String], challenge: ChallengeKind) -> OrderRequest<'a> {

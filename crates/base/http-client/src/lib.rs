@@ -1,0 +1,56 @@
+//! The builder of every HTTP client, so that all share their defaults and one rule for proxies. `docs/reference/proxies.md` states the rule.
+//!
+//! AS2 must see interim responses, which reqwest hides. Its client therefore opens its own connections, by the rule for sites.
+
+use std::time::Duration;
+
+use hyper_util::client::proxy::matcher::Matcher;
+use reqwest::ClientBuilder;
+use reqwest::redirect::Policy;
+use rustls::ClientConfig;
+
+/// The default limit for name resolution, the connection, a proxy's response and the TLS handshake together.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The kind of server that a client talks to. The kind decides whether the proxy variables of the environment apply.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum HttpPeer {
+    /// A webhook's receiver, a collector of traces, an OpenID or OAuth provider, an ACME CA, or Vault.
+    Service,
+    /// Vault's agent on the node's own host. Requests may hold keys in plain text, so they must not leave the host.
+    LocalVault,
+    /// A site. The caller adds the proxy or the Edges of the site's own settings.
+    Site,
+    /// A reader of the tracking feed. The other kinds of readers, syslog and PostgreSQL, cannot use a proxy.
+    FeedReader,
+    /// A node of the cluster.
+    Node,
+}
+
+impl HttpPeer {
+    fn follows_proxy_variables(self) -> bool {
+        match self {
+            Self::Service => true,
+            Self::LocalVault | Self::Site | Self::FeedReader | Self::Node => false,
+        }
+    }
+
+    /// The host and port of the proxy that the environment selects for this URL.
+    pub fn proxy_for(self, url: &str) -> Option<(String, u16)> {
+        let matcher = self.follows_proxy_variables().then(Matcher::from_system)?;
+        let proxy = matcher.intercept(&url.parse().ok()?)?;
+        let uri = proxy.uri();
+        let port = uri.port_u16().unwrap_or(if uri.scheme_str() == Some("https") { 443 } else { 80 });
+        Some((uri.host()?.trim_matches(['[', ']']).to_owned(), port))
+    }
+}
+
+/// Begins a client that trusts only what `tls` trusts. The caller sets the time limit of its requests.
+///
+/// Redirects are not followed, because they would pass tokens and files on to a server that no setting names.
+pub fn builder(peer: HttpPeer, tls: ClientConfig) -> ClientBuilder {
+    #[expect(clippy::disallowed_methods, reason = "all other clients begin here")]
+    let builder = ClientBuilder::new();
+    let builder = builder.tls_backend_preconfigured(tls).redirect(Policy::none()).connect_timeout(CONNECT_TIMEOUT);
+    if peer.follows_proxy_variables() { builder } else { builder.no_proxy() }
+}
