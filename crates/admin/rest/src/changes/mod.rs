@@ -6,4 +6,4 @@
 mod digests;
 mod stream;
 
-pub(crate) use stream::{STREAMS_MAX, stream};
+pub(crate) use stream::ChangeSource;

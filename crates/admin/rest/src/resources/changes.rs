@@ -4,13 +4,12 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use flotilla_api::Change;
 
 use crate::Admin;
-use crate::changes::{STREAMS_MAX, stream};
+use crate::changes::ChangeSource;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::server::Read;
-
-const EVENTS: &str = "text/event-stream";
+use crate::server::event_stream::{MEDIA_TYPE, OpenStream, STREAMS_MAX, last_event_id};
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Cluster);
@@ -24,19 +23,17 @@ pub(super) fn add(routes: &mut Routes) {
             valid, or when the node stops; clients then reconnect automatically.",
         )
         .takes_header("Last-Event-ID", "The `log_index` of the last event received")
-        .answers_stream(EVENTS, "Events, until the stream ends")
+        .answers_stream(MEDIA_TYPE, "Events, until the stream ends")
         .refuses(&[Code::TooManyRequests]);
     operation.schema_of::<Change>();
 }
 
 async fn follow(admin: web::Data<Admin>, request: HttpRequest, Read(caller): Read) -> Result<HttpResponse, ApiError> {
-    let place = admin.stream_slot().ok_or_else(|| {
+    let stream = OpenStream::open(&admin, caller).ok_or_else(|| {
         let detail = format!("{STREAMS_MAX} clients are already streaming changes from this node");
         ApiError::new(Code::TooManyRequests, detail).remedy("close a console page, or use another node")
     })?;
     // An id that is not a number is invalid or comes from another cluster, so the client is treated as having seen nothing.
-    let seen = request.headers().get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());
-    let events = stream(admin.get_ref().clone(), caller, seen, place);
-    // Stop proxies from buffering the response, which would delay the events.
-    Ok(HttpResponse::Ok().content_type(EVENTS).insert_header(("X-Accel-Buffering", "no")).streaming(events))
+    let seen = last_event_id(&request).and_then(|id| id.parse().ok());
+    Ok(stream.respond(ChangeSource::new(&admin, seen)))
 }

@@ -6,14 +6,13 @@ use flotilla_model::NodeId;
 
 use super::page_size;
 use crate::Admin;
-use crate::changes::STREAMS_MAX;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
 use crate::server::Read;
-use crate::server_log::{Cursor, LineFilter, Position, page, since, stream};
+use crate::server::event_stream::{MEDIA_TYPE, OpenStream, STREAMS_MAX, last_event_id};
+use crate::server_log::{Cursor, LineFilter, LogSource, Position, page, since};
 
-const EVENTS: &str = "text/event-stream";
 /// The maximum number of lines per node in one poll of a stream.
 const STREAMED_LINES_MAX: usize = 1000;
 const CONTAINS_BYTES_MAX: usize = 256;
@@ -38,7 +37,7 @@ pub(super) fn add(routes: &mut Routes) {
             automatically.",
         )
         .takes_header("Last-Event-ID", "The id of the last event received")
-        .answers_stream(EVENTS, "Events, until the stream ends")
+        .answers_stream(MEDIA_TYPE, "Events, until the stream ends")
         .refuses(&[Code::NotFound, Code::TooManyRequests]);
     operation.schema_of::<LogLineView>();
     operation.schema_of::<LogSourceView>();
@@ -73,15 +72,13 @@ async fn follow(
 ) -> Result<HttpResponse, ApiError> {
     let (level, contains) = (query.level.as_deref(), query.contains.as_deref());
     let wanted = wanted(&admin, query.node, level, contains, STREAMED_LINES_MAX)?;
-    let place = admin.stream_slot().ok_or_else(|| {
+    let stream = OpenStream::open(&admin, caller).ok_or_else(|| {
         let detail = format!("{STREAMS_MAX} clients are already streaming changes or logs from this node");
         ApiError::new(Code::TooManyRequests, detail).remedy("close one, or use another node")
     })?;
     // If the id is not a valid position, for example because it comes from another cluster, the stream starts at the current time.
-    let seen = request.headers().get("last-event-id").and_then(|value| Position::parse(value.to_str().ok()?));
-    let events = stream(admin.get_ref().clone(), caller, wanted, seen, place);
-    // Stop proxies from buffering the response, which would delay the events.
-    Ok(HttpResponse::Ok().content_type(EVENTS).insert_header(("X-Accel-Buffering", "no")).streaming(events))
+    let seen = last_event_id(&request).and_then(Position::parse);
+    Ok(stream.respond(LogSource::new(&admin, wanted, seen)))
 }
 
 fn wanted(

@@ -1,28 +1,22 @@
 //! `tracking`: the tracking feed, read by position or streamed. Positions are the same on every node.
 
-use std::convert::Infallible;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use actix_web::{HttpRequest, HttpResponse, web};
 use flotilla_api::{FeedPage, FeedQuery};
 use flotilla_model::State;
 use flotilla_tracking::{Lineage, cloud_event, gap_event};
 use serde_json::Value;
-use tokio::sync::OwnedSemaphorePermit;
 
 use super::page_size;
 use crate::Admin;
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::problems::Code;
-use crate::server::{Caller, Read, now_ms};
+use crate::server::Read;
+use crate::server::event_stream::{EventSource, MEDIA_TYPE, OpenStream, last_event_id};
 
-const EVENTS: &str = "text/event-stream";
 const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// The interval of keep-alive comments, which let each side detect that the other has disconnected.
-const SIGN_OF_LIFE_EVERY: Duration = Duration::from_secs(15);
-/// The maximum duration of a stream. The client then reconnects and authenticates again.
-const LIFE: Duration = Duration::from_secs(300);
 
 pub(super) fn add(routes: &mut Routes) {
     routes.chapter(Tag::Logs);
@@ -34,7 +28,7 @@ pub(super) fn add(routes: &mut Routes) {
             "The data of each event is a CloudEvent, and its id is the position. The stream ends after five minutes.",
         )
         .takes_header("Last-Event-ID", "The last position received, instead of `after`")
-        .answers_stream(EVENTS, "Events, until the stream ends")
+        .answers_stream(MEDIA_TYPE, "Events, until the stream ends")
         .refuses(&[Code::TooManyRequests]);
 }
 
@@ -59,24 +53,16 @@ async fn page(admin: web::Data<Admin>, _: Read, query: web::Query<FeedQuery>) ->
     Ok(web::Json(FeedPage { events, position, last_position: state.feed_position() }))
 }
 
-struct Follower {
-    admin: web::Data<Admin>,
-    caller: Caller,
+struct FeedSource {
     after: Option<u64>,
     limit: usize,
-    started: Instant,
-    _place: OwnedSemaphorePermit,
 }
 
-impl Follower {
-    async fn next(&mut self) -> Option<String> {
-        let waiting = Instant::now();
-        while waiting.elapsed() < SIGN_OF_LIFE_EVERY {
-            let state = self.admin.view().state;
-            if *self.admin.stopping().borrow()
-                || self.started.elapsed() > LIFE
-                || !self.caller.is_in_force(&state, now_ms())
-            {
+impl EventSource for FeedSource {
+    async fn next(&mut self, stream: &OpenStream) -> Option<String> {
+        loop {
+            let state = stream.admin.view().state;
+            if stream.must_end(&state) {
                 return None;
             }
             let events = events(&state, self.after, self.limit);
@@ -86,9 +72,11 @@ impl Follower {
                     events.iter().map(|(position, event)| format!("id: {position}\ndata: {event}\n\n")).collect(),
                 );
             }
+            if let Some(comment) = stream.sign_of_life() {
+                return Some(comment);
+            }
             tokio::time::sleep(LOOK_EVERY).await;
         }
-        Some(":\n\n".to_owned())
     }
 }
 
@@ -102,12 +90,7 @@ async fn follow(
         ApiError::new(Code::TooManyRequests, "too many clients have streams open on this node")
             .remedy("use another node")
     };
-    let (limit, place) = (page_size(query.limit)?, admin.stream_slot().ok_or_else(full)?);
-    let seen = request.headers().get("last-event-id").and_then(|value| value.to_str().ok()?.parse().ok());
-    let follower =
-        Follower { admin, caller, after: seen.or(query.after), limit, started: Instant::now(), _place: place };
-    let texts = futures::stream::unfold(follower, |mut follower| async move {
-        Some((Ok::<_, Infallible>(web::Bytes::from(follower.next().await?)), follower))
-    });
-    Ok(HttpResponse::Ok().content_type(EVENTS).insert_header(("X-Accel-Buffering", "no")).streaming(texts))
+    let (limit, stream) = (page_size(query.limit)?, OpenStream::open(&admin, caller).ok_or_else(full)?);
+    let seen = last_event_id(&request).and_then(|id| id.parse().ok());
+    Ok(stream.respond(FeedSource { after: seen.or(query.after), limit }))
 }

@@ -18,11 +18,11 @@ use tokio::time::timeout;
 use super::reads::ReadRecorder;
 use super::{Caller, now_ms};
 use crate::api_token::LastUse;
-use crate::changes::STREAMS_MAX;
 use crate::error::ApiError;
 use crate::login_guard::LoginGuard;
 use crate::ports::{ContentSource, NodeFacts, RouteTester};
 use crate::problems::Code;
+use crate::server::event_stream::STREAMS_MAX;
 use crate::statuses::Statuses;
 use flotilla_api::nodes::{NodeAnswer, NodeOperations, NodeRequest};
 

@@ -10,6 +10,7 @@
 //! | `connection` | TLS, and the limit on unauthenticated connections |
 //! | `authenticate`, `client_certificate`, `browser_headers` | the identity of the caller |
 //! | `body`, `merge_patch` | request bodies |
+//! | `event_stream` | responses with server-sent events |
 //! | `precondition`, `idempotency` | conditional and repeated requests |
 //! | `reads` | the record of reads of partners' data |
 
@@ -19,6 +20,7 @@ mod browser_headers;
 mod client_certificate;
 mod connection;
 mod context;
+pub(crate) mod event_stream;
 mod idempotency;
 mod merge_patch;
 mod precondition;

@@ -8,4 +8,4 @@ mod stream;
 pub(crate) use merge::Cursor;
 pub(crate) use position::Position;
 pub(crate) use query::{LineFilter, page, since};
-pub(crate) use stream::stream;
+pub(crate) use stream::LogSource;

@@ -1,99 +1,60 @@
 //! Streams the log as server-sent events.
 
-use std::convert::Infallible;
 use std::fmt::Write;
 use std::time::Duration;
 
-use actix_web::web::Bytes;
 use flotilla_api::{LogSourceView, ServerLog};
 use flotilla_clock::machine_ms;
-use futures::Stream;
-use futures::stream::unfold;
 use serde::Serialize;
-use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::{Instant, sleep_until};
 
 use super::{LineFilter, Position, since};
 use crate::Admin;
-use crate::server::{Caller, now_ms};
+use crate::server::event_stream::{EventSource, OpenStream};
 
 /// Nodes send no notifications for new log lines, so they are polled.
 const ASK_EVERY: Duration = Duration::from_secs(1);
-/// The interval of keep-alive lines, which let each side detect that the other has disconnected.
-const SIGN_OF_LIFE_EVERY: Duration = Duration::from_secs(15);
-/// The maximum duration of a stream. The client then reconnects automatically and authenticates again.
-const LIFE: Duration = Duration::from_secs(300);
 
-struct LogStream {
-    admin: Admin,
-    caller: Caller,
+pub(crate) struct LogSource {
     wanted: LineFilter,
     position: Position,
     /// For each node, whether it failed to respond to the last poll. The client is notified when this changes.
     missing: Option<Vec<bool>>,
-    ends_at: Instant,
     asked_at: Instant,
-    sent_at: Instant,
-    _place: OwnedSemaphorePermit,
 }
 
-/// Streams the lines logged from now on, or after `position`.
-///
-/// The stream ends when the server stops, when the caller loses access, and after [`LIFE`].
-pub(crate) fn stream(
-    admin: Admin,
-    caller: Caller,
-    wanted: LineFilter,
-    position: Option<Position>,
-    place: OwnedSemaphorePermit,
-) -> impl Stream<Item = Result<Bytes, Infallible>> {
-    let now = Instant::now();
-    let from_now = || {
-        let nodes = wanted.nodes(&admin).into_iter().map(|(node, _)| node);
-        Position::at(machine_ms().saturating_mul(1000), nodes)
-    };
-    let followed = LogStream {
-        position: position.unwrap_or_else(from_now),
-        wanted,
-        missing: None,
-        ends_at: now + LIFE,
-        asked_at: now,
-        sent_at: now,
-        admin,
-        caller,
-        _place: place,
-    };
-    unfold(followed, |mut followed| async move {
-        let text = next(&mut followed).await?;
-        followed.sent_at = Instant::now();
-        Some((Ok(Bytes::from(text)), followed))
-    })
+impl LogSource {
+    /// The lines logged from now on, or after `position`.
+    pub(crate) fn new(admin: &Admin, wanted: LineFilter, position: Option<Position>) -> Self {
+        let position = position.unwrap_or_else(|| {
+            let nodes = wanted.nodes(admin).into_iter().map(|(node, _)| node);
+            Position::at(machine_ms().saturating_mul(1000), nodes)
+        });
+        Self { wanted, position, missing: None, asked_at: Instant::now() }
+    }
 }
 
-/// Waits for the next lines. Returns `None` when the stream must end.
-async fn next(followed: &mut LogStream) -> Option<String> {
-    let mut stopping = followed.admin.stopping();
-    loop {
-        // The first poll runs immediately, to tell the client which nodes respond.
-        if followed.missing.is_some() {
-            tokio::select! {
-                _ = stopping.wait_for(|is_stopping| *is_stopping) => return None,
-                () = sleep_until(followed.asked_at + ASK_EVERY) => {}
+impl EventSource for LogSource {
+    async fn next(&mut self, stream: &OpenStream) -> Option<String> {
+        let mut stopping = stream.admin.stopping();
+        loop {
+            // The first poll runs immediately, to tell the client which nodes respond.
+            if self.missing.is_some() {
+                tokio::select! {
+                    _ = stopping.wait_for(|is_stopping| *is_stopping) => return None,
+                    () = sleep_until(self.asked_at + ASK_EVERY) => {}
+                }
             }
-        }
-        followed.asked_at = Instant::now();
-        let state = followed.admin.view().state;
-        if Instant::now() >= followed.ends_at || !followed.caller.is_in_force(&state, now_ms()) {
-            return None;
-        }
-        let (log, position) = since(&followed.admin, &followed.wanted, followed.position.clone()).await;
-        followed.position = position;
-        let text = told(&log, &mut followed.missing);
-        if !text.is_empty() {
-            return Some(text);
-        }
-        if followed.sent_at.elapsed() >= SIGN_OF_LIFE_EVERY {
-            return Some(":\n\n".to_owned());
+            self.asked_at = Instant::now();
+            if stream.must_end(&stream.admin.view().state) {
+                return None;
+            }
+            let (log, position) = since(&stream.admin, &self.wanted, self.position.clone()).await;
+            self.position = position;
+            let text = Some(told(&log, &mut self.missing)).filter(|text| !text.is_empty());
+            if let Some(text) = text.or_else(|| stream.sign_of_life()) {
+                return Some(text);
+            }
         }
     }
 }
