@@ -7,6 +7,7 @@ use serde::Deserialize;
 use super::{PATH, node_of};
 use crate::error::ApiError;
 use crate::form::{filled, seconds};
+use crate::pages::accounts::words;
 use crate::resources::certificates;
 use crate::server::Body;
 use crate::{Answer, Form, Upload, see_other};
@@ -44,18 +45,13 @@ async fn generate(Form { visitor, fields }: Form<Generation>) -> Answer {
         node: if is_shared { None } else { node_of(&fields.node)? },
         is_shared,
         common_name: filled(&fields.common_name),
-        names: names_in(&fields.names),
+        names: words(&fields.names),
         algorithm,
         lifetime_s: filled(&fields.days).map(|days| seconds("days", &days, DAY_S)).transpose()?,
         replace: fields.replace.is_some(),
     };
     let made = certificates::generate(visitor.admin.clone(), visitor.administer()?, Body(request)).await?;
     Ok(see_other(&of_view(&made.document, "certificate-made")))
-}
-
-/// Splits a list of names at any of the usual separators.
-pub(super) fn names_in(text: &str) -> Vec<String> {
-    text.split([' ', ',', ';', '\r', '\n']).filter(|name| !name.is_empty()).map(str::to_owned).collect()
 }
 
 fn invalid(field: &str, error: &dyn std::fmt::Display) -> ApiError {

@@ -7,10 +7,10 @@ use flotilla_model::NodeId;
 use serde::Deserialize;
 
 use super::PATH;
-use super::create::names_in;
 use crate::download::download;
 use crate::error::ApiError;
 use crate::form::filled;
+use crate::pages::accounts::words;
 use crate::resources::{certificates, cluster};
 use crate::server::Body;
 use crate::{Answer, Form, Frame, Section, Upload, Visitor, page, see_other};
@@ -76,7 +76,7 @@ async fn make(Form { visitor, fields }: Form<Request>) -> Answer {
         alias: fields.alias.trim().to_owned(),
         node: Some(fields.node),
         common_name: filled(&fields.common_name),
-        names: names_in(&fields.names),
+        names: words(&fields.names),
         algorithm: algorithm
             .map_err(|error: flotilla_pki::KeyAlgorithmError| ApiError::invalid("algorithm", error.to_string()))?,
     });
