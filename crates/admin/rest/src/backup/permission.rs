@@ -4,6 +4,11 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use flotilla_pki::{KeyError, Purpose, SecretSet};
 
+use crate::Admin;
+use crate::error::ApiError;
+use crate::problems::Code;
+use crate::server::{Caller, now_ms};
+
 /// One week, which is enough for tens of terabytes over a gigabit link.
 pub(crate) const LIFETIME_MS: u64 = 7 * 86_400_000;
 
@@ -29,8 +34,21 @@ impl Permission {
         Ok(URL_SAFE_NO_PAD.encode(sealed))
     }
 
+    /// Fails unless `text` is the caller's permission.
+    pub(crate) fn require(self, admin: &Admin, caller: &Caller, text: &str) -> Result<(), ApiError> {
+        if self.is_held(&admin.parts().secrets.current(), text, &caller.name, now_ms()) {
+            return Ok(());
+        }
+        let remedy = match self {
+            Self::Backup => "start again: POST /cluster/backup",
+            Self::LateFiles => "start again: POST /cluster/oldSite/lateFiles",
+        };
+        let detail = format!("this permission does not belong to {}, or has expired", caller.name);
+        Err(ApiError::new(Code::Forbidden, detail).remedy(remedy))
+    }
+
     /// Whether `text` is an unexpired permission for this administrator.
-    pub(crate) fn is_held(self, secrets: &SecretSet, text: &str, name: &str, now_ms: u64) -> bool {
+    fn is_held(self, secrets: &SecretSet, text: &str, name: &str, now_ms: u64) -> bool {
         let Ok(sealed) = URL_SAFE_NO_PAD.decode(text) else { return false };
         let opened = secrets.keys(Purpose::SealedValues).iter().find_map(|key| key.open(self.context(), &sealed).ok());
         let Some(plain) = opened else { return false };

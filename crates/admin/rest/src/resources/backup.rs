@@ -12,8 +12,7 @@ use crate::backup::{self, LIFETIME_MS, Permission};
 use crate::error::ApiError;
 use crate::interface::{Routes, Tag};
 use crate::ports::WantedContent;
-use crate::problems::Code;
-use crate::server::{Administer, Body, Caller, now_ms};
+use crate::server::{Administer, Body, now_ms};
 
 const STATE: &str = "application/octet-stream";
 const PARTS: &str = "application/x-tar";
@@ -70,7 +69,7 @@ async fn state(
     Administer(caller): Administer,
     Body(request): Body<BackupStateRequest>,
 ) -> Result<HttpResponse, ApiError> {
-    require(&admin, &caller, &request.permission)?;
+    Permission::Backup.require(&admin, &caller, &request.permission)?;
     let view = admin.fresh_view().await?;
     let encoded = backup::encoded(view.state);
     Ok(HttpResponse::Ok().content_type(STATE).insert_header((LOG_INDEX_HEADER, view.index)).streaming(encoded))
@@ -81,21 +80,13 @@ async fn contents(
     Administer(caller): Administer,
     Body(request): Body<BackupContentsRequest>,
 ) -> Result<HttpResponse, ApiError> {
-    require(&admin, &caller, &request.permission)?;
+    Permission::Backup.require(&admin, &caller, &request.permission)?;
     if request.contents.len() > CONTENTS_MAX {
         return Err(ApiError::invalid("contents", format!("a request may list at most {CONTENTS_MAX} contents")));
     }
     let wanted = request.contents.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
     let source = admin.parts().contents.clone();
     Ok(HttpResponse::Ok().content_type(PARTS).streaming(backup::parts(source, wanted)))
-}
-
-fn require(admin: &Admin, caller: &Caller, permission: &str) -> Result<(), ApiError> {
-    if Permission::Backup.is_held(&admin.parts().secrets.current(), permission, &caller.name, now_ms()) {
-        return Ok(());
-    }
-    let detail = format!("this permission does not belong to {}, or has expired", caller.name);
-    Err(ApiError::new(Code::Forbidden, detail).remedy("start again: POST /cluster/backup"))
 }
 
 fn parse(content: &BackupContent) -> Result<WantedContent, ApiError> {
