@@ -2,7 +2,7 @@
 
 use flotilla_api::{AuditSigningError, new_audit_key, sign_audit_log};
 use flotilla_clock::now_ms;
-use flotilla_model::{AuditChange, Command, Feature, State};
+use flotilla_model::{AuditChange, Command, State};
 use flotilla_pki::SecretSet;
 
 use super::{Automation, LOOK_EVERY};
@@ -38,9 +38,7 @@ impl Automation {
 }
 
 fn next_change(state: &State, secrets: &SecretSet, now_ms: u64) -> Result<Option<AuditChange>, AuditSigningError> {
-    if !state.formats().has(Feature::AuditEvidence) {
-        Ok(None)
-    } else if state.audit_key().is_none() {
+    if state.audit_key().is_none() {
         Ok(Some(AuditChange::CreateKey(new_audit_key(secrets, now_ms)?)))
     } else if state.is_audit_shortening_due() {
         Ok(Some(AuditChange::Shorten))

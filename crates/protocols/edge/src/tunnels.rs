@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use flotilla_config::{EdgeDestination, EdgeService, EdgeSettings, HostPort};
 use flotilla_integration_core::{HealthOfAll, secret_context};
-use flotilla_model::{Feature, Integration, IntegrationName, Isolated, State};
+use flotilla_model::{Integration, IntegrationName, Isolated, State};
 use flotilla_pki::{Fingerprint, Purpose, SecretHandle};
 use flotilla_replicated_log::ReplicatedLog;
 use flotilla_tcp::{Dialler, EdgeDataPorts, RelayedClient, dial_own_port};
@@ -233,7 +233,7 @@ impl Edges {
         Ok(NodeCluster {
             id: format!("{:032x}", state.cluster().id),
             has_inherited_key: to.is_inherited,
-            is_always_named: state.formats().has(Feature::NamedClusters),
+            is_always_named: true,
         })
     }
 

@@ -6,9 +6,7 @@ use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use flotilla_model::{
-    AccountName, Activity, ActivityKind, BlobId, Command, DownloadedFile, Feature, FileRecord, State,
-};
+use flotilla_model::{AccountName, Activity, ActivityKind, BlobId, Command, DownloadedFile, FileRecord, State};
 use flotilla_replicated_log::{ProposalError, RefusalKind, RefusalLog, RefusedAttempt, ReplicatedLog};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -205,10 +203,6 @@ impl Recorder {
             if rows.is_empty() {
                 return;
             }
-            // Until the upgrade is finished, the log cannot store these rows.
-            if !self.log.view().state.has_folders() {
-                continue;
-            }
             match self.log.propose(Command::RecordActivity { rows: rows.clone(), now_ms: now_ms() }).await {
                 Ok(_) => {}
                 Err(error @ ProposalError::NotDone { .. }) => {
@@ -263,8 +257,7 @@ impl TrackedDownload {
         file: &FileRecord,
     ) -> Self {
         let read = DownloadedFile { transfer: file.transfer, length: file.length, sha256: file.sha256 };
-        // The previous release would display this text as a new name.
-        let target = recorder.log.view().state.formats().has(Feature::AuditEvidence).then(|| read.to_target());
+        let target = Some(read.to_target());
         let row = Activity { target, ..activity(ActivityKind::Download, account, client, path) };
         // A partial download does not count as a fetch, because a fetched file may be replaced and the rest would be lost.
         let contents = (length == file.length).then_some(file.blob);

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use flotilla_files::UploadError;
-use flotilla_model::{AccountName, BlobId, Feature, FilePath, NodeId, State};
+use flotilla_model::{AccountName, BlobId, FilePath, NodeId, State};
 
 use crate::codes;
 use crate::counters::{Counters, OwnedGauge, add};
@@ -48,9 +48,7 @@ impl SizeLimit {
 
 /// Whether a small file may currently be carried in the log.
 pub fn may_be_carried(state: &State) -> bool {
-    state.formats().has(Feature::CarriedContents)
-        && state.may_carry_contents()
-        && state.blobs.carried_bytes() < CARRIED_BYTES_MAX
+    state.may_carry_contents() && state.blobs.carried_bytes() < CARRIED_BYTES_MAX
 }
 
 /// Returns the maximum file size, and refuses a larger `length`.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flotilla_credentials::{BasicCredentials, CredentialError, is_of_other_kind};
 use flotilla_ldap::{DirectoryVerdict, local_name};
-use flotilla_model::{AccountName, Command, Feature, IntegrationName, Password, Protocol, PutAccount, State};
+use flotilla_model::{AccountName, Command, IntegrationName, Password, Protocol, PutAccount, State};
 use http::header;
 use tokio::time::timeout;
 
@@ -271,7 +271,7 @@ async fn renew_hash(
     let Ok(hash) = partners.passwords.hash(&credentials.password).await else { return state };
     let command = Command::PutAccount(PutAccount {
         password: Some(Password::Hash(hash)),
-        is_same_password: state.formats().has(Feature::LoginPolicy),
+        is_same_password: true,
         expected_version: Some(account.version),
         ..PutAccount::new(name.clone(), now_ms())
     });

@@ -10,7 +10,7 @@ use flotilla_credentials::PreLoginSlot;
 use flotilla_file_space::partner::Partner;
 use flotilla_file_space::port::LOGIN_TIMEOUT;
 use flotilla_file_space::{Caller, Client, Problem, Proof, check_password, codes};
-use flotilla_model::{Feature, Protocol};
+use flotilla_model::Protocol;
 use flotilla_tcp::EdgeDataPorts;
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
@@ -130,7 +130,7 @@ impl Session {
     }
 
     async fn converse(&mut self) -> io::Result<()> {
-        if let Err(problem) = self.ready() {
+        if let Err(problem) = self.shared.partners.refuse_on_standby() {
             self.control.reply(&Reply::new(421, problem.detail())).await?;
             return Ok(());
         }
@@ -156,16 +156,6 @@ impl Session {
             }
         }
         Ok(())
-    }
-
-    /// Checks that this node serves partners, and that the log's format can record FTPS activity.
-    fn ready(&self) -> Result<(), Problem> {
-        let partners = &self.shared.partners;
-        partners.refuse_on_standby()?;
-        if partners.state().formats().has(Feature::Ftps) {
-            return Ok(());
-        }
-        Err(Problem::new(&codes::UPGRADE_UNFINISHED, "FTPS is unavailable until the cluster upgrade is finished"))
     }
 
     async fn next(&mut self) -> io::Result<SessionEvent> {

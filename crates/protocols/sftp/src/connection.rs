@@ -397,8 +397,3 @@ impl Connection {
         !partners.parameters(&partners.state()).sftp_certificate_authorities().is_empty()
     }
 }
-
-/// The error for clients of a node that cannot serve them yet.
-pub(crate) fn not_ready() -> Problem {
-    Problem::new(&codes::UPGRADE_UNFINISHED, "SFTP is unavailable until the upgrade is finished")
-}

@@ -10,7 +10,7 @@ use flotilla_file_space::port::{
     ConnectionCounters, FAREWELL_TIMEOUT, LOGIN_TIMEOUT, ListenError, Port, PortConfig, listen,
 };
 use flotilla_file_space::{Partners, add, now_ms};
-use flotilla_model::{Command, Feature, SshHostKeyChange};
+use flotilla_model::{Command, SshHostKeyChange};
 use flotilla_ssh_keys::{begin_host_keys, open_host_key};
 use jiff::civil::Date;
 use parking_lot::Mutex;
@@ -22,7 +22,7 @@ use tokio::runtime::Handle;
 use tokio::time::{sleep, timeout};
 
 use crate::algorithms;
-use crate::connection::{Connection, not_ready};
+use crate::connection::Connection;
 use crate::legacy::{self, Profile};
 
 /// The size of the read buffer for small packets. Large packets bypass it.
@@ -108,15 +108,10 @@ impl Sftp {
     }
 }
 
-/// Generates the cluster's host keys; the first node to succeed wins. They cannot be stored until an upgrade is finished.
+/// Generates the cluster's host keys; the first node to succeed wins.
 async fn make_host_keys(shared: Arc<Shared>) {
     let partners = &*shared.partners;
     while partners.state().ssh_host_keys.is_empty() {
-        let index = partners.log.view().index;
-        if !partners.state().formats().has(Feature::Ssh) {
-            partners.log.later_than(index).await;
-            continue;
-        }
         let keys = match begin_host_keys(&partners.secrets.current(), now_ms()) {
             Ok(keys) => keys,
             Err(error) => return tracing::error!(%error, "SFTP has no host keys"),
@@ -175,7 +170,7 @@ pub(crate) async fn serve(shared: Arc<Shared>, stream: TcpStream, peer: SocketAd
     let Some(client) = client else { return };
     let Some(login_slot) = shared.port.admit(client) else { return };
     let Some(ssh) = shared.ssh(profile) else {
-        return tracing::info!(%client, reason = not_ready().detail(), "a connection was refused");
+        return tracing::info!(%client, reason = "the cluster has no SFTP host keys yet", "a connection was refused");
     };
     let connection = Connection::new(Arc::clone(&shared), client, login_slot, profile);
     let (logged_in, sessions) = (connection.logged_in.clone(), connection.sessions.clone());

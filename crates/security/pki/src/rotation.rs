@@ -11,12 +11,7 @@ use crate::store::{Store, StoreError, remove_if_present};
 const CONTEXT: &[u8] = b"flotilla v1 next cluster secret";
 
 impl SecretSet {
-    /// Seals the next secret with the current one, so that only members can read it.
-    pub fn seal_next(&self, next: &ClusterSecret) -> Result<Vec<u8>, KeyError> {
-        self.current().derive(Purpose::SealedValues).seal(CONTEXT, next.to_text().as_bytes())
-    }
-
-    /// Opens the output of [`SecretSet::seal_next`] from a node that shares a secret with this one.
+    /// Opens the next secret of a rotation that an earlier release began. Its command carried the secret, sealed with the current one.
     pub fn open_next(&self, sealed: &[u8]) -> Result<ClusterSecret, KeyError> {
         let keys = self.keys(Purpose::SealedValues);
         let plain = keys.iter().find_map(|key| key.open(CONTEXT, sealed).ok()).ok_or(KeyError::Open)?;
@@ -113,7 +108,7 @@ mod tests {
     #[test]
     fn the_next_secret_opens_only_with_the_current_one() {
         let [old, new, other] = [(); 3].map(|()| ClusterSecret::generate().unwrap());
-        let sealed = SecretSet::new(old.clone()).seal_next(&new).unwrap();
+        let sealed = old.derive(Purpose::SealedValues).seal(CONTEXT, new.to_text().as_bytes()).unwrap();
         assert_eq!(SecretSet::new(other.clone()).accepting(old).open_next(&sealed), Ok(new));
         assert_eq!(SecretSet::new(other).open_next(&sealed), Err(KeyError::Open));
     }

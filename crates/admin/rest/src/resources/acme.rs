@@ -3,7 +3,7 @@
 use actix_web::web;
 use flotilla_api::{AcmeCertificateRequest, AcmeCertificateView, Done, Page};
 use flotilla_config::parameters::Parameters;
-use flotilla_model::{AcmeChange, Command, Feature, State};
+use flotilla_model::{AcmeChange, Command, State};
 use flotilla_pki::{Alias, AliasError};
 
 use super::done;
@@ -65,12 +65,6 @@ async fn put(
         let detail =
             format!("the nodes use the certificate {alias} for cluster traffic, so it cannot come from a public CA");
         return Err(ApiError::new(Code::CertificateInUse, detail).remedy("order it under another alias"));
-    }
-    // A primary that runs 0.8 would ignore the profile.
-    if request.profile.is_some() && !admin.view().state.formats().has(Feature::ServiceSettings) {
-        return Err(ApiError::new(Code::WrongState, "profiles require version 0.9 on all nodes")
-            .at("profile")
-            .remedy("finish the upgrade first"));
     }
     let settings = settings(alias.as_str(), &request, &admin.parts().secrets.current())?;
     change(&admin, &caller, alias.as_str(), AcmeChange::Configure(settings)).await

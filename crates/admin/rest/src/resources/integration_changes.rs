@@ -4,7 +4,7 @@ use actix_web::web;
 use flotilla_api::{Done, IntegrationPatch, IntegrationRequest, SecretPart, Service};
 use flotilla_integration_core::secret_context;
 use flotilla_integrations::{NewSecrets, SecretParts};
-use flotilla_model::{Feature, Integration, IntegrationName, Sealed, State};
+use flotilla_model::{Integration, IntegrationName, Sealed, State};
 use flotilla_pki::Purpose;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -122,11 +122,6 @@ pub(super) async fn sealed_secret(
     let settings = row.clone();
     let changing = web::block(move || stored.changed(&settings, new, now_ms())).await;
     let parts = changing.map_err(|error| ApiError::internal(error.to_string()))??;
-    if !parts.suits_every_release(&row.kind) && !state.formats().has(Feature::ServiceSettings) {
-        let error =
-            ApiError::new(Code::WrongState, "nodes of the previous release support only one password or one key");
-        return Err(error.at("secrets").remedy("finish the upgrade first: see 'flotilla upgrade show'"));
-    }
     let Some(bytes) = parts.encode(&row.kind).map_err(|error| ApiError::internal(error.to_string()))? else {
         return Ok(None);
     };

@@ -5,7 +5,7 @@ use std::time::Duration;
 use actix_web::web;
 use flotilla_api::nodes::NodeRequest;
 use flotilla_api::{Done, Hidden, RotationFinish, RotationRequest, RotationView, SecretExport, SecretView, from_ms};
-use flotilla_model::{Command, Feature, NodeId, Rejection, Sealed, SecretRotation, State};
+use flotilla_model::{Command, NodeId, Rejection, Sealed, SecretRotation, State};
 use flotilla_pki::ClusterSecret;
 use futures::future::join_all;
 use tokio::time::timeout;
@@ -89,23 +89,16 @@ pub async fn rotate(
         let error = ApiError::new(Code::WrongState, "while four eyes is on, the cluster generates its secret itself");
         return Err(error.at("secret").remedy("run 'flotilla taeh rotate'"));
     }
-    let sealed = if state.formats().has(Feature::SecretOverMesh) {
-        let (fingerprint, previous, sealed) = (fingerprint.clone(), previous.clone(), Sealed(Vec::new()));
-        let rotation = Command::RotateSecret { fingerprint, previous, sealed, now_ms: now_ms() };
-        admin.require_approval(&caller, &state, rotation).await?;
-        hand_out(&admin, &state, &new).await?;
-        Vec::new()
-    } else {
-        tracing::warn!("the upgrade is not finished, so the log holds the new secret, sealed under the old one");
-        secrets.seal_next(&new).map_err(|error| ApiError::internal(error.to_string()))?
-    };
-    let command = Command::RotateSecret {
+    // The nodes fetch the new secret from each other, so the log does not carry it.
+    let rotation = || Command::RotateSecret {
         fingerprint: fingerprint.clone(),
         previous: previous.clone(),
-        sealed: Sealed(sealed),
+        sealed: Sealed(Vec::new()),
         now_ms: now_ms(),
     };
-    let applied = admin.change(&caller, command).await?;
+    admin.require_approval(&caller, &state, rotation()).await?;
+    hand_out(&admin, &state, &new).await?;
+    let applied = admin.change(&caller, rotation()).await?;
     tracing::info!(fingerprint, previous, changed_by = %caller.name, "the cluster secret is being changed");
     Ok(done(&applied))
 }

@@ -1,9 +1,8 @@
 //! Changing individual settings or parts of a secret leaves the rest unchanged.
 
-use flotilla_model::{Feature, Release};
 use serde_json::{Value, json};
 
-use crate::harness::{Harness, NOW_MS, code};
+use crate::harness::{Harness, code};
 use crate::partner_settings::document;
 use crate::scenes::upgraded;
 
@@ -53,27 +52,5 @@ async fn a_patch_keeps_the_other_settings_and_secrets() {
     assert_eq!(client.integration("corp").await.unwrap().directory, Some(document(expected)));
     let removal = document(json!({"secrets": {"password": null}}));
     assert_eq!(code(client.patch_integration("corp", &removal).await), "invalid-value");
-    harness.stop().await;
-}
-
-#[actix_web::test]
-async fn nodes_of_the_previous_release_get_only_rows_that_they_can_use() {
-    let harness = Harness::start().await;
-    harness.log.apply(harness.log.state().use_formats(Release::parse("0.8").unwrap(), "", NOW_MS));
-    assert!(!harness.log.state().formats().has(Feature::ServiceSettings));
-    let client = harness.local();
-    client.put_integration("bank", &document(site(json!({"user": "acme"})))).await.unwrap();
-    let key = flotilla_ssh_keys::begin_client_key("").unwrap().private;
-    for patch in
-        [json!({"service": {"site": {"older_algorithms": ["ssh-rsa"]}}}), json!({"secrets": {"private_key": *key}})]
-    {
-        let refusal = client.patch_integration("bank", &document(patch)).await.unwrap_err().to_string();
-        assert!(refusal.contains("finish the upgrade"), "{refusal}");
-    }
-    let replacement = json!({"secrets": {"private_key": *key, "password": null}});
-    client.patch_integration("bank", &document(replacement)).await.unwrap();
-    let state = harness.log.state();
-    let row = state.integrations.get(&"bank".parse().unwrap()).unwrap();
-    assert_eq!(row.settings, r#"{"site":{"user":"acme"}}"#);
     harness.stop().await;
 }

@@ -104,14 +104,9 @@ impl RefusalLog {
     async fn write(&self) {
         let _writing = self.writing.lock().await;
         loop {
-            let mut rows = self.pending.lock().tally.take();
+            let rows = self.pending.lock().tally.take();
             if rows.is_empty() {
                 return;
-            }
-            let state = self.log.view().state;
-            rows.retain(|row| has_place(&state, row));
-            if rows.is_empty() {
-                continue;
             }
             match self.log.propose(Command::RecordActivity { rows: rows.clone(), now_ms: now_ms() }).await {
                 Ok(_) => {}
@@ -128,12 +123,6 @@ impl RefusalLog {
     }
 }
 
-/// Whether all nodes can read the row. If not, it is written to the server log instead.
-fn has_place(state: &State, row: &Activity) -> bool {
-    let checked = state.check_formats(&Command::RecordActivity { rows: vec![row.clone()], now_ms: 0 });
-    checked.inspect_err(|_| log_only(row, "the upgrade is not finished")).is_ok()
-}
-
 fn log_only(row: &Activity, cause: &str) {
     let (name, address, reason) = (row.who(), &row.remote, row.failure.as_deref());
     tracing::warn!(name, address, reason, cause, "a refusal is missing from the activity log");
@@ -146,10 +135,10 @@ mod tests {
     use super::*;
     use crate::{MemoryLog, View};
 
-    fn cluster(formats: Release) -> (Arc<MemoryLog>, Arc<RefusalLog>) {
+    fn cluster() -> (Arc<MemoryLog>, Arc<RefusalLog>) {
         let log = Arc::new(MemoryLog::new(View::default()));
         log.apply(Command::CreateCluster { id: 1, name: "test".to_owned(), parameters: Vec::new(), now_ms: 1 });
-        log.apply(log.state().use_formats(formats, "test", 1));
+        log.apply(log.state().use_formats(Release::newest(), "test", 1));
         (Arc::clone(&log), RefusalLog::new(log))
     }
 
@@ -164,7 +153,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_flush_after_an_outage_writes_the_accumulated_counts() {
-        let (log, refusals) = cluster(Release::newest());
+        let (log, refusals) = cluster();
         (0..5000).for_each(|number| refusals.record(attempt(&format!("guess{number}"))));
         log.trouble_always(Some(crate::ProposalFault::Refused));
         refusals.flush().await;
@@ -176,18 +165,10 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_login_is_recorded_as_refused_only_if_its_code_never_arrives() {
-        let (log, refusals) = cluster(Release::newest());
+        let (log, refusals) = cluster();
         refusals.record_unless_code_follows(attempt("finished"), |_| true);
         refusals.record_unless_code_follows(attempt("abandoned"), |_| false);
         log.wait_for(|view| !view.state.activity.is_empty()).await;
         assert_eq!(names(&log), ["abandoned"]);
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn rows_that_the_previous_release_cannot_read_are_not_proposed() {
-        let (log, refusals) = cluster(Release::parse("0.8").unwrap());
-        refusals.record(attempt("nobody"));
-        refusals.flush().await;
-        assert!(log.proposed().is_empty() && refusals.pending.lock().tally.is_empty());
     }
 }

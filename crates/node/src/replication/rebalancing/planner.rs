@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use flotilla_api::RebalancingStatus;
 use flotilla_config::parameters::RebalanceMode;
-use flotilla_model::{BlobId, BlobRecord, Feature, NodeId, State};
+use flotilla_model::{BlobId, BlobRecord, NodeId, State};
 
 use super::scan::{BlobScan, Pick};
 use super::shares::{Gap, Shares};
@@ -52,7 +52,7 @@ pub(super) enum Planned {
 /// Whether the cluster drops and moves copies at all, unless `Files.rebalance` is `off`. A site that has handed over accepts no drops.
 pub(super) fn is_called_for(state: &State, mode: RebalanceMode) -> bool {
     let has_reason = mode == RebalanceMode::Always || state.spans_zones() || !state.filling_members.is_empty();
-    has_reason && state.formats().has(Feature::Zones) && !state.is_handed_over()
+    has_reason && !state.is_handed_over()
 }
 
 pub(super) struct Planner {

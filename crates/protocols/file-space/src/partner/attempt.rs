@@ -35,9 +35,8 @@ impl UploadAttempt {
         let file = permit.entry().ok().and_then(|entry| entry.file());
         // Node clocks may differ.
         let after_rows = rows_of(state, permit).map(|(_, row)| row.created_ms + 1).max();
-        let after_file = file.filter(|_| !state.has_attempts()).map(|file| file.arrived_ms);
         Self {
-            began_ms: now_ms().max(after_rows.max(after_file).unwrap_or(0)),
+            began_ms: now_ms().max(after_rows.unwrap_or(0)),
             replaced: file.map(|file| file.blob),
             after: state.transfers.last().map_or(TransferId(0), |(id, _)| *id),
             rows: Mutex::default(),
@@ -82,7 +81,7 @@ impl UploadAttempt {
         if !self.is_current_by(&before, &state, name) {
             return Ok(false);
         }
-        let condition = if state.has_attempts() { PutCondition::Attempt(self.replaced) } else { PutCondition::Any };
+        let condition = PutCondition::Attempt(self.replaced);
         permit
             .open_upload(NewUpload { id, length: LENGTH_UNKNOWN, sha256: None, condition, created_ms: self.began_ms })
             .await?;

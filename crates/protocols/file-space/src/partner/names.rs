@@ -162,10 +162,7 @@ impl Partner {
         if let (VisibleEntry::File(file), true) = (&visible, is_upload) {
             self.stored(to, file.transfer, Attributes::file(file.length, file.modified_ms()));
         }
-        // Once the upgrade is finished, the state machine removes these rows itself.
-        let state = self.partners.state();
-        let rows = state.attempt_rows(&self.account).filter(|(_, row)| row.path == *to && !state.has_attempts());
-        drop_rows(&permit, rows.map(|(id, _)| id).collect::<Vec<_>>()).await
+        Ok(())
     }
 
     /// Sets the modification time of a file or folder. `length`, if given, must equal the current length. Returns the path in its stored

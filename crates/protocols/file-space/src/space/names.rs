@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use flotilla_model::{
-    ActivityKind, ChangeProperties, Command, CopyEntry, Lock, LockToken, MoveEntry, Outcome, Rejection, Replaces,
-    Sha256,
+    ActivityKind, ChangeProperties, Command, CopyEntry, Lock, LockToken, MoveEntry, Outcome, Rejection, Sha256,
 };
 use tokio::time::{Instant, sleep};
 
@@ -60,13 +59,7 @@ impl Permit {
                 self.wait_for_copies(from.as_str(), is_shallow).await?;
                 (ActivityKind::Copy, Command::CopyEntry(CopyEntry { account, from, to, replaces, is_shallow, now_ms }))
             }
-            _ if self.state().has_folders() => {
-                (ActivityKind::Rename, Command::MoveEntry(MoveEntry { account, from, to, replaces, now_ms }))
-            }
-            _ => {
-                let overwrite = replaces != Replaces::Nothing;
-                (ActivityKind::Rename, Command::MoveFile { account, from, to, overwrite, now_ms })
-            }
+            _ => (ActivityKind::Rename, Command::MoveEntry(MoveEntry { account, from, to, replaces, now_ms })),
         };
         let committed = self.propose(command, Repeat::Never).await.map_err(|error| match error {
             CommitError::Rejected { rejection: Rejection::ConditionFailed, .. } => {

@@ -136,8 +136,7 @@ impl IncomingFile {
             let (arrival, receipt_url) = (arrival.clone(), receipt_url.clone());
             return Command::StoreAs2Message(Box::new(StoreAs2Message { file, arrival, receipt_url }));
         }
-        // Releases without folders cannot store the client's time.
-        let client_modified_ms = self.client_modified_ms.filter(|_| self.permit.state().has_folders());
+        let client_modified_ms = self.client_modified_ms;
         Command::StoreFile(StoreFile { account_created_ms: Some(*created_ms), client_modified_ms, file })
     }
 

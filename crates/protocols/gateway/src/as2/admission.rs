@@ -4,7 +4,7 @@
 use flotilla_as2::{As2Name, Headers};
 use flotilla_file_space::error_mapping::RETRY_AFTER_S;
 use flotilla_file_space::{Caller, Client, LoginAttempt, Problem, Proof, add, codes, shut_out};
-use flotilla_model::{Feature, Protocol, State};
+use flotilla_model::{Protocol, State};
 
 use super::link::{As2Link, As2Relationship};
 use crate::context::Context;
@@ -48,9 +48,6 @@ pub(super) async fn admit<'a>(
     head: RequestHead<'_>,
     headers: &Headers,
 ) -> Result<Admitted<'a>, Problem> {
-    if !context.state().formats().has(Feature::As2) {
-        return Err(Problem::new(&codes::UPGRADE_UNFINISHED, "AS2 is available after the upgrade").retryable());
-    }
     let name = |header: &'static str| {
         headers.get(header).map(As2Name::from_header).transpose().map_err(|error| Problem::header(header, error))
     };

@@ -51,10 +51,6 @@ pub(crate) async fn make_folder(context: &Context, head: RequestHead<'_>) -> Res
     }
     let made = async {
         let permit = permit_change(&caller, head, Operation::MakeFolder(subject(head)?)).await?;
-        // Until the upgrade is finished, a folder is created implicitly with its first file.
-        if !permit.state().has_folders() {
-            return Ok(());
-        }
         check_folder_above(context, permit.state(), &caller.account, &below_the_top(permit.path())?)?;
         permit.make_folder().await
     };

@@ -188,7 +188,7 @@ fn created(plan: &AdmittedUpload, stored: &StoredBlob, committed: &Committed) ->
         .insert_header((header::ETAG, etag::of(&stored.sha256)))
         .insert_header((digest::REPR_DIGEST, digest::format(&stored.sha256)))
         .insert_header(("flotilla-transfer", transfer.to_string()));
-    if plan.client_modified_ms.is_some() && plan.permit.state().has_folders() {
+    if plan.client_modified_ms.is_some() {
         response.insert_header((MODIFIED, "accepted"));
     }
     if replaced {

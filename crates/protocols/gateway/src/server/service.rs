@@ -122,7 +122,7 @@ async fn dispatch(
         "GET" | "HEAD" => files::get(context, head).await,
         "PUT" => files::put(context, head, &mut payload).await,
         "DELETE" => files::delete(context, head).await,
-        "OPTIONS" => Ok(webdav::options(context)),
+        "OPTIONS" => Ok(webdav::options()),
         "PROPFIND" => webdav::propfind(context, head, &mut payload).await,
         "PROPPATCH" => webdav::proppatch(context, head, &mut payload).await,
         "MKCOL" => files::make_folder(context, head).await,

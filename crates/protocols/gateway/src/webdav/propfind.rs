@@ -27,10 +27,10 @@ pub(super) const LAST: &str = "</D:multistatus>\n";
 const NO_QUOTA_BYTES: u64 = 1 << 50;
 
 /// Lists the allowed methods. Requires no password, because browsers and some clients ask before they log in.
-pub(crate) fn options(context: &Context) -> HttpResponse {
+pub(crate) fn options() -> HttpResponse {
     HttpResponse::NoContent()
         .insert_header((header::ALLOW, ALLOW))
-        .insert_header(("dav", if context.state().has_folders() { "1, 2, 3" } else { "1" }))
+        .insert_header(("dav", "1, 2, 3"))
         .insert_header(("ms-author-via", "DAV"))
         .insert_header((header::ACCEPT_RANGES, "bytes"))
         .finish()

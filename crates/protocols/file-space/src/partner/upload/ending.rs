@@ -5,7 +5,7 @@ use flotilla_model::{BlobId, FilePath, LENGTH_UNKNOWN, Outcome, PutCondition, Re
 use super::{Received, Upload};
 use crate::authority::Operation;
 use crate::codes;
-use crate::partner::attempt::{row_ids, tidy_rows};
+use crate::partner::attempt::tidy_rows;
 use crate::partner::upload_mode::{Start, changed};
 use crate::partner::{Attributes, Partner, VisibleEntry};
 use crate::partners::{new_id, now_ms};
@@ -70,10 +70,8 @@ impl Upload {
 
     async fn tidy_after_file(&self) {
         self.entry.end();
-        let state = self.partner.partners.state();
-        // Once the upgrade is finished, the log removes the attempts' rows itself, unless a copy has restored the old contents.
-        let mut rows = if state.has_attempts() { Vec::new() } else { row_ids(&state, &self.permit) };
-        rows.extend(self.attempt.iter().flat_map(|attempt| attempt.rows()).chain(self.scratch_row()));
+        // The log removes the attempts' rows itself, unless a copy has restored the old contents.
+        let rows: Vec<_> = self.attempt.iter().flat_map(|attempt| attempt.rows()).chain(self.scratch_row()).collect();
         tidy_rows(&self.permit, rows).await;
     }
 

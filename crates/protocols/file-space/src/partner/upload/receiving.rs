@@ -76,17 +76,16 @@ impl Upload {
 
     /// The condition under which the log accepts the file.
     fn condition(&self) -> PutCondition {
-        let has_attempts = self.permit.state().has_attempts();
         let is_block = self.mode.is_block && self.permit.state().has_arrivals();
         match &self.start {
             _ if self.mode.is_exclusive => PutCondition::MustNotExist,
             Some(Start::Replace) if is_block => PutCondition::Block(None),
             Some(Start::Append(Some((file, _)))) if is_block => PutCondition::Block(Some(file.sha256)),
             Some(Start::Append(base)) => match base.as_ref().map(|(file, _)| file.sha256) {
-                base if has_attempts && !self.is_edit => PutCondition::Extends(base),
+                base if !self.is_edit => PutCondition::Extends(base),
                 base => base.map_or(PutCondition::MustNotExist, PutCondition::MustMatch),
             },
-            Some(Start::Resume(part, _)) if has_attempts => PutCondition::Continues(part.created_ms),
+            Some(Start::Resume(part, _)) => PutCondition::Continues(part.created_ms),
             _ => PutCondition::Any,
         }
     }
