@@ -18,7 +18,7 @@ impl Supervised for ListenerActor {
         let listener = Arc::clone(&self.0);
         ctx.offload(async move { listener.listen().await }, |_, outcome, ctx| match outcome {
             Ok(()) => ctx.finish(),
-            Err(reason) => ctx.fail(reason),
+            Err(error) => ctx.fail(error.to_string()),
         });
     }
 
@@ -38,6 +38,7 @@ mod tests {
     use async_trait::async_trait;
 
     use super::*;
+    use crate::ports::PortError;
     use crate::supervision::ActorState;
     use crate::testing::within;
 
@@ -47,9 +48,9 @@ mod tests {
 
     #[async_trait]
     impl MeshListener for Mortal {
-        async fn listen(&self) -> Result<(), String> {
+        async fn listen(&self) -> Result<(), PortError> {
             match self.0.fetch_add(1, Ordering::SeqCst) {
-                0 => Err("out of descriptors".to_owned()),
+                0 => Err("out of descriptors".into()),
                 1 => panic!("the listener panicked"),
                 _ => std::future::pending().await,
             }

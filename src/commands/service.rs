@@ -86,9 +86,9 @@ pub(crate) struct ServiceSecretArguments {
     passphrase_stdin: bool,
 }
 
-fn part_and_file(text: &str) -> Result<(SecretPart, PathBuf), String> {
-    let (part, file) = text.split_once('=').ok_or("expected PART=FILE, or PART=- for standard input")?;
-    Ok((part.parse()?, file.into()))
+fn part_and_file(text: &str) -> Result<(SecretPart, PathBuf)> {
+    let (part, file) = text.split_once('=').context("expected PART=FILE, or PART=- for standard input")?;
+    Ok((part.parse::<SecretPart>().map_err(anyhow::Error::msg)?, file.into()))
 }
 
 fn read_secret(file: &Path) -> Result<Password> {

@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flotilla_actors::ports::{Changes, Heartbeat, LinkLevel, LinkView, MeshLinks, MeshListener, Peer, changes};
+use flotilla_actors::ports::{
+    Changes, Heartbeat, LinkLevel, LinkView, MeshLinks, MeshListener, Peer, PortError, changes,
+};
 use flotilla_mesh::{LinkStatus, Mesh, PeerReachability, TrafficClass};
 use flotilla_model::NodeId;
 use tokio::runtime::Handle;
@@ -91,7 +93,7 @@ pub struct Listening(pub Mesh);
 
 #[async_trait]
 impl MeshListener for Listening {
-    async fn listen(&self) -> Result<(), String> {
+    async fn listen(&self) -> Result<(), PortError> {
         self.0.accept().await;
         Ok(())
     }

@@ -75,7 +75,9 @@ impl AcmeActor {
         ctx.offload(async move { port.install(name, issue).await }, move |acme, answer, _| {
             match &answer {
                 Ok(()) => tracing::info!(alias, fingerprint, "installed the issued certificate in this node's store"),
-                Err(error) => tracing::warn!(alias, error, "the issued certificate could not be stored"),
+                Err(error) => {
+                    tracing::warn!(alias, error = error.to_string(), "the issued certificate could not be stored")
+                }
             }
             acme.core.on_installed(&alias, &fingerprint, answer, acme.ports.clock.now());
         });

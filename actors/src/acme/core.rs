@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use flotilla_model::{AcmeCertificate, AcmeIssue, NodeId, SessionId, State};
 
 use super::status::AcmeStatus;
-use crate::ports::{Now, OrderRefusal};
+use crate::ports::{Now, OrderRefusal, PortError};
 
 const MINUTE_MS: u64 = 60_000;
 /// The pauses after the first failure, the second, and so on. The first pauses are short, for the benefit of an operator who is setting up
@@ -135,7 +135,7 @@ impl AcmeCore {
     }
 
     /// Handles the result of an installation.
-    pub fn on_installed(&mut self, alias: &str, fingerprint: &str, answer: Result<(), String>, now: Now) {
+    pub fn on_installed(&mut self, alias: &str, fingerprint: &str, answer: Result<(), PortError>, now: Now) {
         self.is_installing = false;
         match answer {
             Ok(()) => {
@@ -143,8 +143,8 @@ impl AcmeCore {
                 self.status.install_failures.remove(alias);
                 self.installed.insert(alias.to_owned(), fingerprint.to_owned());
             }
-            Err(reason) => {
-                self.status.install_failures.insert(alias.to_owned(), reason);
+            Err(error) => {
+                self.status.install_failures.insert(alias.to_owned(), error.to_string());
                 self.no_install_before_ms = now.monotonic_ms + INSTALL_PAUSE_MS;
             }
         }

@@ -145,7 +145,7 @@ fn every_node_installs_issued_certificates() {
         });
         let installed: Vec<_> = installed.collect();
         for fingerprint in &installed {
-            let answer = if ms == 0 { Err("the disk is full".to_owned()) } else { Ok(()) };
+            let answer = if ms == 0 { Err("the disk is full".into()) } else { Ok(()) };
             core.on_installed("site", fingerprint, answer, at(ms));
         }
         installed

@@ -12,7 +12,7 @@ use super::expiry::Warning;
 use super::status::CertificatesStatus;
 use crate::failover::Heartbeats;
 use crate::ports::{
-    Changes, Clock, CredentialReport, CredentialStore, ReplicatedLog, Trust, changes, settings_changes,
+    Changes, Clock, CredentialReport, CredentialStore, PortError, ReplicatedLog, Trust, changes, settings_changes,
 };
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 use crate::ticker::{clock_error_ms, jump_max_ms};
@@ -72,7 +72,7 @@ impl CertificatesActor {
         // Best effort: the warning above and the metrics carry the same information, and the next threshold triggers another event.
         ctx.offload(in_time(async move { propose(&*log, &events).await }), |_, answer, _| {
             if let Err(error) = answer {
-                tracing::warn!(error, "the certificate expiry event could not be published");
+                tracing::warn!(error = error.to_string(), "the certificate expiry event could not be published");
             }
         });
     }
@@ -86,7 +86,11 @@ impl CertificatesActor {
                     tracing::info!(alias, fingerprint, authorities, revoked, "credentials are now active");
                 }
                 Err(error) => {
-                    tracing::warn!(alias, error, "the new credentials were rejected; the previous ones remain active")
+                    tracing::warn!(
+                        alias,
+                        error = error.to_string(),
+                        "the new credentials were rejected; the previous ones remain active"
+                    )
                 }
             }
             certificates.core.on_published(answer, certificates.ports.clock.machine_now());
@@ -107,7 +111,9 @@ impl CertificatesActor {
             let from = from.map(|from| from.0);
             match &answer {
                 Ok(()) => tracing::info!(alias, from, "the certificate was renewed"),
-                Err(error) => tracing::warn!(alias, from, error, "the certificate could not be renewed"),
+                Err(error) => {
+                    tracing::warn!(alias, from, error = error.to_string(), "the certificate could not be renewed")
+                }
             }
             certificates.core.on_renewed(answer, certificates.ports.clock.machine_now());
         });
@@ -118,7 +124,7 @@ impl CertificatesActor {
         ctx.offload(in_time(async move { store.renew_authority().await }), move |certificates, answer, _| {
             match &answer {
                 Ok(()) => tracing::info!("this node's CA was renewed; the previous CA remains trusted"),
-                Err(error) => tracing::warn!(error, "this node's CA could not be renewed"),
+                Err(error) => tracing::warn!(error = error.to_string(), "this node's CA could not be renewed"),
             }
             certificates.core.on_authority_renewed(answer, certificates.ports.clock.machine_now());
         });
@@ -128,7 +134,7 @@ impl CertificatesActor {
         let store = Arc::clone(&self.ports.store);
         ctx.offload(in_time(async move { store.stored(trust).await }), move |certificates, answer, _| {
             if let Err(error) = &answer {
-                tracing::warn!(error, "the certificate store cannot be read");
+                tracing::warn!(error = error.to_string(), "the certificate store cannot be read");
             }
             certificates.core.on_inspected(answer, certificates.ports.clock.machine_now());
         });
@@ -138,22 +144,22 @@ impl CertificatesActor {
         let log = Arc::clone(&self.ports.log);
         ctx.offload(in_time(async move { propose(&*log, &commands).await }), move |certificates, answer, _| {
             if let Err(error) = &answer {
-                tracing::debug!(error, "this node's certificates are not yet recorded in the log");
+                tracing::debug!(error = error.to_string(), "this node's certificates are not yet recorded in the log");
             }
             certificates.core.on_reported(answer, certificates.ports.clock.machine_now());
         });
     }
 }
 
-async fn propose(log: &dyn ReplicatedLog, commands: &[Command]) -> Result<(), String> {
-    let applied = log.propose_many(commands).await.map_err(|error| error.to_string())?;
-    applied.answers.into_iter().try_for_each(|answer| answer.map(drop).map_err(|rejection| rejection.to_string()))
+async fn propose(log: &dyn ReplicatedLog, commands: &[Command]) -> Result<(), PortError> {
+    let applied = log.propose_many(commands).await?;
+    applied.answers.into_iter().try_for_each(|answer| answer.map(drop).map_err(PortError::from))
 }
 
-async fn in_time<T>(job: impl Future<Output = Result<T, String>>) -> Result<T, String> {
+async fn in_time<T>(job: impl Future<Output = Result<T, PortError>>) -> Result<T, PortError> {
     match tokio::time::timeout(JOB_TIMEOUT, job).await {
         Ok(answer) => answer,
-        Err(_elapsed) => Err(format!("timed out after {JOB_TIMEOUT:?}")),
+        Err(_elapsed) => Err(format!("timed out after {JOB_TIMEOUT:?}").into()),
     }
 }
 

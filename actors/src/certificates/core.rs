@@ -18,7 +18,7 @@ use super::report::commands;
 use super::shared_renewal::{RenewalRole, turn};
 use super::status::CertificatesStatus;
 use crate::acme::renews_in_time;
-use crate::ports::{CredentialReport, Now, StoredCertificate, StoredCredentials, Trust};
+use crate::ports::{CredentialReport, Now, PortError, StoredCertificate, StoredCredentials, Trust};
 
 /// The store is read periodically, because an operator may have changed it by hand.
 const INSPECT_EVERY_MS: u64 = 60_000;
@@ -128,7 +128,7 @@ impl CertificatesCore {
     }
 
     /// Handles the result of a publication.
-    pub fn on_published(&mut self, answer: Result<CredentialReport, String>, now: Now) {
+    pub fn on_published(&mut self, answer: Result<CredentialReport, PortError>, now: Now) {
         let Some(trust) = self.jobs.publishing.take() else { return };
         // The trusted CAs determine which issuers are known, so the store must be read again.
         self.must_inspect = true;
@@ -150,26 +150,26 @@ impl CertificatesCore {
                     self.publishing = Attempts::default();
                 }
                 self.status.publish_failures += 1;
-                self.status.last_failure = Some(error);
+                self.status.last_failure = Some(error.to_string());
             }
         }
     }
 
     /// Handles the result of a certificate renewal.
-    pub fn on_renewed(&mut self, answer: Result<(), String>, now: Now) {
+    pub fn on_renewed(&mut self, answer: Result<(), PortError>, now: Now) {
         if self.on_renewal(answer, now) {
             self.status.renewed += 1;
         }
     }
 
     /// Handles the result of a CA renewal.
-    pub fn on_authority_renewed(&mut self, answer: Result<(), String>, now: Now) {
+    pub fn on_authority_renewed(&mut self, answer: Result<(), PortError>, now: Now) {
         if self.on_renewal(answer, now) {
             self.status.authorities_renewed += 1;
         }
     }
 
-    fn on_renewal(&mut self, answer: Result<(), String>, now: Now) -> bool {
+    fn on_renewal(&mut self, answer: Result<(), PortError>, now: Now) -> bool {
         let Some((name, life_ms)) = self.jobs.renewing.take() else { return false };
         let attempts = self.renewals.entry(name).or_default();
         match answer {
@@ -182,14 +182,14 @@ impl CertificatesCore {
             Err(error) => {
                 attempts.failed(Pauses::of_renewals(life_ms), now);
                 self.status.renewal_failures += 1;
-                self.status.last_renewal_failure = Some(error);
+                self.status.last_renewal_failure = Some(error.to_string());
                 false
             }
         }
     }
 
     /// Handles the result of reading the credential store.
-    pub fn on_inspected(&mut self, answer: Result<StoredCredentials, String>, now: Now) {
+    pub fn on_inspected(&mut self, answer: Result<StoredCredentials, PortError>, now: Now) {
         self.jobs.is_inspecting = false;
         match answer {
             Ok(stored) => {
@@ -206,13 +206,13 @@ impl CertificatesCore {
             Err(error) => {
                 self.must_inspect = true;
                 self.store.failed(PUBLISH, now);
-                self.status.last_store_failure = Some(error);
+                self.status.last_store_failure = Some(error.to_string());
             }
         }
     }
 
     /// Handles the result of a report to the log.
-    pub fn on_reported(&mut self, answer: Result<(), String>, now: Now) {
+    pub fn on_reported(&mut self, answer: Result<(), PortError>, now: Now) {
         self.jobs.is_reporting = false;
         match answer {
             Ok(()) => {
@@ -221,7 +221,7 @@ impl CertificatesCore {
             }
             Err(error) => {
                 self.reports.failed(PUBLISH, now);
-                self.status.last_report_failure = Some(error);
+                self.status.last_report_failure = Some(error.to_string());
             }
         }
     }

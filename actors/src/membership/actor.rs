@@ -34,11 +34,7 @@ impl MembershipActor {
             Effect::SetPromotionOrder(order) => raft.set_promotion_order(order),
             Effect::Announce(command) => {
                 let log = Arc::clone(&self.ports.log);
-                let proposal = async move {
-                    let applied = log.propose_many(&[*command]).await.map_err(|error| error.to_string())?;
-                    let refused = applied.answers.into_iter().find_map(Result::err);
-                    refused.map_or(Ok(()), |rejection| Err(rejection.to_string()))
-                };
+                let proposal = async move { log.propose(*command).await.map(drop) };
                 ctx.offload(proposal, |membership, outcome, _| {
                     if let Err(reason) = &outcome {
                         tracing::info!(%reason, "this node's start is not in the log yet");
@@ -73,7 +69,7 @@ impl MembershipActor {
             if let Err(error) = &outcome {
                 tracing::warn!(%error, "a membership change failed and will be retried");
             }
-            membership.core.on_changed(outcome.map_err(|error| error.to_string()), membership.ports.clock.now());
+            membership.core.on_changed(outcome, membership.ports.clock.now());
         });
     }
 }

@@ -13,7 +13,7 @@ use flotilla_model::{Command, Member, MemberRole, NodeId, NodeStarted, SessionId
 use super::status::MembershipStatus;
 use super::voters::{VoterFacts, desired_voters};
 use super::zoned_voters::{ZonedMember, desired_zoned_voters};
-use crate::ports::{Now, Peer, RaftStatus, View};
+use crate::ports::{Now, Peer, ProposalError, RaftFailure, RaftStatus, View};
 
 /// The details that this node announces about its process.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -98,22 +98,22 @@ impl MembershipCore {
     }
 
     /// Handles the result of an announcement.
-    pub fn on_announced(&mut self, outcome: Result<(), String>, now: Now) {
+    pub fn on_announced(&mut self, outcome: Result<(), ProposalError>, now: Now) {
         self.announcing = false;
-        if let Err(reason) = outcome {
+        if let Err(error) = outcome {
             self.announce_not_before_ms = now.monotonic_ms + RETRY_MS;
-            self.status.last_failure = Some(reason);
+            self.status.last_failure = Some(error.to_string());
         }
     }
 
     /// Handles the result of a change of Raft's membership.
-    pub fn on_changed(&mut self, outcome: Result<(), String>, now: Now) {
+    pub fn on_changed(&mut self, outcome: Result<(), RaftFailure>, now: Now) {
         self.changing = false;
         match outcome {
             Ok(()) => self.status.changes += 1,
-            Err(reason) => {
+            Err(error) => {
                 self.change_not_before_ms = now.monotonic_ms + RETRY_MS;
-                self.status.last_failure = Some(reason);
+                self.status.last_failure = Some(error.to_string());
             }
         }
     }

@@ -7,7 +7,7 @@ use flotilla_model::{Command, NodeId, NodeStarted, SessionId};
 use flotilla_replicated_log::{MemoryLog, ProposalFault};
 
 use crate::membership::{self, Announcement, Effect, MembershipConfig, MembershipCore, MembershipPorts};
-use crate::ports::{Now, RaftStatus, SystemClock};
+use crate::ports::{Now, ProposalError, RaftStatus, SystemClock};
 use crate::supervision::Supervisor;
 use crate::testing::{ChangeCluster, Cluster, FakeLinks, FakeRaft, within};
 
@@ -78,7 +78,7 @@ fn a_process_missing_from_the_log_is_announced() {
     let [Effect::Announce(command)] = &effects[..] else { panic!("{effects:?}") };
     assert!(matches!(**command, Command::NodeStarted(NodeStarted { node: NodeId(1), session: SessionId(1000), .. })));
     assert_eq!(core.decide(&cluster.view, &RaftStatus::default(), at(11)), [], "on its way");
-    core.on_announced(Err("no quorum".to_owned()), at(20));
+    core.on_announced(Err(ProposalError::NotDone { reason: "no quorum".to_owned() }), at(20));
     assert_eq!(core.decide(&cluster.view, &RaftStatus::default(), at(1_019)), [], "a pause");
     assert_eq!(core.decide(&cluster.view, &RaftStatus::default(), at(1_020)).len(), 1);
 }

@@ -7,6 +7,8 @@ use flotilla_model::{
 };
 use serde::Serialize;
 
+use super::PortError;
+
 /// The CAs to trust and the certificates to present.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Trust {
@@ -90,21 +92,21 @@ pub struct StoredCredentials {
 pub trait CredentialStore: Send + Sync + 'static {
     /// Validates and publishes the credentials, and returns the cluster certificate. If a port's new certificate is unusable, that port
     /// keeps its current one. The other ports, the trusted CAs and the revocations are still updated.
-    async fn publish(&self, trust: Trust) -> Result<CredentialReport, String>;
+    async fn publish(&self, trust: Trust) -> Result<CredentialReport, PortError>;
 
     /// Issues and stores a new certificate for the alias, signed by this node's CA. It takes effect with the next
     /// [`CredentialStore::publish`].
-    async fn renew(&self, alias: String) -> Result<(), String>;
+    async fn renew(&self, alias: String) -> Result<(), PortError>;
 
     /// Replaces the certificate and key under this alias with the renewed ones from another node. The change takes effect with the next
     /// [`CredentialStore::publish`].
-    async fn adopt(&self, alias: String, from: NodeId) -> Result<(), String>;
+    async fn adopt(&self, alias: String, from: NodeId) -> Result<(), PortError>;
 
     /// Replaces this node's CA with a new one and keeps the old CA's certificate.
-    async fn renew_authority(&self) -> Result<(), String>;
+    async fn renew_authority(&self) -> Result<(), PortError>;
 
     /// Reads the store. Issuers are looked up among the CAs in `trust`.
-    async fn stored(&self, trust: Trust) -> Result<StoredCredentials, String>;
+    async fn stored(&self, trust: Trust) -> Result<StoredCredentials, PortError>;
 }
 
 /// A failed order.
@@ -123,7 +125,7 @@ pub trait CertificateOrders: Send + Sync + 'static {
     async fn order(&self, alias: String, wanted: AcmeCertificate) -> Result<(), OrderRefusal>;
 
     /// Installs a certificate and its key in this node's store, replacing the previous one with this alias.
-    async fn install(&self, alias: String, issue: AcmeIssue) -> Result<(), String>;
+    async fn install(&self, alias: String, issue: AcmeIssue) -> Result<(), PortError>;
 }
 
 /// The cluster secrets, on disk and in use.
@@ -133,11 +135,11 @@ pub trait SecretStore: Send + Sync + 'static {
     fn in_force(&self) -> (String, Option<String>);
 
     /// Unseals the new secret, writes it to disk and activates it. The old secret is still accepted.
-    async fn adopt(&self, rotation: SecretRotation) -> Result<(), String>;
+    async fn adopt(&self, rotation: SecretRotation) -> Result<(), PortError>;
 
     /// Stops accepting the previous secret.
-    async fn retire(&self) -> Result<(), String>;
+    async fn retire(&self) -> Result<(), PortError>;
 
     /// Builds the commands that reseal any values in the state that are not sealed with the current secret.
-    fn seal_anew(&self, state: &State) -> Result<Vec<Command>, String>;
+    fn seal_anew(&self, state: &State) -> Result<Vec<Command>, PortError>;
 }

@@ -5,6 +5,7 @@ use flotilla_model::{NodeId, SessionId};
 use flotilla_replicated_log::Changes;
 use serde::{Deserialize, Serialize};
 
+use super::PortError;
 use super::raft::Checkpoint;
 
 /// A node to keep a connection with.
@@ -138,5 +139,5 @@ pub trait MeshLinks: Send + Sync + 'static {
 #[async_trait]
 pub trait MeshListener: Send + Sync + 'static {
     /// Listens until the future is cancelled or the listener fails.
-    async fn listen(&self) -> Result<(), String>;
+    async fn listen(&self) -> Result<(), PortError>;
 }

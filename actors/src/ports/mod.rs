@@ -31,3 +31,6 @@ pub use flotilla_supervised_tasks::WorkPermit;
 pub use mesh::{Fitness, FitnessSource, Heartbeat, LinkLevel, LinkView, MeshLinks, MeshListener, Peer};
 pub use raft::{Checkpoint, RaftControl, RaftFailure, RaftStatus};
 pub use work::{Progress, StepRunner, WorkOutcome};
+
+/// A failure behind a port. An actor logs it, shows it in its status and retries; it never asks for the cause.
+pub type PortError = Box<dyn std::error::Error + Send + Sync>;

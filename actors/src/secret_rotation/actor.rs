@@ -7,7 +7,7 @@ use flotilla_model::{Command, NodeId, Rejection};
 
 use super::core::{Effect, RotationCore};
 use super::status::RotationStatus;
-use crate::ports::{Changes, Clock, RaftControl, ReplicatedLog, SecretStore, settings_changes};
+use crate::ports::{Changes, Clock, PortError, RaftControl, ReplicatedLog, SecretStore, settings_changes};
 use crate::supervision::{ActorHandle, Cause, Ctx, Policy, SpawnError, Supervised, Supervisor};
 
 /// The tick retries failed steps; changes wake the actor immediately.
@@ -25,7 +25,7 @@ pub struct RotationPorts {
 }
 
 impl RotationPorts {
-    async fn carry_out(&self, node: NodeId, effect: &Effect) -> Result<(), String> {
+    async fn carry_out(&self, node: NodeId, effect: &Effect) -> Result<(), PortError> {
         match effect {
             Effect::Adopt(rotation) => self.secrets.adopt(rotation.clone()).await,
             Effect::Retire => self.secrets.retire().await,
@@ -46,21 +46,21 @@ impl RotationPorts {
 
     /// Reseals one value with the new secret. If the command is rejected, as for a route that publishes to a deleted account, an operator
     /// has to fix the value. The rotation does not wait for that, because the old secret would then stay valid indefinitely.
-    async fn seal(&self, command: &Command) -> Result<(), String> {
-        let applied = self.log.propose_many(std::slice::from_ref(command)).await.map_err(|error| error.to_string())?;
+    async fn seal(&self, command: &Command) -> Result<(), PortError> {
+        let applied = self.log.propose_many(std::slice::from_ref(command)).await?;
         for rejection in applied.answers.into_iter().filter_map(Result::err) {
             if let Rejection::VersionConflict { .. } = rejection {
                 // The value changed in the meantime, so resealing is retried.
-                return Err(rejection.to_string());
+                return Err(rejection.into());
             }
             tracing::warn!(value = value(command), %rejection, "a value is still sealed with the previous secret: set it again");
         }
         Ok(())
     }
 
-    async fn propose(&self, command: Command) -> Result<(), String> {
-        let applied = self.log.propose_many(&[command]).await.map_err(|error| error.to_string())?;
-        applied.answers.into_iter().try_for_each(|answer| answer.map(drop).map_err(|rejection| rejection.to_string()))
+    async fn propose(&self, command: Command) -> Result<(), PortError> {
+        self.log.propose(command).await?;
+        Ok(())
     }
 }
 
@@ -104,6 +104,7 @@ impl Supervised for RotationActor {
             match &outcome {
                 Ok(()) => tracing::info!(step = name(&effect), "rotating the cluster secret"),
                 Err(error) => {
+                    let error = error.to_string();
                     tracing::warn!(step = name(&effect), error, "the rotation of the cluster secret is blocked")
                 }
             }

@@ -3,7 +3,7 @@
 use flotilla_model::{NodeId, SecretRotation, State};
 
 use super::status::RotationStatus;
-use crate::ports::Now;
+use crate::ports::{Now, PortError};
 
 /// The pause after a failed step.
 const RETRY_MS: u64 = 1_000;
@@ -72,16 +72,16 @@ impl RotationCore {
     }
 
     /// Handles the result of a step.
-    pub fn on_done(&mut self, effect: &Effect, outcome: Result<(), String>, now: Now) {
+    pub fn on_done(&mut self, effect: &Effect, outcome: Result<(), PortError>, now: Now) {
         self.is_busy = false;
         match outcome {
             Ok(()) => {
                 self.status.last_failure = None;
                 self.status.adopted += u64::from(matches!(effect, Effect::Adopt(_)));
             }
-            Err(reason) => {
+            Err(error) => {
                 self.not_before_ms = now.monotonic_ms + RETRY_MS;
-                self.status.last_failure = Some(reason);
+                self.status.last_failure = Some(error.to_string());
             }
         }
     }

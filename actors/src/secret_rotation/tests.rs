@@ -9,7 +9,7 @@ use parking_lot::Mutex;
 
 use super::RotationPorts;
 use super::core::{Effect, RotationCore};
-use crate::ports::{Now, RaftStatus, SecretStore, SystemClock};
+use crate::ports::{Now, PortError, RaftStatus, SecretStore, SystemClock};
 use crate::supervision::Supervisor;
 use crate::testing::{ChangeCluster, Cluster, FakeRaft, within};
 
@@ -67,7 +67,7 @@ fn steps_run_one_at_a_time_with_a_pause_after_a_failure() {
     let mut core = RotationCore::new(NodeId(1));
     let effect = core.decide(&cluster.view.state, false, old(), at(0)).unwrap();
     assert_eq!(core.decide(&cluster.view.state, false, old(), at(1)), None);
-    core.on_done(&effect, Err("the disk is full".to_owned()), at(10));
+    core.on_done(&effect, Err("the disk is full".into()), at(10));
     assert_eq!(core.status().last_failure.as_deref(), Some("the disk is full"));
     assert_eq!(core.decide(&cluster.view.state, false, old(), at(1_009)), None);
     assert_eq!(core.decide(&cluster.view.state, false, old(), at(1_010)), Some(effect));
@@ -82,17 +82,17 @@ impl SecretStore for FakeSecrets {
         self.0.lock().clone()
     }
 
-    async fn adopt(&self, rotation: SecretRotation) -> Result<(), String> {
+    async fn adopt(&self, rotation: SecretRotation) -> Result<(), PortError> {
         *self.0.lock() = (rotation.fingerprint, Some(rotation.previous));
         Ok(())
     }
 
-    async fn retire(&self) -> Result<(), String> {
+    async fn retire(&self) -> Result<(), PortError> {
         self.0.lock().1 = None;
         Ok(())
     }
 
-    fn seal_anew(&self, _state: &State) -> Result<Vec<Command>, String> {
+    fn seal_anew(&self, _state: &State) -> Result<Vec<Command>, PortError> {
         // This command is always rejected, like a route that publishes to a deleted account.
         let account = AccountName::parse("gone").unwrap();
         let refused = Command::PutRoute { account, steps: Vec::new(), expected_version: None };

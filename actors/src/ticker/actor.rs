@@ -69,9 +69,12 @@ impl Supervised for TickerActor {
             let log = Arc::clone(&self.ports.log);
             let tick = vec![Command::Tick { now_ms }];
             ctx.offload(async move { log.propose_many(&tick).await }, |ticker, answer, _| {
-                let answer = answer.map(drop).map_err(|error| error.to_string());
+                let answer = answer.map(drop);
                 if let Err(error) = &answer {
-                    tracing::warn!(error, "the log's time could not be advanced; the next tick will retry");
+                    tracing::warn!(
+                        error = error.to_string(),
+                        "the log's time could not be advanced; the next tick will retry"
+                    );
                 }
                 ticker.core.on_answer(answer, ticker.ports.clock.now());
             });

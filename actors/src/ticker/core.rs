@@ -8,7 +8,7 @@ use flotilla_model::{CLOCK_TOLERANCE_MS, State};
 use super::status::TickerStatus;
 use super::time::{ClusterTime, clock_error_ms, jump_max_ms, time_for_log, time_of_majority};
 use crate::failover::Heartbeats;
-use crate::ports::{Now, RaftStatus};
+use crate::ports::{Now, ProposalError, RaftStatus};
 
 /// The interval between checks. It bounds how late a deadline is met, and batches everything that is due into one tick.
 pub(crate) const LOOK_EVERY_MS: u64 = 250;
@@ -112,7 +112,7 @@ impl TickerCore {
     }
 
     /// Handles the result of the proposal. An unknown outcome counts as a failure, since an extra tick is harmless.
-    pub fn on_answer(&mut self, answer: Result<(), String>, now: Now) {
+    pub fn on_answer(&mut self, answer: Result<(), ProposalError>, now: Now) {
         self.is_proposing = false;
         match answer {
             Ok(()) => {
@@ -121,13 +121,13 @@ impl TickerCore {
                 self.status.last_tick_ms = Some(now.unix_ms);
                 self.status.last_failure = None;
             }
-            Err(reason) => {
+            Err(error) => {
                 self.pause_ms = (self.pause_ms * 2).clamp(FIRST_PAUSE_MS, LONGEST_PAUSE_MS);
                 self.paused_until_ms = now.monotonic_ms + self.pause_ms;
                 // The retry of an overdue tick must not wait for another idle period.
                 self.last_monotonic_ms = None;
                 self.status.failures += 1;
-                self.status.last_failure = Some(reason);
+                self.status.last_failure = Some(error.to_string());
             }
         }
     }

@@ -7,7 +7,7 @@ use flotilla_model::Command;
 use flotilla_replicated_log::{MemoryLog, ProposalFault};
 
 use crate::failover::Heartbeats;
-use crate::ports::{Clock, Now, RaftStatus, ReplicatedLog, SystemClock};
+use crate::ports::{Clock, Now, ProposalError, RaftStatus, ReplicatedLog, SystemClock};
 use crate::supervision::Supervisor;
 use crate::testing::{Cluster, FakeRaft, within};
 use crate::ticker::{self, Observed, TickerCore, TickerPorts};
@@ -61,13 +61,16 @@ fn a_failed_tick_is_retried_with_growing_pauses() {
     let mut now_ms = 200_000;
     for pause_ms in [500, 1_000, 2_000, 4_000, 5_000, 5_000] {
         assert!(core.on_look(&primary(Some(1), 0), at(now_ms)).is_some());
-        core.on_answer(Err("no quorum".to_owned()), at(now_ms));
+        core.on_answer(Err(ProposalError::NotDone { reason: "no quorum".to_owned() }), at(now_ms));
         assert!(core.on_look(&primary(Some(1), 0), at(now_ms + pause_ms - 1)).is_none(), "{pause_ms}");
         now_ms += pause_ms;
     }
-    assert_eq!((core.status().failures, core.status().last_failure.as_deref()), (6, Some("no quorum")));
+    assert_eq!(
+        (core.status().failures, core.status().last_failure.as_deref()),
+        (6, Some("the cluster cannot accept changes right now: no quorum"))
+    );
     assert!(core.on_look(&primary(Some(1), 0), at(now_ms)).is_some());
-    core.on_answer(Err("deposed".to_owned()), at(now_ms));
+    core.on_answer(Err(ProposalError::Unknown { reason: "deposed".to_owned() }), at(now_ms));
     assert!(core.on_look(&Observed::default(), at(now_ms)).is_none());
     assert!(core.on_look(&primary(Some(1), 0), at(now_ms + 250)).is_some(), "a new term begins without a pause");
     core.on_answer(Ok(()), at(now_ms + 250));

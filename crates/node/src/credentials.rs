@@ -29,10 +29,10 @@ pub(crate) fn own_credentials(pki: &Store) -> Result<Credentials> {
     let found = aliases.iter().map(assembled).reduce(|best, next| best.or(next));
     let found = found.context("this node has no local certificate; create one with 'flotilla cert generate --dir'")?;
     let own = found.or_else(|reason| {
-        tracing::warn!(reason, "this node has no usable certificate; issuing a new one");
+        tracing::warn!(reason = reason.to_string(), "this node has no usable certificate; issuing a new one");
         let issued =
             issue_usable(pki).map_err(|error| anyhow!("{reason}; a new one cannot be issued either: {error}"))?;
-        assembled(&issued).map_err(|reason| anyhow!(reason))
+        assembled(&issued).map_err(|reason| anyhow!("{reason}"))
     })?;
     Ok(Credentials::new_unproven(CredentialsParts { local: own.parts().local.clone(), trust, revoked })?)
 }

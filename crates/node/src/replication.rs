@@ -290,7 +290,7 @@ impl Replication {
                 Ok(_) => has_advanced = true,
                 Err(error) => {
                     tracing::warn!(%blob, %error, "a copy could not be made and will be retried");
-                    failure = Some(error);
+                    failure = Some(error.to_string());
                 }
             }
         }

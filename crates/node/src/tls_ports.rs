@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use anyhow::Result;
 use flotilla_config::parameters::TlsPort;
 use flotilla_pki::{Alias, Credentials, CredentialsHandle, CredentialsParts, Store};
 
@@ -84,11 +85,11 @@ impl Change<'_> {
     }
 }
 
-fn load(store: &Store, alias: &str, main: &Credentials) -> Result<Arc<Credentials>, String> {
-    let alias: Alias = alias.parse().map_err(|error: flotilla_pki::AliasError| error.to_string())?;
-    let local = store.require_local(&alias).map_err(|error| error.to_string())?;
+fn load(store: &Store, alias: &str, main: &Credentials) -> Result<Arc<Credentials>> {
+    let alias: Alias = alias.parse()?;
+    let local = store.require_local(&alias)?;
     let parts = CredentialsParts { local, trust: main.trust().clone(), revoked: main.revoked().clone() };
-    Credentials::for_https(parts).map(Arc::new).map_err(|error| error.to_string())
+    Ok(Arc::new(Credentials::for_https(parts)?))
 }
 
 #[cfg(test)]

@@ -71,8 +71,8 @@ struct NoContents;
 
 #[async_trait]
 impl ContentSource for NoContents {
-    async fn open(&self, _: &WantedContent) -> Result<ContentStream, String> {
-        Err("there are no files".to_owned())
+    async fn open(&self, _: &WantedContent) -> std::io::Result<ContentStream> {
+        Err(std::io::Error::other("there are no files"))
     }
 
     async fn restore(&self, _: &flotilla_rest::NewContent, _: ContentStream) -> Result<u64, ApiError> {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use flotilla_actors::membership::{Announcement, Effect, MembershipConfig, MembershipCore};
-use flotilla_actors::ports::{Clock, RaftControl, RaftFailure};
+use flotilla_actors::ports::{Clock, ProposalError, RaftControl, RaftFailure};
 use flotilla_model::Command;
 use futures::StreamExt;
 use tokio::time::interval;
@@ -14,7 +14,7 @@ use crate::world::address;
 
 /// The result of an operation, to be reported to the core.
 enum Answer {
-    Announced(Result<(), String>),
+    Announced(Result<(), ProposalError>),
     Changed(Result<(), RaftFailure>),
 }
 
@@ -37,7 +37,7 @@ pub(super) async fn run(process: Arc<Process>) {
                 Answer::Announced(outcome) => core.on_announced(outcome, process.clock.now()),
                 Answer::Changed(outcome) => {
                     process.note(&outcome);
-                    core.on_changed(outcome.map_err(|error| error.to_string()), process.clock.now());
+                    core.on_changed(outcome, process.clock.now());
                 }
             },
             Some(()) = raft_changes.next() => {}
@@ -73,7 +73,7 @@ pub(super) async fn run(process: Arc<Process>) {
     }
 }
 
-async fn announce(process: &Process, command: Command) -> Result<(), String> {
-    let applied = process.log.propose_many(&[command]).await.map_err(|error| error.to_string())?;
-    applied.answers.into_iter().find_map(Result::err).map_or(Ok(()), |rejection| Err(rejection.to_string()))
+async fn announce(process: &Process, command: Command) -> Result<(), ProposalError> {
+    let applied = process.log.propose_many(&[command]).await?;
+    applied.answers.into_iter().find_map(Result::err).map_or(Ok(()), |rejection| Err(rejection.into()))
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flotilla_actors::ports::{Clock, RaftControl};
+use flotilla_actors::ports::{Clock, ProposalError, RaftControl};
 use flotilla_actors::ticker::{Observed, TickerCore};
 use flotilla_model::Command;
 use futures::StreamExt;
@@ -12,7 +12,7 @@ use super::{Pending, Process, TICK};
 
 pub(super) async fn run(process: Arc<Process>) {
     let mut core = TickerCore::default();
-    let mut pending: Pending<Result<(), String>> = Pending::new();
+    let mut pending: Pending<Result<(), ProposalError>> = Pending::new();
     let mut raft_changes = process.raft.changes();
     let mut ticks = interval(TICK);
     loop {
@@ -31,9 +31,7 @@ pub(super) async fn run(process: Arc<Process>) {
         process.clock.set_unix_ms(core.cluster_ms());
         if let Some(now_ms) = tick_ms {
             let log = process.log.clone();
-            pending.push(Box::pin(async move {
-                log.propose_many(&[Command::Tick { now_ms }]).await.map(drop).map_err(|error| error.to_string())
-            }));
+            pending.push(Box::pin(async move { log.propose_many(&[Command::Tick { now_ms }]).await.map(drop) }));
         }
     }
 }

@@ -14,7 +14,8 @@ use tokio::sync::watch;
 use crate::certificates::{self, CertificatesConfig, CertificatesCore, CertificatesPorts, EXPIRING, Effect};
 use crate::failover::Heartbeats;
 use crate::ports::{
-    CredentialReport, CredentialStore, Now, OwnAuthority, StoredCertificate, StoredCredentials, SystemClock, Trust,
+    CredentialReport, CredentialStore, Now, OwnAuthority, PortError, StoredCertificate, StoredCredentials, SystemClock,
+    Trust,
 };
 use crate::supervision::Supervisor;
 use crate::testing::{ChangeCluster, Cluster, within};
@@ -97,7 +98,7 @@ fn settle(core: &mut CertificatesCore, cluster: &mut Cluster, stored: &StoredCre
                 Effect::Report(commands) => {
                     let answers = commands.into_iter().map(|command| cluster.apply(command).map(drop));
                     let answer: Result<(), _> = answers.collect();
-                    core.on_reported(answer.map_err(|rejection| rejection.to_string()), now);
+                    core.on_reported(answer.map_err(PortError::from), now);
                 }
                 other => rest.push(other),
             }
@@ -202,12 +203,12 @@ fn rejected_credentials_are_retried_and_the_old_ones_stay_active() {
     let mut core = running(&mut cluster, &stored, at_ms(0));
     cluster.set("Cluster.Crypto.Alias", Some("missing"));
     assert_eq!(settle(&mut core, &mut cluster, &stored, at_ms(10)).len(), 1);
-    core.on_published(Err("no certificate of that alias".to_owned()), at_ms(10));
+    core.on_published(Err("no certificate of that alias".into()), at_ms(10));
     assert_eq!(core.status().certificate, Some(report(0, 365)));
     assert_eq!(core.status().last_failure.as_deref(), Some("no certificate of that alias"));
     assert_eq!(settle(&mut core, &mut cluster, &stored, at_ms(1_009)), []);
     assert_eq!(settle(&mut core, &mut cluster, &stored, at_ms(1_010)).len(), 1);
-    core.on_published(Err("still none".to_owned()), at_ms(1_010));
+    core.on_published(Err("still none".into()), at_ms(1_010));
     assert_eq!(settle(&mut core, &mut cluster, &stored, at_ms(3_009)), []);
     assert_eq!(settle(&mut core, &mut cluster, &stored, at_ms(3_010)).len(), 1);
 }
@@ -222,7 +223,7 @@ fn changed_settings_are_published_without_back_off() {
     assert_eq!(core.decide(cluster.state(), at_day(0)).len(), 1);
     cluster.set("Cluster.Crypto.Alias", Some("other"));
     assert_eq!(core.decide(cluster.state(), at_day(0)), [], "one job at a time");
-    core.on_published(Err("no certificate of that alias".to_owned()), at_day(0));
+    core.on_published(Err("no certificate of that alias".into()), at_day(0));
     let effects = core.decide(cluster.state(), at_day(0));
     assert_eq!(publications(&effects)[0].alias, "other");
     assert!(!core.status().is_current);
@@ -241,7 +242,7 @@ fn reverting_the_settings_cancels_the_retry_of_a_failed_publication() {
     let mut core = running(&mut cluster, &stored, at_day(0));
     cluster.set("Cluster.Crypto.Alias", Some("missing"));
     assert_eq!(core.decide(cluster.state(), at_day(0)).len(), 1);
-    core.on_published(Err("no certificate of that alias".to_owned()), at_day(0));
+    core.on_published(Err("no certificate of that alias".into()), at_day(0));
     cluster.set("Cluster.Crypto.Alias", None);
     core.decide(cluster.state(), at_day(0));
     core.on_published(Ok(report(0, 365)), at_day(0));
@@ -278,7 +279,7 @@ fn stored_certificates_and_new_cas_are_reported_to_the_log() {
     core.on_inspected(Ok(stored.clone()), at_day(2));
     let effects = core.decide(cluster.state(), at_day(2));
     assert!(matches!(effects[..], [Effect::Report(_)]), "{effects:?}");
-    core.on_reported(Err("no quorum".to_owned()), at_day(2));
+    core.on_reported(Err("no quorum".into()), at_day(2));
     assert_eq!(core.decide(cluster.state(), at_day(2)), [], "a pause");
     assert!(!core.status().is_reported);
     assert_eq!(settle(&mut core, &mut cluster, &stored, at_ms(2 * DAY_MS + 1_000)), []);
@@ -294,7 +295,7 @@ fn a_revoked_certificate_is_replaced_immediately() {
     let effects = core.decide(cluster.state(), at_day(2));
     assert_eq!(publications(&effects).len(), 1, "others are refused with it at once");
     assert_eq!(effects[1], Effect::RenewCertificate(ALIAS.to_owned()));
-    core.on_published(Err("it is revoked".to_owned()), at_day(2));
+    core.on_published(Err("it is revoked".into()), at_day(2));
     core.on_renewed(Ok(()), at_day(2));
     assert_eq!(publications(&core.decide(cluster.state(), at_day(2))).len(), 1);
 }
@@ -333,7 +334,7 @@ fn one_warning_is_issued_per_threshold() {
                     warned.push((warning.expiry.within_days, warning.expiry.is_expired));
                 }
                 // The certificate has expired, so the credential store looks for another one.
-                Effect::Publish(_) if day >= 365 => core.on_published(Err("it has expired".to_owned()), at_day(day)),
+                Effect::Publish(_) if day >= 365 => core.on_published(Err("it has expired".into()), at_day(day)),
                 other => panic!("{other:?}"),
             }
         }
@@ -383,26 +384,26 @@ struct FakeStore {
 
 #[async_trait]
 impl CredentialStore for FakeStore {
-    async fn publish(&self, trust: Trust) -> Result<CredentialReport, String> {
+    async fn publish(&self, trust: Trust) -> Result<CredentialReport, PortError> {
         if !self.refused.swap(true, Ordering::SeqCst) {
-            return Err("not at first".to_owned());
+            return Err("not at first".into());
         }
         Ok(CredentialReport { alias: trust.alias, ..report(0, 1_000_000) })
     }
 
-    async fn renew(&self, _alias: String) -> Result<(), String> {
-        Err("not asked for".to_owned())
+    async fn renew(&self, _alias: String) -> Result<(), PortError> {
+        Err("not asked for".into())
     }
 
-    async fn adopt(&self, _alias: String, _from: NodeId) -> Result<(), String> {
-        Err("not asked for".to_owned())
+    async fn adopt(&self, _alias: String, _from: NodeId) -> Result<(), PortError> {
+        Err("not asked for".into())
     }
 
-    async fn renew_authority(&self) -> Result<(), String> {
-        Err("not asked for".to_owned())
+    async fn renew_authority(&self) -> Result<(), PortError> {
+        Err("not asked for".into())
     }
 
-    async fn stored(&self, _trust: Trust) -> Result<StoredCredentials, String> {
+    async fn stored(&self, _trust: Trust) -> Result<StoredCredentials, PortError> {
         let mut stored = store(0, 1_000_000);
         stored.authority = Some(own_authority("ca-1", 0, 1_000_000 * DAY_MS));
         Ok(stored)

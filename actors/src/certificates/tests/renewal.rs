@@ -12,7 +12,7 @@ fn a_certificate_is_renewed_at_two_thirds_of_its_lifetime() {
     let mut effects = settle(&mut core, &mut cluster, &stored, at_day(60));
     effects.retain(|effect| !matches!(effect, Effect::Warn(warning, _) if warning.expiry.within_days == 30));
     assert_eq!(effects.as_slice(), std::slice::from_ref(&renew));
-    core.on_renewed(Err("the CA's key is not readable".to_owned()), at_day(60));
+    core.on_renewed(Err("the CA's key is not readable".into()), at_day(60));
     assert_eq!(settle(&mut core, &mut cluster, &stored, at_day(60)), [], "a pause");
     assert_eq!(settle(&mut core, &mut cluster, &stored, at_day(61)), [renew]);
     core.on_renewed(Ok(()), at_day(61));
@@ -40,15 +40,15 @@ fn a_short_lived_certificate_is_renewed_in_the_last_third_of_its_lifetime() {
     };
     assert_eq!(renewed(&mut core, &mut cluster, 6_700), ALIAS, "the one in force first, though the other is older");
     // Each certificate has its own back-off, so neither waits for the other.
-    core.on_renewed(Err("the disk is full".to_owned()), at_ms(6_700));
+    core.on_renewed(Err("the disk is full".into()), at_ms(6_700));
     assert_eq!(renewed(&mut core, &mut cluster, 6_700), "lies in wait");
-    core.on_renewed(Err("the disk is full".to_owned()), at_ms(6_700));
+    core.on_renewed(Err("the disk is full".into()), at_ms(6_700));
     assert_eq!(settle(&mut core, &mut cluster, &stored, at_ms(6_789)), []);
     let mut attempts = 0;
     for at in (6_800..10_000).step_by(20) {
         if let [Effect::RenewCertificate(alias)] = &settle(&mut core, &mut cluster, &stored, at_ms(at))[..] {
             attempts += usize::from(alias == ALIAS);
-            core.on_renewed(Err("the disk is full".to_owned()), at_ms(at));
+            core.on_renewed(Err("the disk is full".into()), at_ms(at));
         }
     }
     assert!(attempts >= 9, "{attempts} attempts in the last third");
@@ -68,7 +68,7 @@ fn externally_issued_certificates_are_not_renewed() {
         publications(&settle(core, cluster, &stored, now)).len()
     };
     assert_eq!(publishes(&mut core, &mut cluster, at_day(91)), 1);
-    core.on_published(Err("it has expired".to_owned()), at_day(91));
+    core.on_published(Err("it has expired".into()), at_day(91));
     assert_eq!(publishes(&mut core, &mut cluster, at_day(91)), 0);
     assert_eq!(publishes(&mut core, &mut cluster, at_day(92)), 1);
 }
@@ -104,7 +104,7 @@ fn one_node_renews_a_shared_certificate_and_the_others_adopt_it() {
         };
         if has_failed {
             at(&mut core, at_day(day - 1));
-            core.on_renewed(Err("node 2 is not reached".to_owned()), at_day(day - 1));
+            core.on_renewed(Err("node 2 is not reached".into()), at_day(day - 1));
         }
         at(&mut core, at_day(day))
     };

@@ -46,7 +46,7 @@ pub async fn of_nodes(admin: &Admin, nodes: Vec<(NodeId, String)>, wanted: Histo
         let (samples, failure) = match admin.ask_patiently(node, wanted.request()).await {
             Ok(NodeAnswer::History(samples)) => (samples, None),
             Ok(_) => (Vec::new(), Some("unexpected response".to_owned())),
-            Err(failure) => (Vec::new(), Some(failure)),
+            Err(error) => (Vec::new(), Some(error.detail)),
         };
         NodeHistory { node, name, samples, failure }
     };

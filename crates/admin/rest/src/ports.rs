@@ -87,7 +87,7 @@ pub struct NewContent {
 /// Reads file contents from whichever node holds them, and takes those of late files.
 #[async_trait]
 pub trait ContentSource: Send + Sync + 'static {
-    async fn open(&self, content: &WantedContent) -> Result<ContentStream, String>;
+    async fn open(&self, content: &WantedContent) -> io::Result<ContentStream>;
 
     /// Stores the contents on as many nodes as an upload, and records them. Returns the index of the log entry.
     async fn restore(&self, content: &NewContent, bytes: ContentStream) -> Result<u64, ApiError>;

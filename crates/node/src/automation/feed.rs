@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use anyhow::Result;
 use flotilla_model::{Command, FeedEntry, IntegrationName, State};
 use flotilla_tracking::Feed;
 use futures::StreamExt;
@@ -61,7 +62,7 @@ impl Automation {
                 tokio::time::sleep(PAUSE_MIN).await;
                 continue;
             };
-            if sent != Ok(position) || pause > PAUSE_MIN {
+            if sent.as_ref().ok() != Some(&position) || pause > PAUSE_MIN {
                 self.services.note(name.as_str(), &sent);
             }
             pause = if sent.is_ok() { PAUSE_MIN } else { (pause * 2).min(PAUSE_MAX) };
@@ -77,8 +78,8 @@ impl Automation {
         self.log.view().state.feed_readers.get(name).copied().filter(|_| self.is_primary())
     }
 
-    async fn advance(&self, name: &IntegrationName, position: u64) -> Result<u64, String> {
-        let tracker = self.services.tracker(name.as_str()).map_err(|error| error.to_string())?;
-        tracker.advance(position, &FeedView(self.log.view().state)).await.map_err(|error| error.to_string())
+    async fn advance(&self, name: &IntegrationName, position: u64) -> Result<u64> {
+        let tracker = self.services.tracker(name.as_str())?;
+        Ok(tracker.advance(position, &FeedView(self.log.view().state)).await?)
     }
 }

@@ -70,7 +70,7 @@ pub(super) enum CopyPurpose {
 impl Replication {
     /// Copies a blob if that is still necessary, and returns whether it did. Earlier copies may have taken a long time, during which a node
     /// may have returned or the file may have been deleted.
-    pub(super) async fn copy_if_needed(&self, blob: BlobId, purpose: CopyPurpose) -> Result<bool, String> {
+    pub(super) async fn copy_if_needed(&self, blob: BlobId, purpose: CopyPurpose) -> Result<bool, RepairError> {
         let Some(_busy) = self.counters.busy.claim(blob) else { return Ok(false) };
         let state = Arc::clone(&self.consensus.view().state);
         let layout = layout_of(&state);
@@ -95,7 +95,7 @@ impl Replication {
                 return Ok(false);
             }
             self.counters.failed.fetch_add(1, Ordering::Relaxed);
-            return Err(error.to_string());
+            return Err(error);
         }
         if let Err(error) = self.consensus.propose(Command::ReplicaAdded { blob, node: self.node }).await {
             tracing::debug!(%blob, %error, "a copy is not recorded yet");

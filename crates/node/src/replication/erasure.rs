@@ -6,6 +6,7 @@
 use std::path::Path;
 use std::time::Duration;
 
+use anyhow::{Result, bail, ensure};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::Parameters;
 use flotilla_model::{BlobId, Command, ErasureChange, State};
@@ -73,7 +74,7 @@ impl Replication {
                 }
                 progress = Progress { number, ..Progress::default() };
             }
-            let obstacle = self.erase(&mut progress, old_log).await.err();
+            let obstacle = self.erase(&mut progress, old_log).await.err().map(|error| error.to_string());
             let is_blocked = obstacle.is_some();
             if !is_blocked || own.obstacle != obstacle {
                 match &obstacle {
@@ -97,24 +98,24 @@ impl Replication {
     }
 
     /// Does everything that is possible now, and returns the first obstacle.
-    async fn erase(&self, progress: &mut Progress, old_log: &Path) -> Result<(), String> {
+    async fn erase(&self, progress: &mut Progress, old_log: &Path) -> Result<()> {
         let mut log = Ok(());
         if !progress.is_log_erased {
-            log = self.consensus.erase_history().await.map_err(|error| error.to_string());
+            log = self.consensus.erase_history().await.map_err(anyhow::Error::from);
             progress.is_log_erased = log.is_ok();
         }
         log.and(self.erase_blobs(&mut progress.doubtful).await)?;
         if old_log.exists() {
-            return Err(format!("{} holds an old log; delete it when you no longer need it", old_log.display()));
+            bail!("{} holds an old log; delete it when you no longer need it", old_log.display());
         }
         let count = self.files.keyring().clear_uploads();
         if count > 0 && self.consensus.view().state.current_data_key().is_some() {
-            return Err(format!("uploads that began before encryption was switched on are still running: {count}"));
+            bail!("uploads that began before encryption was switched on are still running: {count}");
         }
         Ok(())
     }
 
-    pub(super) async fn erase_blobs(&self, doubtful: &mut Option<Vec<BlobId>>) -> Result<(), String> {
+    pub(super) async fn erase_blobs(&self, doubtful: &mut Option<Vec<BlobId>>) -> Result<()> {
         let is_first = doubtful.is_none();
         let unlisted = match doubtful.take() {
             Some(blobs) => blobs,
@@ -131,7 +132,7 @@ impl Replication {
             }
             // A reserve receives no uploads.
             if is_confirmed || view.state.was_committed(*blob) || view.state.is_reserve(self.node) {
-                store.delete(*blob).await.map_err(|error| error.to_string())?;
+                store.delete(*blob).await?;
             } else {
                 left.push(*blob);
             }
@@ -139,16 +140,15 @@ impl Replication {
         let count = left.len();
         // While the erasure only waits, later deletions do not make it wipe again and again.
         if is_first || count < unlisted.len() {
-            store.wipe().await.map_err(|error| error.to_string())?;
+            store.wipe().await?;
         }
         *doubtful = Some(left);
-        match count {
-            0 => Ok(()),
-            _ => Err(format!(
-                "stored contents that may belong to uploads in progress: {count}; unless they are committed, they are erased when they \
+        ensure!(
+            count == 0,
+            "stored contents that may belong to uploads in progress: {count}; unless they are committed, they are erased when they \
                  are about ten minutes old"
-            )),
-        }
+        );
+        Ok(())
     }
 
     async fn unlisted_blobs(&self) -> Vec<BlobId> {

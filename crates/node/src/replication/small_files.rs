@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Result;
 use flotilla_consensus::Consensus;
 use flotilla_files::{BlobDigest, ByteRange, ReadRequest, collect};
 use flotilla_model::{BlobId, CarriedContent, Command, NodeId, Payload, State};
@@ -97,26 +98,28 @@ impl Replication {
     async fn try_to_write(&self, state: Arc<State>, blob: BlobId) -> Option<BlobId> {
         let written = self.write(&state, blob).await;
         written
-            .inspect_err(|reason| tracing::debug!(%blob, reason, "a small file is not on this disk yet"))
+            .inspect_err(
+                |reason| tracing::debug!(%blob, reason = reason.to_string(), "a small file is not on this disk yet"),
+            )
             .ok()
             .map(|()| blob)
     }
 
-    async fn write(&self, state: &State, blob: BlobId) -> Result<(), String> {
+    async fn write(&self, state: &State, blob: BlobId) -> Result<()> {
         let store = self.files.store();
         let Some(record) = state.blobs.get(&blob) else { return Ok(()) };
         let (digest, holders) = (BlobDigest { sha256: record.sha256, length: record.length }, record.holders.clone());
         if store.is_damaged(blob) {
-            let repaired = self.files.repair(blob, digest, &holders).await;
-            return repaired.map(drop).map_err(|error| error.to_string());
+            self.files.repair(blob, digest, &holders).await?;
+            return Ok(());
         }
         if store.contains(blob) {
             return Ok(());
         }
         // If the bytes cannot be read from this node's log, a holder may have them.
         let request = ReadRequest { blob, digest, range: ByteRange::ALL, holders };
-        let download = self.files.read(request).await.map_err(|error| error.to_string())?;
-        let bytes = collect(download.chunks, digest.length as usize).await.map_err(|error| error.to_string())?;
-        store.put(blob, digest, bytes).await.map_err(|error| error.to_string())
+        let download = self.files.read(request).await?;
+        let bytes = collect(download.chunks, digest.length as usize).await?;
+        Ok(store.put(blob, digest, bytes).await?)
     }
 }

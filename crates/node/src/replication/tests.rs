@@ -72,13 +72,13 @@ impl Replicator for Peer {
 
 #[async_trait]
 impl CopyHolders for Peer {
-    async fn disk_size_bytes(&self, _: NodeId) -> Result<u64, String> {
-        self.store.disk_size_bytes().map_err(|error| error.to_string())
+    async fn disk_size_bytes(&self, _: NodeId) -> anyhow::Result<u64> {
+        Ok(self.store.disk_size_bytes()?)
     }
 
-    async fn verify(&self, _: NodeId, copies: &[(BlobId, BlobDigest)], _: Duration) -> Result<Vec<BlobId>, String> {
+    async fn verify(&self, _: NodeId, copies: &[(BlobId, BlobDigest)], _: Duration) -> anyhow::Result<Vec<BlobId>> {
         if !self.is_up.load(Ordering::Relaxed) {
-            return Err("it is down".to_owned());
+            anyhow::bail!("it is down");
         }
         let itself = Arc::new(Self { store: self.store.clone(), is_up: AtomicBool::new(false) });
         let files = Files::new(OTHER, self.store.clone(), itself, FilesConfig::default(), Handle::current());
@@ -382,7 +382,7 @@ async fn an_erasure_waits_for_an_upload_that_is_not_committed() {
     scene.propose(&[stored(deleted, digest), Command::RemoveFile { account, path, expected: None }]).await;
 
     let mut doubtful = None;
-    let obstacle = scene.replication.erase_blobs(&mut doubtful).await.unwrap_err();
+    let obstacle = scene.replication.erase_blobs(&mut doubtful).await.unwrap_err().to_string();
     assert!(obstacle.contains("uploads in progress: 1"), "{obstacle}");
     assert_eq!([deleted, seen, uploading].map(|blob| store.contains(blob)), [false, false, true]);
     scene.propose(&[stored(uploading, digest)]).await;
@@ -440,7 +440,7 @@ async fn a_late_request_to_remove_an_upload_spares_a_repaired_copy() {
     for blob in [repaired, arriving, unlisted] {
         scene.propose(&[stored(blob, digest), Command::ReplicaLost { blob, node: HERE }]).await;
     }
-    assert_eq!(replication.copy_if_needed(repaired, CopyPurpose::Repair).await, Ok(true));
+    assert!(replication.copy_if_needed(repaired, CopyPurpose::Repair).await.unwrap());
     for blob in [arriving, unlisted, failed] {
         put(store, b"contents", blob).await;
     }
@@ -483,7 +483,7 @@ async fn a_long_move_ends_when_it_is_no_longer_wanted() {
         let changes = [change];
         let (moved, ()) =
             futures::future::join(replication.copy_if_needed(blob, CopyPurpose::Move), scene.propose(&changes)).await;
-        assert_eq!((moved, replication.files.store().contains(blob)), (Ok(false), false), "{changes:?}");
+        assert_eq!((moved.unwrap(), replication.files.store().contains(blob)), (false, false), "{changes:?}");
         replication.consensus.shutdown().await;
     }
 }
@@ -499,7 +499,7 @@ async fn a_repair_from_another_zone_keeps_to_the_rate_between_zones() {
     scene.propose(&[zone(HERE, "a"), zone(OTHER, "b"), set("Files.zoneRate", "1048576")]).await;
     scene.propose(&[stored(blob, digest), Command::ReplicaLost { blob, node: HERE }]).await;
     let begun = Instant::now();
-    assert_eq!(replication.copy_if_needed(blob, CopyPurpose::Repair).await, Ok(true));
+    assert!(replication.copy_if_needed(blob, CopyPurpose::Repair).await.unwrap());
     // The limit makes each chunk wait for the ones before it.
     assert!(begun.elapsed() >= Duration::from_secs(2), "{:?}", begun.elapsed());
     replication.consensus.shutdown().await;

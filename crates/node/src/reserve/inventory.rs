@@ -13,10 +13,6 @@ use flotilla_model::{BlobId, BlobRecord, State, Table};
 
 /// The low bits of a blob's id are random, and the others are a time in milliseconds.
 pub(super) const RANDOM_BITS: u32 = 80;
-/// The number of unchanged blobs that each comparison checks.
-const SLICE_BLOBS: usize = if cfg!(test) { 2 } else { 20_000 };
-/// If more blobs are missing, the next comparison reads all rows instead of remembering them.
-const REMEMBERED_MAX: usize = if cfg!(test) { 3 } else { 100_000 };
 
 /// The blobs of one state that the store lacks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -28,8 +24,11 @@ pub(super) struct Shortfall {
 }
 
 /// The memory between two comparisons.
-#[derive(Default)]
 pub(super) struct Inventory {
+    /// The number of unchanged blobs that each comparison checks.
+    slice_blobs: usize,
+    /// If more blobs are missing, the next comparison reads all rows instead of remembering them.
+    remembered_max: usize,
     confirmed: Option<ConfirmedBlobs>,
     /// The next slice begins after this blob.
     checked_until: Option<BlobId>,
@@ -45,6 +44,12 @@ struct ConfirmedBlobs {
     /// Whether `missing` lists all of them.
     is_exhaustive: bool,
     hand_over: Option<u64>,
+}
+
+impl Default for Inventory {
+    fn default() -> Self {
+        Self { slice_blobs: 20_000, remembered_max: 100_000, confirmed: None, checked_until: None }
+    }
 }
 
 impl Inventory {
@@ -68,7 +73,7 @@ impl Inventory {
             shortfall.since_ms = Some(shortfall.since_ms.map_or(since_ms, |earliest| earliest.min(since_ms)));
             shortfall.files += 1;
             shortfall.bytes = shortfall.bytes.saturating_add(row.length);
-            if missing.len() < REMEMBERED_MAX {
+            if missing.len() < self.remembered_max {
                 missing.insert(blob, since_ms);
             }
         };
@@ -103,8 +108,8 @@ impl Inventory {
         blobs.extend(state.blobs.changed_since(&confirmed.rows).into_iter().map(|(blob, _)| *blob));
         let after = self.checked_until.map_or(Bound::Unbounded, Bound::Excluded);
         let rows = state.blobs.range((after, Bound::Unbounded));
-        let slice: Vec<BlobId> = rows.take(SLICE_BLOBS).map(|(blob, _)| *blob).collect();
-        self.checked_until = slice.get(SLICE_BLOBS - 1).copied();
+        let slice: Vec<BlobId> = rows.take(self.slice_blobs).map(|(blob, _)| *blob).collect();
+        self.checked_until = slice.get(self.slice_blobs - 1).copied();
         blobs.extend(slice);
         Some(blobs)
     }
@@ -135,6 +140,10 @@ mod tests {
         let (name, mesh_address, admin_url, transfer_url) = (text(), text(), text(), text());
         let member = AdmitMember { token, name, role, mesh_address, admin_url, transfer_url, authority, now_ms: 1 };
         Command::AdmitMember(member)
+    }
+
+    fn small_inventory() -> Inventory {
+        Inventory { slice_blobs: 2, remembered_max: 3, ..Inventory::default() }
     }
 
     fn cluster() -> State {
@@ -189,7 +198,7 @@ mod tests {
 
     /// Ten blobs, which the inventory has found in the store.
     fn complete() -> (State, Inventory, Vec<BlobId>) {
-        let (mut state, mut inventory) = (cluster(), Inventory::default());
+        let (mut state, mut inventory) = (cluster(), small_inventory());
         let blobs = (100..110).map(|begun_ms| upload(&mut state, begun_ms)).collect();
         assert_eq!(counted(&mut inventory, &state, Some(1000), &[]), (10, 0));
         (state, inventory, blobs)
@@ -197,7 +206,7 @@ mod tests {
 
     #[test]
     fn a_missing_blob_counts_from_the_last_moment_at_which_it_was_not_acknowledged() {
-        let (mut state, mut inventory) = (cluster(), Inventory::default());
+        let (mut state, mut inventory) = (cluster(), small_inventory());
         let old = upload(&mut state, 100);
         assert_eq!(compare(&mut inventory, &state, 5000, &[old]), Some(100), "the first comparison has only the id");
         assert_eq!(compare(&mut inventory, &state, 6000, &[]), None);

@@ -6,6 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Result;
 use flotilla_clock::now_ms;
 use flotilla_consensus::View;
 use flotilla_model::{Command, HandOverPhase, RESERVE_SILENCE_MS, ReserveAnswer, ReserveChange, ReserveReport, State};
@@ -125,8 +126,8 @@ impl Reserve {
         let hand_over = state.hand_over().filter(|row| row.reserve == self.node);
         let cancelled = hand_over.filter(|row| row.phase == HandOverPhase::Cancelling).map(|row| row.number);
         let mut answer = complete.map(ReserveAnswer::HasEverything).or(cancelled.map(ReserveAnswer::StaysReserve));
-        if let Err(reason) = self.save(ReserveProgress::of(&report, complete)).await {
-            (answer, report.obstacle) = (None, Some(reason));
+        if let Err(error) = self.save(ReserveProgress::of(&report, complete)).await {
+            (answer, report.obstacle) = (None, Some(error.to_string()));
         }
         let former = self.report.lock().replace(report.clone());
         if let Some(reason) = &report.obstacle
@@ -144,10 +145,9 @@ impl Reserve {
         }
     }
 
-    async fn save(&self, progress: ReserveProgress) -> Result<(), String> {
+    async fn save(&self, progress: ReserveProgress) -> Result<()> {
         let dir = self.dir.clone();
-        let written = tokio::task::spawn_blocking(move || progress.write(&dir)).await;
-        written.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+        Ok(tokio::task::spawn_blocking(move || progress.write(&dir)).await??)
     }
 }
 

@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
+use anyhow::{Result, anyhow, bail};
 use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::io::AsyncReadExt;
 use tokio::process::{Child, ChildStderr, Command};
@@ -34,14 +35,14 @@ pub(super) fn output(
         command.uid(user).gid(group);
     }
     let output = wait_for(run(command, patience)).unwrap_or_else(|error| Err(unstarted(&error)));
-    output.map_err(|reason| RootKeyError::Command { program: program.to_owned(), reason })
+    output.map_err(|error| RootKeyError::Command { program: program.to_owned(), reason: error.to_string() })
 }
 
-fn unstarted(error: &io::Error) -> String {
-    format!("cannot be started: {error}")
+fn unstarted(error: &io::Error) -> anyhow::Error {
+    anyhow!("cannot be started: {error}")
 }
 
-async fn run(mut command: Command, patience: Duration) -> Result<Zeroizing<Vec<u8>>, String> {
+async fn run(mut command: Command, patience: Duration) -> Result<Zeroizing<Vec<u8>>> {
     let mut child = command.spawn().map_err(|error| unstarted(&error))?;
     let complaint = tokio::spawn(complaint(child.stderr.take()));
     let reason = match timeout(patience, finish(&mut child)).await {
@@ -56,8 +57,8 @@ async fn run(mut command: Command, patience: Duration) -> Result<Zeroizing<Vec<u
         let _ = timeout(COMPLAINT_PATIENCE, child.wait()).await;
     }
     match timeout(COMPLAINT_PATIENCE, complaint).await {
-        Ok(Ok(text)) if !text.is_empty() => Err(format!("{reason}: {text}")),
-        _ => Err(reason),
+        Ok(Ok(text)) if !text.is_empty() => bail!("{reason}: {text}"),
+        _ => bail!(reason),
     }
 }
 

@@ -22,19 +22,29 @@ pub(super) fn credential_path(name: &str) -> Option<PathBuf> {
     Some(Path::new(&folder).join(name))
 }
 
-/// Reads a file that only the node's user may read. The error is the reason in words.
-pub(super) fn read_private(path: &Path, user: NodeUser) -> Result<Zeroizing<Vec<u8>>, String> {
-    let (bytes, metadata) = read(path).map_err(|error| error.to_string())?;
+#[derive(Debug, thiserror::Error)]
+pub(super) enum KeyFileRefusal {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error("others may read it (mode {mode:o}), so run 'chmod 600' on it")]
+    Exposed { mode: u32 },
+    #[error("the node's user may not read it, so make that user its owner with 'chown'")]
+    Unreadable,
+}
+
+/// Reads a file that only the node's user may read.
+pub(super) fn read_private(path: &Path, user: NodeUser) -> Result<Zeroizing<Vec<u8>>, KeyFileRefusal> {
+    let (bytes, metadata) = read(path)?;
     // systemd grants access to credentials through an ACL, which the mode shows as access by the group.
     let is_credential = credential_path("").is_some_and(|folder| path.parent() == Some(&folder));
     if is_credential {
         return Ok(bytes);
     }
-    if let Some(mode) = exposed_mode(path, &metadata).map_err(|error| error.to_string())? {
-        return Err(format!("others may read it (mode {mode:o}), so run 'chmod 600' on it"));
+    if let Some(mode) = exposed_mode(path, &metadata)? {
+        return Err(KeyFileRefusal::Exposed { mode });
     }
     if !user.may_read(&metadata) {
-        return Err("the node's user may not read it, so make that user its owner with 'chown'".to_owned());
+        return Err(KeyFileRefusal::Unreadable);
     }
     Ok(bytes)
 }

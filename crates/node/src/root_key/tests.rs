@@ -176,5 +176,5 @@ fn root_reads_no_file_on_behalf_of_a_user_who_may_not_read_it() {
     let owner = fs::metadata(host.path("key")).map(|file| (file.uid(), file.gid())).unwrap();
     let read = |user| key_file::read_private(&host.path("key"), NodeUser(Some(user)));
     assert!(read(owner).is_ok());
-    assert!(read((owner.0 + 1, owner.1)).unwrap_err().contains("the node's user may not read it"));
+    assert!(read((owner.0 + 1, owner.1)).unwrap_err().to_string().contains("the node's user may not read it"));
 }

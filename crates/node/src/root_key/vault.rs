@@ -25,12 +25,21 @@ pub(super) struct Transit {
     tls: ClientConfig,
 }
 
+/// Why Vault, although it works, does not convert a value with this key.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum VaultRefusal {
+    #[error("{0}")]
+    BadRequest(String),
+    #[error("the result is no key")]
+    NoKey,
+}
+
 impl Transit {
     /// Reads the token and the CAs. Vault is not contacted yet.
     pub(super) fn new(settings: &VaultTransit, user: NodeUser) -> Result<Self, RootKeyError> {
         let failed = |reason| RootKeyError::Vault { url: settings.url.clone(), reason };
         let unusable = |reason: String| failed(format!("the token {:?} is unusable: {reason}", settings.token_file));
-        let text = key_file::read_private(&settings.token_file, user).map_err(unusable)?;
+        let text = key_file::read_private(&settings.token_file, user).map_err(|error| unusable(error.to_string()))?;
         let token = HeaderValue::from_bytes(text.trim_ascii()).ok().filter(|token| !token.is_empty());
         let mut token = token.ok_or_else(|| unusable("the file must contain one line".to_owned()))?;
         token.set_sensitive(true);
@@ -52,9 +61,9 @@ impl Transit {
     }
 
     /// The inner error is Vault's reason why this key does not open this ciphertext.
-    pub(super) fn open(&self, ciphertext: &str) -> Result<Result<LocalKeys, String>, RootKeyError> {
+    pub(super) fn open(&self, ciphertext: &str) -> Result<Result<LocalKeys, VaultRefusal>, RootKeyError> {
         let plain = self.call("decrypt", &json!({ "ciphertext": ciphertext }), "plaintext")?;
-        Ok(plain.and_then(|plain| LocalKeys::from_base64(&plain).ok_or_else(|| "the result is no key".to_owned())))
+        Ok(plain.and_then(|plain| LocalKeys::from_base64(&plain).ok_or(VaultRefusal::NoKey)))
     }
 
     fn failed(&self, reason: String) -> RootKeyError {
@@ -62,7 +71,12 @@ impl Transit {
     }
 
     /// Returns one field of the response's data, or Vault's reason for the status 400.
-    fn call(&self, verb: &str, body: &Value, field: &str) -> Result<Result<Zeroizing<String>, String>, RootKeyError> {
+    fn call(
+        &self,
+        verb: &str,
+        body: &Value,
+        field: &str,
+    ) -> Result<Result<Zeroizing<String>, VaultRefusal>, RootKeyError> {
         let path = format!("{}/{verb}/{}", self.settings.mount, self.settings.key);
         let sent = wait_for(self.send(&path, body)).unwrap_or_else(|error| Err(error.into()));
         let (status, bytes) =
@@ -72,7 +86,7 @@ impl Transit {
         let reason = match (status.as_u16(), answer["data"][field].as_str()) {
             (200, Some(text)) => return Ok(Ok(Zeroizing::new(text.to_owned()))),
             (200, None) => format!("its response has no {field}; check that the URL is that of Vault"),
-            (400, _) => return Ok(Err(said)),
+            (400, _) => return Ok(Err(VaultRefusal::BadRequest(said))),
             (403, _) => {
                 format!("{said}; check that the token is valid, that it may update {path}, and that the key exists")
             }

@@ -24,7 +24,8 @@ pub(super) enum WrappingKey {
 impl Wrapper {
     pub(super) fn fetch(source: &RootKeySource, user: NodeUser) -> Result<Self, RootKeyError> {
         let read = |path: &Path| {
-            key_file::read_private(path, user).map_err(|reason| RootKeyError::File { path: path.to_owned(), reason })
+            key_file::read_private(path, user)
+                .map_err(|error| RootKeyError::File { path: path.to_owned(), reason: error.to_string() })
         };
         let bytes = match source {
             RootKeySource::File(path) => read(path)?,

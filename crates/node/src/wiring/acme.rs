@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::{Context, Result, anyhow};
 use async_trait::async_trait;
 use flotilla_acme::{
-    ChallengeKind, ChallengeResponse, ExternalAccount, Issued, OrderFailure, OrderRequest, OrderStorage,
+    ChallengeKind, ChallengeResponse, ExternalAccount, Issued, OrderFailure, OrderRequest, OrderStorage, StorageError,
 };
 use flotilla_actors::certificates::alias_in_force;
 use flotilla_actors::failover::Heartbeats;
-use flotilla_actors::ports::{CertificateOrders, Clock, OrderRefusal, ReplicatedLog};
+use flotilla_actors::ports::{CertificateOrders, Clock, OrderRefusal, PortError, ReplicatedLog};
 use flotilla_api::{acme_context, acme_directory_and_profile};
 use flotilla_clock::now_ms;
 use flotilla_config::parameters::TlsPort;
@@ -44,19 +45,19 @@ pub(crate) struct AcmeProtocol {
 }
 
 impl AcmeProtocol {
-    fn open(&self, alias: &str, sealed: &Sealed) -> Result<Zeroizing<Vec<u8>>, String> {
+    fn open(&self, alias: &str, sealed: &Sealed) -> Result<Zeroizing<Vec<u8>>> {
         let (keys, context) = (self.secrets.current().keys(Purpose::SealedValues), acme_context(alias));
         let opened = keys.iter().find_map(|key| key.open(&context, &sealed.0).ok());
-        opened.ok_or_else(|| "it is sealed under another cluster secret: set the certificate's order again".to_owned())
+        opened.context("it is sealed under another cluster secret: set the certificate's order again")
     }
 
-    fn seal(&self, alias: &str, value: &[u8]) -> Result<Sealed, String> {
+    fn seal(&self, alias: &str, value: &[u8]) -> Result<Sealed> {
         let key = self.secrets.current().current().derive(Purpose::SealedValues);
-        key.seal(&acme_context(alias), value).map(Sealed).map_err(|error| error.to_string())
+        Ok(Sealed(key.seal(&acme_context(alias), value)?))
     }
 
     /// Records the change and returns its log index.
-    async fn tell(&self, alias: &str, change: AcmeChange) -> Result<u64, String> {
+    async fn tell(&self, alias: &str, change: AcmeChange) -> Result<u64> {
         let command = Command::ChangeAcmeCertificate { alias: alias.to_owned(), change, now_ms: now_ms() };
         loop {
             match self.log.propose_many(std::slice::from_ref(&command)).await {
@@ -82,14 +83,15 @@ impl AcmeProtocol {
     }
 
     async fn carry_out(&self, alias: &str, wanted: &AcmeCertificate) -> Result<(), OrderRefusal> {
-        let (settings, refused) = (&wanted.settings, |reason: String| OrderRefusal { reason, retry_after_ms: None });
+        let (settings, refused) =
+            (&wanted.settings, |error: anyhow::Error| OrderRefusal { reason: error.to_string(), retry_after_ms: None });
         // An account that cannot be decrypted is replaced: the CA creates a new one.
         let account = wanted.account.as_ref().and_then(|sealed| self.open(alias, sealed).ok());
         let account = account.as_ref().and_then(|bytes| std::str::from_utf8(bytes).ok());
         let external = settings.external_account.as_ref();
         let external =
             external.map(|external| self.open(alias, &external.key).map(|key| (&external.key_id, key))).transpose();
-        let external = external.map_err(|error| refused(format!("the key of the external account: {error}")))?;
+        let external = external.map_err(|error| refused(anyhow!("the key of the external account: {error}")))?;
         let (directory_url, profile) = acme_directory_and_profile(settings);
         let request = OrderRequest {
             directory_url,
@@ -111,9 +113,9 @@ impl AcmeProtocol {
         self.tell(alias, change).await.map(drop).map_err(refused)
     }
 
-    fn issue(&self, alias: &str, wanted: &AcmeCertificate, issued: &Issued) -> Result<AcmeIssue, String> {
+    fn issue(&self, alias: &str, wanted: &AcmeCertificate, issued: &Issued) -> Result<AcmeIssue> {
         let local = local(alias, &issued.chain_pem, issued.key_pem.as_bytes())?;
-        let info = local.check(now_ms()).map_err(|error| format!("the CA issued an unusable certificate: {error}"))?;
+        let info = local.check(now_ms()).map_err(|error| anyhow!("the CA issued an unusable certificate: {error}"))?;
         Ok(AcmeIssue {
             directory_url: wanted.settings.directory_url.clone(),
             names: wanted.settings.names.clone(),
@@ -131,13 +133,12 @@ fn refusal(failure: OrderFailure) -> OrderRefusal {
     OrderRefusal { reason: failure.reason, retry_after_ms }
 }
 
-fn changed_meanwhile(rejection: &Rejection) -> String {
-    format!("the settings changed while the order was in progress: {rejection}")
+fn changed_meanwhile(rejection: &Rejection) -> anyhow::Error {
+    anyhow!("the settings changed while the order was in progress: {rejection}")
 }
 
-fn local(alias: &str, chain_pem: &str, key_pem: &[u8]) -> Result<LocalCertificate, String> {
-    let alias: Alias = alias.parse().map_err(|error: flotilla_pki::AliasError| error.to_string())?;
-    LocalCertificate::from_pem(alias, chain_pem.as_bytes(), key_pem).map_err(|error| error.to_string())
+fn local(alias: &str, chain_pem: &str, key_pem: &[u8]) -> Result<LocalCertificate> {
+    Ok(LocalCertificate::from_pem(alias.parse::<Alias>()?, chain_pem.as_bytes(), key_pem)?)
 }
 
 #[async_trait]
@@ -146,17 +147,14 @@ impl CertificateOrders for AcmeProtocol {
         self.carry_out(&alias, &wanted).await
     }
 
-    async fn install(&self, alias: String, issue: AcmeIssue) -> Result<(), String> {
+    async fn install(&self, alias: String, issue: AcmeIssue) -> Result<(), PortError> {
         if alias_in_force(&self.log.view().state, self.node, TlsPort::Cluster) == alias {
-            return Err(
-                "the nodes present the certificate with this alias to each other: Cluster.Crypto.Alias".to_owned()
-            );
+            return Err("the nodes present the certificate with this alias to each other: Cluster.Crypto.Alias".into());
         }
         let key_pem = self.open(&alias, &issue.key)?;
         let local = local(&alias, &issue.chain_pem, &key_pem)?;
         let store = self.store.clone();
-        let stored = tokio::task::spawn_blocking(move || store.add_local(&local, Replace::Yes, now_ms())).await;
-        stored.map_err(|error| error.to_string())?.map_err(|error| error.to_string())?;
+        tokio::task::spawn_blocking(move || store.add_local(&local, Replace::Yes, now_ms())).await??;
         self.store_changed.send_replace(());
         Ok(())
     }
@@ -170,12 +168,13 @@ struct KeptInLog<'a> {
 
 #[async_trait]
 impl OrderStorage for KeptInLog<'_> {
-    async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), String> {
+    async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), StorageError> {
         let account = self.protocol.seal(self.alias, account.as_bytes())?;
-        self.protocol.tell(self.alias, AcmeChange::Account { version: self.version, account }).await.map(drop)
+        self.protocol.tell(self.alias, AcmeChange::Account { version: self.version, account }).await?;
+        Ok(())
     }
 
-    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), String> {
+    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), StorageError> {
         let answer =
             |ChallengeResponse { name, token, key_authorization }| AcmeAnswer { name, token, key_authorization };
         let answers = answers.into_iter().map(answer).collect();

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use flotilla_as2::{As2Name, Certificate, Document, Headers};
 use flotilla_clock::now_ms;
-use flotilla_file_space::{Problem, codes};
+use flotilla_file_space::{BoxError, Problem, codes};
 use flotilla_gateway::{As2Link, As2Relationship};
 use flotilla_integrations::{As2Partner, As2ReceiptError, ServiceError, Services};
 use flotilla_model::IntegrationName;
@@ -34,14 +34,18 @@ fn relationship_with(partner: Arc<As2Partner>) -> As2Relationship {
 
 #[async_trait]
 impl As2Link for As2Partners {
-    async fn relationship(&self, theirs: &As2Name, ours: Option<&As2Name>) -> Result<Option<As2Relationship>, String> {
+    async fn relationship(
+        &self,
+        theirs: &As2Name,
+        ours: Option<&As2Name>,
+    ) -> Result<Option<As2Relationship>, BoxError> {
         let (services, theirs, ours) = (Arc::clone(&self.0), theirs.clone(), ours.cloned());
         // After a change of the settings, keys and certificates are parsed again.
         let found = spawn_blocking(move || services.as2_partner_by_names(&theirs, ours.as_ref())).await;
-        match found.map_err(|error| error.to_string())? {
+        match found? {
             Ok(partner) => Ok(Some(relationship_with(partner))),
             Err(ServiceError::Missing { .. }) => Ok(None),
-            Err(error @ ServiceError::Unusable { .. }) => Err(error.to_string()),
+            Err(error @ ServiceError::Unusable { .. }) => Err(error.into()),
         }
     }
 

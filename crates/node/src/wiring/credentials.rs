@@ -1,8 +1,9 @@
 //! The node's stored and active credentials, for the certificates actor.
 
+use anyhow::{Context, Result, ensure};
 use async_trait::async_trait;
 use flotilla_actors::ports::{
-    CredentialReport, CredentialStore, OwnAuthority, StoredCertificate, StoredCredentials, Trust,
+    CredentialReport, CredentialStore, OwnAuthority, PortError, StoredCertificate, StoredCredentials, Trust,
 };
 use flotilla_api::nodes::{NodeAnswer, NodeRequest, PkiAnswer, PkiRequest};
 use flotilla_api::{ExportCertificate, ExportFormat};
@@ -27,93 +28,86 @@ pub(crate) struct NodeCredentials {
     pub(crate) mesh: Mesh,
 }
 
-fn text(error: impl std::fmt::Display) -> String {
-    error.to_string()
-}
-
 /// Builds and validates credentials from a certificate and the trusted CAs.
 pub(crate) fn assemble(
     store: &Store,
     alias: &Alias,
     trust: TrustStore,
     revoked: RevokedSerials,
-) -> Result<Credentials, String> {
-    let local = store.require_local(alias).map_err(text)?;
-    Credentials::new(CredentialsParts { local, trust, revoked }).map_err(text)
+) -> Result<Credentials> {
+    let local = store.require_local(alias)?;
+    Ok(Credentials::new(CredentialsParts { local, trust, revoked })?)
 }
 
 /// Reissues a certificate with the same details.
-fn renew(store: &Store, alias: &Alias) -> Result<(), String> {
-    let authority = store.load_authority().map_err(text)?.ok_or_else(|| text(StoreError::NoAuthority))?;
-    let old = store.require_local(alias).map_err(text)?;
-    let parameters = IssueParameters::renewing(&old).map_err(text)?;
-    let renewed = authority.issue(alias.clone(), &parameters).map_err(text)?;
-    store.save_local(&renewed).map_err(text)
+fn renew(store: &Store, alias: &Alias) -> Result<()> {
+    let authority = store.load_authority()?.ok_or(StoreError::NoAuthority)?;
+    let old = store.require_local(alias)?;
+    let parameters = IssueParameters::renewing(&old)?;
+    let renewed = authority.issue(alias.clone(), &parameters)?;
+    Ok(store.save_local(&renewed)?)
 }
 
 /// Issues a certificate for a node that has no usable one, and returns its alias. It only replaces a certificate from this node's own CA. A
 /// certificate from another CA may become valid again when the clock is corrected, and its key exists nowhere else.
-pub(crate) fn issue_usable(store: &Store) -> Result<Alias, String> {
-    let aliases = store.list_local().map_err(text)?;
+pub(crate) fn issue_usable(store: &Store) -> Result<Alias> {
+    let aliases = store.list_local()?;
     let is_renewed =
         |alias: &&Alias| is_own_issue(store, alias).is_ok_and(|is_own| is_own && renew(store, alias).is_ok());
     if let Some(alias) = aliases.iter().find(is_renewed) {
         return Ok(alias.clone());
     }
-    let authority = store.load_authority().map_err(text)?.ok_or_else(|| text(StoreError::NoAuthority))?;
+    let authority = store.load_authority()?.ok_or(StoreError::NoAuthority)?;
     let read = |alias| IssueParameters::renewing(&store.require_local(alias).ok()?).ok();
-    let parameters = aliases.iter().find_map(read).ok_or("no certificate of this node can be read")?;
+    let parameters = aliases.iter().find_map(read).context("no certificate of this node can be read")?;
     let names =
         std::iter::once(CLUSTER_ALIAS.to_owned()).chain((2..).map(|number| format!("{CLUSTER_ALIAS}-{number}")));
     let mut free = names.filter_map(|name| name.parse::<Alias>().ok()).filter(|alias| !aliases.contains(alias));
-    let alias = free.next().ok_or("no alias is free")?;
-    store.save_local(&authority.issue(alias.clone(), &parameters).map_err(text)?).map_err(text)?;
+    let alias = free.next().context("no alias is free")?;
+    store.save_local(&authority.issue(alias.clone(), &parameters)?)?;
     Ok(alias)
 }
 
 /// Whether a certificate was issued by this node's current or former CA.
-fn is_own_issue(store: &Store, alias: &Alias) -> Result<bool, String> {
+fn is_own_issue(store: &Store, alias: &Alias) -> Result<bool> {
     let mut own = TrustStore::new();
-    for authority in store.list_authorities().map_err(text)? {
+    for authority in store.list_authorities()? {
         if authority.is_own || authority.is_former() {
-            own.add(authority.certificate).map_err(text)?;
+            own.add(authority.certificate)?;
         }
     }
-    let local = store.require_local(alias).map_err(text)?;
-    let info = local.info().map_err(text)?;
+    let local = store.require_local(alias)?;
+    let info = local.info()?;
     Ok(own.issuer_of(&local.chain, machine_ms().clamp(info.not_before_ms, info.not_after_ms)).is_some())
 }
 
-fn trusted(trust: &Trust) -> Result<TrustStore, String> {
+fn trusted(trust: &Trust) -> Result<TrustStore> {
     let mut store = TrustStore::new();
     for authority in &trust.authorities {
-        store.add_pem(authority.certificate_pem.as_bytes()).map_err(text)?;
+        store.add_pem(authority.certificate_pem.as_bytes())?;
     }
     Ok(store)
 }
 
 impl NodeCredentials {
     /// Runs `job` on a blocking thread, because it reads files and generates keys.
-    async fn blocking<T: Send + 'static>(
-        &self,
-        job: impl FnOnce(&Self) -> Result<T, String> + Send + 'static,
-    ) -> Result<T, String> {
+    async fn blocking<T: Send + 'static>(&self, job: impl FnOnce(&Self) -> Result<T> + Send + 'static) -> Result<T> {
         let credentials = self.clone();
-        tokio::task::spawn_blocking(move || job(&credentials)).await.map_err(text)?
+        tokio::task::spawn_blocking(move || job(&credentials)).await?
     }
 
-    fn put_into_force(&self, trust: &Trust) -> Result<CredentialReport, String> {
-        let alias: Alias = trust.alias.parse().map_err(|error: flotilla_pki::AliasError| error.to_string())?;
+    fn put_into_force(&self, trust: &Trust) -> Result<CredentialReport> {
+        let alias: Alias = trust.alias.parse()?;
         let store = trusted(trust)?;
         let revoked: RevokedSerials = trust.revoked.iter().cloned().map(SerialNumber::from).collect();
         // A node that restarts without its cluster needs the trusted CAs and the revocations on disk.
         self.follow_on_disk(&store)?;
-        self.store.save_revoked(&revoked).map_err(text)?;
+        self.store.save_revoked(&revoked)?;
         let change = self.ports.change();
         let current = self.ports.cluster.current();
         let (next, refusal) = match assemble(&self.store, &alias, store.clone(), revoked.clone()) {
             Ok(credentials) => (credentials, None),
-            Err(reason) => (self.instead(&current, &alias, &store, &revoked)?, Some(reason)),
+            Err(reason) => (self.instead(&current, &alias, &store, &revoked)?, Some(reason.to_string())),
         };
         let is_new = current.info().fingerprint != next.info().fingerprint
             || current.alias() != next.alias()
@@ -130,7 +124,8 @@ impl NodeCredentials {
         }
         let refusals = change.follow(&self.store, |port| trust.alias_of(port).to_owned());
         let refusals: Vec<String> = refusal.into_iter().chain(refusals).collect();
-        if refusals.is_empty() { Ok(report) } else { Err(refusals.join("; ")) }
+        ensure!(refusals.is_empty(), refusals.join("; "));
+        Ok(report)
     }
 
     /// The fallback credentials for when the configured certificate is unusable. The node keeps its current certificate. If that has
@@ -141,7 +136,7 @@ impl NodeCredentials {
         wanted: &Alias,
         trust: &TrustStore,
         revoked: &RevokedSerials,
-    ) -> Result<Credentials, String> {
+    ) -> Result<Credentials> {
         let assembled = |alias: &Alias| assemble(&self.store, alias, trust.clone(), revoked.clone());
         // The current certificate may have been renewed in the store.
         if current.alias() != wanted
@@ -150,7 +145,7 @@ impl NodeCredentials {
             return Ok(renewed);
         }
         if current.info().not_after_ms <= machine_ms() {
-            let aliases = self.store.list_local().map_err(text)?;
+            let aliases = self.store.list_local()?;
             let another = aliases.iter().find_map(|alias| assembled(alias).ok());
             let another = another.map_or_else(|| assembled(&issue_usable(&self.store)?), Ok);
             match another {
@@ -159,47 +154,48 @@ impl NodeCredentials {
                     return Ok(another);
                 }
                 Err(error) => {
+                    let error = error.to_string();
                     tracing::warn!(error, "the cluster certificate has expired, and no other certificate is available")
                 }
             }
         }
         // Keep the certificate, but still update the trusted CAs and the revocations.
         let local = current.parts().local.clone();
-        Credentials::new_unproven(CredentialsParts { local, trust: trust.clone(), revoked: revoked.clone() })
-            .map_err(text)
+        Ok(Credentials::new_unproven(CredentialsParts { local, trust: trust.clone(), revoked: revoked.clone() })?)
     }
 
     /// Replaces a shared certificate with the one that another node has renewed.
-    fn succeed(&self, alias: Alias, file: &[u8]) -> Result<(), String> {
-        let former = self.store.require_local(&alias).map_err(text)?.info().map_err(text)?;
-        let next = Bundle::read(file, None).and_then(|bundle| bundle.into_local(alias, machine_ms())).map_err(text)?;
-        let info = next.info().map_err(text)?;
-        if info.node_id.is_some() || info.names != former.names {
-            return Err("the other node's certificate with that alias has different names".to_owned());
-        }
-        self.store.add_local(&next, Replace::Yes, machine_ms()).map_err(text)
+    fn succeed(&self, alias: Alias, file: &[u8]) -> Result<()> {
+        let former = self.store.require_local(&alias)?.info()?;
+        let next = Bundle::read(file, None).and_then(|bundle| bundle.into_local(alias, machine_ms()))?;
+        let info = next.info()?;
+        ensure!(
+            info.node_id.is_none() && info.names == former.names,
+            "the other node's certificate with that alias has different names"
+        );
+        Ok(self.store.add_local(&next, Replace::Yes, machine_ms())?)
     }
 
     /// Updates the trusted CAs on disk to match the log, including this node's former CAs.
-    fn follow_on_disk(&self, trust: &TrustStore) -> Result<(), String> {
-        self.store.save_trust(trust).map_err(text)?;
-        for authority in self.store.list_authorities().map_err(text)? {
+    fn follow_on_disk(&self, trust: &TrustStore) -> Result<()> {
+        self.store.save_trust(trust)?;
+        for authority in self.store.list_authorities()? {
             if authority.is_former() && !trust.contains(authority.info.fingerprint) {
-                self.store.remove_authority(authority.info.fingerprint).map_err(text)?;
+                self.store.remove_authority(authority.info.fingerprint)?;
             }
         }
         Ok(())
     }
 
-    fn read_store(&self, trust: &Trust) -> Result<StoredCredentials, String> {
+    fn read_store(&self, trust: &Trust) -> Result<StoredCredentials> {
         let trusted = trusted(trust)?;
-        let own = self.store.load_authority().map_err(text)?;
+        let own = self.store.load_authority()?;
         let mut certificates = Vec::new();
-        for alias in self.store.list_local().map_err(text)? {
+        for alias in self.store.list_local()? {
             match self.read_certificate(&alias, trust, &trusted) {
                 Ok(certificate) => certificates.push(certificate),
                 // Leave the certificate out, so that other nodes do not assume that this node can present it.
-                Err(error) => tracing::warn!(%alias, error, "a local certificate is not usable"),
+                Err(error) => tracing::warn!(%alias, error = error.to_string(), "a local certificate is not usable"),
             }
         }
         for certificate in &mut certificates {
@@ -210,17 +206,10 @@ impl NodeCredentials {
         Ok(StoredCredentials { certificates, authority })
     }
 
-    fn read_certificate(
-        &self,
-        alias: &Alias,
-        trust: &Trust,
-        trusted: &TrustStore,
-    ) -> Result<StoredCertificate, String> {
-        let local = self.store.require_local(alias).map_err(text)?;
-        if !local.has_its_key() {
-            return Err("its key does not match it".to_owned());
-        }
-        let info = local.info().map_err(text)?;
+    fn read_certificate(&self, alias: &Alias, trust: &Trust, trusted: &TrustStore) -> Result<StoredCertificate> {
+        let local = self.store.require_local(alias)?;
+        ensure!(local.has_its_key(), "its key does not match it");
+        let info = local.info()?;
         // Look up the issuer at a time within the validity period, so that it is found for an expired certificate too.
         let within_life_ms = machine_ms().clamp(info.not_before_ms, info.not_after_ms);
         let issuer = trusted.issuer_of(&local.chain, within_life_ms);
@@ -246,8 +235,8 @@ impl NodeCredentials {
     }
 }
 
-fn own_authority(node: NodeId, der: &[u8], pem: String) -> Result<OwnAuthority, String> {
-    let info = CertificateInfo::read(der).map_err(text)?;
+fn own_authority(node: NodeId, der: &[u8], pem: String) -> Result<OwnAuthority> {
+    let info = CertificateInfo::read(der)?;
     let authority = AuthorityRow {
         fingerprint: info.fingerprint.to_string(),
         certificate_pem: pem,
@@ -264,37 +253,38 @@ fn own_authority(node: NodeId, der: &[u8], pem: String) -> Result<OwnAuthority, 
 
 #[async_trait]
 impl CredentialStore for NodeCredentials {
-    async fn publish(&self, trust: Trust) -> Result<CredentialReport, String> {
-        self.blocking(move |credentials| credentials.put_into_force(&trust)).await
+    async fn publish(&self, trust: Trust) -> Result<CredentialReport, PortError> {
+        Ok(self.blocking(move |credentials| credentials.put_into_force(&trust)).await?)
     }
 
-    async fn renew(&self, alias: String) -> Result<(), String> {
-        let alias: Alias = alias.parse().map_err(|error: flotilla_pki::AliasError| error.to_string())?;
-        self.blocking(move |credentials| renew(&credentials.store, &alias)).await
+    async fn renew(&self, alias: String) -> Result<(), PortError> {
+        let alias: Alias = alias.parse()?;
+        Ok(self.blocking(move |credentials| renew(&credentials.store, &alias)).await?)
     }
 
-    async fn adopt(&self, alias: String, from: NodeId) -> Result<(), String> {
+    async fn adopt(&self, alias: String, from: NodeId) -> Result<(), PortError> {
         // The key needs no password, because the mesh is encrypted and both ends are members.
         let export = ExportCertificate { format: ExportFormat::Pem, password: None };
         let request = NodeRequest::Pki(PkiRequest::Export { alias: alias.clone(), export });
         let answer = ask_other(&self.mesh, from, &request).await.map_err(|problem| problem.detail)?;
         let NodeAnswer::Pki(PkiAnswer::Exported(exported)) = answer else {
-            return Err(format!("node {from} sent an unexpected response"));
+            return Err(format!("node {from} sent an unexpected response").into());
         };
-        let alias: Alias = alias.parse().map_err(|error: flotilla_pki::AliasError| error.to_string())?;
-        self.blocking(move |credentials| credentials.succeed(alias, exported.file.bytes())).await
+        let alias: Alias = alias.parse()?;
+        Ok(self.blocking(move |credentials| credentials.succeed(alias, exported.file.bytes())).await?)
     }
 
-    async fn renew_authority(&self) -> Result<(), String> {
-        self.blocking(|credentials| {
-            let old = credentials.store.load_authority().map_err(text)?.ok_or_else(|| text(StoreError::NoAuthority))?;
-            let parameters = old.renewal_parameters().map_err(text)?;
-            credentials.store.renew_authority(&parameters).map(drop).map_err(text)
-        })
-        .await
+    async fn renew_authority(&self) -> Result<(), PortError> {
+        let renewed = self.blocking(|credentials| {
+            let old = credentials.store.load_authority()?.ok_or(StoreError::NoAuthority)?;
+            let parameters = old.renewal_parameters()?;
+            credentials.store.renew_authority(&parameters)?;
+            Ok(())
+        });
+        Ok(renewed.await?)
     }
 
-    async fn stored(&self, trust: Trust) -> Result<StoredCredentials, String> {
-        self.blocking(move |credentials| credentials.read_store(&trust)).await
+    async fn stored(&self, trust: Trust) -> Result<StoredCredentials, PortError> {
+        Ok(self.blocking(move |credentials| credentials.read_store(&trust)).await?)
     }
 }

@@ -1,5 +1,6 @@
 //! Gets the new secret of a rotation whose log entry holds only its fingerprint: from this node's folder, or else from another member.
 
+use anyhow::{Context, Result, bail};
 use flotilla_api::Hidden;
 use flotilla_api::nodes::{NodeAnswer, NodeRequest};
 use flotilla_consensus::Consensus;
@@ -15,15 +16,14 @@ use super::operations::ask_other;
 pub(crate) async fn in_store<T: Send + 'static>(
     store: &Store,
     work: impl FnOnce(&Store) -> Result<T, StoreError> + Send + 'static,
-) -> Result<T, String> {
+) -> Result<T> {
     let store = store.clone();
-    let done = tokio::task::spawn_blocking(move || work(&store)).await;
-    done.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+    Ok(tokio::task::spawn_blocking(move || work(&store)).await??)
 }
 
-pub(crate) fn secret_of(text: &Hidden) -> Result<ClusterSecret, String> {
-    let text = std::str::from_utf8(text.bytes()).map_err(|_| "the secret is not text".to_owned())?;
-    ClusterSecret::from_text(text).map_err(|error| error.to_string())
+pub(crate) fn secret_of(text: &Hidden) -> Result<ClusterSecret> {
+    let text = std::str::from_utf8(text.bytes()).context("the secret is not text")?;
+    Ok(ClusterSecret::from_text(text)?)
 }
 
 /// The other members, as a source of the new secret.
@@ -34,12 +34,14 @@ pub(crate) struct SecretSource {
 }
 
 impl SecretSource {
-    pub(super) async fn fetch(&self, store: &Store, fingerprint: &str) -> Result<ClusterSecret, String> {
+    pub(super) async fn fetch(&self, store: &Store, fingerprint: &str) -> Result<ClusterSecret> {
         let wanted = fingerprint.to_owned();
         match in_store(store, move |store| store.next_secret(&wanted)).await {
             Ok(Some(secret)) => return Ok(secret),
             Ok(None) => {}
-            Err(error) => tracing::warn!(error, "the new secret cannot be read here; asking the other nodes"),
+            Err(error) => {
+                tracing::warn!(error = error.to_string(), "the new secret cannot be read here; asking the other nodes")
+            }
         }
         let request = NodeRequest::NextSecret { fingerprint: fingerprint.to_owned() };
         let mut answers = FuturesUnordered::new();
@@ -55,6 +57,6 @@ impl SecretSource {
         }
         let remedy =
             "start the nodes that are down; if no node has it, run 'flotilla taeh finish --force' and rotate again";
-        Err(format!("no reachable node has the new secret {fingerprint}; {remedy}"))
+        bail!("no reachable node has the new secret {fingerprint}; {remedy}")
     }
 }

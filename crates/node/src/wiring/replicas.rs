@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use anyhow::{Result, anyhow};
 use async_trait::async_trait;
 use flotilla_files::{BlobDigest, ByteRange, ChunkStream, ReplicaError, Replicator, Seal, StreamError};
 use flotilla_mesh::{CallError, Mesh, PeerReachability, Refusal, TrafficClass};
@@ -108,20 +109,15 @@ impl Replicator for Replicas {
 
 #[async_trait]
 impl CopyHolders for Replicas {
-    async fn disk_size_bytes(&self, node: NodeId) -> Result<u64, String> {
+    async fn disk_size_bytes(&self, node: NodeId) -> Result<u64> {
         let answer = self.0.call(node, TrafficClass::Control, tagged(DISK_SIZE, &[]), DISK_SIZE_DEADLINE).await;
-        decode(&answer.map_err(|error| error.to_string())?, "the size of the disk").map_err(|refusal| refusal.text)
+        decode(&answer?, "the size of the disk").map_err(|refusal| anyhow!(refusal.text))
     }
 
-    async fn verify(
-        &self,
-        node: NodeId,
-        copies: &[(BlobId, BlobDigest)],
-        deadline: Duration,
-    ) -> Result<Vec<BlobId>, String> {
-        let request = tagged(VERIFY_BLOBS, &encode(&copies).map_err(|error| error.to_string())?);
+    async fn verify(&self, node: NodeId, copies: &[(BlobId, BlobDigest)], deadline: Duration) -> Result<Vec<BlobId>> {
+        let request = tagged(VERIFY_BLOBS, &encode(&copies)?);
         let answer = self.0.call(node, TrafficClass::Control, request, deadline).await;
-        decode(&answer.map_err(|error| error.to_string())?, "the list of blobs").map_err(|refusal| refusal.text)
+        decode(&answer?, "the list of blobs").map_err(|refusal| anyhow!(refusal.text))
     }
 }
 

@@ -1,7 +1,8 @@
 //! The node's stored and active cluster secrets, for the rotation.
 
+use anyhow::{Result, bail};
 use async_trait::async_trait;
-use flotilla_actors::ports::SecretStore;
+use flotilla_actors::ports::{PortError, SecretStore};
 use flotilla_api::{AUDIT_KEY_CONTEXT, acme_context, second_factor_context};
 use flotilla_clock::now_ms;
 use flotilla_integration_core::secret_context;
@@ -27,7 +28,7 @@ impl Secrets {
     async fn change(
         &self,
         change: impl FnOnce(&Store) -> Result<SecretSet, flotilla_pki::StoreError> + Send + 'static,
-    ) -> Result<(), String> {
+    ) -> Result<()> {
         let set = in_store(&self.store, change).await?;
         self.handle.publish(set);
         Ok(())
@@ -41,29 +42,30 @@ impl SecretStore for Secrets {
         (set.current().fingerprint(), set.previous().map(ClusterSecret::fingerprint))
     }
 
-    async fn adopt(&self, rotation: SecretRotation) -> Result<(), String> {
+    async fn adopt(&self, rotation: SecretRotation) -> Result<(), PortError> {
         let new = if rotation.sealed.0.is_empty() {
             self.source.fetch(&self.store, &rotation.fingerprint).await?
         } else {
-            self.handle.current().open_next(&rotation.sealed.0).map_err(|error| error.to_string())?
+            self.handle.current().open_next(&rotation.sealed.0)?
         };
         if new.fingerprint() != rotation.fingerprint {
             return Err(format!(
                 "the new secret has the fingerprint {}, not {}",
                 new.fingerprint(),
                 rotation.fingerprint
-            ));
+            )
+            .into());
         }
-        self.change(move |store| store.adopt_secret(&new)).await
+        Ok(self.change(move |store| store.adopt_secret(&new)).await?)
     }
 
-    async fn retire(&self) -> Result<(), String> {
-        self.change(Store::retire_secret).await
+    async fn retire(&self) -> Result<(), PortError> {
+        Ok(self.change(Store::retire_secret).await?)
     }
 
-    fn seal_anew(&self, state: &State) -> Result<Vec<Command>, String> {
+    fn seal_anew(&self, state: &State) -> Result<Vec<Command>, PortError> {
         let set = self.handle.current();
-        let files = KindPattern::parse(EventKind::FILE_RECEIVED).map_err(|error| error.to_string())?;
+        let files = KindPattern::parse(EventKind::FILE_RECEIVED)?;
         let of_files = state.routes.iter().map(|(account, route)| (account, &files, route));
         let of_kinds = state.kind_routes.iter().map(|((account, kind), route)| (account, kind, route));
         let mut commands = Vec::new();
@@ -91,7 +93,7 @@ impl SecretStore for Secrets {
 }
 
 /// Reseals the webhook keys in shared routes and in the versions of all routes.
-fn shared_routes_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
+fn shared_routes_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let shared = state.shared_routes.iter().map(|(kind, row)| (None, kind, &row.route));
     let versions = state.route_versions.iter().map(|((account, kind, _), row)| (account.as_ref(), kind, &row.route));
     let (mut commands, mut seen) = (Vec::new(), std::collections::BTreeSet::new());
@@ -114,12 +116,12 @@ fn shared_routes_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, St
 }
 
 /// Reseals the data keys. A key that cannot be unsealed stops the rotation: another node may still open it, and the files depend on it.
-fn data_keys_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
+fn data_keys_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let mut commands = Vec::new();
     for (&number, row) in state.data_keys.iter() {
         let context = DataKeyRow::context(number);
         if set.keys(Purpose::SealedValues).iter().all(|key| key.open(&context, &row.sealed.0).is_err()) {
-            return Err(format!("this node cannot unseal data key {number}: make another node primary"));
+            bail!("this node cannot unseal data key {number}: make another node primary");
         }
         if let Some(sealed) = sealed_anew(&context, &row.sealed, set)? {
             let change = EncryptionChange::SealKey { number, former: row.sealed.clone(), sealed };
@@ -130,7 +132,7 @@ fn data_keys_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String
 }
 
 /// Reseals the second-factor secrets that do not use the current secret yet.
-fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
+fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
     let mut commands = Vec::new();
@@ -144,7 +146,7 @@ fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, S
             tracing::warn!(%name, "the second factor cannot be unsealed: have another administrator reset it");
             continue;
         };
-        let secret = Sealed(current.seal(&context, &opened).map_err(|error| error.to_string())?);
+        let secret = Sealed(current.seal(&context, &opened)?);
         let former = factor.secret.clone();
         commands.push(Command::SealSecondFactor { name: name.clone(), former, secret });
     }
@@ -152,7 +154,7 @@ fn second_factors_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, S
 }
 
 /// Reseals the private keys of ACME certificates and ACME accounts.
-fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
+fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
     let mut commands = Vec::new();
@@ -167,7 +169,7 @@ fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
                 );
                 continue;
             };
-            let secret = Sealed(current.seal(&context, &opened).map_err(|error| error.to_string())?);
+            let secret = Sealed(current.seal(&context, &opened)?);
             let change = AcmeChange::Seal { former: former.clone(), secret };
             commands.push(Command::ChangeAcmeCertificate { alias: alias.clone(), change, now_ms: now_ms() });
         }
@@ -176,7 +178,7 @@ fn acme_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
 }
 
 /// Reseals the SFTP host keys and the partners' second factors.
-fn ssh_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
+fn ssh_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let mut commands = Vec::new();
     for (algorithm, key) in state.ssh_host_keys.iter() {
         if let Some(secret) = sealed_anew(&host_key_context(algorithm), &key.private, set)? {
@@ -194,7 +196,7 @@ fn ssh_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
 }
 
 /// Reseals the passwords of integrations.
-fn integrations_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, String> {
+fn integrations_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>> {
     let mut commands = Vec::new();
     for (name, row) in state.integrations.iter() {
         let Some(former) = row.secret.clone() else { continue };
@@ -206,7 +208,7 @@ fn integrations_anew(state: &State, set: &SecretSet) -> Result<Vec<Command>, Str
 }
 
 /// Reseals the key that signs the audit log.
-fn audit_key_anew(state: &State, set: &SecretSet) -> Result<Option<Command>, String> {
+fn audit_key_anew(state: &State, set: &SecretSet) -> Result<Option<Command>> {
     let Some(key) = state.audit_key() else { return Ok(None) };
     Ok(sealed_anew(AUDIT_KEY_CONTEXT, &key.private, set)?.map(|secret| {
         let change = AuditChange::SealKey { former: key.private.clone(), secret };
@@ -215,7 +217,7 @@ fn audit_key_anew(state: &State, set: &SecretSet) -> Result<Option<Command>, Str
 }
 
 /// The value resealed with the current secret; `None` if it already uses that secret or cannot be decrypted.
-fn sealed_anew(context: &[u8], former: &Sealed, set: &SecretSet) -> Result<Option<Sealed>, String> {
+fn sealed_anew(context: &[u8], former: &Sealed, set: &SecretSet) -> Result<Option<Sealed>> {
     let current = set.current().derive(Purpose::SealedValues);
     if current.open(context, &former.0).is_ok() {
         return Ok(None);
@@ -226,11 +228,11 @@ fn sealed_anew(context: &[u8], former: &Sealed, set: &SecretSet) -> Result<Optio
         tracing::warn!(what = %String::from_utf8_lossy(context), "a stored secret cannot be unsealed: set it again");
         return Ok(None);
     };
-    current.seal(context, &opened).map(|sealed| Some(Sealed(sealed))).map_err(|error| error.to_string())
+    Ok(Some(Sealed(current.seal(context, &opened)?)))
 }
 
 /// The steps with their keys resealed; `None` if they already use the current secret.
-fn steps_anew(route: &Route, set: &SecretSet) -> Result<Option<Vec<Step>>, String> {
+fn steps_anew(route: &Route, set: &SecretSet) -> Result<Option<Vec<Step>>> {
     let current = set.current().derive(Purpose::SealedValues);
     let keys = set.keys(Purpose::SealedValues);
     let mut steps = route.steps.clone();
@@ -246,7 +248,7 @@ fn steps_anew(route: &Route, set: &SecretSet) -> Result<Option<Vec<Step>>, Strin
             tracing::warn!(url, "a webhook's key cannot be unsealed: set its route again");
             continue;
         };
-        *sealed = Sealed(current.seal(WEBHOOK_KEY_CONTEXT, &opened).map_err(|error| error.to_string())?);
+        *sealed = Sealed(current.seal(WEBHOOK_KEY_CONTEXT, &opened)?);
         is_changed = true;
     }
     Ok(is_changed.then_some(steps))
@@ -302,7 +304,7 @@ mod tests {
         let opened = new.derive(Purpose::SealedValues).open(&second_factor_context(&ada), &sealed.0).unwrap();
         assert_eq!(opened.as_slice(), b"hush");
         for settled in [seal(&new), seal(&strange)] {
-            assert_eq!(second_factors_anew(&state(settled), &set), Ok(Vec::new()));
+            assert_eq!(second_factors_anew(&state(settled), &set).unwrap(), []);
         }
     }
 
@@ -334,8 +336,8 @@ mod tests {
         let row = with_old.acme_certificates.values().next().unwrap();
         let opened: Vec<_> = row.sealed().map(|it| key.open(&acme_context("site"), &it.0).unwrap().to_vec()).collect();
         assert_eq!(opened, [b"external".to_vec(), b"account".to_vec()]);
-        assert_eq!(acme_anew(&with_old, &set), Ok(Vec::new()));
-        assert_eq!(acme_anew(&state(&strange), &set), Ok(Vec::new()), "lost before");
+        assert_eq!(acme_anew(&with_old, &set).unwrap(), []);
+        assert_eq!(acme_anew(&state(&strange), &set).unwrap(), [], "lost before");
     }
 
     #[test]
@@ -348,7 +350,7 @@ mod tests {
         let Step::Webhook(Webhook { key: Some(sealed), .. }) = &steps[1] else { panic!("{steps:?}") };
         let opened = new.derive(Purpose::SealedValues).open(WEBHOOK_KEY_CONTEXT, &sealed.0).unwrap();
         assert_eq!(opened.as_slice(), b"hush");
-        assert_eq!(steps_anew(&webhook(seal(&new)), &set), Ok(None));
-        assert_eq!(steps_anew(&webhook(seal(&strange)), &set), Ok(None), "it cannot be repaired here");
+        assert_eq!(steps_anew(&webhook(seal(&new)), &set).unwrap(), None);
+        assert_eq!(steps_anew(&webhook(seal(&strange)), &set).unwrap(), None, "it cannot be repaired here");
     }
 }

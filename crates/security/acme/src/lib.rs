@@ -19,4 +19,6 @@ mod order;
 pub use client::http_client;
 pub use failure::OrderFailure;
 pub use listener::HttpAnswers;
-pub use order::{ChallengeKind, ChallengeResponse, ExternalAccount, Issued, OrderRequest, OrderStorage, order};
+pub use order::{
+    ChallengeKind, ChallengeResponse, ExternalAccount, Issued, OrderRequest, OrderStorage, StorageError, order,
+};

@@ -66,14 +66,17 @@ pub struct ChallengeResponse {
     pub key_authorization: String,
 }
 
+/// A failure of the [`OrderStorage`]. Its message becomes the reason why the order failed.
+pub type StorageError = Box<dyn std::error::Error + Send + Sync>;
+
 /// Storage for data that must outlive an order or be visible to other servers.
 #[async_trait]
 pub trait OrderStorage: Send + Sync {
     /// Stores the account, including its private key, for the next order.
-    async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), String>;
+    async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), StorageError>;
 
     /// Publishes the challenge responses. Returns once every server that the CA might reach is serving them.
-    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), String>;
+    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), StorageError>;
 }
 
 /// A newly issued certificate.
@@ -115,7 +118,7 @@ async fn carry_out(
     };
     let answers = answers(&mut order, request.challenge).await?;
     if !answers.is_empty() {
-        keeping.publish(answers).await.map_err(OrderFailure::new)?;
+        keeping.publish(answers).await.map_err(|error| OrderFailure::new(error.to_string()))?;
     }
     if order.state().status != OrderStatus::Ready {
         prove(&mut order, request.challenge).await?;
@@ -135,21 +138,27 @@ async fn new_order(account: &Account, request: &OrderRequest<'_>) -> Result<Orde
     }
 }
 
+#[derive(Debug, thiserror::Error)]
+enum ProfileError {
+    #[error("the CA has no profiles: order without the profile {0}")]
+    NoneOffered(String),
+    #[error("the CA has no profile {profile}: choose one of {offered}")]
+    Unknown { profile: String, offered: String },
+}
+
 /// Returns `None` for the CA's default profile. A CA without profiles would silently ignore a requested one, so that is an error.
 fn choose_profile<'a>(
     wanted: Option<&'a str>,
     names: &[String],
     mut offered: Vec<&str>,
-) -> Result<Option<&'a str>, String> {
+) -> Result<Option<&'a str>, ProfileError> {
     offered.sort_unstable();
     let has_address = names.iter().any(|name| name.parse::<IpAddr>().is_ok());
     match wanted {
         None => Ok((has_address && offered.contains(&ADDRESS_PROFILE)).then_some(ADDRESS_PROFILE)),
         Some(profile) if offered.contains(&profile) => Ok(wanted),
-        Some(profile) if offered.is_empty() => {
-            Err(format!("the CA has no profiles: order without the profile {profile}"))
-        }
-        Some(profile) => Err(format!("the CA has no profile {profile}: choose one of {}", offered.join(", "))),
+        Some(profile) if offered.is_empty() => Err(ProfileError::NoneOffered(profile.to_owned())),
+        Some(profile) => Err(ProfileError::Unknown { profile: profile.to_owned(), offered: offered.join(", ") }),
     }
 }
 
@@ -176,7 +185,7 @@ async fn new_account(
     let text = serde_json::to_string(&credentials).map(Zeroizing::new);
     let text = text.map_err(|error| OrderFailure::new(error.to_string()))?;
     // Store the account before using it, because CAs limit the number of new accounts.
-    keeping.keep_account(text).await.map_err(OrderFailure::new)?;
+    keeping.keep_account(text).await.map_err(|error| OrderFailure::new(error.to_string()))?;
     Ok(account)
 }
 
@@ -268,7 +277,8 @@ mod tests {
             ),
         ] {
             let names = ["b.example.org", name].map(str::to_owned);
-            assert_eq!(choose_profile(wanted, &names, offered.to_vec()), expected.map_err(str::to_owned));
+            let chosen = choose_profile(wanted, &names, offered.to_vec()).map_err(|error| error.to_string());
+            assert_eq!(chosen, expected.map_err(str::to_owned));
         }
     }
 }

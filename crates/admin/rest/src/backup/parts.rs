@@ -23,7 +23,7 @@ pub(crate) fn parts(
             match source.open(&content).await {
                 Ok(bytes) => part(&content, bytes),
                 Err(error) => {
-                    tracing::warn!(content = %content.id, error, "file content is missing from a backup");
+                    tracing::warn!(content = %content.id, error = error.to_string(), "file content is missing from a backup");
                     empty().boxed()
                 }
             }

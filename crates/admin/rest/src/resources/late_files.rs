@@ -23,7 +23,7 @@ use crate::error::ApiError;
 use crate::interface::{Input, Operation, Routes, Tag};
 use crate::ports::NewContent;
 use crate::problems::Code;
-use crate::server::{Administer, Body, Caller, LargeBody, now_ms};
+use crate::server::{Administer, Body, LargeBody, now_ms};
 
 const BYTES: &str = "application/octet-stream";
 /// The longest wait for more bytes of a file.
@@ -91,20 +91,12 @@ async fn begin(
     Ok(web::Json(LateFilesPermission { permission }))
 }
 
-fn require(admin: &Admin, caller: &Caller, permission: &str) -> Result<(), ApiError> {
-    if Permission::LateFiles.is_held(&admin.parts().secrets.current(), permission, &caller.name, now_ms()) {
-        return Ok(());
-    }
-    let detail = format!("this permission does not belong to {}, or has expired", caller.name);
-    Err(ApiError::new(Code::Forbidden, detail).remedy("start again: POST /cluster/oldSite/lateFiles"))
-}
-
 async fn state(
     admin: web::Data<Admin>,
     Administer(caller): Administer,
     Body(request): Body<LateFilesPermission>,
 ) -> Result<HttpResponse, ApiError> {
-    require(&admin, &caller, &request.permission)?;
+    Permission::LateFiles.require(&admin, &caller, &request.permission)?;
     Ok(HttpResponse::Ok().content_type(BYTES).streaming(backup::encoded(admin.fresh_view().await?.state)))
 }
 
@@ -115,7 +107,7 @@ async fn store(
     query: web::Query<LateContents>,
     mut body: web::Payload,
 ) -> Result<web::Json<Done>, ApiError> {
-    require(&admin, &caller, &query.permission)?;
+    Permission::LateFiles.require(&admin, &caller, &query.permission)?;
     let content = NewContent {
         id: id.parse().map_err(|_| ApiError::invalid("id", "this is not a valid content id"))?,
         sha256: Sha256::parse(&query.sha256)
@@ -141,7 +133,7 @@ async fn change(
     body: LargeBody<LateChangesRequest>,
 ) -> Result<web::Json<LateChangesMade>, ApiError> {
     let request = body.read().await?;
-    require(&admin, &caller, &request.permission)?;
+    Permission::LateFiles.require(&admin, &caller, &request.permission)?;
     // The list's own length takes a few bytes.
     let bytes = STANDARD.decode(&request.changes).ok().filter(|bytes| bytes.len() <= LateChange::BYTES_MAX + 8);
     let changes = bytes.and_then(|bytes| LateChanges::from_bytes(&bytes)).ok_or_else(|| {

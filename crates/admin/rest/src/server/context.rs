@@ -100,11 +100,11 @@ impl Admin {
 
     /// Queries one node as part of a response that combines all nodes. The timeout keeps a frozen or unreachable node from delaying that
     /// response for long.
-    pub(crate) async fn ask_patiently(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, String> {
-        match timeout(NODE_PATIENCE, self.ask(node, request)).await {
-            Ok(answer) => answer.map_err(|error| error.detail),
-            Err(_) => Err(format!("node {node} did not respond within {} s", NODE_PATIENCE.as_secs())),
-        }
+    pub(crate) async fn ask_patiently(&self, node: NodeId, request: NodeRequest) -> Result<NodeAnswer, ApiError> {
+        timeout(NODE_PATIENCE, self.ask(node, request)).await.map_err(|_| {
+            let detail = format!("node {node} did not respond within {} s", NODE_PATIENCE.as_secs());
+            ApiError::new(Code::Unavailable, detail)
+        })?
     }
 
     /// The ids and names of all nodes in order of promotion, or of just the selected one.

@@ -78,7 +78,7 @@ async fn ask_all(admin: &Admin, wanted: &LineFilter, request: impl Fn(NodeId) ->
             let answer = match asked.await {
                 Ok(NodeAnswer::LogLines(lines)) => Ok(lines),
                 Ok(_) => Err("unexpected response".to_owned()),
-                Err(failure) => Err(failure),
+                Err(error) => Err(error.detail),
             };
             (node, name, answer)
         }

@@ -32,14 +32,14 @@ fn not_stored(error: UploadError) -> ApiError {
 
 #[async_trait]
 impl ContentSource for Contents {
-    async fn open(&self, content: &WantedContent) -> Result<ContentStream, String> {
+    async fn open(&self, content: &WantedContent) -> std::io::Result<ContentStream> {
         let request = ReadRequest {
             blob: content.id,
             digest: BlobDigest { sha256: content.sha256, length: content.length },
             range: ByteRange { start: content.from, end: None },
             holders: content.holders.clone(),
         };
-        let download = self.files.read(request).await.map_err(|error| error.to_string())?;
+        let download = self.files.read(request).await.map_err(std::io::Error::other)?;
         Ok(download.chunks.map_err(std::io::Error::other).boxed())
     }
 

@@ -25,6 +25,7 @@ use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
 
+use anyhow::Result;
 use async_trait::async_trait;
 use flotilla_api::RebalancingStatus;
 use flotilla_clock::now_ms;
@@ -51,15 +52,10 @@ const DISK_SIZE_LIFETIME: Duration = Duration::from_secs(60);
 /// The requests to other nodes that rebalancing needs.
 #[async_trait]
 pub(crate) trait CopyHolders: Send + Sync + 'static {
-    async fn disk_size_bytes(&self, node: NodeId) -> Result<u64, String>;
+    async fn disk_size_bytes(&self, node: NodeId) -> Result<u64>;
 
     /// Asks a node to read its copies in full, and returns those that have the given digest.
-    async fn verify(
-        &self,
-        node: NodeId,
-        copies: &[(BlobId, BlobDigest)],
-        deadline: Duration,
-    ) -> Result<Vec<BlobId>, String>;
+    async fn verify(&self, node: NodeId, copies: &[(BlobId, BlobDigest)], deadline: Duration) -> Result<Vec<BlobId>>;
 }
 
 #[derive(Default)]
@@ -163,7 +159,7 @@ impl Replication {
                 continue;
             }
             let size = if node == self.node {
-                self.files.store().disk_size_bytes().map_err(|error| error.to_string())
+                self.files.store().disk_size_bytes().map_err(anyhow::Error::from)
             } else {
                 self.peers.disk_size_bytes(node).await
             };
@@ -172,7 +168,9 @@ impl Replication {
                     disks.bytes.insert(node, bytes);
                     disks.reported.insert(node, (session, Instant::now()));
                 }
-                Err(reason) => tracing::debug!(%node, reason, "the size of a disk is not known yet"),
+                Err(reason) => {
+                    tracing::debug!(%node, reason = reason.to_string(), "the size of a disk is not known yet")
+                }
             }
         }
     }

@@ -80,7 +80,7 @@ impl Claim<'_> {
     async fn check(&self, context: &Context, state: &State) -> Result<(As2Relationship, Caller), Denial> {
         let denial = |reason: String, is_ours| Denial { name: self.theirs.to_string(), reason, is_ours };
         let found = self.link.relationship(&self.theirs, self.ours.as_ref()).await;
-        let found = found.map_err(|reason| denial(reason, true))?;
+        let found = found.map_err(|error| denial(error.to_string(), true))?;
         // `state` is not newer than the settings, so a change in between ends the request instead of going unnoticed.
         let found = found.and_then(|one| Some((state.integrations.get(&one.name)?.version, one)));
         let Some((version, relationship)) = found else {

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use flotilla_as2::{As2Name, Headers, Identity, Keys, Policy, SignatureScheme};
-use flotilla_file_space::Problem;
+use flotilla_file_space::{BoxError, Problem};
 use flotilla_model::{AccountName, IntegrationName};
 
 /// The settings for the messages of one partner.
@@ -27,7 +27,8 @@ pub struct As2Relationship {
 #[async_trait]
 pub trait As2Link: Send + Sync {
     /// Returns `None` if no partner has these names. An error says why the partner's settings cannot be used.
-    async fn relationship(&self, theirs: &As2Name, ours: Option<&As2Name>) -> Result<Option<As2Relationship>, String>;
+    async fn relationship(&self, theirs: &As2Name, ours: Option<&As2Name>)
+    -> Result<Option<As2Relationship>, BoxError>;
 
     /// Records the partner's receipt for a sent message. A receipt that can never be accepted has the code `as2-refused`.
     async fn accept_receipt(&self, partner: &IntegrationName, headers: Headers, body: Vec<u8>) -> Result<(), Problem>;

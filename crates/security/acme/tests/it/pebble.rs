@@ -7,8 +7,8 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use base64::Engine;
 use flotilla_acme::{
-    ChallengeKind, ChallengeResponse, ExternalAccount, HttpAnswers, Issued, OrderRequest, OrderStorage, http_client,
-    order,
+    ChallengeKind, ChallengeResponse, ExternalAccount, HttpAnswers, Issued, OrderRequest, OrderStorage, StorageError,
+    http_client, order,
 };
 use flotilla_pki::{CertificateInfo, LocalCertificate, answer_acme_challenges, read_certificates};
 use parking_lot::Mutex;
@@ -28,12 +28,12 @@ struct Kept {
 
 #[async_trait]
 impl OrderStorage for Kept {
-    async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), String> {
+    async fn keep_account(&self, account: Zeroizing<String>) -> Result<(), StorageError> {
         self.accounts.lock().push(account.to_string());
         Ok(())
     }
 
-    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), String> {
+    async fn publish(&self, answers: Vec<ChallengeResponse>) -> Result<(), StorageError> {
         *self.answers.lock() = answers;
         Ok(())
     }
