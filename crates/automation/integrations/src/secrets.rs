@@ -10,6 +10,7 @@ use flotilla_integration_core::secret_context;
 use flotilla_model::{Integration, IntegrationName};
 use flotilla_pki::{ClientIdentity, ClientIdentityError, Purpose, SecretSet};
 use flotilla_settings::{Password, SecretChanges, SecretPart, Service, SettingError};
+use flotilla_sites::SiteKind;
 use flotilla_ssh_keys::{is_private_key, unlock_private_key};
 use zeroize::Zeroizing;
 
@@ -139,19 +140,22 @@ impl SecretParts {
 fn check_use(part: SecretPart, row: &Integration) -> Result<(), &'static str> {
     let service = Service::of(row);
     let site = if let Some(Service::Site(site)) = &service { Some(site) } else { None };
-    let has = |scheme: &str| row.urls.iter().any(|url| url.to_ascii_lowercase().starts_with(scheme));
+    let is_plain_http = |url: &str| url.to_ascii_lowercase().starts_with("http:");
+    // Plain HTTP cannot present the client certificate that its kind has.
+    let mut kinds = row.urls.iter().filter(|url| !is_plain_http(url)).filter_map(|url| SiteKind::of_url(url));
+    let suits_site = site.is_some() && kinds.any(|kind| kind.has(part.name()));
     let (is_used, otherwise) = match part {
         SecretPart::Password => return Ok(()),
-        SecretPart::PrivateKey => (site.is_some() && has("sftp:"), "only an SFTP site has a private key"),
-        SecretPart::SessionToken => (site.is_some() && has("s3:"), "only an S3 site has a session token"),
+        SecretPart::PrivateKey => (suits_site, "only an SFTP site has a private key"),
+        SecretPart::SessionToken => (suits_site, "only an S3 site has a session token"),
         SecretPart::ProxyPassword => (
             site.is_some_and(|site| site.proxy_user.is_some())
                 || matches!(&service, Some(Service::As2Partner(partner)) if partner.proxy_user.is_some()),
             "only a site or an AS2 partner with `proxy_user` has a proxy password",
         ),
         SecretPart::ClientCertificate => (
-            (site.is_some() && ["ftpes:", "ftps:", "https:", "s3:"].into_iter().any(has))
-                || (row.kind == Integration::TRACKING && !has("http:"))
+            suits_site
+                || (row.kind == Integration::TRACKING && !row.urls.iter().any(|url| is_plain_http(url)))
                 || row.kind == Integration::AS2_PARTNER,
             "only an FTPS, HTTPS or S3 site, an AS2 partner, or a feed reader that uses TLS, has a client certificate",
         ),

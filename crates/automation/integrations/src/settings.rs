@@ -4,6 +4,7 @@ use flotilla_clock::{from_ms, now_ms};
 use flotilla_model::{Feature, Integration, IntegrationName, Reference, State};
 use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};
 use flotilla_settings::{Service, SettingError};
+use flotilla_sites::SiteKind;
 use flotilla_timetable::Holidays;
 
 use crate::as2_certificates::as2_certificates;
@@ -191,9 +192,6 @@ pub fn hosts(row: &Integration) -> Vec<(String, u16)> {
     let host = |url: &String| {
         let url = reqwest::Url::parse(url).ok()?;
         let usual = match url.scheme() {
-            "sftp" => 22,
-            "ftpes" => 21,
-            "ftps" => 990,
             "icap" => 1344,
             "icaps" => 11344,
             "clamd" => 3310,
@@ -202,7 +200,7 @@ pub fn hosts(row: &Integration) -> Vec<(String, u16)> {
             "smtps" => 465,
             "syslog+tls" => 6514,
             "postgres" | "postgresql" => 5432,
-            _ => url.port_or_known_default()?,
+            scheme => SiteKind::of_scheme(scheme).and_then(SiteKind::default_port).or(url.port_or_known_default())?,
         };
         Some((url.host_str()?.trim_matches(['[', ']']).to_owned(), url.port().unwrap_or(usual)))
     };

@@ -1,14 +1,16 @@
 //! URLs and settings, checked without I/O. Messages never repeat a URL, which may contain a password.
 
 use std::net::IpAddr;
-use std::path::PathBuf;
 
-use flotilla_config::SiteSettings;
+use flotilla_config::{EdgeDestination, SiteSettings};
 use percent_encoding::percent_decode_str;
 use reqwest::Url;
 
 use crate::connection::AGE_MAX;
-use crate::ftps::FtpsAddress;
+use crate::edges::destination_of_url;
+use crate::error::{Result, SiteError};
+use crate::ftps::passive_ports;
+use crate::kinds::{SiteKind, SiteTransport};
 use crate::names::is_plain;
 use crate::pinning::parse_fingerprint;
 use crate::proxy::proxy_errors;
@@ -17,24 +19,32 @@ use crate::sftp::{TrustedHostKeys, check_older_algorithms};
 /// The name of an invalid field, and the reason.
 type InvalidField = (&'static str, String);
 
-#[derive(Clone, PartialEq, Eq)]
-pub(crate) enum SiteAddress {
-    Sftp { host: String, port: u16, base: String },
-    Ftps(FtpsAddress),
-    WebDav(Url),
-    S3 { bucket: String, prefix: String },
-    Folder(PathBuf),
+fn invalid(reason: impl Into<String>) -> SiteError {
+    SiteError::Invalid(reason.into())
+}
+
+/// One valid URL of a site.
+pub(crate) struct SiteAddress {
+    pub kind: &'static SiteKind,
+    pub url: Url,
+    /// The host or the bucket.
+    pub host: String,
+    /// 0 for a kind without ports.
+    pub port: u16,
+    /// The decoded path, without slashes at its ends.
+    pub path: String,
+    /// The path on a server with home folders: absolute, or relative to the home folder.
+    pub base: String,
 }
 
 impl SiteAddress {
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self> {
         let url = parse_url(text)?;
-        let path = percent_decode_str(url.path()).decode_utf8().map_err(|_| "the path must be UTF-8")?;
+        let path = percent_decode_str(url.path()).decode_utf8().map_err(|_| invalid("the path must be UTF-8"))?;
         let inner = path.trim_matches('/');
         if !inner.is_empty() && !inner.split('/').all(is_plain) {
-            return Err("the path must not contain empty names, \"..\", backslashes or control characters".into());
+            return Err(invalid("the path must not contain empty names, \"..\", backslashes or control characters"));
         }
-        let host = host_of(&url).to_owned();
         let base = match inner.strip_prefix("~/") {
             Some(relative) => relative.to_owned(),
             None if path.is_empty() || inner == "~" => String::new(),
@@ -42,29 +52,41 @@ impl SiteAddress {
             None if path.starts_with(&format!("//{inner}")) && !inner.is_empty() => format!("//{inner}"),
             None => format!("/{inner}"),
         };
-        match (url.scheme(), host.is_empty()) {
-            ("sftp", false) => Ok(Self::Sftp { host, port: url.port().unwrap_or(22), base }),
-            (scheme @ ("ftpes" | "ftps"), false) => {
-                let is_implicit = scheme == "ftps";
-                let port = url.port().unwrap_or(if is_implicit { 990 } else { 21 });
-                Ok(Self::Ftps(FtpsAddress { host, port, base, is_implicit }))
-            }
-            ("ftp", _) => Err("FTP needs TLS: use ftpes:// for explicit TLS, or ftps:// for implicit TLS".into()),
-            ("https" | "http", false) => Ok(Self::WebDav(url)),
-            ("s3", _) if is_label(&host) && url.port().is_none() => Ok(Self::S3 { bucket: host, prefix: inner.into() }),
-            ("file", true) => Ok(Self::Folder(format!("/{inner}").into())),
-            _ => Err("use sftp://host/folder, ftpes://host/folder, ftps://host/folder, https://host/folder, s3://bucket/prefix or file:///folder".into()),
+        if url.scheme() == "ftp" {
+            return Err(invalid("FTP needs TLS: use ftpes:// for explicit TLS, or ftps:// for implicit TLS"));
         }
+        let kind = SiteKind::of_scheme(url.scheme()).filter(|kind| (kind.accepts_host)(&url));
+        let kind = kind.ok_or_else(|| invalid(format!("use {}", SiteKind::examples())))?;
+        let port = url.port_or_known_default().or(kind.default_port()).unwrap_or_default();
+        let (host, path) = (host_of(&url).to_owned(), inner.to_owned());
+        Ok(Self { kind, url, host, port, path, base })
+    }
+
+    /// The server that the client connects to, which the site's proxy and Edges must allow.
+    pub(crate) fn server(&self, settings: &SiteSettings) -> Option<EdgeDestination> {
+        match self.kind.transport {
+            SiteTransport::Tcp { .. } => {
+                let data_ports = self.kind.has("passive_ports").then(|| passive_ports(settings));
+                Some(EdgeDestination { host: self.host.clone(), port: self.port, data_ports })
+            }
+            SiteTransport::Http { base_url } => destination_of_url(&base_url(self, settings)),
+            SiteTransport::Local => None,
+        }
+    }
+
+    /// Like [`Self::server`], if the site's HTTP client makes the connection.
+    pub(crate) fn http_server(&self, settings: &SiteSettings) -> Option<EdgeDestination> {
+        self.server(settings).filter(|_| matches!(self.kind.transport, SiteTransport::Http { .. }))
     }
 }
 
-pub(crate) fn parse_url(text: &str) -> Result<Url, String> {
-    let url = Url::parse(text).map_err(|error| format!("not a URL such as scheme://host/folder: {error}"))?;
+pub(crate) fn parse_url(text: &str) -> Result<Url> {
+    let url = Url::parse(text).map_err(|error| invalid(format!("not a URL such as scheme://host/folder: {error}")))?;
     if !url.username().is_empty() || url.password().is_some() {
-        return Err("the URL must not contain a user or password, since it is not stored as a secret".into());
+        return Err(invalid("the URL must not contain a user or password, since it is not stored as a secret"));
     }
     if url.query().is_some() || url.fragment().is_some() {
-        return Err("the URL must not contain ? or #; in a name, write %3F or %23".into());
+        return Err(invalid("the URL must not contain ? or #; in a name, write %3F or %23"));
     }
     Ok(url)
 }
@@ -78,12 +100,16 @@ fn is_loopback(url: &Url) -> bool {
     host_of(url) == "localhost" || host_of(url).parse::<IpAddr>().is_ok_and(|address| address.is_loopback())
 }
 
-fn is_label(text: &str) -> bool {
+pub(crate) fn is_label(text: &str) -> bool {
     is_plain(text) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte))
 }
 
 fn require(holds: bool, field: &'static str, message: &str) -> Result<(), InvalidField> {
     if holds { Ok(()) } else { Err((field, message.into())) }
+}
+
+fn in_field<T>(field: &'static str, result: Result<T>) -> Result<T, InvalidField> {
+    result.map_err(|error| (field, error.to_string()))
 }
 
 fn check_encryption(settings: &SiteSettings) -> Result<(), InvalidField> {
@@ -94,14 +120,6 @@ fn check_encryption(settings: &SiteSettings) -> Result<(), InvalidField> {
     let is_name = !key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic());
     require(is_name, "kms_key", "specify the key's id, ARN or alias")?;
     require(encryption != Some("AES256"), "kms_key", "AES256 does not use a KMS key; remove `encryption` or `kms_key`")
-}
-
-fn check_edges(urls: &[String], settings: &SiteSettings) -> Result<(), InvalidField> {
-    if settings.edges.is_empty() {
-        return Ok(());
-    }
-    let is_folder = |url: &String| matches!(SiteAddress::parse(url), Ok(SiteAddress::Folder(_)));
-    require(!urls.iter().any(is_folder), "edges", "a folder on the nodes cannot be reached through an Edge")
 }
 
 fn check_limits(settings: &SiteSettings) -> Vec<Result<(), InvalidField>> {
@@ -140,7 +158,10 @@ pub fn site_errors(urls: &[String], settings: &SiteSettings) -> Vec<(&'static st
     let wrong = proxy_errors(settings.proxy.as_deref(), settings.proxy_user.as_deref(), &settings.edges);
     checks.extend(wrong.into_iter().map(Err));
     let proxy = settings.proxy.as_deref().and_then(|url| parse_url(url).ok());
-    checks.push(check_edges(urls, settings));
+    let kinds: Vec<_> = urls.iter().filter_map(|url| Some(SiteAddress::parse(url).ok()?.kind)).collect();
+    let all_have = |field: &str| kinds.iter().all(|kind| kind.has(field));
+    let can_use_edges = settings.edges.is_empty() || all_have("edges");
+    checks.push(require(can_use_edges, "edges", "a folder on the nodes cannot be reached through an Edge"));
     let require_private = |url: &Url, field| {
         require(
             url.scheme() == "https" || settings.edges.is_empty(),
@@ -152,29 +173,24 @@ pub fn site_errors(urls: &[String], settings: &SiteSettings) -> Vec<(&'static st
     };
     let user = settings.user.as_deref().unwrap_or_default();
     checks.push(require(!user.contains(char::is_control), "user", "the user must not contain control characters"));
-    checks.extend(urls.iter().map(|url| match SiteAddress::parse(url).map_err(|why| ("urls", why))? {
-        SiteAddress::Sftp { .. } => require(!user.is_empty(), "user", "SFTP needs a login name"),
-        SiteAddress::Ftps(_) => require(!user.is_empty(), "user", "FTPS needs a login name"),
-        SiteAddress::S3 { .. } => require(!user.is_empty(), "user", "S3 needs an access key id"),
-        SiteAddress::WebDav(url) => require_private(&url, "urls"),
-        SiteAddress::Folder(_) => Ok(()),
+    checks.extend(urls.iter().map(|url| -> Result<(), InvalidField> {
+        let address = in_field("urls", SiteAddress::parse(url))?;
+        address.kind.missing_user.map_or(Ok(()), |message| require(!user.is_empty(), "user", message))?;
+        if matches!(address.url.scheme(), "https" | "http") { require_private(&address.url, "urls") } else { Ok(()) }
     }));
     if let Some(endpoint) = &settings.endpoint {
-        let url = parse_url(endpoint).map_err(|why| ("endpoint", why));
-        checks.push(url.and_then(|url| require_private(&url, "endpoint")));
+        checks.push(in_field("endpoint", parse_url(endpoint)).and_then(|url| require_private(&url, "endpoint")));
     }
     let are_fingerprints = settings.certificates.iter().all(|text| parse_fingerprint(text).is_some());
     checks.extend([
-        TrustedHostKeys::parse(&settings.host_keys).map(drop).map_err(|why| ("host_keys", why)),
-        check_older_algorithms(&settings.older_algorithms).map_err(|why| ("older_algorithms", why)),
+        in_field("host_keys", TrustedHostKeys::parse(&settings.host_keys).map(drop)),
+        in_field("older_algorithms", check_older_algorithms(&settings.older_algorithms)),
         require(are_fingerprints, "certificates", "write each SHA-256 fingerprint as 64 hexadecimal digits"),
         require(settings.region.as_deref().is_none_or(is_label), "region", "specify a region such as eu-central-1"),
         check_encryption(settings),
     ]);
-    let is_no_bucket = |url: &String| !matches!(SiteAddress::parse(url), Ok(SiteAddress::S3 { .. }) | Err(_));
     for (field, value) in [("encryption", &settings.encryption), ("kms_key", &settings.kms_key)] {
-        let is_used = value.is_none() || !urls.iter().any(is_no_bucket);
-        checks.push(require(is_used, field, "only s3:// sites have this setting"));
+        checks.push(require(value.is_none() || all_have(field), field, "only s3:// sites have this setting"));
     }
     checks.extend(check_limits(settings));
     checks.into_iter().filter_map(Result::err).collect()

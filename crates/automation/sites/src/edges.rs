@@ -10,8 +10,6 @@ use tokio::net::TcpStream;
 use crate::SiteConfig;
 use crate::address::{SiteAddress, host_of};
 use crate::error::{Result, SiteError};
-use crate::ftps::{FtpsAddress, passive_ports};
-use crate::s3::url_of_bucket;
 use crate::site::SiteContext;
 
 /// The server of an `http://` or `https://` URL.
@@ -20,29 +18,14 @@ pub fn destination_of_url(url: &str) -> Option<EdgeDestination> {
     Some(EdgeDestination { host: host_of(&url).to_owned(), port: url.port_or_known_default()?, data_ports: None })
 }
 
-fn http_server(address: &SiteAddress, settings: &SiteSettings) -> Option<EdgeDestination> {
-    match address {
-        SiteAddress::WebDav(url) => destination_of_url(url.as_str()),
-        SiteAddress::S3 { bucket, .. } => destination_of_url(&url_of_bucket(settings, bucket)),
-        _ => None,
-    }
-}
-
 /// The servers that the site's HTTP client connects to.
 pub(crate) fn http_servers(urls: &[String], settings: &SiteSettings) -> Vec<EdgeDestination> {
-    urls.iter().filter_map(|url| http_server(&SiteAddress::parse(url).ok()?, settings)).collect()
+    urls.iter().filter_map(|url| SiteAddress::parse(url).ok()?.http_server(settings)).collect()
 }
 
 /// All servers that a site's client connects to.
 pub fn destinations_of_site(urls: &[String], settings: &SiteSettings) -> Vec<EdgeDestination> {
-    let destination = |url: &String| match SiteAddress::parse(url).ok()? {
-        SiteAddress::Sftp { host, port, .. } => Some(EdgeDestination { host, port, data_ports: None }),
-        SiteAddress::Ftps(FtpsAddress { host, port, .. }) => {
-            Some(EdgeDestination { host, port, data_ports: Some(passive_ports(settings)) })
-        }
-        other => http_server(&other, settings),
-    };
-    urls.iter().filter_map(destination).collect()
+    urls.iter().filter_map(|url| SiteAddress::parse(url).ok()?.server(settings)).collect()
 }
 
 pub(crate) fn dialler(config: &SiteConfig) -> Result<Arc<dyn EdgeDialler>> {

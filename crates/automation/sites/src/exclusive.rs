@@ -103,7 +103,7 @@ impl ExclusiveConnections {
     }
 
     fn is_own(&self, connection: &Connection) -> bool {
-        Arc::ptr_eq(&connection.site, &self.site) && connection.address == self.address
+        Arc::ptr_eq(&connection.site, &self.site) && connection.address.url == self.address.url
     }
 
     async fn connection(&self) -> Result<InUse<Arc<dyn FileTree>>> {

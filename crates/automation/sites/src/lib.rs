@@ -8,6 +8,7 @@
 //! | `site` | a site: logging in, reusing a connection, and the connection test |
 //! | `pool` | slots and idle connections |
 //! | `connection` | when a connection may be reused |
+//! | `kinds` | the kinds of sites, each declared once |
 //! | `address` | URLs and settings, checked without I/O |
 //! | `session` | examining, moving and removing files |
 //! | `exclusive` | a step's connections, where each does one thing at a time |
@@ -55,6 +56,7 @@ mod folder;
 mod ftps;
 mod habits;
 mod http;
+mod kinds;
 mod listing;
 mod login_failures;
 mod names;
@@ -81,6 +83,7 @@ pub use edges::{destination_of_url, destinations_of_site};
 pub use error::{CommitError, SiteError};
 pub use ftps::fuzzing as ftps_fuzzing;
 pub use habits::Habits;
+pub use kinds::SiteKind;
 pub use listing::{LeftOut, Listing, Presence};
 pub use names::readable;
 pub use pool::{ConnectionPool, PoolUsage, Slot};

@@ -14,6 +14,7 @@ use tokio::sync::Notify;
 use crate::address::SiteAddress;
 use crate::connection::Connection;
 use crate::error::Result;
+use crate::kinds::SiteTransport;
 use crate::site::SiteContext;
 
 /// How long a wait that has timed out predicts the result of further waits.
@@ -212,7 +213,7 @@ impl Slot {
     /// Closes the slot's connection, and opens a new one in its place.
     pub(crate) async fn log_in(&mut self, site: &Arc<SiteContext>, address: &Arc<SiteAddress>) -> Result<&Connection> {
         self.close_connection();
-        if matches!(**address, SiteAddress::Sftp { .. } | SiteAddress::Ftps(_)) {
+        if matches!(address.kind.transport, SiteTransport::Tcp { .. }) {
             self.pool.state.lock().logins_total += 1;
         }
         let connection = Connection::open(site, address).await?;

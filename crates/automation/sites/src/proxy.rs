@@ -48,11 +48,17 @@ pub fn proxy_errors(proxy: Option<&str>, user: Option<&str>, edges: &[String]) -
         (proxy.is_none() || edges.is_empty(), "edges", "use either Edges or a proxy; remove `edges` or `proxy`"),
     ];
     let broken = rules.into_iter().filter(|(holds, ..)| !holds).map(|(_, field, why)| (field, why.to_owned()));
-    proxy.and_then(|url| parse_proxy(url).err()).map(|why| ("proxy", why)).into_iter().chain(broken).collect()
+    proxy
+        .and_then(|url| parse_proxy(url).err())
+        .map(|why| ("proxy", why.to_string()))
+        .into_iter()
+        .chain(broken)
+        .collect()
 }
 
-fn parse_proxy(text: &str) -> Result<Url, String> {
-    Some(parse_url(text)?).filter(|url| url.scheme() == "http").ok_or_else(|| FORM.to_owned())
+fn parse_proxy(text: &str) -> Result<Url, ProxyError> {
+    let url = parse_url(text).map_err(|error| ProxyError::Invalid(error.to_string()))?;
+    if url.scheme() == "http" { Ok(url) } else { Err(ProxyError::Invalid(FORM.to_owned())) }
 }
 
 /// An HTTP proxy with its login. `Display` names the proxy in a sentence.
@@ -76,7 +82,7 @@ impl HttpProxy {
         let pair = user.map(|user| Zeroizing::new(format!("{user}:{password}")));
         let authorization =
             pair.map(|pair| Zeroizing::new(format!("Basic {}", BASE64_STANDARD.encode(pair.as_bytes()))));
-        Ok(Self { url: parse_proxy(url).map_err(ProxyError::Invalid)?, authorization })
+        Ok(Self { url: parse_proxy(url)?, authorization })
     }
 
     fn of_site(config: &SiteConfig, url: &str) -> Result<Self, ProxyError> {
@@ -164,17 +170,8 @@ async fn ask_for_tunnel(stream: &mut TcpStream, target: &str, authorization: Opt
 /// look like an outage and be retried indefinitely. Other failures are left for the actual requests to report.
 pub(crate) async fn check_login(site: &SiteContext, address: &SiteAddress) -> Result<()> {
     let settings = &site.config.settings;
-    let target = |url: &Url| (host_of(url).to_owned(), url.port_or_known_default().unwrap_or(443));
-    let (host, port) = match (address, &settings.endpoint) {
-        _ if settings.proxy_user.is_none() => return Ok(()),
-        (SiteAddress::WebDav(url), _) => target(url),
-        (SiteAddress::S3 { .. }, Some(endpoint)) => target(&parse_url(endpoint).map_err(SiteError::Invalid)?),
-        (SiteAddress::S3 { .. }, None) => {
-            (format!("s3.{}.amazonaws.com", settings.region.as_deref().unwrap_or("us-east-1")), 443)
-        }
-        (SiteAddress::Sftp { .. } | SiteAddress::Ftps(_) | SiteAddress::Folder(_), _) => return Ok(()),
-    };
-    match dial(site, &host, port).await {
+    let Some(server) = address.http_server(settings).filter(|_| settings.proxy_user.is_some()) else { return Ok(()) };
+    match dial(site, &server.host, server.port).await {
         Err(rejected @ SiteError::LoginRejected(_)) => Err(rejected),
         _ => Ok(()),
     }
@@ -187,7 +184,7 @@ mod tests {
     use super::*;
 
     /// Returns the first byte behind the proxy's response, or the error.
-    async fn tunnel_after(response: &str) -> Result<u8, String> {
+    async fn tunnel_after(response: &str) -> Result<u8, ProxyError> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let proxy = HttpProxy::new(&format!("http://{}", listener.local_addr().unwrap()), None, "").unwrap();
         let answering = async {
@@ -198,14 +195,14 @@ mod tests {
         let dialler = Dialler::default();
         let (tunnel, _open) =
             tokio::join!(proxy.tunnel(&dialler, "shop.example", 22, Duration::from_secs(30)), answering);
-        Ok(tunnel.map_err(|error| error.to_string())?.read_u8().await.unwrap())
+        Ok(tunnel?.read_u8().await.unwrap())
     }
 
     #[tokio::test]
     async fn any_success_opens_the_tunnel_and_any_other_response_is_named() {
         for response in ["HTTP/1.1 200 OK\r\nVia: a\r\n\r\n", "HTTP/1.1 204 No Content\r\n\r\n", "HTTP/1.0 200 OK\n\n"]
         {
-            assert_eq!(tunnel_after(response).await, Ok(b'S'), "{response:?}");
+            assert_eq!(tunnel_after(response).await.unwrap(), b'S', "{response:?}");
         }
         let endless = format!("HTTP/1.1 200 OK\r\nVia: {}", "a".repeat(ANSWER_BYTES_MAX));
         for (response, reason) in [
@@ -213,7 +210,7 @@ mod tests {
             ("HTTP/1.1 407 Login\r\n\r\n", "rejected the login"),
             (endless.as_str(), "too long"),
         ] {
-            let error = tunnel_after(response).await.unwrap_err();
+            let error = tunnel_after(response).await.unwrap_err().to_string();
             assert!(error.starts_with("the proxy 127.0.0.1:") && error.contains(reason), "{error}");
         }
     }

@@ -10,6 +10,7 @@ use tokio::sync::Mutex;
 use crate::address::SiteAddress;
 use crate::error::{Result, SiteError, found};
 use crate::exclusive::ExclusiveConnections;
+use crate::kinds::SiteConcurrency;
 use crate::listing::ListedNames;
 use crate::names::check_path;
 use crate::pool::{ConnectionPool, Slot};
@@ -17,11 +18,8 @@ use crate::protocol::{FileTree, SiteLink};
 use crate::site::{CONNECTIONS_DEFAULT, SiteContext};
 use crate::upload::KnownFolders;
 
-/// A small file takes about eight round trips, so this allows 80 files a second at 50 ms.
-const SFTP_FILES_DEFAULT: usize = 32;
-/// A wave of uploads ends with its renames, and takes about eleven round trips.
-const SFTP_UPLOADS_DEFAULT: usize = 64;
-const FILES_DEFAULT: usize = 4;
+/// The default of `files_in_flight`, unless the site's kind has its own.
+pub(crate) const FILES_DEFAULT: usize = 4;
 /// Enough time for the log to grant further slots.
 const GRANT_WAIT: Duration = Duration::from_millis(250);
 
@@ -80,7 +78,7 @@ struct HeldSlot {
 impl Session {
     pub(crate) fn new(site: Arc<SiteContext>, address: Arc<SiteAddress>, slot: Slot, is_reused: bool) -> Self {
         let pool = Arc::clone(&slot.pool);
-        let held = if matches!(*address, SiteAddress::Ftps(_)) {
+        let held = if matches!(address.kind.concurrency, SiteConcurrency::ClientForEachFile) {
             HeldConnections::Exclusive(Arc::new(ExclusiveConnections::new(site.clone(), address.clone(), slot)))
         } else {
             HeldConnections::Shared(Arc::new(Mutex::new(HeldSlot { slot, failed_login: None })))
@@ -110,20 +108,17 @@ impl Session {
 
     /// How many files a step may work on at the same time. With 1, the step must also keep the order of its files.
     pub fn files_in_flight(&self) -> usize {
-        match *self.address {
-            SiteAddress::Sftp { .. } => self.allowed_files(SFTP_FILES_DEFAULT),
-            SiteAddress::Folder(_) => self.allowed_files(FILES_DEFAULT),
-            SiteAddress::Ftps(_) | SiteAddress::WebDav(_) | SiteAddress::S3 { .. } => match &self.held {
-                HeldConnections::Shared(_) => 1 + self.further_slots.lock().len(),
-                HeldConnections::Exclusive(connections) => connections.count(),
-            },
+        match (self.address.kind.concurrency, &self.held) {
+            (SiteConcurrency::OneConnection { files, .. }, _) => self.allowed_files(files),
+            (_, HeldConnections::Shared(_)) => 1 + self.further_slots.lock().len(),
+            (_, HeldConnections::Exclusive(connections)) => connections.count(),
         }
     }
 
     /// Like [`Self::files_in_flight`], for a step that sends.
     pub(crate) fn uploads_in_flight(&self) -> usize {
-        match *self.address {
-            SiteAddress::Sftp { .. } => self.allowed_files(SFTP_UPLOADS_DEFAULT),
+        match self.address.kind.concurrency {
+            SiteConcurrency::OneConnection { uploads, .. } => self.allowed_files(uploads),
             _ => self.files_in_flight(),
         }
     }
@@ -136,7 +131,7 @@ impl Session {
     /// Raises [`Self::files_in_flight`] for a step with this many files. Over FTPS and HTTP each file needs its own connection, so the
     /// session takes further slots if they are free. It leaves one slot of the site to other steps.
     pub async fn reserve_connections(&self, files: usize) {
-        if matches!(*self.address, SiteAddress::Sftp { .. } | SiteAddress::Folder(_)) {
+        if matches!(self.address.kind.concurrency, SiteConcurrency::OneConnection { .. }) {
             return;
         }
         let limit = self.site.config.settings.max_connections;
@@ -174,7 +169,7 @@ impl Session {
 
     /// Fails if the server does not accept the login. Over HTTP, this requires a request.
     pub async fn check_login(&self) -> Result<()> {
-        if !matches!(*self.address, SiteAddress::WebDav(_)) {
+        if !self.address.kind.probes_login {
             return Ok(());
         }
         match self.link().await?.protocol().probe().await {
@@ -217,8 +212,7 @@ impl Session {
     }
 
     pub(crate) fn drop_ignored_time(&self, file: &mut RemoteFile) {
-        // The version of an object is its ETag, which a download compares.
-        if self.site.config.settings.ignore_times && !matches!(*self.address, SiteAddress::S3 { .. }) {
+        if self.site.config.settings.ignore_times && !self.address.kind.needs_versions {
             (file.modified_ms, file.version) = (None, format!("{}-0", file.length));
         }
     }

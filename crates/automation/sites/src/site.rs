@@ -11,15 +11,12 @@ use zeroize::Zeroizing;
 use crate::Session;
 use crate::address::{SiteAddress, check_site};
 use crate::error::{Result, SiteError};
-use crate::folder::NodeFolder;
-use crate::ftps::{FtpsQuirks, FtpsSiteClient};
+use crate::ftps::FtpsQuirks;
 use crate::http::Http;
 use crate::pool::{ConnectionPool, Slot};
 use crate::protocol::SiteLink;
-use crate::s3::{S3Client, UnfinishedUploads};
-use crate::sftp::SftpClient;
+use crate::s3::UnfinishedUploads;
 use crate::throttle::Pacer;
-use crate::webdav::WebDavClient;
 
 /// The connections of each node to a site without `max_connections`.
 pub const CONNECTIONS_DEFAULT: u32 = 4;
@@ -125,7 +122,7 @@ impl Site {
         }
         let mut urls = self.context.config.urls.iter().peekable();
         while let Some(url) = urls.next() {
-            let address = Arc::new(SiteAddress::parse(url).map_err(SiteError::Invalid)?);
+            let address = Arc::new(SiteAddress::parse(url)?);
             let has_next = urls.peek().is_some();
             let attempt = async {
                 let connection = slot.log_in(&self.context, &address).await?;
@@ -153,7 +150,7 @@ impl Site {
     /// Logs in at one address and checks the base folder, without changing anything. The connection is not kept.
     pub async fn test_in(&self, mut slot: Slot, url: &str) -> Result<String> {
         check(&[url.to_owned()], &self.context.config.settings)?;
-        let address = Arc::new(SiteAddress::parse(url).map_err(SiteError::Invalid)?);
+        let address = Arc::new(SiteAddress::parse(url)?);
         let tested = slot.log_in(&self.context, &address).await?.link.protocol().probe().await;
         slot.close_connection();
         tested
@@ -168,19 +165,7 @@ impl Site {
 impl SiteContext {
     pub(crate) async fn open(self: &Arc<Self>, address: &SiteAddress) -> Result<SiteLink> {
         crate::proxy::check_login(self, address).await?;
-        Ok(match address {
-            SiteAddress::Sftp { host, port, base } => {
-                SiteLink::Tree(Arc::new(Box::pin(SftpClient::connect(self, host, *port, base)).await?))
-            }
-            SiteAddress::Ftps(address) => {
-                SiteLink::Tree(Arc::new(Box::pin(FtpsSiteClient::connect(self, address)).await?))
-            }
-            SiteAddress::WebDav(url) => SiteLink::Tree(Arc::new(WebDavClient::new(self.clone(), url))),
-            SiteAddress::S3 { bucket, prefix } => {
-                SiteLink::Bucket(Arc::new(S3Client::new(self.clone(), bucket, prefix)?))
-            }
-            SiteAddress::Folder(path) => SiteLink::Tree(Arc::new(NodeFolder::new(self, path).await?)),
-        })
+        (address.kind.open)(self, address).await
     }
 
     pub(crate) fn user(&self) -> &str {

@@ -4,8 +4,8 @@ use flotilla_config::{EdgePortRange, SiteSettings};
 use flotilla_tcp::EdgePath;
 use tokio::net::TcpStream;
 
-use super::FtpsAddress;
 use super::control::FtpControl;
+use crate::address::SiteAddress;
 use crate::error::{Result, SiteError};
 use crate::fencing::discard_undelivered;
 use crate::site::SiteContext;
@@ -26,7 +26,7 @@ pub(super) enum DataRoute {
     Edge(EdgePath),
 }
 
-pub(super) async fn dial_control(site: &SiteContext, address: &FtpsAddress) -> Result<(TcpStream, DataRoute)> {
+pub(super) async fn dial_control(site: &SiteContext, address: &SiteAddress) -> Result<(TcpStream, DataRoute)> {
     let (socket, path) = edges::dial_control(site, &address.host, address.port).await?;
     // A name may have several servers, and only this one knows the login.
     let peer = socket.peer_addr().ok().filter(|_| site.config.settings.proxy.is_none());

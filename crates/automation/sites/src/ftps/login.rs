@@ -7,11 +7,11 @@ use rustls::ClientConfig;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
-use super::FtpsAddress;
 use super::control::{FtpControl, read_reply};
 use super::dialling::dial_control;
 use super::reply::{FtpCommandLine, ReplyAssembler, SiteReply, blames_login, can_be_sent};
 use super::tls::{CLOSED, LoginTls, cause_of, explain};
+use crate::address::SiteAddress;
 use crate::error::{Result, SiteError};
 use crate::names::join;
 use crate::site::SiteContext;
@@ -29,7 +29,12 @@ impl From<SiteError> for TlsSetback {
     }
 }
 
-pub(super) async fn log_in(site: &Arc<SiteContext>, address: &FtpsAddress) -> Result<FtpControl> {
+/// Whether TLS begins with the first byte, and not after `AUTH TLS`.
+fn is_implicit(address: &SiteAddress) -> bool {
+    address.url.scheme() == "ftps"
+}
+
+pub(super) async fn log_in(site: &Arc<SiteContext>, address: &SiteAddress) -> Result<FtpControl> {
     if !can_be_sent(&site.config.secret) {
         return Err(SiteError::Invalid("the password contains a line break or a zero byte; set it again".into()));
     }
@@ -55,7 +60,7 @@ pub(super) async fn log_in(site: &Arc<SiteContext>, address: &FtpsAddress) -> Re
 }
 
 /// Chooses the version of TLS.
-async fn connect(site: &Arc<SiteContext>, address: &FtpsAddress) -> Result<FtpControl> {
+async fn connect(site: &Arc<SiteContext>, address: &SiteAddress) -> Result<FtpControl> {
     let config = &site.config;
     if config.settings.skip_tls13 {
         return connect_with(site, address, &config.tls12).await;
@@ -70,7 +75,7 @@ async fn connect(site: &Arc<SiteContext>, address: &FtpsAddress) -> Result<FtpCo
     connect_with(site, address, &config.tls).await
 }
 
-async fn connect_with(site: &Arc<SiteContext>, address: &FtpsAddress, config: &ClientConfig) -> Result<FtpControl> {
+async fn connect_with(site: &Arc<SiteContext>, address: &SiteAddress, config: &ClientConfig) -> Result<FtpControl> {
     let pins = Some(site.config.settings.certificates.as_slice()).filter(|pins| !pins.is_empty());
     let error = match secure(site, address, LoginTls::new(config, pins, &address.host)?).await {
         Ok(control) => return Ok(control),
@@ -84,9 +89,9 @@ async fn connect_with(site: &Arc<SiteContext>, address: &FtpsAddress, config: &C
     }
 }
 
-async fn secure(site: &Arc<SiteContext>, address: &FtpsAddress, tls: LoginTls) -> Result<FtpControl, TlsSetback> {
+async fn secure(site: &Arc<SiteContext>, address: &SiteAddress, tls: LoginTls) -> Result<FtpControl, TlsSetback> {
     let (mut socket, route) = dial_control(site, address).await?;
-    if !address.is_implicit {
+    if !is_implicit(address) {
         let asked = within(site.timeout, ask_for_tls(&mut socket, host_command(site, address)?)).await;
         asked.map_err(|_| {
             let advice = "if it expects TLS from the first byte, use ftps:// instead of ftpes://";
@@ -99,7 +104,7 @@ async fn secure(site: &Arc<SiteContext>, address: &FtpsAddress, tls: LoginTls) -
         Err(error) => error,
     };
     Err(match cause_of(&error) {
-        Some(rustls::Error::InvalidMessage(_)) if address.is_implicit => {
+        Some(rustls::Error::InvalidMessage(_)) if is_implicit(address) => {
             let why = "the server does not begin with TLS; if it expects AUTH TLS, use ftpes:// instead of ftps://";
             SiteError::Interrupted(why.into()).into()
         }
@@ -141,15 +146,15 @@ async fn ask_for_tls(socket: &mut TcpStream, host: Option<FtpCommandLine>) -> Re
 }
 
 /// `HOST` (RFC 7151) is sent only to a server that has asked for it. If it is refused, the login reports the problem.
-fn host_command(site: &SiteContext, address: &FtpsAddress) -> Result<Option<FtpCommandLine>> {
+fn host_command(site: &SiteContext, address: &SiteAddress) -> Result<Option<FtpCommandLine>> {
     let host = if address.host.contains(':') { format!("[{}]", address.host) } else { address.host.clone() };
     site.ftps.needs_host.load(Relaxed).then(|| FtpCommandLine::new("HOST", &host)).transpose()
 }
 
 /// Connects, and returns the last reply to the user and the password.
-async fn authenticate(site: &Arc<SiteContext>, address: &FtpsAddress) -> Result<(FtpControl, SiteReply)> {
+async fn authenticate(site: &Arc<SiteContext>, address: &SiteAddress) -> Result<(FtpControl, SiteReply)> {
     let mut control = connect(site, address).await?;
-    if address.is_implicit {
+    if is_implicit(address) {
         check_greeting(&control.final_reply().await?)?;
         if let Some(host) = host_command(site, address)? {
             control.query(&[host]).await?;
@@ -173,7 +178,7 @@ async fn authenticate(site: &Arc<SiteContext>, address: &FtpsAddress) -> Result<
 }
 
 /// Switches to encrypted, binary transfers, and finds the base folder.
-async fn prepare(control: &mut FtpControl, address: &FtpsAddress) -> Result<()> {
+async fn prepare(control: &mut FtpControl, address: &SiteAddress) -> Result<()> {
     let required = |reply: SiteReply, what: &str| match reply.code {
         200..=299 => Ok(()),
         500.. => {
@@ -184,7 +189,7 @@ async fn prepare(control: &mut FtpControl, address: &FtpsAddress) -> Result<()> 
     control.ask("PBSZ 0").await?;
     let protection = control.ask("PROT P").await?;
     // Implicit FTPS is older than this command, and always encrypts.
-    if !(address.is_implicit && protection.is_unknown_command()) {
+    if !(is_implicit(address) && protection.is_unknown_command()) {
         required(protection, "encrypted data connections")?;
     }
     let features = control.ask("FEAT").await?;

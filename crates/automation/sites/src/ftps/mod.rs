@@ -41,22 +41,13 @@ use tokio::sync::Mutex;
 use self::control::FtpControl;
 pub(crate) use self::dialling::passive_ports;
 use crate::RemoteFile;
+use crate::address::SiteAddress;
 use crate::error::{Result, SiteError};
 use crate::protocol::{FileTree, FolderEntries, Incoming, SiteProtocol, WriteMode};
 use crate::retry_delay::Repeats;
 use crate::site::SiteContext;
 use crate::throttle::Pieces;
 use crate::wording::PathRefusal;
-
-#[derive(Clone, PartialEq, Eq)]
-pub(crate) struct FtpsAddress {
-    pub host: String,
-    pub port: u16,
-    /// Absolute, or relative to the home folder.
-    pub base: String,
-    /// TLS begins with the first byte, and not after `AUTH TLS`.
-    pub is_implicit: bool,
-}
 
 /// The facts that earlier logins of this node have learned about a site, until its settings change.
 #[derive(Default)]
@@ -77,7 +68,7 @@ pub(crate) struct FtpsSiteClient {
 }
 
 impl FtpsSiteClient {
-    pub(crate) async fn connect(site: &Arc<SiteContext>, address: &FtpsAddress) -> Result<Self> {
+    pub(crate) async fn connect(site: &Arc<SiteContext>, address: &SiteAddress) -> Result<Self> {
         Ok(Self { control: Arc::new(Mutex::new(login::log_in(site, address).await?)) })
     }
 }

@@ -3,6 +3,8 @@
 use russh::keys::ssh_key::Fingerprint;
 use russh::keys::{HashAlg, PublicKey, PublicKeyOrCertificate};
 
+use crate::error::{Result, SiteError};
+
 #[derive(Clone, Default)]
 pub(crate) struct TrustedHostKeys {
     pub pinned: Vec<Fingerprint>,
@@ -10,7 +12,7 @@ pub(crate) struct TrustedHostKeys {
 }
 
 impl TrustedHostKeys {
-    pub(crate) fn parse(lines: &[String]) -> Result<Self, String> {
+    pub(crate) fn parse(lines: &[String]) -> Result<Self> {
         let mut keys = Self::default();
         for (number, line) in (1..).zip(lines) {
             let (list, text) = match line.trim().strip_prefix("@cert-authority") {
@@ -18,9 +20,9 @@ impl TrustedHostKeys {
                 None => (&mut keys.pinned, line.trim()),
             };
             list.push(parse_key(text).ok_or_else(|| {
-                format!(
+                SiteError::Invalid(format!(
                     "the text of entry {number} is not a host key; use SHA256:…, a public key, or @cert-authority followed by a public key"
-                )
+                ))
             })?);
         }
         Ok(keys)
@@ -78,7 +80,6 @@ pub fn presented_host_keys(message: &str) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::SiteError;
 
     #[test]
     fn only_a_refusal_of_the_host_key_yields_fingerprints() {

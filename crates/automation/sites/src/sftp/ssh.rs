@@ -110,7 +110,7 @@ fn failed_handshake(error: russh::Error, host: &str, port: u16) -> SiteError {
 impl SshConnection {
     /// Connects and checks the host key. A fingerprint does not show the type of its key, so each type is requested in turn.
     pub(super) async fn open(site: &SiteContext, host: &str, port: u16) -> Result<Self> {
-        let trusted = TrustedHostKeys::parse(&site.config.settings.host_keys).map_err(SiteError::Invalid)?;
+        let trusted = TrustedHostKeys::parse(&site.config.settings.host_keys)?;
         let older = &site.config.settings.older_algorithms;
         let mut preferred = algorithms::preferred(older);
         if !trusted.authorities.is_empty() {

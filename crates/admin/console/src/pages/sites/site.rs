@@ -4,10 +4,12 @@ use actix_web::web;
 use askama::Template;
 use flotilla_api::{IntegrationCheck, IntegrationRequest, IntegrationView, Password, Service};
 use flotilla_model::Integration;
-use serde::Deserialize;
+use flotilla_sites::SiteKind;
+use serde::de::Error as _;
+use serde::{Deserialize, Deserializer};
 
 use super::host_key::UntrustedKeys;
-use super::inputs::{Control, InputGroup, SiteProtocol, groups};
+use super::inputs::{Control, InputGroup, groups};
 use super::{check_name, find};
 use crate::error::ApiError;
 use crate::form::filled;
@@ -22,7 +24,7 @@ use crate::{Answer, Form, Frame, Refusal, Section, Visitor, filters, page, see_o
 struct SitePage<'a> {
     frame: Frame,
     view: &'a IntegrationView,
-    protocol: SiteProtocol,
+    protocol: &'static SiteKind,
     groups: Vec<InputGroup>,
     untrusted: UntrustedKeys,
     /// The results of the test, except those that `untrusted` reports.
@@ -33,14 +35,20 @@ impl SitePage<'_> {
     /// The link, title and selection of each protocol.
     fn choices(&self) -> Vec<(String, &'static str, bool)> {
         let path = if self.view.name.is_empty() { "new-site".to_owned() } else { format!("sites/{}", self.view.name) };
-        let link = |one: &SiteProtocol| format!("/console/{path}?protocol={}", one.scheme());
-        SiteProtocol::ALL.iter().map(|one| (link(one), one.title(), *one == self.protocol)).collect()
+        let link = |one: &SiteKind| format!("/console/{path}?protocol={}", one.scheme());
+        SiteKind::ALL.iter().map(|one| (link(one), one.title, one.scheme() == self.protocol.scheme())).collect()
     }
 }
 
 #[derive(Deserialize)]
 pub(in crate::pages) struct ProtocolChoice {
-    protocol: Option<SiteProtocol>,
+    #[serde(default, deserialize_with = "kind_of_scheme")]
+    protocol: Option<&'static SiteKind>,
+}
+
+fn kind_of_scheme<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<&'static SiteKind>, D::Error> {
+    let scheme = String::deserialize(deserializer)?;
+    SiteKind::of_scheme(&scheme).map(Some).ok_or_else(|| D::Error::custom(format!("unknown protocol {scheme:?}")))
 }
 
 /// The name is empty for a new site. Without a choice, the form has the fields for the site's addresses.
@@ -52,10 +60,10 @@ pub(in crate::pages) fn site_page(
 ) -> Answer {
     let mut protocols: Vec<_> = match choice.and_then(|choice| choice.protocol) {
         Some(protocol) => vec![protocol],
-        None => view.urls.iter().filter_map(|url| SiteProtocol::of_url(url)).collect(),
+        None => view.urls.iter().filter_map(|url| SiteKind::of_url(url)).collect(),
     };
     if protocols.is_empty() {
-        protocols.push(SiteProtocol::Sftp);
+        protocols.push(&SiteKind::ALL[0]);
     }
     let title = if view.name.is_empty() { "Add a site".to_owned() } else { format!("Site {}", view.name) };
     Ok(page(&SitePage {

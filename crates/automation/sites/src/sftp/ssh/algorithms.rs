@@ -44,9 +44,11 @@ fn older_names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Checks the setting `older_algorithms`.
-pub(crate) fn check_older_algorithms(allowed: &[String]) -> Result<(), String> {
+pub(crate) fn check_older_algorithms(allowed: &[String]) -> Result<(), SiteError> {
     match allowed.iter().find(|name| older_names().all(|known| known != name.as_str())) {
-        Some(name) => Err(format!("{name:?} is not one of {}", older_names().collect::<Vec<_>>().join(", "))),
+        Some(name) => {
+            Err(SiteError::Invalid(format!("{name:?} is not one of {}", older_names().collect::<Vec<_>>().join(", "))))
+        }
         None => Ok(()),
     }
 }
