@@ -204,7 +204,7 @@ fn by_node_file(file: &Path, meant: NodeSelection) -> Result<Access> {
     let login = match others {
         Some(others) => {
             let file = file.to_owned();
-            let open = move || open_configured_store(&file, &config.node).map_err(|error| error.to_string());
+            let open = move || open_configured_store(&file, &config.node);
             let report = |reason: &str| remark(&format!("the other nodes cannot be asked: {reason}"));
             let elsewhere = MemberLogin::deferred(others.own, open, report);
             for (host, address) in &others.hosts {

@@ -21,6 +21,8 @@ impl fmt::Display for Mismatch {
     }
 }
 
+impl std::error::Error for Mismatch {}
+
 /// One mistake. `key` is the dotted key, or the file when the file as a whole is at fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {

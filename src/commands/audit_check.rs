@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use clap::Args;
 use flotilla_api::{AuditShorteningView, AuditStatement, AuditView, audit_key_fingerprint};
 use flotilla_model::{ChainCheck, Sha256};
@@ -32,9 +32,11 @@ pub(crate) struct AuditExpectations {
     all_signed: bool,
 }
 
-fn fingerprint(text: &str) -> Result<String, &'static str> {
+fn fingerprint(text: &str) -> Result<String> {
     let found = Sha256::parse(text).map(|hash| hash.to_string()).or_else(|| audit_key_fingerprint(text));
-    found.ok_or("expected the fingerprint (64 hexadecimal digits) or the public key that 'flotilla audit status' shows")
+    found.context(
+        "expected the fingerprint (64 hexadecimal digits) or the public key that 'flotilla audit status' shows",
+    )
 }
 
 /// Follows the rows of a log, oldest first.

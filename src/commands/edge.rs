@@ -82,7 +82,7 @@ pub(crate) struct BanArguments {
     /// Name of the Edge.
     name: String,
     /// Addresses or networks, such as 192.0.2.7 or 2001:db8::/32.
-    #[arg(required = true, value_parser = parsed::<EdgeNetwork>)]
+    #[arg(required = true, value_parser = EdgeNetwork::from_str)]
     networks: Vec<EdgeNetwork>,
 }
 
@@ -93,7 +93,7 @@ pub(crate) struct AddArguments {
     /// Name of the Edge in this cluster.
     name: String,
     /// Host and port on which the Edge listens for the nodes.
-    #[arg(value_parser = parsed::<HostPort>)]
+    #[arg(value_parser = HostPort::from_str)]
     address: HostPort,
     /// The code printed by `flotilla edge init`.
     #[arg(allow_hyphen_values = true)]
@@ -105,7 +105,7 @@ pub(crate) struct AddArguments {
 #[derive(Debug, Args)]
 struct EdgeOptions {
     /// Port for partners, such as 443=https, 22=sftp, 21=ftps or 990=ftps-implicit; may be repeated. Default for a new Edge: 8443=https and 8022=sftp.
-    #[arg(long = "port", value_name = "PORT=SERVICE", value_parser = parsed::<EdgePort>)]
+    #[arg(long = "port", value_name = "PORT=SERVICE", value_parser = EdgePort::from_str)]
     ports: Vec<EdgePort>,
     /// Open the ports for partners only on this address of the Edge's host.
     #[arg(long, value_name = "ADDRESS")]
@@ -114,7 +114,7 @@ struct EdgeOptions {
     #[arg(long, conflicts_with = "listen_address")]
     listen_all: bool,
     /// Ports for the data connections of FTPS, such as 50000-50100. Required with an FTPS port.
-    #[arg(long, value_name = "RANGE", value_parser = parsed::<EdgePortRange>)]
+    #[arg(long, value_name = "RANGE", value_parser = EdgePortRange::from_str)]
     passive_ports: Option<EdgePortRange>,
     /// IPv4 address for the data connections of FTPS, if partners reach the Edge through NAT.
     #[arg(long, value_name = "ADDRESS")]
@@ -123,7 +123,7 @@ struct EdgeOptions {
     #[arg(long, conflicts_with = "public_address")]
     no_public_address: bool,
     /// Accept partners only from this address or network; may be repeated.
-    #[arg(long, value_name = "NETWORK", value_parser = parsed::<EdgeNetwork>)]
+    #[arg(long, value_name = "NETWORK", value_parser = EdgeNetwork::from_str)]
     allow: Vec<EdgeNetwork>,
     /// Accept partners from every address that is not banned, as a new Edge does.
     #[arg(long, conflicts_with = "allow")]
@@ -155,13 +155,9 @@ impl EdgeOptions {
     }
 }
 
-fn seconds(text: &str) -> Result<u32, String> {
-    let duration = parse_duration(text).map_err(|error| error.to_string())?;
+fn seconds(text: &str) -> Result<u32, Mismatch> {
+    let duration = parse_duration(text)?;
     Ok(duration.as_secs().try_into().unwrap_or(u32::MAX))
-}
-
-fn parsed<T: FromStr<Err = Mismatch>>(text: &str) -> Result<T, String> {
-    text.parse().map_err(|error: Mismatch| error.to_string())
 }
 
 fn request(urls: Vec<String>, code: Option<String>, settings: EdgeSettings) -> IntegrationRequest {

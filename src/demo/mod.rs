@@ -36,10 +36,10 @@ pub(crate) struct DemoArguments {
     pub(crate) once: bool,
 }
 
-fn parse_demo_nodes(text: &str) -> Result<u16, String> {
+fn parse_demo_nodes(text: &str) -> Result<u16> {
     match text {
-        "1" | "3" | "5" => text.parse().map_err(|error| format!("{error}")),
-        _ => Err("expected 1, 3 or 5 (an even number of nodes tolerates no additional failure)".to_owned()),
+        "1" | "3" | "5" => Ok(text.parse()?),
+        _ => bail!("expected 1, 3 or 5 (an even number of nodes tolerates no additional failure)"),
     }
 }
 

@@ -11,7 +11,7 @@ use std::io::{ErrorKind, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail, ensure};
 use flotilla_config::text;
 use serde::{Deserialize, Serialize};
 
@@ -58,13 +58,13 @@ pub(crate) struct Profile {
 }
 
 /// Validates a profile name, which is also used in file names.
-pub(crate) fn parse_name(text: &str) -> Result<String, String> {
+pub(crate) fn parse_name(text: &str) -> Result<String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
     let begins = text.starts_with(|c: char| c.is_ascii_alphanumeric());
     if begins && text.len() <= 64 && text.chars().all(is_plain) {
         return Ok(text.to_owned());
     }
-    Err("a name must have 1 to 64 characters from A-Z a-z 0-9 . _ - and begin with a letter or digit".to_owned())
+    bail!("a name must have 1 to 64 characters from A-Z a-z 0-9 . _ - and begin with a letter or digit")
 }
 
 /// The path of the profiles file, or `None` if there is no home folder.
@@ -96,17 +96,17 @@ impl Profiles {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Self::default()),
             Err(error) => return Err(error).with_context(|| format!("cannot read {}", file.display())),
         };
-        let text = text::decode(&bytes).map_err(|error| error.to_string());
+        let text = text::decode(&bytes).map_err(anyhow::Error::from);
         text.and_then(|text| Self::read(&text, file.parent().unwrap_or(Path::new(""))))
             .map_err(|wrong| coded(USAGE, format!("{}: {wrong}", file.display())))
     }
 
     /// Relative paths are resolved against `dir`.
-    fn read(text: &str, dir: &Path) -> Result<Self, String> {
-        let mut all: Self = toml::from_str(text).map_err(|error| error.to_string())?;
+    fn read(text: &str, dir: &Path) -> Result<Self> {
+        let mut all: Self = toml::from_str(text)?;
         let mut problems = Vec::new();
         for (name, profile) in &mut all.profiles {
-            let found = profile.problems().into_iter().chain(parse_name(name).err());
+            let found = profile.problems().into_iter().chain(parse_name(name).err().map(|error| error.to_string()));
             problems.extend(found.map(|problem| format!("profile {name}: {problem}")));
             profile.ca_file = dir.join(&profile.ca_file);
             let files = [
@@ -122,7 +122,8 @@ impl Profiles {
         if let Some(name) = all.default.as_ref().filter(|name| !all.profiles.contains_key(*name)) {
             problems.push(format!("default: there is no profile {name:?}"));
         }
-        if problems.is_empty() { Ok(all) } else { Err(problems.join("; ")) }
+        ensure!(problems.is_empty(), problems.join("; "));
+        Ok(all)
     }
 
     /// Writes the file atomically, readable only by its owner.
@@ -206,7 +207,7 @@ mod tests {
     fn all_errors_are_reported_together() {
         let text = "default = 'x'\n[profiles.a]\nurls = []\nca_file = 'ca.pem'\n[profiles.-b]\nurls = ['https://b']\nca_file = 'c'\n\
                     token_file = 't'\nuser = 'u'\n";
-        let wrong = Profiles::read(text, Path::new("/d")).unwrap_err();
+        let wrong = Profiles::read(text, Path::new("/d")).unwrap_err().to_string();
         for part in [
             "profile a: urls is empty",
             "profile a: one of token_file",
@@ -216,7 +217,7 @@ mod tests {
         ] {
             assert!(wrong.contains(part), "{part} is missing in {wrong}");
         }
-        let unknown = Profiles::read("[profiles.a]\nurl = 'x'\n", Path::new("/d")).unwrap_err();
+        let unknown = Profiles::read("[profiles.a]\nurl = 'x'\n", Path::new("/d")).unwrap_err().to_string();
         assert!(unknown.contains("unknown field `url`"), "{unknown}");
     }
 

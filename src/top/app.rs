@@ -35,7 +35,7 @@ pub(super) struct App {
     since: Instant,
     /// Why the last poll failed.
     pub(super) failure: Option<String>,
-    diagnosis: Option<Result<Diagnosis, String>>,
+    diagnosis: Option<anyhow::Result<Diagnosis>>,
     pub(super) history: History,
     pub(super) rates: Rates,
     pub(super) pane: Pane,

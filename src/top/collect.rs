@@ -6,8 +6,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use anyhow::{Result, anyhow};
 use flotilla_api::{ClusterNode, LaneQuery, NodeId, NodeStatus};
-use flotilla_client::{Client, ClientError};
+use flotilla_client::Client;
 use tokio::sync::mpsc::Sender;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
@@ -36,7 +37,7 @@ pub(super) async fn run(access: Access, every: Duration, reporter: Sender<PollMe
         tokio::select! {
             _ = clock.tick() => {}
             Some(found) = doctor.join_next() => {
-                let found = found.unwrap_or_else(|error| Err(error.to_string()));
+                let found = found.unwrap_or_else(|error| Err(error.into()));
                 if reporter.send(PollMessage::Diagnosis(found)).await.is_err() {
                     return;
                 }
@@ -45,13 +46,13 @@ pub(super) async fn run(access: Access, every: Duration, reporter: Sender<PollMe
         }
         let report = match collector.round().await {
             Ok(snapshot) => PollMessage::Snapshot(Box::new(snapshot)),
-            Err(why) => PollMessage::Failure(why),
+            Err(why) => PollMessage::Failure(why.to_string()),
         };
         let is_due = examined.is_none_or(|at| at.elapsed() >= EXAMINE_EVERY);
         if is_due && doctor.is_empty() && matches!(report, PollMessage::Snapshot(_)) {
             examined = Some(Instant::now());
             if let Ok(client) = collector.access.hasty_client(EXAMINE_PATIENCE) {
-                doctor.spawn(async move { client.examine(None).await.map_err(|error| error.to_string()) });
+                doctor.spawn(async move { client.examine(None).await.map_err(anyhow::Error::from) });
             }
         }
         if reporter.send(report).await.is_err() {
@@ -68,10 +69,10 @@ struct Collector {
 }
 
 impl Collector {
-    async fn round(&mut self) -> Result<ClusterSnapshot, String> {
+    async fn round(&mut self) -> Result<ClusterSnapshot> {
         let client = match &self.client {
             Some(client) => client.clone(),
-            None => self.access.hasty_client(PATIENCE).map_err(|error| format!("{error:#}"))?,
+            None => self.access.hasty_client(PATIENCE).map_err(|error| anyhow!("{error:#}"))?,
         };
         self.client = Some(client.clone());
         let lanes = LaneQuery { has_events: Some(true), limit: Some(LANES_MAX), ..LaneQuery::default() };
@@ -88,11 +89,10 @@ impl Collector {
             client.lanes(&paused),
             tokio::time::timeout(MANAGERS_PATIENCE, client.transaction_managers()),
         );
-        let said = |error: ClientError| error.to_string();
-        let cluster = cluster.map_err(said)?;
-        let statistics = statistics.map_err(said)?;
-        let mut lanes = busy.map_err(said)?.items;
-        lanes.extend(still.map_err(said)?.items);
+        let cluster = cluster?;
+        let statistics = statistics?;
+        let mut lanes = busy?.items;
+        lanes.extend(still?.items);
         self.meet(&cluster.nodes);
         let nodes = self.ask_each(&client, cluster.answered_by).await;
         Ok(ClusterSnapshot {

@@ -23,7 +23,7 @@ fn is_told(cluster: &ClusterStatus, finding: &Finding) -> bool {
 }
 
 /// Returns the alerts, most severe first.
-pub(super) fn of(snapshot: &ClusterSnapshot, diagnosis: Option<&Result<Diagnosis, String>>) -> Vec<Alert> {
+pub(super) fn of(snapshot: &ClusterSnapshot, diagnosis: Option<&anyhow::Result<Diagnosis>>) -> Vec<Alert> {
     let nodes: Vec<_> = snapshot.nodes.values().collect();
     let shared = alerts::of(&snapshot.cluster, &nodes, Timestamp::now()).into_iter();
     let told = |one: alerts::Alert| Alert { level: one.level, text: format!("{} {}", one.text, one.effect) };
@@ -69,7 +69,7 @@ pub(super) enum PollMessage {
     /// No node responded. Holds the reason.
     Failure(String),
     /// The findings of `doctor`, or the reason why it could not run.
-    Diagnosis(Result<Diagnosis, String>),
+    Diagnosis(anyhow::Result<Diagnosis>),
 }
 
 /// A node's health, ordered from worst to best.

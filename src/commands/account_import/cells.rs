@@ -1,5 +1,7 @@
 //! Reads the non-empty rows of a CSV file as text.
 
+use anyhow::{Result, bail};
+
 /// One row; a cell may contain line breaks.
 pub(super) struct Row<'a> {
     pub(super) line: u64,
@@ -25,7 +27,7 @@ fn separator(text: &str) -> u8 {
     [b',', b';', b'\t'].into_iter().rev().max_by_key(count).unwrap_or(b',')
 }
 
-pub(super) fn rows(text: &str) -> Result<Vec<Row<'_>>, String> {
+pub(super) fn rows(text: &str) -> Result<Vec<Row<'_>>> {
     // Excel declares the separator on a line of its own.
     let (text, lines_before) = match text.split_once('\n') {
         Some((first, rest)) if first.trim().trim_matches('"').to_lowercase().starts_with("sep=") => (rest, 1),
@@ -37,7 +39,7 @@ pub(super) fn rows(text: &str) -> Result<Vec<Row<'_>>, String> {
     let (mut rows, mut record) = (Vec::new(), csv::StringRecord::new());
     loop {
         let start = reader.position().clone();
-        if !reader.read_record(&mut record).map_err(|error| error.to_string())? {
+        if !reader.read_record(&mut record)? {
             return Ok(rows);
         }
         let written = text.get(start.byte() as usize..reader.position().byte() as usize).unwrap_or_default();
@@ -45,7 +47,7 @@ pub(super) fn rows(text: &str) -> Result<Vec<Row<'_>>, String> {
         let line = start.line() + empty_lines.count() as u64 + lines_before;
         let row = Row { line, cells: record.iter().map(str::to_owned).collect(), written, separator: separator.into() };
         if row.cells.iter().any(|cell| cell.contains('\n') && !row.is_quoted(cell)) {
-            return Err(format!("line {line}: a cell has an unclosed quote, so it would swallow the following lines"));
+            bail!("line {line}: a cell has an unclosed quote, so it would swallow the following lines");
         }
         if row.cells.iter().any(|cell| !cell.trim().is_empty()) {
             rows.push(row);

@@ -1,5 +1,8 @@
 //! Reads accounts from a CSV table as saved by a spreadsheet.
 
+use std::fmt::Display;
+
+use anyhow::{Result, bail};
 use flotilla_api::AccountChange;
 use flotilla_api::account_settings::{HasSettings, ValueKind, yes_or_no};
 use flotilla_config::parse_size;
@@ -16,7 +19,7 @@ const SUMS: [&str; 5] = ["total", "totals", "sum", "summe", "gesamt"];
 pub(super) fn rows(text: &str) -> (Vec<Record>, Vec<String>) {
     let rows = match cells::rows(text) {
         Ok(rows) => rows,
-        Err(problem) => return (Vec::new(), vec![problem]),
+        Err(problem) => return (Vec::new(), vec![problem.to_string()]),
     };
     let Some((first, rows)) = rows.split_first() else { return Default::default() };
     let header: Vec<String> =
@@ -59,17 +62,17 @@ fn header_problems(header: &[String], line: u64) -> Vec<String> {
 }
 
 /// Rejects a row whose cells may have shifted to other columns.
-fn check_shape(header: &[String], row: &Row<'_>) -> Result<(), String> {
+fn check_shape(header: &[String], row: &Row<'_>) -> Result<()> {
     const ADVICE: &str = "put a value that contains the separator in double quotes";
     let (cells, columns) = (&row.cells, header.len());
     if cells.iter().zip(header).all(|(cell, name)| cell.trim().eq_ignore_ascii_case(name)) {
-        return Err("the row repeats the column names: remove it".to_owned());
+        bail!("the row repeats the column names: remove it");
     }
     let is_filled = |index: &usize| !cells[*index].trim().is_empty();
     if let Some(index) =
         (0..cells.len()).filter(is_filled).find(|index| header.get(*index).is_none_or(String::is_empty))
     {
-        return Err(format!("column {} has a value but no name: name the column, or {ADVICE}", index + 1));
+        bail!("column {} has a value but no name: name the column, or {ADVICE}", index + 1);
     }
     let is_of = |index: usize, is_kind: fn(&str) -> bool| is_kind(&header[index]) && is_filled(&index);
     let is_short = header.iter().skip(cells.len()).any(|name| !name.is_empty());
@@ -77,10 +80,7 @@ fn check_shape(header: &[String], row: &Row<'_>) -> Result<(), String> {
     let may_be_shifted =
         cells.len() > columns && (1..columns).any(|index| is_of(index - 1, is_list) && is_of(index, is_free_text));
     if is_short || may_be_shifted {
-        return Err(format!(
-            "the row has {} cells for {columns} columns: give each column one cell, and {ADVICE}",
-            cells.len()
-        ));
+        bail!("the row has {} cells for {columns} columns: give each column one cell, and {ADVICE}", cells.len());
     }
     Ok(())
 }
@@ -123,9 +123,8 @@ fn record(place: String, header: &[String], row: &Row<'_>) -> Result<Record, Vec
     };
     let mut checked = Checked { value: &value, place: &place, problems: &mut problems };
     // 0 means no limit, as on the command line.
-    let quota_bytes = checked.read("quota_bytes", |text| parse_size(text).map_err(|error| error.to_string()));
-    let quota_files =
-        checked.read("quota_files", |text| text.parse::<u64>().map_err(|_| "this is not a number".to_owned()));
+    let quota_bytes = checked.read("quota_bytes", parse_size);
+    let quota_files = checked.read("quota_files", |text| text.parse::<u64>().map_err(|_| "this is not a number"));
     let is_enabled = checked.read("enabled", yes_or_no).filter(|is_enabled| !is_enabled);
     let settings = checked.settings().map_err(|error| vec![format!("{place}: {error}")])?;
     if !problems.is_empty() {
@@ -152,7 +151,7 @@ struct Checked<'c, V> {
 }
 
 impl<'a, V: Fn(&str) -> Option<&'a str>> Checked<'_, V> {
-    fn read<T>(&mut self, column: &str, read: impl Fn(&str) -> Result<T, String>) -> Option<T> {
+    fn read<T, E: Display>(&mut self, column: &str, read: impl Fn(&str) -> Result<T, E>) -> Option<T> {
         let text = (self.value)(column)?;
         let wrong = |error| self.problems.push(format!("{}: {column}: {text:?}: {error}", self.place));
         read(text).map_err(wrong).ok()

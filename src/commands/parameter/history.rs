@@ -1,6 +1,6 @@
 //! The history of a parameter, and rollback to an earlier value.
 
-use anyhow::Result;
+use anyhow::{Context, Result, bail};
 use flotilla_api::{NodeId, ParameterVersionView};
 use flotilla_client::Client;
 
@@ -43,19 +43,19 @@ struct WayBack {
 }
 
 /// `rows` is the history, newest first.
-fn way_back(rows: &[ParameterVersionView], to: Option<u64>) -> Result<WayBack, String> {
-    let newest = rows.first().ok_or("has no history to revert to")?;
+fn way_back(rows: &[ParameterVersionView], to: Option<u64>) -> Result<WayBack> {
+    let newest = rows.first().context("has no history to revert to")?;
     let value = match to {
         Some(version) => match rows.iter().find(|row| row.version == version) {
             Some(row) => row.value.clone(),
-            None => return Err(format!("has no version {version}: see 'flotilla param history'")),
+            None => bail!("has no version {version}: see 'flotilla param history'"),
         },
         None => rows.get(1).and_then(|row| row.value.clone()),
     };
     // An unset value has no row, and therefore no version.
     let expected_version = if newest.value.is_some() { newest.version } else { 0 };
     if value == newest.value {
-        return Err("already has that value".to_owned());
+        bail!("already has that value");
     }
     Ok(WayBack { value, expected_version })
 }
@@ -85,7 +85,7 @@ mod tests {
             (&[], None, Err("has no history to revert to".to_owned())),
         ];
         for (rows, to, expected) in cases {
-            assert_eq!(way_back(rows, to), expected, "{to:?}");
+            assert_eq!(way_back(rows, to).map_err(|error| error.to_string()), expected, "{to:?}");
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use flotilla_config::parse_duration;
 
 use crate::cli::{ConnectionArguments, WatchArguments, exit_codes};
 use crate::commands::route::arguments::StepArguments;
@@ -153,7 +154,7 @@ pub(crate) struct FilterArguments {
     #[arg(long)]
     pub(crate) kind: Option<String>,
     /// Only events older than this, such as 90s, 15m, 2h, 7d or '3 months'.
-    #[arg(long, value_name = "AGE", value_parser = parse_age)]
+    #[arg(long, value_name = "AGE", value_parser = parse_duration)]
     pub(crate) older_than: Option<Duration>,
     /// Only events whose reason contains this text, ignoring case.
     #[arg(long, value_name = "TEXT")]
@@ -193,10 +194,6 @@ pub(crate) struct AnswerArguments {
     pub(crate) do_it_again: bool,
 }
 
-fn parse_age(text: &str) -> Result<Duration, String> {
-    flotilla_config::parse_duration(text).map_err(|error| error.to_string())
-}
-
 #[cfg(test)]
 mod tests {
     use clap::Parser;
@@ -215,10 +212,10 @@ mod tests {
     #[test]
     fn ages_are_parsed() {
         for (text, seconds) in [("90s", 90), ("15m", 900), ("2h", 7200), ("7d", 604_800), ("1h 30m", 5400), ("0s", 0)] {
-            assert_eq!(parse_age(text), Ok(Duration::from_secs(seconds)));
+            assert_eq!(parse_duration(text), Ok(Duration::from_secs(seconds)));
         }
         for text in ["", "s", "5", "-5m", "5ä", "99999999999999999999s", "9999999999999999999d"] {
-            assert!(parse_age(text).is_err(), "{text:?} was taken");
+            assert!(parse_duration(text).is_err(), "{text:?} was taken");
         }
     }
 

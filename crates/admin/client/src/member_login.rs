@@ -55,13 +55,16 @@ impl Signer {
 impl MemberLogin {
     /// The credentials of the member `node`. They are loaded only when another member is asked, because `open` may have to fetch the root
     /// key. If that fails, `report` gets the reason, and no other member is asked.
-    pub fn deferred(
+    pub fn deferred<E: std::fmt::Display>(
         node: NodeId,
-        open: impl FnOnce() -> Result<Store, String> + Send + 'static,
+        open: impl FnOnce() -> Result<Store, E> + Send + 'static,
         report: fn(&str),
     ) -> Self {
-        let load = move || open().and_then(|store| Signer::load(&store).map_err(|error| error.to_string()));
-        Self::with(node, Box::new(move || load().map_err(|reason| report(&reason)).ok()))
+        let load = move || {
+            let store = open().inspect_err(|error| report(&error.to_string())).ok()?;
+            Signer::load(&store).inspect_err(|error| report(&error.to_string())).ok()
+        };
+        Self::with(node, Box::new(load))
     }
 
     fn with(node: NodeId, load: LoadSigner) -> Self {
