@@ -44,14 +44,14 @@ impl Edges {
     }
 
     /// Connects once, and returns what the Edge reports.
-    pub async fn test(&self, name: &IntegrationName) -> Result<String, String> {
+    pub async fn test(&self, name: &IntegrationName) -> Result<String, EdgeError> {
         let testing = async {
             let state = self.log.view().state;
             let row = state.integrations.get(name).filter(|row| row.kind == KIND).ok_or(EdgeError::Unknown)?;
             let edge = self.edge(name, row)?;
             edge.report(&mut self.send_settings(&edge).await?).await
         };
-        let tested = testing.await.map_err(|error| error.to_string()).and_then(|report| report.summary());
+        let tested = testing.await.and_then(|report| report.summary());
         self.health.note(name, &tested);
         tested
     }
@@ -187,9 +187,9 @@ impl Edge {
 }
 
 impl EdgeReport {
-    fn summary(&self) -> Result<String, String> {
+    fn summary(&self) -> Result<String, EdgeError> {
         if !self.problems.is_empty() {
-            return Err(self.problems.join("; "));
+            return Err(EdgeError::Problems(self.problems.clone()));
         }
         let refused = self.counts.forbidden.saturating_add(self.counts.over_limit);
         let warning = self.warning().map(|warning| format!("; {warning}")).unwrap_or_default();

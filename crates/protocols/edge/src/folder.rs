@@ -23,6 +23,10 @@ pub enum FolderError {
     Form { path: PathBuf, error: serde_json::Error },
     #[error("{path} has version {version}, but this program reads version {VERSION}")]
     Version { path: PathBuf, version: u32 },
+    #[error(
+        "this Edge belongs to another cluster, or its code was used: run 'flotilla edge init' there, and add it with the new code"
+    )]
+    OtherOwner,
     #[error(transparent)]
     Identity(#[from] IdentityError),
 }
@@ -230,21 +234,19 @@ impl Folder {
 
     /// Checks whether a node with this certificate may serve partners here. The correct secret makes its cluster the owner, and works only
     /// once.
-    pub(crate) fn admit(&mut self, certificate: Fingerprint, pairing: Option<&str>) -> Result<(), String> {
+    pub(crate) fn admit(&mut self, certificate: Fingerprint, pairing: Option<&str>) -> Result<(), FolderError> {
         if self.is_owner(certificate) {
             return Ok(());
         }
         if let Some(next) = self.saved.renewals.iter().find(|next| next.owner == certificate).cloned() {
-            return self.finish_renewal(&next).map_err(|error| error.to_string());
+            return self.finish_renewal(&next);
         }
         let is_right =
             |secret: &String| pairing.is_some_and(|shown| constant_time_eq(shown.as_bytes(), secret.as_bytes()));
         if !self.saved.pairing.as_ref().is_some_and(is_right) {
-            let remedy = "run 'flotilla edge init' there, and add it with the new code";
-            return Err(format!("this Edge belongs to another cluster, or its code was used: {remedy}"));
+            return Err(FolderError::OtherOwner);
         }
         self.save(EdgeFile { owner: Some(certificate), pairing: None, ..self.saved.clone() })
-            .map_err(|error| error.to_string())
     }
 }
 

@@ -42,6 +42,21 @@ struct OutgoingState {
     servers: HashMap<(String, IpAddr), u32>,
 }
 
+/// Why the Edge has not connected to a server.
+#[derive(Debug, thiserror::Error)]
+enum OutgoingError {
+    #[error("the cluster does not list this server for the Edge")]
+    Unlisted,
+    #[error("the port is not among the site's `passive_ports`")]
+    NoPassivePort,
+    #[error("the control connection is closed")]
+    ControlClosed,
+    #[error("it has reached its limit of {0} outgoing connections")]
+    Limit(u32),
+    #[error(transparent)]
+    Dial(#[from] io::Error),
+}
+
 #[derive(Default)]
 pub(crate) struct Outgoing {
     state: Mutex<OutgoingState>,
@@ -89,27 +104,23 @@ impl Outgoing {
     }
 
     /// A data connection may go only to an address at which the relay itself has reached the host.
-    fn admit(&self, request: &DialRequest, connections_max: u32) -> Result<OutgoingGuard<'_>, String> {
+    fn admit(&self, request: &DialRequest, connections_max: u32) -> Result<OutgoingGuard<'_>, OutgoingError> {
         let (mut state, host, port) = (self.state.lock(), request.host.as_str(), request.port);
         let refusal = match request.control_address {
-            None if !state.destinations.allows(host, port) => {
-                Some("the cluster does not list this server for the Edge")
-            }
-            Some(_) if !state.destinations.allows_data(host, port) => {
-                Some("the port is not among the site's `passive_ports`")
-            }
+            None if !state.destinations.allows(host, port) => Some(OutgoingError::Unlisted),
+            Some(_) if !state.destinations.allows_data(host, port) => Some(OutgoingError::NoPassivePort),
             Some(address) if !state.servers.contains_key(&(host.to_owned(), address)) => {
-                Some("the control connection is closed")
+                Some(OutgoingError::ControlClosed)
             }
             _ => None,
         };
         if let Some(refusal) = refusal {
             state.counts.forbidden += 1;
-            return Err(refusal.to_owned());
+            return Err(refusal);
         }
         if state.counts.open >= connections_max {
             state.counts.over_limit += 1;
-            return Err(format!("it has reached its limit of {connections_max} outgoing connections"));
+            return Err(OutgoingError::Limit(connections_max));
         }
         state.counts.open += 1;
         Ok(OutgoingGuard { state: &self.state, server: None })
@@ -130,7 +141,7 @@ impl Outgoing {
         &self,
         request: &DialRequest,
         connections_max: u32,
-    ) -> Result<(TcpStream, IpAddr, OutgoingGuard<'_>), String> {
+    ) -> Result<(TcpStream, IpAddr, OutgoingGuard<'_>), OutgoingError> {
         let mut guard = self.admit(request, connections_max)?;
         match self.dial(request).await {
             Ok((server, address)) => {
@@ -139,7 +150,7 @@ impl Outgoing {
             }
             Err(error) => {
                 self.state.lock().counts.failed += 1;
-                Err(error.to_string())
+                Err(error.into())
             }
         }
     }
@@ -172,7 +183,8 @@ pub(crate) async fn serve(shared: &Shared, mut stream: NodeStream) -> io::Result
     let connections_max = shared.settings.borrow().connections_max;
     let (server, address, _guard) = match shared.outgoing.connect(&request, connections_max).await {
         Ok(connected) => connected,
-        Err(reason) => {
+        Err(error) => {
+            let reason = error.to_string();
             tracing::info!(host = request.host, port = request.port, reason, "did not connect to a server");
             return send(&mut stream, &DialAnswer::Failed { reason }).await;
         }

@@ -19,6 +19,29 @@ pub(crate) fn by_key(state: &State, account: &AccountName, key: &PublicKey, addr
     proof.is_valid(state, account, Client { address, protocol: Protocol::Sftp }).then_some(proof)
 }
 
+/// The check that a certificate has failed.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum CertificateRefusal {
+    Account,
+    Authority,
+    Principal,
+    Address,
+    CriticalOption,
+}
+
+impl CertificateRefusal {
+    /// The reason in the log of refused logins.
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            Self::Account => "the account does not exist, or may not log in now or from this address",
+            Self::Authority => "the certificate's CA is not in Sftp.certificateAuthorities",
+            Self::Principal => "the certificate does not name the account as a principal",
+            Self::Address => "the certificate is for another address",
+            Self::CriticalOption => "the certificate has a critical option that this server does not support",
+        }
+    }
+}
+
 /// Accepts a certificate that a trusted CA issued for the account. Its validity period and signature have already been checked.
 ///
 /// `authorities` is a comma-separated list of public keys.
@@ -28,23 +51,22 @@ pub(crate) fn by_certificate(
     certificate: &Certificate,
     address: IpAddr,
     authorities: &str,
-) -> Result<Proof, &'static str> {
-    admitted(state, account, address)
-        .ok_or("the account does not exist, or may not log in now or from this address")?;
+) -> Result<Proof, CertificateRefusal> {
+    admitted(state, account, address).ok_or(CertificateRefusal::Account)?;
     let authorities = authorities.split(',').filter_map(|text| PublicKey::from_openssh(text.trim()).ok());
     if !authorities.into_iter().any(|authority| authority.key_data() == certificate.signature_key()) {
-        return Err("the certificate's CA is not in Sftp.certificateAuthorities");
+        return Err(CertificateRefusal::Authority);
     }
     // OpenSSH accepts a certificate without principals for any account, which is rarely intended.
     if !certificate.valid_principals().iter().any(|name| name == account.as_str()) {
-        return Err("the certificate does not name the account as a principal");
+        return Err(CertificateRefusal::Principal);
     }
     for (option, value) in certificate.critical_options().iter() {
         match option.as_str() {
             "source-address" if is_from(address, value.split(',')) => {}
-            "source-address" => return Err("the certificate is for another address"),
+            "source-address" => return Err(CertificateRefusal::Address),
             "force-command" if value.starts_with("internal-sftp") => {}
-            _ => return Err("the certificate has a critical option that this server does not support"),
+            _ => return Err(CertificateRefusal::CriticalOption),
         }
     }
     let fingerprint = certificate.public_key().fingerprint(HashAlg::Sha256).to_string();

@@ -54,7 +54,7 @@ impl OtherHash {
             method if method.starts_with("pbkdf2") => pbkdf2(&fields).map(Self::Pbkdf2),
             _ => return None,
         };
-        Some(read.map_err(CredentialError::HashNotTaken))
+        Some(read.map_err(|error| CredentialError::HashNotTaken(error.to_string())))
     }
 
     pub(crate) fn matches(&self, hash: &str, password: &str) -> Result<bool, CredentialError> {
@@ -70,6 +70,28 @@ impl OtherHash {
     }
 }
 
+#[derive(Debug, thiserror::Error)]
+enum UnusableHash {
+    #[error("{number} {what} are too expensive; the maximum is {most}")]
+    TooExpensive { what: &'static str, number: u32, most: u32 },
+    #[error(transparent)]
+    Bcrypt(#[from] bcrypt::BcryptError),
+    #[error("the number of {0} is malformed")]
+    MalformedCount(&'static str),
+    #[error("the salt or the hash is missing")]
+    Incomplete,
+    #[error("the salt or the hash is not Base64")]
+    NotBase64,
+    #[error("the hash does not have {expected} characters")]
+    Characters { expected: usize },
+    #[error("the hash has {found} bytes, not {expected}")]
+    Bytes { found: usize, expected: usize },
+    #[error("the yescrypt costs {0:?} are not supported")]
+    YescryptCosts(String),
+    #[error("PBKDF2 with {0:?} is not supported")]
+    Digest(String),
+}
+
 fn is_right(verified: sha_crypt::password_hash::Result<()>) -> Result<bool, CredentialError> {
     match verified {
         Ok(()) => Ok(true),
@@ -78,36 +100,36 @@ fn is_right(verified: sha_crypt::password_hash::Result<()>) -> Result<bool, Cred
     }
 }
 
-fn within(what: &str, number: u32, most: u32) -> Result<(), String> {
-    if number <= most { Ok(()) } else { Err(format!("{number} {what} are too expensive; the maximum is {most}")) }
+fn within(what: &'static str, number: u32, most: u32) -> Result<(), UnusableHash> {
+    if number <= most { Ok(()) } else { Err(UnusableHash::TooExpensive { what, number, most }) }
 }
 
-fn bcrypt_cost(hash: &str) -> Result<(), String> {
-    let parts: bcrypt::HashParts = hash.parse().map_err(|error: bcrypt::BcryptError| error.to_string())?;
+fn bcrypt_cost(hash: &str) -> Result<(), UnusableHash> {
+    let parts: bcrypt::HashParts = hash.parse()?;
     within("doublings (the cost)", parts.get_cost(), BCRYPT_COST_MAX)
 }
 
-fn sha_crypt(fields: &[&str]) -> Result<(), String> {
+fn sha_crypt(fields: &[&str]) -> Result<(), UnusableHash> {
     let (rounds, length) = match fields {
         [method, rounds, _, hash] if rounds.starts_with("rounds=") => (
-            rounds.trim_start_matches("rounds=").parse().map_err(|_| "the number of rounds is malformed")?,
+            rounds.trim_start_matches("rounds=").parse().map_err(|_| UnusableHash::MalformedCount("rounds"))?,
             (method, hash),
         ),
         [method, _, hash] => (5000, (method, hash)),
-        _ => return Err("the salt or the hash is missing".to_owned()),
+        _ => return Err(UnusableHash::Incomplete),
     };
     within("rounds", rounds, SHA_CRYPT_ROUNDS_MAX)?;
     let expected = if *length.0 == "6" { 86 } else { 43 };
-    if length.1.len() == expected { Ok(()) } else { Err(format!("the hash does not have {expected} characters")) }
+    if length.1.len() == expected { Ok(()) } else { Err(UnusableHash::Characters { expected }) }
 }
 
-fn yescrypt(fields: &[&str]) -> Result<(), String> {
+fn yescrypt(fields: &[&str]) -> Result<(), UnusableHash> {
     match fields {
         [_, costs, _, hash] if hash.len() == YESCRYPT_LENGTH => {
             let is_known = YESCRYPT_COSTS.contains(costs);
-            if is_known { Ok(()) } else { Err(format!("the yescrypt costs {costs:?} are not supported")) }
+            if is_known { Ok(()) } else { Err(UnusableHash::YescryptCosts((*costs).to_owned())) }
         }
-        _ => Err("the salt or the hash is missing".to_owned()),
+        _ => Err(UnusableHash::Incomplete),
     }
 }
 
@@ -116,27 +138,27 @@ fn yescrypt(fields: &[&str]) -> Result<(), String> {
 /// - `$pbkdf2-b64salt-sha256$…`
 /// - `$pbkdf2-sha256$i=iterations,l=length$salt$key` (PHC)
 /// - `pbkdf2_sha256$iterations$salt$key` (Django)
-fn pbkdf2(fields: &[&str]) -> Result<Pbkdf2, String> {
-    let [method, costs, salt, key] = fields else { return Err("the salt or the hash is missing".to_owned()) };
+fn pbkdf2(fields: &[&str]) -> Result<Pbkdf2, UnusableHash> {
+    let [method, costs, salt, key] = fields else { return Err(UnusableHash::Incomplete) };
     let (digest, length) = match method.rsplit(['-', '_']).next().unwrap_or_default() {
         "sha1" | "pbkdf2" => (pbkdf2::PBKDF2_HMAC_SHA1, 20),
         "sha256" => (pbkdf2::PBKDF2_HMAC_SHA256, 32),
         "sha512" => (pbkdf2::PBKDF2_HMAC_SHA512, 64),
-        other => return Err(format!("PBKDF2 with {other:?} is not supported")),
+        other => return Err(UnusableHash::Digest(other.to_owned())),
     };
     let count = costs.split(',').find_map(|part| part.strip_prefix("i=")).unwrap_or(costs);
-    let iterations: NonZeroU32 = count.parse().map_err(|_| "the number of iterations is malformed")?;
+    let iterations: NonZeroU32 = count.parse().map_err(|_| UnusableHash::MalformedCount("iterations"))?;
     within("iterations", iterations.get(), PBKDF2_ITERATIONS_MAX)?;
     let decode = |text: &str| {
         let decoded = STANDARD.decode(text).or_else(|_| STANDARD_NO_PAD.decode(text.replace('.', "+")));
-        decoded.map_err(|_| "the salt or the hash is not Base64")
+        decoded.map_err(|_| UnusableHash::NotBase64)
     };
     // SFTPGo and Django store the salt unencoded and pad the key. The others encode both, without padding.
     let has_plain_salt = key.ends_with('=') && !method.contains("b64salt");
     let salt = if has_plain_salt { salt.as_bytes().to_vec() } else { decode(salt)? };
     let key = decode(key)?;
     if key.len() != length {
-        return Err(format!("the hash has {} bytes, not {length}", key.len()));
+        return Err(UnusableHash::Bytes { found: key.len(), expected: length });
     }
     Ok(Pbkdf2 { digest, iterations, salt, key })
 }

@@ -219,13 +219,13 @@ impl Recovery<'_> {
             return Err(corrupt(0, "does not follow the previous segment"));
         }
         let before = header.before(&bytes, &name)?;
-        let mut replay = SegmentReplay { file: &file, is_first, entries_end: 0, sealed: false };
+        let mut replay = SegmentReplay { name: &name, file: &file, is_first, entries_end: 0, sealed: false };
         let mut offset = header.frames_start();
         while !replay.sealed {
             let frame = next_frame(&bytes, offset, header.salt, self.recovered.next_frame);
             let Some((end, records)) = frame else { break };
             for (record, at, length) in records {
-                replay.apply(&mut self.recovered.index, record, at, length).map_err(|reason| corrupt(at, reason))?;
+                replay.apply(&mut self.recovered.index, record, at, length)?;
             }
             self.recovered.next_frame += 1;
             offset = end;
@@ -306,6 +306,7 @@ fn clear_tail(file: &dyn DiskFile, offset: usize, written: usize) -> io::Result<
 }
 
 struct SegmentReplay<'a> {
+    name: &'a str,
     file: &'a Arc<dyn DiskFile>,
     is_first: bool,
     entries_end: u64,
@@ -313,20 +314,22 @@ struct SegmentReplay<'a> {
 }
 
 impl SegmentReplay<'_> {
-    fn apply(&mut self, index: &mut Index, record: Record, at: usize, length: usize) -> Result<(), &'static str> {
+    fn apply(&mut self, index: &mut Index, record: Record, at: usize, length: usize) -> Result<(), LogError> {
+        let name = self.name;
+        let corrupt = |reason| LogError::Corrupt { file: name.to_owned(), offset: at as u64, reason };
         match record {
             // The next index would overflow.
             Record::Entry { id, .. } | Record::Purged(id) if id.index == u64::MAX => {
-                return Err("implausibly high index");
+                return Err(corrupt("implausibly high index"));
             }
             // This would change the indexes of the preceding entries.
             Record::LastBefore(_) if self.entries_end > 0 => {
-                return Err("segment head found after the segment's entries");
+                return Err(corrupt("segment head found after the segment's entries"));
             }
             Record::Entry { id, .. } => {
                 let location = Location { file: Arc::clone(self.file), offset: at as u64, length: length as u32 };
                 let pushed = index.push_stored(id, location);
-                pushed.map_err(|Gap { .. }| "entry does not follow the previous entry")?;
+                pushed.map_err(|Gap { .. }| corrupt("entry does not follow the previous entry"))?;
                 self.entries_end = self.entries_end.max(id.index + 1);
             }
             Record::Vote(vote) => index.vote = Some(vote),

@@ -13,7 +13,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use crate::error::DialError;
+use crate::error::{DialError, NotSentReason};
 use crate::handshake::{Admission, Admitted, HandshakeError, RefusalCode};
 use crate::link::backoff::Backoff;
 use crate::link::reachability::DialFailure;
@@ -83,9 +83,10 @@ impl Link {
     }
 
     /// The connection in use, or why there is none.
-    pub(crate) fn client(&self) -> Result<RequestClient, String> {
+    pub(crate) fn client(&self) -> Result<RequestClient, NotSentReason> {
         let client = self.current.borrow().clone();
-        client.ok_or_else(|| self.progress.lock().last_error.clone().unwrap_or_else(|| "connecting".to_owned()))
+        let why = || self.progress.lock().last_error.clone().unwrap_or_else(|| "connecting".to_owned());
+        client.ok_or_else(|| NotSentReason::NotConnected(why()))
     }
 
     /// Waits for a connection.

@@ -4,10 +4,12 @@ use std::time::{Duration, UNIX_EPOCH};
 use flotilla_model::{BlobId, EventId, NodeId, WorkerId};
 use opentelemetry::trace::Status;
 use opentelemetry::{SpanId, Value};
+use opentelemetry_sdk::error::OTelSdkError;
 use opentelemetry_sdk::trace::SpanData;
 use parking_lot::Mutex;
 
 use super::*;
+use crate::export::ExportError;
 use crate::{EventRun, Publish, RunEnd, StepEnd, Trace, Upload};
 
 const BLOB: BlobId = BlobId(0x0192_f3a4_b5c6_d7e8_f900_1122_3344_5566);
@@ -30,7 +32,7 @@ enum Behaviour {
 }
 
 impl Sink for Receiver {
-    async fn take(&self, batch: Vec<SpanData>) -> Result<(), String> {
+    async fn take(&self, batch: Vec<SpanData>) -> Result<(), ExportError> {
         let behaviour = *self.behaviour.lock();
         self.batches.lock().push(batch.len());
         match behaviour {
@@ -38,7 +40,7 @@ impl Sink for Receiver {
                 self.spans.lock().extend(batch);
                 Ok(())
             }
-            Behaviour::Refuses => Err("refused".to_owned()),
+            Behaviour::Refuses => Err(ExportError::Exporter(OTelSdkError::InternalFailure("refused".to_owned()))),
             Behaviour::Hangs => pending().await,
             Behaviour::Panics => panic!("told to"),
         }
