@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_clock::{from_ms, now_ms};
 use flotilla_integration_core::{Check, Health};
-use flotilla_model::{Feature, Integration, IntegrationName};
+use flotilla_model::{FailureText, Feature, Integration, IntegrationName};
 use flotilla_settings::Service;
 use futures::future::join_all;
 
@@ -93,7 +93,7 @@ impl Services {
         let servers = if row.urls.is_empty() { vec![String::new()] } else { row.urls.clone() };
         let check = |server: String| async move {
             let started = Instant::now();
-            let result = self.test_server(name, row, &server).await.map_err(|error| error.to_string());
+            let result = self.test_server(name, row, &server).await.map_err(FailureText::of);
             Check { server, result, took_ms: started.elapsed().as_millis() as u64 }
         };
         let checks = join_all(servers.into_iter().map(check)).await;
@@ -123,7 +123,8 @@ impl Services {
                     self.test_as2_partner(name, server, only).await.map_err(|error| error.to_string())
                 };
                 let through = |text: String| format!("through {edge}: {text}");
-                let (result, took_ms) = (tested.map(through).map_err(through), started.elapsed().as_millis() as u64);
+                let (result, took_ms) =
+                    (tested.map(through).map_err(|text| through(text).into()), started.elapsed().as_millis() as u64);
                 further.push(Check { server: server.clone(), result, took_ms });
             }
         }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use flotilla_model::{Command, NodeId, State};
+use flotilla_model::{Command, FailureText, NodeId, State};
 use flotilla_replicated_log::View;
 use tokio::sync::watch;
 use tokio::time::{Instant, timeout};
@@ -128,7 +128,7 @@ impl Consensus {
     }
 
     /// Waits until the state from [`Consensus::replace_state`] survives a restart, or returns the reason why its snapshot has failed.
-    pub async fn replacement_saved(&self) -> Result<(), String> {
+    pub async fn replacement_saved(&self) -> Result<(), FailureText> {
         self.inner.published.replacements.saved().await
     }
 

@@ -6,7 +6,7 @@
 use std::io;
 use std::ops::RangeInclusive;
 
-use flotilla_model::State;
+use flotilla_model::{FailureText, State};
 use openraft::RaftLogReader;
 use tokio::sync::watch;
 
@@ -43,7 +43,7 @@ pub(crate) struct Replacements(watch::Sender<Progress>);
 struct Progress {
     count: u64,
     /// The result of the first snapshot that was started after the last replacement.
-    snapshot: Option<Result<(), String>>,
+    snapshot: Option<Result<(), FailureText>>,
 }
 
 impl Replacements {
@@ -56,7 +56,7 @@ impl Replacements {
     }
 
     /// `count` is the number of replacements when the snapshot was started.
-    pub(crate) fn note_snapshot(&self, count: u64, result: Result<(), String>) {
+    pub(crate) fn note_snapshot(&self, count: u64, result: Result<(), FailureText>) {
         self.0.send_modify(|progress| {
             if progress.count == count {
                 progress.snapshot.get_or_insert(result);
@@ -64,7 +64,7 @@ impl Replacements {
         });
     }
 
-    pub(crate) async fn saved(&self) -> Result<(), String> {
+    pub(crate) async fn saved(&self) -> Result<(), FailureText> {
         let mut changes = self.0.subscribe();
         let progress = changes.wait_for(|progress| progress.snapshot.is_some()).await;
         progress

@@ -342,7 +342,7 @@ impl SnapshotBuilder {
             "a snapshot failed; the previous snapshot and the log are kept"
         );
         self.published.order_snapshot(Instant::now() + pause);
-        self.published.replacements.note_snapshot(self.replacements, Err(failure.reason.clone()));
+        self.published.replacements.note_snapshot(self.replacements, Err(failure.reason.as_str().into()));
         let (meta, snapshot) =
             self.snapshots.current().unwrap_or_else(|| (SnapshotMeta::default(), SnapshotFile::none()));
         Ok(Snapshot { meta, snapshot })

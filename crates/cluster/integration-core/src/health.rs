@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flotilla_model::IntegrationName;
+use flotilla_model::{FailureText, IntegrationName};
 use parking_lot::Mutex;
 
 /// The health of one integration, as seen from this node.
@@ -49,5 +49,5 @@ pub struct Check {
     pub server: String,
     pub took_ms: u64,
     /// The result, or the reason for the failure.
-    pub result: Result<String, String>,
+    pub result: Result<String, FailureText>,
 }

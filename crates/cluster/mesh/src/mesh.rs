@@ -177,7 +177,7 @@ impl Mesh {
         let deadline = Instant::now() + timeout;
         let (peer, body) = (self.shared.peers.get(node)?, body.into());
         let link = peer.link(class)?;
-        let connected = || link.client().map_err(|why| CallError::NotSent(NotSentReason::NotConnected(why)));
+        let connected = || link.client().map_err(CallError::NotSent);
         let mut client = connected()?;
         loop {
             let answer = client.call(body.clone(), deadline).await;

@@ -21,6 +21,7 @@ use crate::admission::{AdmissionError, Refusal, Side, Source, record};
 use crate::directory::{Directory, DirectoryError, PersonQuery};
 use crate::local_name;
 use crate::person::Person;
+use crate::unusable::UnusableDirectory;
 
 /// The integration kind of directories.
 const KIND: &str = "directory";
@@ -96,15 +97,15 @@ impl Directories {
         rows.filter_map(|(name, row)| match self.directory(name, row) {
             Ok(directory) => Some((name.clone(), directory)),
             Err(error) => {
-                tracing::warn!(integration = %name, error, "a directory cannot be used");
+                tracing::warn!(integration = %name, error = error.to_string(), "a directory cannot be used");
                 None
             }
         })
         .collect()
     }
 
-    fn directory(&self, name: &IntegrationName, row: &Integration) -> Result<Arc<Directory>, String> {
-        self.log.view().state.check_contact().map_err(|error| error.to_string())?;
+    fn directory(&self, name: &IntegrationName, row: &Integration) -> Result<Arc<Directory>, UnusableDirectory> {
+        self.log.view().state.check_contact()?;
         if let Some((version, directory)) = self.known.lock().get(name)
             && *version == row.version
         {
@@ -115,29 +116,29 @@ impl Directories {
         Ok(directory)
     }
 
-    fn build(&self, name: &IntegrationName, row: &Integration) -> Result<Directory, String> {
-        let settings: DirectorySettings = serde_json::from_str(&row.settings).map_err(|error| error.to_string())?;
+    fn build(&self, name: &IntegrationName, row: &Integration) -> Result<Directory, UnusableDirectory> {
+        let settings: DirectorySettings = serde_json::from_str(&row.settings)?;
         let servers = row.urls.iter().map(|url| url.parse::<DirectoryServer>());
-        let servers = servers.collect::<Result<Vec<_>, _>>().map_err(|error| error.to_string())?;
-        let sealed = row.secret.as_ref().ok_or("it has no password")?;
+        let servers = servers.collect::<Result<Vec<_>, _>>()?;
+        let sealed = row.secret.as_ref().ok_or(UnusableDirectory::NoPassword)?;
         let keys = self.secrets.current().keys(Purpose::SealedValues);
         let opened = keys.iter().find_map(|key| key.open(&secret_context(name), &sealed.0).ok());
-        let opened = opened.ok_or("its password cannot be decrypted: set it again")?;
-        let password = Zeroizing::new(String::from_utf8(opened.to_vec()).map_err(|error| error.to_string())?);
+        let opened = opened.ok_or(UnusableDirectory::SealedPassword)?;
+        let password = Zeroizing::new(String::from_utf8(opened.to_vec())?);
         let authorities = if row.authorities_pem.is_empty() {
             ReceiverAuthorities::default()
         } else {
-            ReceiverAuthorities::parse(row.authorities_pem.as_bytes()).map_err(|error| error.to_string())?
+            ReceiverAuthorities::parse(row.authorities_pem.as_bytes())?
         };
-        let mut tls = self.trust.client_config(&authorities).map_err(|error| error.to_string())?;
+        let mut tls = self.trust.client_config(&authorities)?;
         tls.alpn_protocols.clear();
         Ok(Directory::new(settings, servers, password, Arc::new(tls), self.dialler.clone()))
     }
 
     /// Returns one directory by name, for testing it.
-    pub fn named(&self, name: &IntegrationName) -> Result<Arc<Directory>, String> {
+    pub fn named(&self, name: &IntegrationName) -> Result<Arc<Directory>, UnusableDirectory> {
         let state = self.log.view().state;
-        let row = state.integrations.get(name).ok_or_else(|| format!("there is no integration {name}"))?;
+        let row = state.integrations.get(name).ok_or_else(|| UnusableDirectory::Unknown(name.clone()))?;
         self.directory(name, row)
     }
 
@@ -347,7 +348,8 @@ impl Directories {
         for (name, directory) in self.all(&state) {
             let checks = directory.test_servers().await;
             let answered = checks.iter().any(|check| check.result.is_ok());
-            let reasons: Vec<_> = checks.into_iter().filter_map(|check| check.result.err()).collect();
+            let reasons: Vec<_> =
+                checks.into_iter().filter_map(|check| Some(check.result.err()?.to_string())).collect();
             self.health.note(&name, &if answered { Ok(()) } else { Err(reasons.join("; ")) });
         }
     }

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_config::{DirectoryKind, DirectoryServer, DirectorySettings};
 use flotilla_integration_core::Check;
+use flotilla_model::FailureText;
 use flotilla_tcp::Dialler;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -224,8 +225,8 @@ impl Directory {
             let started = Instant::now();
             check.result = match timeout(WHOLE_TIMEOUT, self.own_groups(server)).await {
                 Ok(Ok(count)) => Ok(format!("{detail}; a search for this account's groups found {count}")),
-                Ok(Err(error)) => Err(format!("the search for groups failed: {error}")),
-                Err(_) => Err(format!("the search for groups did not finish within {WHOLE_TIMEOUT:?}")),
+                Ok(Err(error)) => Err(format!("the search for groups failed: {error}").into()),
+                Err(_) => Err(format!("the search for groups did not finish within {WHOLE_TIMEOUT:?}").into()),
             };
             check.took_ms += started.elapsed().as_millis() as u64;
         }
@@ -239,7 +240,8 @@ impl Directory {
             Err(_) => vec![format!("the mapped groups were not checked within {WHOLE_TIMEOUT:?}")],
         };
         let took_ms = started.elapsed().as_millis() as u64;
-        let failed = |problem| Check { server: server.address.to_string(), took_ms, result: Err(problem) };
+        let failed =
+            |problem: String| Check { server: server.address.to_string(), took_ms, result: Err(problem.into()) };
         checks.extend(problems.into_iter().map(failed));
         checks
     }
@@ -278,10 +280,10 @@ impl Directory {
                 connection.search(place, LdapFilter::Present("objectClass".to_owned()), &["1.1"]).await
             };
             let result = match timeout(WHOLE_TIMEOUT, asking).await {
-                Ok(Ok(found)) if found.is_empty() => Err(format!("there is no {}", self.settings.base_dn)),
+                Ok(Ok(found)) if found.is_empty() => Err(format!("there is no {}", self.settings.base_dn).into()),
                 Ok(Ok(_)) => Ok(format!("logged in as {}, found {}", self.settings.bind_dn, self.settings.base_dn)),
-                Ok(Err(error)) => Err(error.to_string()),
-                Err(_) => Err(format!("no response within {WHOLE_TIMEOUT:?}")),
+                Ok(Err(error)) => Err(FailureText::of(error)),
+                Err(_) => Err(format!("no response within {WHOLE_TIMEOUT:?}").into()),
             };
             let took_ms = started.elapsed().as_millis() as u64;
             checks.push(Check { server: server.address.to_string(), took_ms, result });

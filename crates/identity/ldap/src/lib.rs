@@ -12,7 +12,7 @@
 //! | `local_name` | local substitutes for names that are not valid here |
 //! | `directory` | the client for one directory: finds people and checks passwords |
 //! | `admission` | the creation of accounts and administrators for people |
-//! | `directories` | all directories of the cluster: logins, and a limit on wrong passwords |
+//! | `directories`, `unusable` | all directories of the cluster: logins, and a limit on wrong passwords |
 
 mod admission;
 mod connection;
@@ -21,9 +21,11 @@ mod directory;
 mod groups;
 mod local_name;
 mod person;
+mod unusable;
 
 pub use admission::{AdmissionError, Refusal, Side, Source};
 pub use directories::{Directories, DirectoryVerdict, REFUSALS_MAX};
 pub use directory::{Directory, DirectoryError};
 pub use local_name::local_name;
 pub use person::Person;
+pub use unusable::UnusableDirectory;

@@ -291,18 +291,17 @@ impl SignOns {
         self.health.keep(|name| names.contains(&name));
         for name in names {
             if let Err(reason) = self.test(name).await {
-                tracing::debug!(integration = %name, reason, "a provider does not respond");
+                tracing::debug!(integration = %name, reason = reason.to_string(), "a provider does not respond");
             }
         }
     }
 
     /// Tests a provider by fetching its endpoints.
-    pub async fn test(&self, name: &IntegrationName) -> Result<String, String> {
-        let provider = self.provider(name).map_err(|error| error.to_string())?;
+    pub async fn test(&self, name: &IntegrationName) -> Result<String, SignOnError> {
+        let provider = self.provider(name)?;
         let metadata = provider.ask_anew().await;
         self.health.note(name, &metadata);
-        let metadata = metadata.map_err(|error| error.to_string())?;
-        Ok(format!("users log in at {}", metadata.authorization_endpoint))
+        Ok(format!("users log in at {}", metadata?.authorization_endpoint))
     }
 }
 

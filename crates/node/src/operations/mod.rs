@@ -28,7 +28,7 @@ use flotilla_edge::Edges;
 use flotilla_files::DiskProbe;
 use flotilla_ldap::Directories;
 use flotilla_mesh::Mesh;
-use flotilla_model::{IntegrationName, NodeId};
+use flotilla_model::{FailureText, IntegrationName, NodeId};
 use flotilla_oidc::SignOns;
 use flotilla_pki::SecretHandle;
 use flotilla_telemetry::RecentLines;
@@ -91,18 +91,18 @@ impl Operations {
             NodeRequest::NextSecret { fingerprint } => self.next_secret(fingerprint).await,
             NodeRequest::ProbeSite { name, folder } => {
                 let habits = Box::pin(self.services.probe_site(name.as_str(), &folder)).await;
-                Ok(NodeAnswer::SiteProbed(habits.map_err(|error| error.to_string())))
+                Ok(NodeAnswer::SiteProbed(habits.map_err(FailureText::of)))
             }
         }
     }
 
     /// Logs in to every server of an integration.
     async fn test_integration(&self, name: &IntegrationName) -> NodeAnswer {
-        let check = |server: String, result: Result<String, String>, took_ms: u64| IntegrationCheck {
+        let check = |server: String, result: Result<String, FailureText>, took_ms: u64| IntegrationCheck {
             node: self.node,
             server,
             succeeded: result.is_ok(),
-            detail: result.unwrap_or_else(|reason| reason),
+            detail: result.unwrap_or_else(|reason| reason.to_string()),
             took_ms,
         };
         // The settings may have been changed through another node a moment ago.
@@ -110,7 +110,11 @@ impl Operations {
         let is_edge = |row: &flotilla_model::Integration| row.kind == flotilla_edge::KIND;
         if let Some(row) = state.integrations.get(name).filter(|row| is_edge(row) || row.kind == flotilla_oidc::KIND) {
             let started = std::time::Instant::now();
-            let result = if is_edge(row) { self.edges.test(name).await } else { self.sign_ons.test(name).await };
+            let result = if is_edge(row) {
+                self.edges.test(name).await.map_err(FailureText::of)
+            } else {
+                self.sign_ons.test(name).await.map_err(FailureText::of)
+            };
             let took_ms = started.elapsed().as_millis() as u64;
             return NodeAnswer::IntegrationTested { checks: vec![check(row.urls.join(" "), result, took_ms)] };
         }
@@ -126,8 +130,10 @@ impl Operations {
                 checks
             }
             (None, Ok(directory)) => directory.test().await,
-            (None, Err(reason)) => {
-                return NodeAnswer::IntegrationTested { checks: vec![check(String::new(), Err(reason), 0)] };
+            (None, Err(error)) => {
+                return NodeAnswer::IntegrationTested {
+                    checks: vec![check(String::new(), Err(FailureText::of(error)), 0)],
+                };
             }
         };
         let checks = checks.into_iter().map(|found| check(found.server, found.result, found.took_ms)).collect();

@@ -50,6 +50,9 @@ pub enum EdgeError {
     Unreachable { address: String, reason: String },
     #[error("the Edge refuses this cluster: {0}")]
     Refused(String),
+    /// The Edge is connected, but reports problems.
+    #[error("{}", .0.join("; "))]
+    Problems(Vec<String>),
     #[error(transparent)]
     Isolated(#[from] Isolated),
 }

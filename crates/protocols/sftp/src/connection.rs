@@ -230,7 +230,8 @@ impl Handler for Connection {
                 self.accept(PartialLogin { account, state, credential })
             }
             Ok(_) => Self::refused(),
-            Err(reason) => {
+            Err(refusal) => {
+                let reason = refusal.reason();
                 tracing::info!(%account, certificate = certificate.key_id(), reason, "a certificate was refused");
                 self.offers.certificate(user, certificate, reason);
                 Self::refused()

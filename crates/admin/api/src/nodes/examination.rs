@@ -1,7 +1,7 @@
 //! The facts that a node collects about itself and its environment. `crate::doctor` evaluates them.
 
 use crate::ProcessStatus;
-use flotilla_model::NodeId;
+use flotilla_model::{FailureText, NodeId};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,13 +45,13 @@ pub struct Examination {
     pub process: Option<ProcessStatus>,
     /// Holds an error message if the check did not finish.
     #[serde(default)]
-    pub contents: Option<Result<ContentFacts, String>>,
+    pub contents: Option<Result<ContentFacts, FailureText>>,
     /// Older versions do not report this.
     #[serde(default)]
     pub root_key: Option<RootKeyFacts>,
     /// The source of the root key if it opens the cluster secret now, or the reason why it does not. Older versions do not report this.
     #[serde(default)]
-    pub root_key_now: Option<Result<String, String>>,
+    pub root_key_now: Option<Result<String, FailureText>>,
 }
 
 /// How a node's cluster secret was protected when the node started.
@@ -149,11 +149,11 @@ pub struct TargetFacts {
     pub host: String,
     pub port: u16,
     /// The addresses that the name resolves to, or the lookup error.
-    pub addresses: Result<Vec<String>, String>,
+    pub addresses: Result<Vec<String>, FailureText>,
     /// The result of a reverse lookup of the first address.
-    pub reverse: Result<String, String>,
+    pub reverse: Result<String, FailureText>,
     /// The time to connect, in microseconds, or the error. For an HTTPS integration, this includes the handshake.
-    pub connected: Result<u64, String>,
+    pub connected: Result<u64, FailureText>,
     /// The host and port of the integration's proxy. If set, `addresses` are the proxy's addresses. For an integration without TLS, the
     /// check then proves only that the proxy responds.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -1,7 +1,7 @@
 //! The requests and their responses. Both types may only be extended, never changed.
 
 use crate::{IntegrationCheck, NodeStatus, Sample, SiteHabits};
-use flotilla_model::{IntegrationName, NodeId};
+use flotilla_model::{FailureText, IntegrationName, NodeId};
 use serde::{Deserialize, Serialize};
 
 use super::examination::Examination;
@@ -81,7 +81,7 @@ pub enum NodeAnswer {
     IntegrationTested {
         checks: Vec<IntegrationCheck>,
     },
-    SiteProbed(Result<SiteHabits, String>),
+    SiteProbed(Result<SiteHabits, FailureText>),
     /// The text of a secret file.
     NextSecret(crate::Hidden),
 }

@@ -50,7 +50,7 @@ mod undelivered;
 mod zones;
 
 use flotilla_api::{Finding, FindingLevel};
-use flotilla_model::NodeId;
+use flotilla_model::{FailureText, NodeId};
 
 pub(crate) use as2::as2_problems;
 pub(crate) use audit_log::audit_log;
@@ -76,7 +76,7 @@ use flotilla_api::nodes::Examination;
 /// One node's facts, or the reason why they are missing.
 pub(crate) struct NodeExamination {
     pub(crate) node: NodeId,
-    pub(crate) found: Result<Examination, String>,
+    pub(crate) found: Result<Examination, FailureText>,
     /// This node's clock at the midpoint of the request. It differs from the time of the response by at most half the round trip.
     pub(crate) asked_ms: u64,
     pub(crate) round_trip_ms: u64,

@@ -2,7 +2,7 @@
 
 use flotilla_api::FindingLevel::{Failed, Warning};
 use flotilla_api::{Finding, FindingLevel, ProcessStatus};
-use flotilla_model::NodeId;
+use flotilla_model::{FailureText, NodeId};
 
 use super::{NodeExamination, diagnose};
 use flotilla_api::nodes::{
@@ -84,19 +84,19 @@ fn own_target(resolves: Result<(), &str>, connects: Result<(), &str>) -> TargetF
     let well = target(TargetKind::Cluster, "ft1.example.org");
     TargetFacts {
         node: Some(NodeId(1)),
-        addresses: resolves.map(|()| vec!["192.0.2.1".to_owned()]).map_err(str::to_owned),
-        connected: connects.map(|()| 90).map_err(str::to_owned),
+        addresses: resolves.map(|()| vec!["192.0.2.1".to_owned()]).map_err(FailureText::from),
+        connected: connects.map(|()| 90).map_err(FailureText::from),
         ..well
     }
 }
 
 fn behind_proxy(connects: Result<(), &str>) -> TargetFacts {
     let well = target(TargetKind::Integration, "hook.example.org");
-    let connected = connects.map(|()| 90).map_err(str::to_owned);
+    let connected = connects.map(|()| 90).map_err(FailureText::from);
     TargetFacts { connected, proxy: Some("proxy.example.org:3128".to_owned()), ..well }
 }
 
-fn examined(node: u64, found: Result<Examination, String>) -> NodeExamination {
+fn examined(node: u64, found: Result<Examination, FailureText>) -> NodeExamination {
     NodeExamination { node: NodeId(node), found, asked_ms: NOW_MS, round_trip_ms: 10, renewed_aliases: Vec::new() }
 }
 
@@ -130,7 +130,7 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
     (|found| found.disk.free_bytes = 1 << 20, "disk", Failed, "1 MiB free"),
     (|found| found.disk = DiskFacts::default(), "disk", Failed, "is not writable"),
     (|found| found.root_key = Some(RootKeyFacts::Unset), "root key", Warning, "beside the data"),
-    (|found| found.root_key_now = Some(Err("Vault is sealed".to_owned())), "root key", Warning, "Vault is sealed"),
+    (|found| found.root_key_now = Some(Err("Vault is sealed".into())), "root key", Warning, "Vault is sealed"),
     (
         |found| found.root_key = Some(RootKeyFacts::InDataFolder { file: "/d/k".to_owned() }),
         "root key",
@@ -143,7 +143,7 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
     (|found| lacking(found, |facts| &mut facts.nowhere), "contents", Failed, "no node has the contents of 1 file"),
     (|found| lacking(found, |facts| &mut facts.only_copy_lost), "contents", Failed, "alice/order"),
     (|found| lacking(found, |facts| &mut facts.copy_lost), "contents", Warning, "alice/order"),
-    (|found| found.contents = Some(Err("too slow".to_owned())), "contents", Warning, "not checked: too slow"),
+    (|found| found.contents = Some(Err("too slow".into())), "contents", Warning, "not checked: too slow"),
     (|found| found.certificate.not_after_ms = NOW_MS + 3 * DAY_MS, "certificates", Warning, "expires in 3 days"),
     (|found| found.certificate.not_after_ms = NOW_MS - 1, "certificates", Failed, "expired at"),
     (
@@ -166,23 +166,18 @@ const FAULTS: &[(Change, &str, FindingLevel, &str)] = &[
         "the certificate for partners CN=ft1 expires in 3 days",
     ),
     (|found| found.ports[0].is_for_browsers = false, "certificates", Warning, "browsers do not support"),
-    (|found| found.targets[0].addresses = Err("NXDOMAIN".to_owned()), "names", Failed, "does not resolve: NXDOMAIN"),
+    (|found| found.targets[0].addresses = Err("NXDOMAIN".into()), "names", Failed, "does not resolve: NXDOMAIN"),
     (|found| found.targets[0].reverse = Ok("other.example.org".to_owned()), "names", Warning, "back to other"),
-    (|found| found.targets[0].reverse = Err("no name".to_owned()), "names", Warning, "does not resolve back"),
+    (|found| found.targets[0].reverse = Err("no name".into()), "names", Warning, "does not resolve back"),
+    (|found| found.targets[0].connected = Err("refused".into()), "ports", Failed, "cluster port ft2.example.org:44431"),
     (
-        |found| found.targets[0].connected = Err("refused".to_owned()),
-        "ports",
-        Failed,
-        "cluster port ft2.example.org:44431",
-    ),
-    (
-        |found| found.targets[1].connected = Err("refused".to_owned()),
+        |found| found.targets[1].connected = Err("refused".into()),
         "ports",
         Failed,
         "the integration hook.example.org:44431 does not answer: refused",
     ),
     (
-        |found| found.targets[1].addresses = Err("NXDOMAIN".to_owned()),
+        |found| found.targets[1].addresses = Err("NXDOMAIN".into()),
         "names",
         Failed,
         "the name of the integration hook.example.org:44431 does not resolve: NXDOMAIN",
@@ -230,17 +225,17 @@ fn each_fault_is_reported_with_its_remedy() {
 #[test]
 fn harmless_conditions_are_not_faults() {
     assert_eq!(with(|found| found.targets[0].reverse = Ok("FT2".to_owned())), [], "the short name");
-    assert_eq!(with(|found| found.targets[1].reverse = Err("none".to_owned())), [], "of an integration");
+    assert_eq!(with(|found| found.targets[1].reverse = Err("none".into())), [], "of an integration");
     let by_address = |found: &mut Examination| {
         found.targets[0].host = "192.0.2.1".to_owned();
-        found.targets[0].reverse = Err("none".to_owned());
+        found.targets[0].reverse = Err("none".into());
     };
     assert_eq!(with(by_address), []);
 }
 
 #[test]
 fn an_unresponsive_node_is_reported() {
-    let found = diagnose(&[examined(1, Ok(well())), examined(2, Err("not connected".to_owned()))]);
+    let found = diagnose(&[examined(1, Ok(well())), examined(2, Err("not connected".into()))]);
     let reach = found.iter().find(|finding| finding.check == "reach").unwrap();
     assert_eq!((reach.node, reach.level), (NodeId(2), FindingLevel::Failed));
 }
@@ -257,7 +252,7 @@ fn a_certificate_that_no_node_accepts_is_reported_once() {
         findings.filter(|finding| finding.level == FindingLevel::Failed).map(|one| (one.node.0, one.detail)).collect()
     };
     let revoked =
-        [examined(1, refused("is revoked")), examined(2, refused("is revoked")), examined(3, Err("down".to_owned()))];
+        [examined(1, refused("is revoked")), examined(2, refused("is revoked")), examined(3, Err("down".into()))];
     let found = told(&revoked);
     assert_eq!(found.len(), 2, "{found:?}");
     assert!(

@@ -89,8 +89,8 @@ async fn ask(admin: &Admin, node: NodeId, clocks_ahead_ms: i64) -> NodeExaminati
     let took_ms = u64::try_from(begun.elapsed().as_millis()).unwrap_or(u64::MAX);
     let found = match answer {
         Ok(NodeAnswer::Examined { examination }) => Ok(*examination),
-        Ok(_) => Err("unexpected response".to_owned()),
-        Err(error) => Err(error.detail),
+        Ok(_) => Err("unexpected response".into()),
+        Err(error) => Err(error.detail.into()),
     };
     let renewed_aliases = admin.view().state.acme_certificates.iter().map(|(alias, _)| alias.clone()).collect();
     // The node reads its clock at the very end of its examination.

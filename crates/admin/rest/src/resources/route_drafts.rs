@@ -207,8 +207,8 @@ impl CheckedRoute {
 }
 
 /// The next times of a `schedule` step, or the reason why they are unknown. A paused schedule has none.
-pub fn next_runs_ms(state: &State, _: &Read, step: Step, count: usize) -> Result<Vec<u64>, String> {
-    let times = Times::of(state, &Route { steps: vec![step], ..Route::default() }).map_err(|error| error.message)?;
+pub fn next_runs_ms(state: &State, _: &Read, step: Step, count: usize) -> Result<Vec<u64>, ApiError> {
+    let times = Times::of(state, &Route { steps: vec![step], ..Route::default() })?;
     Ok(std::iter::successors(times.next_after(now_ms()), |last_ms| times.next_after(*last_ms)).take(count).collect())
 }
 

@@ -2,7 +2,9 @@
 
 use actix_web::web;
 use flotilla_api::{Page, ScheduleRunView, ScheduleView, SchedulesQuery, StepView, from_ms};
-use flotilla_model::{AccountName, Command, EventEnd, Firing, KindPattern, ScheduleRun, State, StepReport, StepResult};
+use flotilla_model::{
+    AccountName, Command, EventEnd, FailureText, Firing, KindPattern, ScheduleRun, State, StepReport, StepResult,
+};
 use flotilla_routes::Times;
 
 use super::{name_in_path, steps};
@@ -75,7 +77,7 @@ pub async fn run(
 
 /// The parts of a schedule's view that are the same for all of its accounts.
 struct KnownRoute {
-    times: Result<Times, String>,
+    times: Result<Times, FailureText>,
     steps: Vec<StepView>,
     cron_warning: Option<String>,
     repeats_files: bool,
@@ -87,19 +89,19 @@ type KnownRoutes = std::collections::BTreeMap<u64, KnownRoute>;
 fn describe(state: &State, key: &(AccountName, KindPattern), known: &mut KnownRoutes) -> Option<ScheduleView> {
     let (row, route) = state.schedule(key)?;
     let known = known.entry(route.version).or_insert_with(|| {
-        let times = Times::of(state, route).map_err(|error| error.message);
+        let times = Times::of(state, route).map_err(|error| FailureText::from(error.message));
         KnownRoute {
             times: times
-                .and_then(|times| if times.has_ended(now_ms()) { Err("no further run".to_owned()) } else { Ok(times) }),
+                .and_then(|times| if times.has_ended(now_ms()) { Err("no further run".into()) } else { Ok(times) }),
             steps: route.steps.iter().map(steps::describe).collect(),
             cron_warning: flotilla_routes::cron_warning(&route.steps),
             repeats_files: flotilla_routes::repeats_files(route),
         }
     });
     let times = known.times.as_ref().map_err(Clone::clone);
-    let times = if state.accounts.get(&key.0)?.enabled { times } else { Err("the account is disabled".to_owned()) };
+    let times = if state.accounts.get(&key.0)?.enabled { times } else { Err("the account is disabled".into()) };
     let times = if row.is_suspended {
-        Err("suspended by a restore: check its files, then resume or save it".to_owned())
+        Err("suspended by a restore: check its files, then resume or save it".into())
     } else {
         times
     };
@@ -109,7 +111,7 @@ fn describe(state: &State, key: &(AccountName, KindPattern), known: &mut KnownRo
         is_shared: !state.kind_routes.contains(key),
         steps: known.steps.clone(),
         next_run_at: times.as_ref().ok().and_then(|times| times.next_after(row.settled_ms.max(now_ms()))).map(from_ms),
-        problem: times.err(),
+        problem: times.err().map(|reason| reason.to_string()),
         cron_warning: known.cron_warning.clone(),
         repeats_files: known.repeats_files,
         runs_total: row.runs_total,

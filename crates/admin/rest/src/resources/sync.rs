@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use actix_web::web;
 use flotilla_api::{DigestView, RepairRequest, Repaired, SyncStatus, SyncView, Verification, from_ms};
-use flotilla_model::{Command, NodeId, State};
+use flotilla_model::{Command, FailureText, NodeId, State};
 use futures::future::join_all;
 use tokio::time::Instant;
 
@@ -66,7 +66,7 @@ pub async fn verify(admin: web::Data<Admin>, _: Operate) -> Result<web::Json<Ver
 }
 
 /// Each node's digests by index, or the reason why they are unavailable.
-type Digests = BTreeMap<NodeId, Result<BTreeMap<u64, String>, String>>;
+type Digests = BTreeMap<NodeId, Result<BTreeMap<u64, String>, FailureText>>;
 
 async fn verification(admin: &Admin) -> Result<Verification, ApiError> {
     let until = Instant::now() + VERIFY_PATIENCE;
@@ -91,8 +91,8 @@ async fn ask_all(admin: &Admin, state: &State) -> Digests {
     let ask = |node: NodeId| async move {
         let digests = match admin.ask(node, NodeRequest::Digests).await {
             Ok(NodeAnswer::Digests { digests }) => Ok(digests.into_iter().collect()),
-            Ok(_) => Err("unexpected response from the node".to_owned()),
-            Err(error) => Err(error.detail),
+            Ok(_) => Err("unexpected response from the node".into()),
+            Err(error) => Err(error.detail.into()),
         };
         (node, digests)
     };
@@ -121,7 +121,7 @@ fn last_index(digests: &BTreeMap<u64, String>) -> u64 {
 }
 
 fn no_index(digests: &Digests) -> ApiError {
-    let describe = |(node, answer): (&NodeId, &Result<BTreeMap<u64, String>, String>)| match answer {
+    let describe = |(node, answer): (&NodeId, &Result<BTreeMap<u64, String>, FailureText>)| match answer {
         Ok(own) => format!("node {node} is at {}", last_index(own)),
         Err(_) => format!("node {node} does not respond"),
     };
@@ -142,10 +142,10 @@ fn compare(index: u64, digests: &Digests, primary: Option<NodeId>, state: &State
         }
     }
     let digest = votes.into_iter().max_by_key(|(_, vote)| *vote).map(|(digest, _)| digest).unwrap_or_default();
-    let describe = |(node, answer): (&NodeId, &Result<BTreeMap<u64, String>, String>)| {
+    let describe = |(node, answer): (&NodeId, &Result<BTreeMap<u64, String>, FailureText>)| {
         let own = at(*node);
         let failure = match answer {
-            Err(reason) => Some(reason.clone()),
+            Err(reason) => Some(reason.to_string()),
             Ok(digests) if own.is_none() => {
                 Some(format!("not compared: its log is applied up to {}", last_index(digests)))
             }
@@ -219,7 +219,7 @@ mod tests {
     fn digests(rows: &[(u64, &[(u64, &str)])]) -> Digests {
         let row = |(node, row): &(u64, &[(u64, &str)])| {
             let digests = row.iter().map(|(index, digest)| (*index, (*digest).to_owned())).collect();
-            (NodeId(*node), if row.is_empty() { Err("down".to_owned()) } else { Ok(digests) })
+            (NodeId(*node), if row.is_empty() { Err("down".into()) } else { Ok(digests) })
         };
         rows.iter().map(row).collect()
     }

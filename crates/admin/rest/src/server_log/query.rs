@@ -2,7 +2,7 @@
 
 use flotilla_api::{LogLevel, LogSourceView, ServerLog, from_us};
 use flotilla_clock::machine_ms;
-use flotilla_model::NodeId;
+use flotilla_model::{FailureText, NodeId};
 use futures::future::join_all;
 
 use super::merge::{Cursor, newest, oldest};
@@ -69,7 +69,7 @@ pub(crate) async fn since(admin: &Admin, wanted: &LineFilter, mut position: Posi
     (log, position)
 }
 
-type NodeResponse = (NodeId, String, Result<LogLines, String>);
+type NodeResponse = (NodeId, String, Result<LogLines, FailureText>);
 
 async fn ask_all(admin: &Admin, wanted: &LineFilter, request: impl Fn(NodeId) -> LogRequest) -> Vec<NodeResponse> {
     let ask = |(node, name): (NodeId, String)| {
@@ -77,8 +77,8 @@ async fn ask_all(admin: &Admin, wanted: &LineFilter, request: impl Fn(NodeId) ->
         async move {
             let answer = match asked.await {
                 Ok(NodeAnswer::LogLines(lines)) => Ok(lines),
-                Ok(_) => Err("unexpected response".to_owned()),
-                Err(error) => Err(error.detail),
+                Ok(_) => Err("unexpected response".into()),
+                Err(error) => Err(error.detail.into()),
             };
             (node, name, answer)
         }
@@ -96,7 +96,7 @@ fn told(asked: Vec<NodeResponse>) -> (Vec<LogSourceView>, Vec<(NodeId, LogLines)
                 source.oldest_at = Some(lines.oldest_us).filter(|at_us| *at_us > 0).map(from_us);
                 answers.push((node, lines));
             }
-            Err(reason) => source.failure = Some(reason),
+            Err(reason) => source.failure = Some(reason.to_string()),
         }
         nodes.push(source);
     }

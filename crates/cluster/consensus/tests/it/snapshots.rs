@@ -185,7 +185,10 @@ async fn a_replaced_state_is_persisted_even_if_its_first_snapshot_fails() {
     garble(&cluster, Some("snapshot.building"));
     let view = cluster.node(1).view();
     let at = cluster.node(3).replace_state(view.index, State::clone(&view.state)).await.unwrap();
-    assert_eq!(cluster.node(3).replacement_saved().await.err(), Some(cluster.node(3).snapshot_failure().unwrap()));
+    assert_eq!(
+        cluster.node(3).replacement_saved().await.err(),
+        Some(cluster.node(3).snapshot_failure().unwrap().into())
+    );
     garble(&cluster, None);
     wait_until("a snapshot is made", || cluster.node(3).status().snapshot_index >= Some(at)).await;
 }

@@ -48,7 +48,7 @@ pub(crate) async fn run(
             Err(reason) => {
                 add(&counters.export_failed, spans);
                 if !std::mem::replace(&mut failing, true) {
-                    tracing::warn!(reason, "traces cannot be exported and are being dropped");
+                    tracing::warn!(reason = reason.to_string(), "traces cannot be exported and are being dropped");
                 }
                 if stop.is_cancelled() {
                     queue.close();

@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use flotilla_model::{Isolated, NodeId};
+use opentelemetry_sdk::error::OTelSdkError;
 
 pub(crate) use batches::{Limits, run};
 pub(crate) use otlp::Otlp;
@@ -52,8 +53,23 @@ impl fmt::Debug for ExportGate {
     }
 }
 
+/// Why the receiver has not accepted a batch.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum ExportError {
+    #[error(transparent)]
+    Isolated(#[from] Isolated),
+    #[error(transparent)]
+    Exporter(OTelSdkError),
+    /// The exporter's own error omits the cause of a failed request.
+    #[error("{error}: {cause}")]
+    Request { error: OTelSdkError, cause: String },
+}
+
 /// A destination for batches of spans.
 pub(crate) trait Sink: Send + 'static {
     /// Returns when the receiver has accepted the batch or the export has failed. Always finishes in bounded time.
-    fn take(&self, batch: Vec<opentelemetry_sdk::trace::SpanData>) -> impl Future<Output = Result<(), String>> + Send;
+    fn take(
+        &self,
+        batch: Vec<opentelemetry_sdk::trace::SpanData>,
+    ) -> impl Future<Output = Result<(), ExportError>> + Send;
 }

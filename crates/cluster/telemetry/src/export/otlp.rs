@@ -14,7 +14,7 @@ use opentelemetry_sdk::trace::{SpanData, SpanExporter as _};
 use parking_lot::Mutex;
 use rustls::ClientConfig;
 
-use super::{ExportConfig, ExportGate, Sink, StartError};
+use super::{ExportConfig, ExportError, ExportGate, Sink, StartError};
 
 /// Receivers are nearby, so one that cannot be reached within this time is down.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
@@ -54,13 +54,13 @@ impl Otlp {
 }
 
 impl Sink for Otlp {
-    async fn take(&self, batch: Vec<SpanData>) -> Result<(), String> {
-        self.gate.check().map_err(|error| error.to_string())?;
+    async fn take(&self, batch: Vec<SpanData>) -> Result<(), ExportError> {
+        self.gate.check()?;
         let exported = self.exporter.export(batch).await;
         let cause = self.failure.lock().take();
         exported.map_err(|error| match cause {
-            Some(cause) => format!("{error}: {cause}"),
-            None => error.to_string(),
+            Some(cause) => ExportError::Request { error, cause },
+            None => ExportError::Exporter(error),
         })
     }
 }
@@ -126,7 +126,7 @@ mod tests {
             node_name: "node-1".to_owned(),
             cluster_id: 7,
         };
-        let reason = Otlp::new(&config, trusting_nobody()).unwrap().take(Vec::new()).await.unwrap_err();
+        let reason = Otlp::new(&config, trusting_nobody()).unwrap().take(Vec::new()).await.unwrap_err().to_string();
         assert!(reason.contains("refused"), "{reason}");
     }
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use anyhow::{Context, Result};
 use flotilla_api::nodes::ContentFacts;
 use flotilla_consensus::Consensus;
 use flotilla_files::{BlobStore, MissingFiles, is_nowhere};
@@ -16,16 +17,16 @@ const DEADLINE: Duration = Duration::from_secs(15);
 /// Only one scan runs at a time, no matter how many operators run the doctor. Other calls wait for their turn, up to their deadline.
 static TURN: Semaphore = Semaphore::const_new(1);
 
-pub(super) async fn look_at(node: NodeId, consensus: Consensus, store: BlobStore) -> Result<ContentFacts, String> {
+pub(super) async fn look_at(node: NodeId, consensus: Consensus, store: BlobStore) -> Result<ContentFacts> {
     let walk = async {
-        let turn = TURN.acquire().await.map_err(|error| error.to_string())?;
+        let turn = TURN.acquire().await?;
         let walk = move || {
             let _turn = turn;
             find(node, &consensus, &store)
         };
-        tokio::task::spawn_blocking(walk).await.map_err(|error| error.to_string())
+        anyhow::Ok(tokio::task::spawn_blocking(walk).await?)
     };
-    timeout(DEADLINE, walk).await.map_err(|_| format!("the check took longer than {DEADLINE:?}"))?
+    timeout(DEADLINE, walk).await.with_context(|| format!("the check took longer than {DEADLINE:?}"))?
 }
 
 /// Whether the node should have the content on its disk by now.

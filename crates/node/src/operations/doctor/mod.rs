@@ -20,6 +20,7 @@ use flotilla_actors::certificates::alias_in_force;
 use flotilla_api::nodes::{CertificateFacts, DiskFacts, Examination, PortFacts, RootKeyFacts};
 use flotilla_clock::machine_ms;
 use flotilla_config::parameters::TlsPort;
+use flotilla_model::FailureText;
 use flotilla_pki::{CertificateInfo, HttpsChain};
 use rustls::pki_types::UnixTime;
 use tokio::time::timeout;
@@ -71,7 +72,7 @@ impl Operations {
             ports: [TlsPort::Administration, TlsPort::Partners].map(on_port).to_vec(),
             snapshot_failure: self.consensus.snapshot_failure(),
             process: process_usage(),
-            contents: Some(contents),
+            contents: Some(contents.map_err(FailureText::of)),
             root_key: Some(self.keys.root_key.clone()),
             root_key_now,
             // Read the clock last, because the caller assumes that the response was created midway between its own two clock readings.
@@ -79,11 +80,11 @@ impl Operations {
         }
     }
 
-    async fn look_at_root_key(&self) -> Option<Result<String, String>> {
+    async fn look_at_root_key(&self) -> Option<Result<String, FailureText>> {
         if self.keys.root_key == RootKeyFacts::Unset {
             return None;
         }
-        Some(root_key::look_at(self.keys.node_file.clone()).await)
+        Some(root_key::look_at(self.keys.node_file.clone()).await.map_err(FailureText::of))
     }
 
     async fn look_at_disk(&self) -> DiskFacts {

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_api::nodes::{TargetFacts, TargetKind};
 use flotilla_config::HostPort;
+use flotilla_model::FailureText;
 use futures::future::join_all;
 use tokio::time::timeout;
 
@@ -30,7 +31,7 @@ async fn look_at_one(target: Target, http: &HttpClients) -> TargetFacts {
     let resolved = resolve(&host).await;
     let (reverse, connected) = match &resolved {
         Ok(addresses) if !addresses.is_empty() => tokio::join!(look_up_back(addresses[0]), connect(addresses, port)),
-        _ => (Err("there is no address".to_owned()), Err("there is no address".to_owned())),
+        _ => (Err("there is no address".into()), Err("there is no address".into())),
     };
     let addresses = resolved.map(texts);
     TargetFacts { kind, node, host, port, addresses, reverse, connected, proxy: None, refused_certificate: false }
@@ -43,7 +44,7 @@ async fn look_at_receiver(host: String, port: u16, receiver: &Receiver, http: &H
     let (resolved, connected) = tokio::join!(resolve(&dialled), receiver.connect(http));
     let reverse = match resolved.as_deref() {
         Ok([address, ..]) if proxy.is_none() => look_up_back(*address).await,
-        _ => Err("not looked up".to_owned()),
+        _ => Err("not looked up".into()),
     };
     let refused_certificate = connected.as_ref().is_err_and(|unreached| unreached.refused_certificate);
     TargetFacts {
@@ -53,7 +54,7 @@ async fn look_at_receiver(host: String, port: u16, receiver: &Receiver, http: &H
         port,
         addresses: resolved.map(texts),
         reverse,
-        connected: connected.map_err(|ConnectFailure { reason, .. }| reason),
+        connected: connected.map_err(|ConnectFailure { reason, .. }| reason.into()),
         proxy: proxy.map(|(host, port)| HostPort { host, port }.to_string()),
         refused_certificate,
     }
@@ -63,20 +64,20 @@ fn texts(addresses: Vec<IpAddr>) -> Vec<String> {
     addresses.iter().map(IpAddr::to_string).collect()
 }
 
-async fn resolve(host: &str) -> Result<Vec<IpAddr>, String> {
-    flotilla_tcp::look_up(host).await.map_err(|error| error.to_string())
+async fn resolve(host: &str) -> Result<Vec<IpAddr>, FailureText> {
+    flotilla_tcp::look_up(host).await.map_err(FailureText::of)
 }
 
-async fn look_up_back(address: IpAddr) -> Result<String, String> {
+async fn look_up_back(address: IpAddr) -> Result<String, FailureText> {
     // The system call has no timeout, so its thread may stay blocked for a while.
     let looking = tokio::task::spawn_blocking(move || dns_lookup::lookup_addr(&address));
     let looked = timeout(REVERSE_DEADLINE, looking).await;
     let looked = looked.map_err(|_| format!("no response within {REVERSE_DEADLINE:?}"))?;
-    looked.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
+    looked.map_err(FailureText::of)?.map_err(FailureText::of)
 }
 
-async fn connect(addresses: &[IpAddr], port: u16) -> Result<u64, String> {
+async fn connect(addresses: &[IpAddr], port: u16) -> Result<u64, FailureText> {
     let begun = Instant::now();
-    flotilla_tcp::connect(addresses, port, CONNECT_DEADLINE).await.map_err(|error| error.to_string())?;
+    flotilla_tcp::connect(addresses, port, CONNECT_DEADLINE).await.map_err(FailureText::of)?;
     Ok(u64::try_from(begun.elapsed().as_micros()).unwrap_or(u64::MAX))
 }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::{Context, Result};
 use tokio::sync::{Semaphore, oneshot};
 use tokio::time::timeout;
 
@@ -15,18 +16,18 @@ const DEADLINE: Duration = Duration::from_secs(10);
 static TURN: Semaphore = Semaphore::const_new(1);
 
 /// Opens the cluster secret with the source that the node file names now, and returns that source in words.
-pub(super) async fn look_at(node_file: PathBuf) -> Result<String, String> {
+pub(super) async fn look_at(node_file: PathBuf) -> Result<String> {
     let fetching = async {
-        let turn = TURN.acquire().await.map_err(|error| error.to_string())?;
+        let turn = TURN.acquire().await?;
         let (sender, receiver) = oneshot::channel();
         // The runtime would wait for a blocking task when the node stops.
         let fetch = move || {
             let _turn = turn;
-            let _ = sender.send(show_root_key(&node_file).map_err(|error| error.to_string()));
+            let _ = sender.send(show_root_key(&node_file));
         };
-        std::thread::Builder::new().name("root-key".to_owned()).spawn(fetch).map_err(|error| error.to_string())?;
-        let report = receiver.await.map_err(|error| error.to_string())??;
-        report.source.ok_or_else(|| "the node file names no root key".to_owned())
+        std::thread::Builder::new().name("root-key".to_owned()).spawn(fetch)?;
+        let report = receiver.await??;
+        report.source.context("the node file names no root key")
     };
-    timeout(DEADLINE, fetching).await.map_err(|_| format!("its source did not respond within {DEADLINE:?}"))?
+    timeout(DEADLINE, fetching).await.with_context(|| format!("its source did not respond within {DEADLINE:?}"))?
 }
