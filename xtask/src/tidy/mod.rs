@@ -8,6 +8,7 @@
 //! | `functions` | long functions, and public ones that only tests use |
 //! | `layers` | the direction of dependencies between crates |
 //! | `profiles` | exceptions in Cargo's profiles |
+//! | `shortcuts` | strings as errors, and `cfg!(test)`, in product code |
 //! | `skipped_tests` | unit tests and examples that never run |
 //! | `source` | the tokens of a Rust file |
 
@@ -17,6 +18,7 @@ mod folders;
 mod functions;
 mod layers;
 mod profiles;
+mod shortcuts;
 mod skipped_tests;
 mod source;
 
@@ -75,6 +77,7 @@ pub(crate) fn check() -> Result<()> {
         layers::wrong_directions()?,
         layers::stray_administration(&files),
         profiles::too_many_exceptions(&std::fs::read_to_string("Cargo.toml")?)?,
+        shortcuts::in_product(&files),
         skipped_tests::examples(&files),
         skipped_tests::never_run(&files, |path| std::fs::read_to_string(path))?,
     ];
