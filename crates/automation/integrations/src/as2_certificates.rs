@@ -1,5 +1,7 @@
 //! Reads the certificates and keys of AS2 from the files that people supply, and describes the stored ones.
 
+use std::fmt::Display;
+
 use flotilla_as2::{Certificate, Identity};
 use flotilla_clock::from_ms;
 use flotilla_config::As2IdentitySettings;
@@ -44,19 +46,20 @@ pub fn as2_certificates_of(service: &Service) -> Vec<As2CertificateView> {
 
 /// Reads a partner's certificates, each once and without their issuers. Certificates are pinned, so an issuer that came along in a
 /// PKCS#7 file could otherwise sign in the partner's name, and messages could be encrypted for it.
-pub(crate) fn partner_certificates(file: &str) -> Result<Vec<Certificate>, String> {
+pub(crate) fn partner_certificates(file: &str) -> Result<Vec<Certificate>, SettingError> {
+    let wrong = |error: &dyn Display| SettingError::new("certificates", error);
     if file.trim().is_empty() {
         return Ok(Vec::new());
     }
-    let all = read_certificates(file.as_bytes()).map_err(|error| error.to_string())?;
+    let all = read_certificates(file.as_bytes()).map_err(|error| wrong(&error))?;
     let infos: Result<Vec<_>, _> = all.iter().map(|der| CertificateInfo::read(der)).collect();
-    let infos = infos.map_err(|error| error.to_string())?;
+    let infos = infos.map_err(|error| wrong(&error))?;
     let mut own = Vec::new();
     for (der, info) in all.iter().zip(&infos) {
         if infos.iter().any(|other| other.issuer == info.subject && other.subject != info.subject) {
             continue;
         }
-        let certificate = Certificate::from_der(der).map_err(|error| format!("{}: {error}", info.subject))?;
+        let certificate = Certificate::from_der(der).map_err(|error| wrong(&format!("{}: {error}", info.subject)))?;
         if !own.contains(&certificate) {
             own.push(certificate);
         }

@@ -26,10 +26,6 @@ fn ensure(holds: bool, field: &str, message: impl ToString) -> Result<(), Settin
     if holds { Ok(()) } else { Err(SettingError::new(field, message)) }
 }
 
-fn check_release(state: &State) -> Result<(), SettingError> {
-    ensure(state.formats().has(Feature::As2), "service", "AS2 is new in 0.9; finish the upgrade first")
-}
-
 /// A node of release 0.9 cannot use a partner that has one of these settings.
 fn check_newer_settings(state: &State, settings: &As2PartnerSettings) -> Result<(), SettingError> {
     let newer = [
@@ -69,7 +65,6 @@ pub(crate) fn check_partner(
     secret: Option<&str>,
     former: Option<&Integration>,
 ) -> Result<(), SettingError> {
-    check_release(state)?;
     check_newer_settings(state, settings)?;
     let unused = "the password is for an HTTP login at the partner's server, so set user too";
     ensure(secret.is_none() || settings.user.is_some(), "password", unused)?;
@@ -130,8 +125,7 @@ fn check_settings(
     check_algorithms(settings)?;
     check_content_type(settings.content_type.as_deref(), our_name)?;
     check_limits(settings)?;
-    let certificates = partner_certificates(&settings.certificates);
-    let certificates = certificates.map_err(|error| SettingError::new("certificates", error))?;
+    let certificates = partner_certificates(&settings.certificates)?;
     check_certificates(settings, !urls.is_empty(), &certificates)?;
     let is_refused =
         |one: &&Certificate| one.not_after_ms() < now_ms && !settings.accept_expired && !known.contains(one);
@@ -251,12 +245,10 @@ fn check_certificates(settings: &As2PartnerSettings, sends: bool, all: &[Certifi
 
 /// `has_secret` tells whether the identity will have a key. A new key must have passed [`crate::open_as2_identity`].
 pub(crate) fn check_identity(
-    state: &State,
     settings: &mut As2IdentitySettings,
     has_secret: bool,
     former: Option<&Integration>,
 ) -> Result<(), SettingError> {
-    check_release(state)?;
     ensure(has_secret, "password", "an identity needs its private key, as PEM or as PKCS#12 in base64")?;
     let chain = read_certificates(settings.certificate.as_bytes());
     settings.certificate = certificates_to_pem(&chain.map_err(|error| SettingError::new("certificate", error))?);

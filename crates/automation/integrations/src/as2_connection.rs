@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use flotilla_as2::Headers;
 use flotilla_clock::now_ms;
-use flotilla_model::{Protocol, State};
+use flotilla_model::{FailureText, Protocol, State};
 use reqwest::{Method, StatusCode};
 
 use crate::as2_checks::partner_warning;
@@ -40,7 +40,7 @@ impl As2Partner {
 }
 
 /// AS2 defines only POST, so most answers to another method show no more than that a server is there.
-fn judge(status: StatusCode) -> Result<String, String> {
+fn judge(status: StatusCode) -> Result<String, FailureText> {
     let problem = match status.as_u16() {
         300..=399 => "messages do not follow redirects, so use the final address",
         401 => "it asks for an HTTP login; check the setting user and the password",
@@ -50,12 +50,12 @@ fn judge(status: StatusCode) -> Result<String, String> {
         502..=504 => "the AS2 server behind this address is not available",
         _ => return Ok(format!("the server answers (HTTP {}); no message was sent", status.as_u16())),
     };
-    Err(format!("the server answers a GET request with {status}: {problem}"))
+    Err(format!("the server answers a GET request with {status}: {problem}").into())
 }
 
-fn with_causes(error: As2HttpError) -> String {
+fn with_causes(error: As2HttpError) -> FailureText {
     let causes = std::iter::successors(error.source(), |&cause| cause.source());
-    causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
+    causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}")).into()
 }
 
 impl Services {
@@ -81,11 +81,11 @@ impl Services {
         let request = As2Request { method: Method::GET, headers, body: None, reads_body: false, on_progress };
         let result = match tokio::time::timeout(TEST_TIMEOUT, client.exchange(request)).await {
             Ok(exchange) => exchange.result.map_err(with_causes).and_then(|response| judge(response.status)),
-            Err(_) => Err(format!("no response within {} s", TEST_TIMEOUT.as_secs())),
+            Err(_) => Err(format!("no response within {} s", TEST_TIMEOUT.as_secs()).into()),
         };
         let warning = partner_warning(&partner.settings, &partner.urls).map(|text| format!("; warning: {text}"));
-        let with_warning = |text: String| text + warning.as_deref().unwrap_or_default();
-        Ok(result.map(with_warning).map_err(with_warning)?)
+        let with_warning = |text: &str| format!("{text}{}", warning.as_deref().unwrap_or_default());
+        result.map(|text| with_warning(&text)).map_err(|text| with_warning(&text).into())
     }
 }
 

@@ -4,7 +4,9 @@ use std::sync::Arc;
 
 use flotilla_as2::{Document, Headers, MessageId, Mic, Outcome, Receipt};
 use flotilla_clock::now_ms;
-use flotilla_model::{As2Answer, As2DispatchId, As2Result, As2Sealed, Command, IntegrationName, Rejection};
+use flotilla_model::{
+    As2Answer, As2DispatchId, As2Result, As2Sealed, Command, FailureText, IntegrationName, Rejection,
+};
 use flotilla_replicated_log::ProposalError;
 
 use crate::{As2Partner, Services};
@@ -25,6 +27,10 @@ pub enum As2ReceiptError {
     Unavailable(String),
 }
 
+fn invalid(reason: FailureText) -> As2ReceiptError {
+    As2ReceiptError::Invalid(reason.to_string())
+}
+
 fn unavailable(error: impl ToString) -> As2ReceiptError {
     As2ReceiptError::Unavailable(error.to_string())
 }
@@ -43,7 +49,7 @@ fn kept_form(document: &Document) -> Option<Vec<u8>> {
 }
 
 /// `explanation` is the receipt's text for people. The error explains why the receipt proves nothing.
-fn result_of(outcome: Outcome, explanation: &str, accepts_missing_mic: bool) -> Result<As2Result, String> {
+fn result_of(outcome: Outcome, explanation: &str, accepts_missing_mic: bool) -> Result<As2Result, FailureText> {
     Ok(match outcome {
         Outcome::Delivered { warning } => As2Result::Confirmed { warning },
         Outcome::Unchecked(text) if accepts_missing_mic => As2Result::Confirmed { warning: Some(text) },
@@ -56,17 +62,17 @@ fn result_of(outcome: Outcome, explanation: &str, accepts_missing_mic: bool) -> 
         Outcome::Refused(text) if explanation.is_empty() => As2Result::Refused(text),
         Outcome::Refused(text) => As2Result::Refused(format!("{text} ({explanation:.QUOTED_CHARACTERS_MAX$})")),
         Outcome::WrongMic { received, .. } => As2Result::WrongMic(received),
-        Outcome::Unknown(reason) => return Err(reason),
+        Outcome::Unknown(reason) => return Err(reason.into()),
     })
 }
 
 /// The partner's health after this answer.
-pub fn as2_health(answer: &As2Answer) -> Result<(), String> {
+pub fn as2_health(answer: &As2Answer) -> Result<(), FailureText> {
     match &answer.result {
         As2Result::Confirmed { .. } | As2Result::Accepted => Ok(()),
-        As2Result::Refused(text) => Err(format!("the last message was refused by a receipt: {text}")),
-        As2Result::WrongMic(_) => Err("the last receipt reports a wrong checksum (MIC)".to_owned()),
-        As2Result::Inconclusive(text) => Err(format!("the last receipt is inconclusive: {text}")),
+        As2Result::Refused(text) => Err(format!("the last message was refused by a receipt: {text}").into()),
+        As2Result::WrongMic(_) => Err("the last receipt reports a wrong checksum (MIC)".into()),
+        As2Result::Inconclusive(text) => Err(format!("the last receipt is inconclusive: {text}").into()),
     }
 }
 
@@ -78,9 +84,9 @@ impl As2Partner {
         document: &Document,
         sealed: &As2Sealed,
         now_ms: u64,
-    ) -> Result<As2Answer, String> {
-        let message_id = MessageId::parse(&sealed.message_id).map_err(|error| error.to_string())?;
-        let mic = sealed.mic.parse::<Mic>().map_err(|error| error.to_string())?;
+    ) -> Result<As2Answer, FailureText> {
+        let message_id = MessageId::parse(&sealed.message_id).map_err(FailureText::of)?;
+        let mic = sealed.mic.parse::<Mic>().map_err(FailureText::of)?;
         let outcome = receipt.judge(&message_id, &mic, sealed.requests_signature);
         let mut result = result_of(outcome, &receipt.text, self.settings.accept_missing_mic)?;
         let document = kept_form(document);
@@ -91,13 +97,13 @@ impl As2Partner {
         Ok(As2Answer { result, document, received_ms: now_ms })
     }
 
-    fn read_receipt(&self, document: &Document, now_ms: u64) -> Result<Receipt, String> {
+    fn read_receipt(&self, document: &Document, now_ms: u64) -> Result<Receipt, FailureText> {
         let receipt = Receipt::read(&document.headers, &document.body, &self.accepted_certificates(now_ms));
-        receipt.map_err(|cause| format!("the receipt is not valid: {cause}"))
+        receipt.map_err(|cause| format!("the receipt is not valid: {cause}").into())
     }
 
     /// Judges a synchronous receipt. The error explains why it proves nothing. Verifies a signature, so call it on a compute thread.
-    pub fn answer_in(&self, document: &Document, sealed: &As2Sealed, now_ms: u64) -> Result<As2Answer, String> {
+    pub fn answer_in(&self, document: &Document, sealed: &As2Sealed, now_ms: u64) -> Result<As2Answer, FailureText> {
         self.judge(&self.read_receipt(document, now_ms)?, document, sealed, now_ms)
     }
 }
@@ -112,7 +118,7 @@ impl Services {
         let (services, name) = (Arc::clone(&self), partner.clone());
         let read = tokio::task::spawn_blocking(move || -> Result<_, As2ReceiptError> {
             let partner = services.as2_partner(name.as_str()).map_err(unavailable)?;
-            let receipt = partner.read_receipt(&document, now_ms()).map_err(As2ReceiptError::Invalid)?;
+            let receipt = partner.read_receipt(&document, now_ms()).map_err(invalid)?;
             Ok((partner, receipt, document))
         });
         let (partner, receipt, document) = read.await.map_err(unavailable)??;
@@ -126,7 +132,7 @@ impl Services {
             state = self.log.latest().await.map_err(unavailable)?.state;
         }
         let row = state.as2_dispatch(id).filter(|row| row.sealed.partner == partner.name).ok_or_else(unknown)?;
-        let answer = partner.judge(&receipt, &document, &row.sealed, now_ms()).map_err(As2ReceiptError::Invalid)?;
+        let answer = partner.judge(&receipt, &document, &row.sealed, now_ms()).map_err(invalid)?;
         // Anybody can replay a receipt, so a repetition must not cost a log entry.
         if !row.takes(&answer) {
             return Ok(());

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use flotilla_clock::{from_ms, now_ms};
 use flotilla_integration_core::{Check, Health};
-use flotilla_model::{FailureText, Feature, Integration, IntegrationName};
+use flotilla_model::{FailureText, Integration, IntegrationName};
 use flotilla_settings::Service;
 use futures::future::join_all;
 
@@ -48,13 +48,11 @@ impl Services {
         });
         self.health.keep(|name| used.contains_key(name));
         let mut all = self.health.all();
-        if state.formats().has(Feature::SiteStates) {
-            let is_site =
-                |name: &IntegrationName| state.integrations.get(name).is_some_and(|row| row.kind == Integration::SITE);
-            all.iter_mut().filter(|(name, _)| is_site(name)).for_each(|(_, health)| health.failure = None);
-            for (name, row) in state.site_states.iter() {
-                all.entry(name.clone()).or_default().failure = trouble(name, row);
-            }
+        let is_site =
+            |name: &IntegrationName| state.integrations.get(name).is_some_and(|row| row.kind == Integration::SITE);
+        all.iter_mut().filter(|(name, _)| is_site(name)).for_each(|(_, health)| health.failure = None);
+        for (name, row) in state.site_states.iter() {
+            all.entry(name.clone()).or_default().failure = trouble(name, row);
         }
         all
     }
@@ -150,15 +148,15 @@ impl Services {
         Ok(detail(&self.log.view().state, key, row).unwrap_or_default())
     }
 
-    fn check_key(&self, name: &str) -> Result<(), String> {
-        let key = self.public_key(name).map_err(|error| error.to_string())?;
+    fn check_key(&self, name: &str) -> Result<(), Box<dyn Error + Send + Sync>> {
+        let key = self.public_key(name)?;
         match key.expires_ms() {
-            _ if key.is_revoked() => Err("the key is revoked".to_owned()),
+            _ if key.is_revoked() => Err("the key is revoked".into()),
             Some(at_ms) if at_ms <= now_ms() + KEY_WARNING_MS => {
                 let verb = if at_ms <= now_ms() { "expired" } else { "expires" };
-                Err(format!("the key {verb} on {}", from_ms(at_ms).strftime("%Y-%m-%d")))
+                Err(format!("the key {verb} on {}", from_ms(at_ms).strftime("%Y-%m-%d")).into())
             }
-            _ => key.check_usable(now_ms()).map_err(|error| error.to_string()),
+            _ => Ok(key.check_usable(now_ms())?),
         }
     }
 }

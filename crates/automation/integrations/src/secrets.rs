@@ -1,9 +1,10 @@
 //! The parts of an integration's secret, which are sealed together as one value.
 //!
-//! A password or a key alone is sealed as its text, which every release reads. Anything else is the byte 0xFF, which no
+//! A password or a key alone is sealed as its text. Anything else is the byte 0xFF, which no
 //! text contains, followed by a JSON object. Rotation, backup and restore handle the sealed value without knowing its form.
 
 use std::collections::BTreeMap;
+use std::error::Error;
 
 use flotilla_clock::from_ms;
 use flotilla_integration_core::secret_context;
@@ -55,14 +56,14 @@ impl SecretParts {
         (*part == part_of(kind, text.as_str())).then_some(text.as_str())
     }
 
-    /// Whether nodes before release 0.9 can use the secret.
-    pub fn suits_every_release(&self, kind: &str) -> bool {
+    /// Whether the secret is at most one password or key, which is sealed as its text.
+    pub fn is_simple(&self, kind: &str) -> bool {
         self.0.is_empty() || self.as_text(kind).is_some()
     }
 
     /// Returns the bytes to seal, or `None` if there are no parts.
     pub fn encode(&self, kind: &str) -> serde_json::Result<Option<Zeroizing<Vec<u8>>>> {
-        if self.suits_every_release(kind) {
+        if self.is_simple(kind) {
             return Ok(self.as_text(kind).map(|text| Zeroizing::new(text.as_bytes().to_vec())));
         }
         let mut bytes = Zeroizing::new(vec![SEVERAL_PARTS]);
@@ -130,7 +131,7 @@ impl SecretParts {
             if !part.is_file() && text.as_str().contains(char::is_control) {
                 return Err(wrong("the value must be one line"));
             }
-            self.0.insert(part, prepare(part, text, passphrase, now_ms).map_err(|why| wrong(&why))?);
+            self.0.insert(part, prepare(part, text, passphrase, now_ms).map_err(|why| wrong(&why.to_string()))?);
         }
         Ok(self)
     }
@@ -164,13 +165,17 @@ fn check_use(part: SecretPart, row: &Integration) -> Result<(), &'static str> {
 }
 
 /// Checks a key or a certificate, and removes its passphrase.
-fn prepare(part: SecretPart, text: Password, passphrase: Option<&str>, now_ms: u64) -> Result<Password, String> {
+fn prepare(
+    part: SecretPart,
+    text: Password,
+    passphrase: Option<&str>,
+    now_ms: u64,
+) -> Result<Password, Box<dyn Error>> {
     let opened = match part {
-        SecretPart::PrivateKey => unlock_private_key(text.as_str(), passphrase).map_err(|error| error.to_string())?,
+        SecretPart::PrivateKey => unlock_private_key(text.as_str(), passphrase)?,
         SecretPart::ClientCertificate => {
-            let identity =
-                ClientIdentity::read(text.as_str().as_bytes(), passphrase).map_err(|error| error.to_string())?;
-            identity.check_expiry(now_ms).map_err(|error| error.to_string())?;
+            let identity = ClientIdentity::read(text.as_str().as_bytes(), passphrase)?;
+            identity.check_expiry(now_ms)?;
             identity.to_pem()
         }
         _ => return Ok(text),
@@ -215,7 +220,7 @@ mod tests {
         ] {
             let read = SecretParts::decode(kind, stored).unwrap();
             assert_eq!(read.names(), parts);
-            assert_eq!(read.suits_every_release(kind), stored[0] != 0xff);
+            assert_eq!(read.is_simple(kind), stored[0] != 0xff);
             assert_eq!(read.encode(kind).unwrap().unwrap().as_slice(), stored);
         }
     }

@@ -1,7 +1,7 @@
 //! Validates service settings before they are stored, and describes them for display.
 
 use flotilla_clock::{from_ms, now_ms};
-use flotilla_model::{Feature, Integration, IntegrationName, Reference, State};
+use flotilla_model::{Integration, IntegrationName, Reference, State};
 use flotilla_openpgp::{PgpError, PrivateKey, PublicKey};
 use flotilla_settings::{Service, SettingError};
 use flotilla_sites::SiteKind;
@@ -9,9 +9,6 @@ use flotilla_timetable::Holidays;
 
 use crate::as2_certificates::as2_certificates;
 use crate::as2_checks::{check_identity, check_partner, identity_warning, partner_warning};
-
-/// The site settings that release 0.8 supports. A 0.8 node cannot use a site that has any other setting.
-const SITE_SETTINGS_OF_0_8: &str = "user host_keys certificates endpoint region proxy max_connections max_rate timeout skip_checksum skip_temporary_name";
 
 /// Validates new settings and, for a key, fills in the derived ones. `former` is the existing row, whose secret is kept if no new one is
 /// provided.
@@ -22,21 +19,15 @@ pub fn check_service(
     secret: Option<&str>,
     former: Option<&Integration>,
 ) -> Result<(), SettingError> {
-    check_release_of_site(state, service, urls)?;
     crate::edges::check_edges(state, service, urls)?;
     let has_secret = secret.is_some() || former.is_some_and(|row| row.secret.is_some());
     let checked = match service {
         Service::Site(settings) => flotilla_sites::check_site(urls, settings),
         Service::Scanner(settings) => flotilla_scanner::check_scanner(urls, settings),
-        Service::Mail(settings)
-            if settings.oauth_token_url.is_some() && !state.formats().has(Feature::ServiceSettings) =>
-        {
-            Err(("oauth_token_url", "OAuth is new in 0.9; finish the upgrade first".to_owned()))
-        }
         Service::Mail(settings) => {
             let new_secret = secret.or((!has_secret).then_some(""));
             let checked = new_secret.map_or(Ok(()), |secret| flotilla_mail::check_mail_secret(settings, secret));
-            flotilla_mail::check_mail(urls, settings).and(checked.map_err(|problem| ("password", problem)))
+            flotilla_mail::check_mail(urls, settings).and(checked.map_err(|error| ("password", error.to_string())))
         }
         Service::Tracking(_) if has_secret && urls.iter().any(|url| url.starts_with("http://")) => {
             Err(("urls", "a token is sent over https:// only".to_owned()))
@@ -50,7 +41,7 @@ pub fn check_service(
             Holidays::parse(&settings.holidays).map(drop).map_err(|error| ("holidays", error.to_string()))
         }
         Service::As2Identity(settings) => {
-            return check_identity(state, settings, has_secret, former);
+            return check_identity(settings, has_secret, former);
         }
         Service::PgpKey(settings) => return complete_key(&mut settings.public_key, secret, former),
         Service::Store(settings) if settings.older_than.is_none() && settings.larger_than.is_none() => {
@@ -67,19 +58,6 @@ pub fn check_service(
         }
     };
     checked.map_err(|(field, message)| SettingError::new(field, message))
-}
-
-fn check_release_of_site(state: &State, service: &Service, urls: &[String]) -> Result<(), SettingError> {
-    if !matches!(service, Service::Site(_)) || state.formats().has(Feature::ServiceSettings) {
-        return Ok(());
-    }
-    if urls.iter().filter_map(|url| reqwest::Url::parse(url).ok()).any(|url| matches!(url.scheme(), "ftpes" | "ftps")) {
-        return Err(SettingError::new("urls", "finish the upgrade to 0.9 before you add a site over FTPS"));
-    }
-    match service.pairs().into_iter().find(|(name, _)| SITE_SETTINGS_OF_0_8.split(' ').all(|known| known != name)) {
-        Some((name, _)) => Err(SettingError::new(&name, "finish the upgrade to 0.9 before you use this setting")),
-        None => Ok(()),
-    }
 }
 
 fn public_key(row: &Integration) -> Option<PublicKey> {

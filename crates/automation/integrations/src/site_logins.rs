@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flotilla_clock::{from_ms, now_ms};
-use flotilla_model::{Command, Feature, Integration, IntegrationName, Rejection, SiteNews, SiteState};
+use flotilla_model::{Command, Integration, IntegrationName, Rejection, SiteNews, SiteState};
 use flotilla_replicated_log::ProposalError;
 use flotilla_sites::SiteError;
 
@@ -120,12 +120,12 @@ impl<'a> Login<'a> {
         Self { services, name, version, has_turn: false, turn_requested_ms: None }
     }
 
-    /// `None` during an upgrade, or if the settings have changed in the meantime.
+    /// `None` if the settings have changed in the meantime.
     fn row(&self) -> Option<SiteState> {
         let state = self.services.log.view().state;
         let is_current = state.integrations.get(&self.name).is_some_and(|row| row.version == self.version);
         let row = || state.site_states.get(&self.name).cloned().unwrap_or_default();
-        (is_current && state.formats().has(Feature::SiteStates)).then(row)
+        is_current.then(row)
     }
 
     fn command(&self, news: SiteNews, now_ms: u64) -> Command {

@@ -5,7 +5,7 @@ use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, Weak};
 use std::time::{Duration, Instant};
 
-use flotilla_model::{Feature, IntegrationName, SessionId, State};
+use flotilla_model::{IntegrationName, SessionId, State};
 use flotilla_settings::Service;
 use flotilla_sites::{CONNECTIONS_DEFAULT, ConnectionPool, PoolUsage, Site, Slot};
 use futures::FutureExt;
@@ -44,8 +44,7 @@ pub(crate) struct PoolEntry {
     pub site: Weak<Site>,
     /// The version of the site's settings; 0 if there is no such site.
     pub version: u64,
-    can_share: bool,
-    /// The site's limit, if the log divides it among the nodes.
+    /// The site's limit, which the log divides among the nodes.
     pub shared_limit: Option<u32>,
     /// Since when another node has been waiting for its first slot, and how many slots this node has held in that time.
     pub turn: Option<(Instant, u32)>,
@@ -71,31 +70,23 @@ impl PoolEntry {
             unsettled.names.lock().insert(name.clone());
             unsettled.added.notify_one();
         });
-        Self {
-            pool,
-            site: Weak::new(),
-            version: 0,
-            can_share: false,
-            shared_limit: None,
-            turn: None,
-            is_unconfirmed: false,
-        }
+        Self { pool, site: Weak::new(), version: 0, shared_limit: None, turn: None, is_unconfirmed: false }
     }
 
-    /// Follows a change of the site's settings, and the end of an upgrade.
-    pub(crate) fn refresh(&mut self, name: &IntegrationName, state: &State, can_share: bool) {
+    /// Follows a change of the site's settings.
+    pub(crate) fn refresh(&mut self, name: &IntegrationName, state: &State) {
         let row = state.integrations.get(name);
         let version = row.map_or(0, |row| row.version);
-        if (self.version, self.can_share) == (version, can_share) {
+        if self.version == version {
             return;
         }
         let limit = match row.and_then(Service::of) {
             Some(Service::Site(settings)) => settings.max_connections,
             _ => None,
         };
-        (self.version, self.can_share, self.shared_limit) = (version, can_share, limit.filter(|_| can_share));
+        (self.version, self.shared_limit) = (version, limit);
         self.pool.retire_connections();
-        let capacity = if self.shared_limit.is_some() { 0 } else { limit.unwrap_or(CONNECTIONS_DEFAULT) };
+        let capacity = if limit.is_some() { 0 } else { CONNECTIONS_DEFAULT };
         self.pool.set_capacity(capacity as usize);
     }
 }
@@ -115,7 +106,7 @@ impl Services {
         let mut entries = self.pools.entries.lock();
         let state = self.log.view().state;
         let entry = entries.entry(name.clone()).or_insert_with(|| PoolEntry::new(name, &self.pools.unsettled));
-        entry.refresh(name, &state, state.formats().has(Feature::SiteSlots));
+        entry.refresh(name, &state);
         entry.site = Arc::downgrade(site);
         Arc::clone(&entry.pool)
     }
@@ -159,10 +150,10 @@ impl Services {
     fn sweep_once(&self) -> bool {
         let mut entries = self.pools.entries.lock();
         let state = self.log.view().state;
-        let (can_share, is_isolated) = (state.formats().has(Feature::SiteSlots), state.is_isolated());
+        let is_isolated = state.is_isolated();
         let (mut idle_left, mut has_shared_idle) = (IDLE_MAX, false);
         entries.retain(|name, entry| {
-            entry.refresh(name, &state, can_share);
+            entry.refresh(name, &state);
             // Idle connections may be the cause of another node's failure, if the server limits the sessions of an account.
             if is_isolated || state.site_states.get(name).is_some_and(|row| row.failure.is_some()) {
                 entry.pool.retire_connections();

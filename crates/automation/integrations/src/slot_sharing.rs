@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use flotilla_model::{Command, Feature, IntegrationName, SessionId, SiteSlots, SlotRequest, State};
+use flotilla_model::{Command, IntegrationName, SessionId, SiteSlots, SlotRequest, State};
 
 use crate::Services;
 use crate::site_pools::{PoolEntry, SWEEP_EVERY};
@@ -89,10 +89,10 @@ impl Services {
     fn plan_round(&self, names: BTreeSet<IntegrationName>, session: SessionId) -> Vec<(IntegrationName, Command)> {
         let mut entries = self.pools.entries.lock();
         let state: &State = &self.log.view().state;
-        let (can_share, mut requests) = (state.formats().has(Feature::SiteSlots), Vec::new());
+        let mut requests = Vec::new();
         for name in names {
             let Some(entry) = entries.get_mut(&name) else { continue };
-            entry.refresh(&name, state, can_share);
+            entry.refresh(&name, state);
             let mut request = SlotRequest { node: self.node, session, number: 0, limit: 0, kept: 0, wanted: 0 };
             let (is_sent, is_unsettled) = entry.plan(state.site_slots.get(&name), &mut request);
             if is_sent && requests.len() < REQUESTS_MAX {

@@ -22,6 +22,10 @@ pub enum MailError {
 }
 
 impl MailError {
+    fn invalid(reason: impl ToString) -> Self {
+        Self::Invalid(reason.to_string())
+    }
+
     /// The mail may still have been delivered, so a retry must use the same id.
     pub fn is_retryable(&self) -> bool {
         matches!(self, Self::Unavailable { .. })

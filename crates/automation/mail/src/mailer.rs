@@ -60,10 +60,10 @@ impl Mailer {
             .collect::<Option<Vec<_>>>()
             .filter(|found| !found.is_empty() || authorities_pem.trim().is_empty())
             .ok_or_else(|| MailError::Invalid("the CAs are not PEM certificates".to_owned()))?;
-        let from = mailbox(&settings.from).map_err(MailError::Invalid)?;
+        let from = mailbox(&settings.from)?;
         let timeout = settings.timeout.as_ref().map_or(Duration::from_secs(15), |timeout| timeout.duration());
-        let tokens = TokenSource::new(&settings, &password, oauth_tls, timeout).map_err(MailError::Invalid)?;
-        Ok(Self { relays: relays.map_err(MailError::Invalid)?, settings, from, password, tokens, authorities, timeout })
+        let tokens = TokenSource::new(&settings, &password, oauth_tls, timeout)?;
+        Ok(Self { relays: relays?, settings, from, password, tokens, authorities, timeout })
     }
 
     /// Sends plain text. The same `id` and recipient produce the same `Message-ID`, which lets receivers drop duplicates.
@@ -81,7 +81,7 @@ impl Mailer {
 
     /// Connects, logs in and checks that the server accepts the sender. Sends no mail.
     pub async fn test(&self, url: &str) -> Result<String, MailError> {
-        let relay = Relay::parse(url, self.settings.without_tls).map_err(MailError::Invalid)?;
+        let relay = Relay::parse(url, self.settings.without_tls)?;
         let mut connection = self.connect(&relay).await?;
         let sender = commands::Mail::new(Some(self.from.email.clone()), Vec::new());
         self.run(&relay, SmtpStage::Sender, connection.command(sender)).await?;
@@ -93,7 +93,7 @@ impl Mailer {
     }
 
     fn compose(&self, to: &str, subject: &str, body: &str, id: &str) -> Result<Message, MailError> {
-        let to = mailbox(to).map_err(MailError::Invalid)?;
+        let to = mailbox(to)?;
         let digest = ring::digest::digest(&ring::digest::SHA256, format!("{}\n{id}", to.email).as_bytes());
         let unique = digest.as_ref()[..16].iter().fold(0, |number, byte| (number << 8) | u128::from(*byte));
         let header = |name, value: &str| HeaderValue::new(HeaderName::new_from_ascii_str(name), value.to_owned());

@@ -30,10 +30,10 @@ struct OauthSecret {
 }
 
 impl OauthSecret {
-    fn parse(secret: &str) -> Result<Self, String> {
+    fn parse(secret: &str) -> Result<Self, MailError> {
         let secret = secret.trim();
         if secret.is_empty() {
-            return Err("OAuth requires the integration's secret to be the client secret".to_owned());
+            return Err(MailError::invalid("OAuth requires the integration's secret to be the client secret"));
         }
         if !secret.starts_with('{') {
             return Ok(Self { client_secret: secret.to_owned().into(), refresh_token: None });
@@ -42,14 +42,18 @@ impl OauthSecret {
         let field = |name: &str| {
             let text =
                 fields[name].as_str().filter(|text| !text.is_empty()).map(|text| Zeroizing::new(text.to_owned()));
-            text.ok_or_else(|| format!("a JSON secret needs client_secret and refresh_token, but {name} is missing"))
+            text.ok_or_else(|| {
+                MailError::Invalid(format!(
+                    "a JSON secret needs client_secret and refresh_token, but {name} is missing"
+                ))
+            })
         };
         Ok(Self { client_secret: field("client_secret")?, refresh_token: Some(field("refresh_token")?) })
     }
 }
 
 /// Validates a mail server's new secret. An empty string means no secret.
-pub fn check_mail_secret(settings: &MailSettings, secret: &str) -> Result<(), String> {
+pub fn check_mail_secret(settings: &MailSettings, secret: &str) -> Result<(), MailError> {
     if settings.oauth_token_url.is_some() { OauthSecret::parse(secret).map(drop) } else { Ok(()) }
 }
 
@@ -79,7 +83,7 @@ impl TokenSource {
         secret: &str,
         tls: rustls::ClientConfig,
         timeout: Duration,
-    ) -> Result<Option<Self>, String> {
+    ) -> Result<Option<Self>, MailError> {
         let (Some(url), Some(client_id)) = (settings.oauth_token_url.clone(), settings.oauth_client_id.clone()) else {
             return Ok(None);
         };
@@ -87,7 +91,7 @@ impl TokenSource {
         let scope =
             settings.oauth_scope.clone().or_else(|| secret.refresh_token.is_none().then(|| MICROSOFT_SCOPE.to_owned()));
         let http = flotilla_http_client::builder(HttpPeer::Service, tls).https_only(true).build();
-        let http = http.map_err(|error| error.to_string())?;
+        let http = http.map_err(MailError::invalid)?;
         Ok(Some(Self { http, url, client_id, scope, secret, timeout, kept: Mutex::default() }))
     }
 
@@ -121,7 +125,7 @@ impl TokenSource {
 
     async fn request(&self, server: &str) -> Result<AccessToken, MailError> {
         let asked_at = Instant::now();
-        let (status, answer) = self.post().await.map_err(|reason| self.unavailable(server, &reason))?;
+        let (status, answer) = self.post(server).await?;
         if status.is_server_error() || [StatusCode::TOO_MANY_REQUESTS, StatusCode::REQUEST_TIMEOUT].contains(&status) {
             return Err(self.unavailable(server, &format!("the response status is {status}")));
         }
@@ -140,14 +144,15 @@ impl TokenSource {
     }
 
     /// The returned body is `null` if it is not JSON.
-    async fn post(&self) -> Result<(StatusCode, Value), String> {
+    async fn post(&self, server: &str) -> Result<(StatusCode, Value), MailError> {
+        let failed = |error| self.unavailable(server, &with_causes(error));
         let request = self.http.post(&self.url).header("content-type", "application/x-www-form-urlencoded");
         let request = request.header("accept", "application/json").body(self.form());
-        let (mut response, mut body) = (request.send().await.map_err(with_causes)?, Vec::new());
-        while let Some(piece) = response.chunk().await.map_err(with_causes)? {
+        let (mut response, mut body) = (request.send().await.map_err(failed)?, Vec::new());
+        while let Some(piece) = response.chunk().await.map_err(failed)? {
             body.extend_from_slice(&piece);
             if body.len() > ANSWER_BYTES_MAX {
-                return Err(format!("the response is larger than {ANSWER_BYTES_MAX} bytes"));
+                return Err(self.unavailable(server, &format!("the response is larger than {ANSWER_BYTES_MAX} bytes")));
             }
         }
         Ok((response.status(), serde_json::from_slice(&body).unwrap_or_default()))

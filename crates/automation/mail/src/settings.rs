@@ -4,16 +4,16 @@ use flotilla_config::MailSettings;
 use lettre::message::Mailbox;
 use url::Url;
 
-use crate::InvalidField;
+use crate::{InvalidField, MailError};
 
 pub fn check_mail(urls: &[String], settings: &MailSettings) -> Result<(), InvalidField> {
     if urls.is_empty() {
         return Err(("urls", "specify a server, such as smtp://mail.example.org:587".to_owned()));
     }
     for url in urls {
-        Relay::parse(url, settings.without_tls).map_err(|problem| ("urls", problem))?;
+        Relay::parse(url, settings.without_tls).map_err(|error| ("urls", error.to_string()))?;
     }
-    check_address(&settings.from).map_err(|problem| ("from", problem))?;
+    check_address(&settings.from).map_err(|error| ("from", error.to_string()))?;
     if settings.without_tls && settings.user.is_some() {
         return Err(("user", "a login requires TLS; remove user or without_tls".to_owned()));
     }
@@ -43,14 +43,14 @@ fn check_oauth(settings: &MailSettings) -> Result<(), InvalidField> {
 }
 
 /// Accepts one address, as `ops@example.org` or `Operations <ops@example.org>`.
-pub fn check_address(address: &str) -> Result<(), String> {
+pub fn check_address(address: &str) -> Result<(), MailError> {
     mailbox(address).map(drop)
 }
 
-pub(crate) fn mailbox(address: &str) -> Result<Mailbox, String> {
+pub(crate) fn mailbox(address: &str) -> Result<Mailbox, MailError> {
     let plain = address.len() <= 512 && !address.contains(char::is_control);
     let parsed = plain.then(|| address.parse().ok()).flatten();
-    parsed.ok_or_else(|| format!("{address:?} is not a mail address such as ops@example.org"))
+    parsed.ok_or_else(|| MailError::Invalid(format!("{address:?} is not a mail address such as ops@example.org")))
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -72,24 +72,25 @@ impl Relay {
     }
 
     /// Errors do not repeat the address, which may contain a password.
-    pub(crate) fn parse(text: &str, without_tls: bool) -> Result<Self, String> {
-        let url = Url::parse(text).map_err(|error| format!("the address is not a URL: {error}"))?;
+    pub(crate) fn parse(text: &str, without_tls: bool) -> Result<Self, MailError> {
+        let url = Url::parse(text).map_err(|error| MailError::Invalid(format!("the address is not a URL: {error}")))?;
         if url.password().is_some() || !url.username().is_empty() {
-            return Err(
-                "the address must not contain a user or a password; set the user and the secret separately".to_owned()
-            );
+            return Err(MailError::invalid(
+                "the address must not contain a user or a password; set the user and the secret separately",
+            ));
         }
         let (encryption, default_port) = match (url.scheme(), without_tls) {
             ("smtp", true) => (Encryption::None, 25),
             ("smtp", false) => (Encryption::StartTls, 587),
             ("smtps", false) => (Encryption::Implicit, 465),
-            ("smtps", true) => return Err("smtps:// always uses TLS; remove without_tls".to_owned()),
-            _ => return Err("the address must begin with smtp:// or smtps://".to_owned()),
+            ("smtps", true) => return Err(MailError::invalid("smtps:// always uses TLS; remove without_tls")),
+            _ => return Err(MailError::invalid("the address must begin with smtp:// or smtps://")),
         };
         if url.path().len() > 1 || url.query().is_some() || url.fragment().is_some() {
-            return Err("the address must end after the host and port".to_owned());
+            return Err(MailError::invalid("the address must end after the host and port"));
         }
-        let host = url.host_str().ok_or("the address has no host")?.trim_matches(['[', ']']).to_owned();
+        let host = url.host_str().ok_or_else(|| MailError::invalid("the address has no host"))?;
+        let host = host.trim_matches(['[', ']']).to_owned();
         Ok(Self { host, port: url.port().unwrap_or(default_port), encryption })
     }
 }

@@ -28,11 +28,7 @@ impl Scanner {
         check_scanner(urls, &settings).map_err(|(_, problem)| ScanError::Settings(problem))?;
         tls.alpn_protocols.clear();
         Ok(Self {
-            servers: urls
-                .iter()
-                .map(|url| Server::parse(url))
-                .collect::<Result<_, _>>()
-                .map_err(ScanError::Settings)?,
+            servers: urls.iter().map(|url| Server::parse(url)).collect::<Result<_, _>>()?,
             tls: Arc::new(tls).into(),
             max_bytes: settings.max_size.map_or(25_000_000, |size| size.bytes()),
             timeout: settings.timeout.map_or(Duration::from_secs(120), |timeout| timeout.duration()),
@@ -62,7 +58,7 @@ impl Scanner {
 
     /// Checks that one server distinguishes harmless files from EICAR, even at the end of a file of `max_size` bytes.
     pub async fn test(&self, url: &str) -> Result<String, ScanError> {
-        let server = Server::parse(url).map_err(ScanError::Settings)?;
+        let server = Server::parse(url)?;
         let length = self.max_bytes as u32;
         let large = format!("a harmless archive of {length} bytes");
         let hidden = format!("the test virus at the end of a {length}-byte file");

@@ -22,7 +22,7 @@ pub fn check_scanner(urls: &[String], settings: &ScannerSettings) -> Result<(), 
         return Err(("urls", "specify a server, such as icap://scanner.example.org/avscan".to_owned()));
     }
     for url in urls {
-        Server::parse(url).map_err(|problem| ("urls", problem))?;
+        Server::parse(url).map_err(|error| ("urls", error.to_string()))?;
     }
     // The acceptance test builds an archive of this size without ZIP64 records.
     if settings.max_size.as_ref().is_some_and(|size| !(1000..=4_000_000_000).contains(&size.bytes())) {
@@ -49,21 +49,22 @@ pub(crate) struct Server {
 
 impl Server {
     /// Errors do not repeat the address, which may contain a password.
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
-        let url = Url::parse(text).map_err(|error| format!("the address is not a URL: {error}"))?;
+    pub(crate) fn parse(text: &str) -> Result<Self, ScanError> {
+        let invalid = |reason: &str| ScanError::Settings(reason.to_owned());
+        let url = Url::parse(text).map_err(|error| invalid(&format!("the address is not a URL: {error}")))?;
         if url.password().is_some() || !url.username().is_empty() {
-            return Err("the address must not contain a user or a password".to_owned());
+            return Err(invalid("the address must not contain a user or a password"));
         }
         let default_port = match (url.scheme(), url.path().len() > 1) {
             ("icap", true) => 1344,
             ("icaps", true) => 11344,
             ("clamd", false) => 3310,
-            ("icap" | "icaps", false) => return Err("add the service to the address, such as /avscan".to_owned()),
-            ("clamd", true) => return Err("write the address as clamd://HOST:PORT, without a path".to_owned()),
-            _ => return Err("the address must begin with icap://, icaps:// or clamd://".to_owned()),
+            ("icap" | "icaps", false) => return Err(invalid("add the service to the address, such as /avscan")),
+            ("clamd", true) => return Err(invalid("write the address as clamd://HOST:PORT, without a path")),
+            _ => return Err(invalid("the address must begin with icap://, icaps:// or clamd://")),
         };
         let host = url.host_str().unwrap_or_default().trim_matches(['[', ']']).to_owned();
-        let host = ServerName::try_from(host).map_err(|_| "the address has no valid host")?;
+        let host = ServerName::try_from(host).map_err(|_| invalid("the address has no valid host"))?;
         Ok(Self { host, port: url.port().unwrap_or(default_port), url, failed_at: Mutex::new(None) })
     }
 

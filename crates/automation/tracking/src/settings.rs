@@ -4,12 +4,12 @@ use flotilla_config::TrackingSettings;
 use flotilla_model::{ActivityKind, TransferChange};
 use url::Url;
 
-use crate::InvalidField;
 use crate::event::TYPE_PREFIX;
+use crate::{InvalidField, TrackingError};
 
 /// Checks addresses and settings without I/O.
 pub fn check_tracker(urls: &[String], settings: &TrackingSettings) -> Result<(), InvalidField> {
-    let servers = parse_all(urls).map_err(|problem| ("urls", problem))?;
+    let servers = parse_all(urls).map_err(|error| ("urls", error.to_string()))?;
     let Some(first) = servers.first() else {
         return Err(("urls", "specify a server, such as https://monitor.example.org/events".to_owned()));
     };
@@ -45,7 +45,7 @@ pub(crate) fn selects(pattern: &str, short_type: &str) -> bool {
     pattern.strip_suffix('*').map_or(pattern == short_type, |prefix| short_type.starts_with(prefix))
 }
 
-pub(crate) fn parse_all(urls: &[String]) -> Result<Vec<ReaderAddress>, String> {
+pub(crate) fn parse_all(urls: &[String]) -> Result<Vec<ReaderAddress>, TrackingError> {
     urls.iter().map(|url| ReaderAddress::parse(url)).collect()
 }
 
@@ -63,14 +63,15 @@ pub(crate) struct ReaderAddress {
 
 impl ReaderAddress {
     /// Errors do not repeat the address, which may contain a password.
-    pub(crate) fn parse(text: &str) -> Result<Self, String> {
+    pub(crate) fn parse(text: &str) -> Result<Self, TrackingError> {
         use ReaderKind::*;
-        let url = Url::parse(text).map_err(|error| format!("the address is not a URL: {error}"))?;
+        let invalid = |reason: &str| TrackingError::Settings(reason.to_owned());
+        let url = Url::parse(text).map_err(|error| invalid(&format!("the address is not a URL: {error}")))?;
         let kind = match url.scheme() {
             "http" | "https" => Http,
             "syslog+tls" => Syslog,
             "postgres" | "postgresql" => Postgres,
-            _ => return Err("the address must begin with https://, http://, syslog+tls:// or postgres://".to_owned()),
+            _ => return Err(invalid("the address must begin with https://, http://, syslog+tls:// or postgres://")),
         };
         let (has_user, has_path) = (!url.username().is_empty(), url.path().len() > 1);
         let problem = match kind {
@@ -91,7 +92,7 @@ impl ReaderAddress {
             }
             _ => return Ok(Self { kind, url }),
         };
-        Err(problem.to_owned())
+        Err(invalid(problem))
     }
 
     pub(crate) fn host(&self) -> &str {

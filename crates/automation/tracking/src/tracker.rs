@@ -50,7 +50,7 @@ impl Tracker {
         mut tls: rustls::ClientConfig,
     ) -> Result<Self, TrackingError> {
         check_tracker(urls, &settings).map_err(|(_, problem)| TrackingError::Settings(problem))?;
-        let addresses = parse_all(urls).map_err(TrackingError::Settings)?;
+        let addresses = parse_all(urls)?;
         addresses.iter().try_for_each(|address| check_secret(address, &secret))?;
         tls.alpn_protocols.clear();
         let http = http::client(tls.clone()).map_err(|error| TrackingError::Settings(error.to_string()))?;
@@ -86,7 +86,7 @@ impl Tracker {
 
     /// Connects and logs in. Delivers no event and changes nothing.
     pub async fn test(&self, url: &str) -> Result<String, TrackingError> {
-        let address = ReaderAddress::parse(url).map_err(TrackingError::Settings)?;
+        let address = ReaderAddress::parse(url)?;
         check_secret(&address, &self.access.secret)?;
         let result = match address.kind {
             ReaderKind::Http => http::send(&self.access, &address, &[])

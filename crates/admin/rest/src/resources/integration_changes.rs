@@ -115,7 +115,7 @@ pub(super) async fn sealed_secret(
     let secrets = admin.parts().secrets.current();
     // A secret that can no longer be unsealed is replaced as a whole.
     let stored = SecretParts::open(&secrets, name, row).unwrap_or_default();
-    if !new.parts.is_empty() || !stored.suits_every_release(&row.kind) {
+    if !new.parts.is_empty() || !stored.is_simple(&row.kind) {
         // The result depends on the stored parts, so a change by another caller must not be overwritten.
         *expected_version = expected_version.or(state.integrations.get(name).map(|former| former.version));
     }

@@ -13,7 +13,8 @@ use crate::server::now_ms;
 pub(super) fn partner_step(state: &State, account: &AccountName, action: &Action) -> Result<Action, String> {
     let own = checked_for_partner(state, account, action).map_err(|error| error.message)?;
     if let Action::Notify(step) = &own {
-        step.to.iter().try_for_each(|address| flotilla_integrations::check_address(address))?;
+        let checked = step.to.iter().try_for_each(|address| flotilla_integrations::check_address(address));
+        checked.map_err(|error| error.to_string())?;
     }
     Ok(own)
 }

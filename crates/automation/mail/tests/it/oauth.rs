@@ -79,7 +79,7 @@ fn incomplete_settings_are_refused() {
         assert_eq!(check_mail(&["smtp://host".into()], &settings).unwrap_err().0, field);
     }
     for secret in ["", "{hunter2", r#"{"client_secret": "hunter2"}"#] {
-        assert!(!check_mail_secret(&good(), secret).unwrap_err().contains("hunter2"));
+        assert!(!check_mail_secret(&good(), secret).unwrap_err().to_string().contains("hunter2"));
         check_mail_secret(&settings(), secret).unwrap();
     }
 }

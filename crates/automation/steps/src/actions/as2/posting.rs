@@ -8,7 +8,8 @@ use flotilla_integrations::{
     As2Client, As2Exchange, As2HttpError, As2Partner, As2Request, As2Response, Payload, as2_health,
 };
 use flotilla_model::{
-    As2Answer, As2Change, As2DispatchId, As2Envelope, As2Result, As2Sealed, As2Wait, DeliveryState, RunChange,
+    As2Answer, As2Change, As2DispatchId, As2Envelope, As2Result, As2Sealed, As2Wait, DeliveryState, FailureText,
+    RunChange,
 };
 use flotilla_sites::Source;
 use reqwest::{Method, StatusCode};
@@ -172,7 +173,7 @@ impl<'a> Poster<'a> {
     ) -> Result<As2Change, PostFailure> {
         let refusal = (!status.is_success()).then(|| PostFailure::of_status(status, &document.body));
         let receipt = if document.body.is_empty() || request.is_none() {
-            Err("the response has no receipt".to_owned())
+            Err("the response has no receipt".into())
         } else {
             let (partner, sealed) = (Arc::clone(&self.partner), sealed.clone());
             self.run.steps.cpu.run(move || partner.answer_in(&document, &sealed, now_ms())).await
@@ -187,7 +188,7 @@ impl<'a> Poster<'a> {
             })),
             // No further receipt is expected.
             (Err(reason), None, Some(ReceiptRequest { url: None, .. })) => {
-                Ok(As2Change::Awaiting(As2Wait { until_ms: 0, reason }))
+                Ok(As2Change::Awaiting(As2Wait { until_ms: 0, reason: reason.to_string() }))
             }
             (Err(_), None, Some(_)) => {
                 let timeout_ms = self.partner.receipt_timeout().as_millis() as u64;
@@ -209,11 +210,11 @@ fn tolerates_unclear_end(receipt: Option<&ReceiptRequest>, body: &[u8]) -> bool 
 }
 
 /// A partner that answers but confirms nothing, as after a change of its certificate, is failing too.
-fn health_after(outcome: &Result<As2Change, PostFailure>) -> Result<(), String> {
+fn health_after(outcome: &Result<As2Change, PostFailure>) -> Result<(), FailureText> {
     match outcome {
         Ok(As2Change::Answered(answer)) => as2_health(answer),
         Ok(As2Change::Awaiting(As2Wait { until_ms: 0, reason })) | Err(PostFailure { reason, .. }) => {
-            Err(reason.clone())
+            Err(FailureText::of(reason))
         }
         Ok(_) => Ok(()),
     }
